@@ -1,4 +1,4 @@
-# Three nodes in containers, the same as `rollcall dev` runs as processes (held equal by test/unit/cli/compose-file.test.ts).
+# Three nodes in containers, the same as `rollcall dev` runs as processes (held equal by test/unit/programs/cli/compose-file.test.ts).
 # For compose v2 (`docker compose`), and correct under docker-compose 1.29. How to: docs/operations/containers.md.
 x-container: &container
   image: ${ROLLCALL_IMAGE:-rollcall:local}

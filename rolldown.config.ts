@@ -27,9 +27,9 @@ export default defineConfig([
   sdkBundle,
   {
     input: {
-      main: 'src/cli/main.ts',
-      'server/check-thread': 'src/server/check-thread.ts',
-      'server/dns-thread': 'src/server/dns-thread.ts',
+      main: 'src/programs/cli/main.ts',
+      'server/check-thread': 'src/programs/server/check-thread.ts',
+      'server/dns-thread': 'src/programs/server/dns-thread.ts',
     },
     platform: 'node',
     external: outside,
@@ -46,7 +46,7 @@ export default defineConfig([
     },
   },
   {
-    input: 'src/cli/rollcall.cts',
+    input: 'src/programs/cli/rollcall.cts',
     platform: 'node',
     plugins: [asBuilt],
     logLevel: 'warn',

@@ -47,7 +47,7 @@ export default defineConfig({
     reporters: ['minimal', skipReporter()],
     coverage: {
       include: ['src/**/*.{ts,tsx}'],
-      exclude: ['src/schema/gen/**'],
+      exclude: ['src/shared/schema/gen/**'],
       reporter: ['text-summary', 'html'],
     },
     projects: [

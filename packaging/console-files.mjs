@@ -1,21 +1,13 @@
 // Completes the console's directory: minified ES modules next to copies of the libraries. Nothing
 // is bundled, so the served modules match the source files.
-import {
-  copyFileSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { minifySync } from 'oxc-minify';
 
 const COPIED = [
-  'src/console/index.html',
-  'src/console/page.css',
-  'src/console/icon.svg',
+  'src/programs/console/index.html',
+  'src/programs/console/page.css',
+  'src/programs/console/icon.svg',
   'node_modules/preact/dist/preact.mjs',
   'node_modules/preact/hooks/dist/hooks.mjs',
   'node_modules/preact/jsx-runtime/dist/jsxRuntime.mjs',
@@ -24,14 +16,8 @@ const COPIED = [
 
 /** @param {string} folder The output of tsc. */
 export function assembleConsole(folder) {
-  // tsc writes console/, lib/ and model/. The page's import map redirects to the last two, and
-  // model/ is renamed because the console has a folder of that name.
-  renameSync(join(folder, 'model'), join(folder, 'shared'));
   // The console uses only the types of schema/.
-  rmSync(join(folder, 'schema'), { recursive: true });
-  const nested = join(folder, 'console');
-  for (const name of readdirSync(nested)) renameSync(join(nested, name), join(folder, name));
-  rmdirSync(nested);
+  rmSync(join(folder, 'shared/schema'), { recursive: true });
   const parser = 'node_modules/eventsource-parser/dist/index.js';
   copyFileSync(parser, join(folder, 'eventsource-parser.js'));
   for (const name of readdirSync(folder, { recursive: true })) {

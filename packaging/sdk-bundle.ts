@@ -5,13 +5,13 @@ import { posix, resolve } from 'node:path';
 import { minifySync } from 'oxc-minify';
 import protobuf from 'protobufjs';
 import type { Plugin, RolldownOptions } from 'rolldown';
-import { PROTO_OPTIONS, PUBLIC_FILES } from '../src/schema/proto-options.ts';
+import { PROTO_OPTIONS, PUBLIC_FILES } from '../src/shared/schema/proto-options.ts';
 
 /** Replaces the module that loads the .proto files with one that contains their definitions. */
 const embedProtos: Plugin = {
   name: 'embed-protos',
   load(id) {
-    if (id !== resolve('src/schema/protos.ts')) return undefined;
+    if (id !== resolve('src/shared/schema/protos.ts')) return undefined;
     const schema = new protobuf.Root();
     schema.resolvePath = (_origin, file) => resolve('proto', file);
     schema.loadSync([...PUBLIC_FILES], PROTO_OPTIONS);

@@ -148,7 +148,7 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     about: 'rolling deploy under load without a failed call',
   },
   schedules: {
-    file: './unit/raft/schedules/run.js',
+    file: './unit/core/raft/schedules/run.js',
     about: 'random schedules of the Raft core',
   },
   sim: { file: './sim/run.js', about: 'deterministic simulation of the whole system' },

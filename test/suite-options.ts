@@ -1,6 +1,6 @@
 // Translates the options that all scenario suites share into those of vitest.
 import { Command } from 'commander';
-import { integerArg } from '../src/cli/options/client-options.ts';
+import { integerArg } from '../src/programs/cli/options/client-options.ts';
 import type { Scenarios } from './suite-list.ts';
 import { parseUsage } from './support/usage.ts';
 

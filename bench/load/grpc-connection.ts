@@ -2,11 +2,11 @@
 // client that costs more than the server would be the bottleneck.
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
-import { requestHeaders, OutgoingCall } from '../../src/net/grpc/outgoing-call.ts';
-import { ClientConnection } from '../../src/net/http2/client-connection.ts';
-import { indexableField } from '../../src/net/http2/hpack-encoder.ts';
-import type { HeaderField } from '../../src/net/http2/header-field.ts';
-import { splitAddress } from '../../src/lib/address.ts';
+import { requestHeaders, OutgoingCall } from '../../src/shared/net/grpc/outgoing-call.ts';
+import { ClientConnection } from '../../src/shared/net/http2/client-connection.ts';
+import { indexableField } from '../../src/shared/net/http2/hpack-encoder.ts';
+import type { HeaderField } from '../../src/shared/net/http2/header-field.ts';
+import { splitAddress } from '../../src/shared/lib/address.ts';
 import { clientTlsFiles, clientToken } from '../../test/support/client-credentials.ts';
 
 /** A call that ended with a status other than OK, or on a broken connection (code undefined). */

@@ -1,15 +1,15 @@
 // Serves heartbeat responses without a registry, through either our HTTP API or bare node:http as
 // the baseline.
 import { createServer } from 'node:http';
-import { sharedNamesGuard } from '../../src/api/auth/shared-names.ts';
-import { UnreadResponses } from '../../src/api/handlers/unread-responses.ts';
-import { ConnectionLimit } from '../../src/net/listener/connection-limit.ts';
+import { sharedNamesGuard } from '../../src/integrations/consul/shared-names.ts';
+import { UnreadResponses } from '../../src/api/listener/unread-responses.ts';
+import { ConnectionLimit } from '../../src/api/listener/connection-limit.ts';
 import { createHttpServer } from '../../src/api/http/server.ts';
-import { systemClock } from '../../src/server/system-clock.ts';
-import { revision } from '../../src/lib/ids.ts';
-import type { RegistryNode } from '../../src/ports/registry-node.ts';
-import { createLogger } from '../../src/telemetry/logger.ts';
-import { listenAtHost } from '../../src/transport/host-listener.ts';
+import { systemClock } from '../../src/programs/server/system-clock.ts';
+import { revision } from '../../src/shared/lib/ids.ts';
+import type { RegistryNode } from '../../src/core/ports/registry-node.ts';
+import { createLogger } from '../../src/shared/telemetry/logger.ts';
+import { listenAtHost } from '../../src/core/transport/host-listener.ts';
 import { defaultLimits } from '../../test/support/default-limits.ts';
 
 const heartbeatResult = { revision: revision(1), failures: [], heartbeatIntervalMs: 10_000 };

@@ -1,8 +1,8 @@
 // A minimal HTTP client with one connection and one request at a time. fetch would cost more than
 // the server under test.
 import { connect, type Socket } from 'node:net';
-import { splitAddress } from '../../src/lib/address.ts';
-import { defined } from '../../src/lib/assert.ts';
+import { splitAddress } from '../../src/shared/lib/address.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { clientToken } from '../../test/support/client-credentials.ts';
 
 export interface HttpConnection {

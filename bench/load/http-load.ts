@@ -1,5 +1,5 @@
 // A closed loop of HTTP requests, one connection per caller, after one second of warm-up.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { closedLoop, type LoopResult } from './closed-loop.ts';
 import { type HttpConnection, openHttp } from './http-connection.ts';
 import { cpuSeconds } from './process-cpu.ts';

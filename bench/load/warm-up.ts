@@ -1,6 +1,6 @@
 // JIT warm-up. Servers run for weeks but a round takes seconds, so a fresh server would be measured
 // while still compiling.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import type { Target } from '../targets/target.ts';
 import { closedLoop } from './closed-loop.ts';
 import { connectToAll } from './grpc-connection.ts';

@@ -1,6 +1,6 @@
 // Watch load: makes changes at a fixed rate and times their delivery to watchers spread over
 // several connections and all nodes.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import type { Target } from '../targets/target.ts';
 import { connectToAll, type MessageStream } from './grpc-connection.ts';
 import { type PacedResult, pacedLoop } from './paced-loop.ts';

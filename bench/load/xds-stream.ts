@@ -1,8 +1,8 @@
 // A minimal ADS client for the load generator. It acknowledges every response without decoding the
 // resources.
 import protobuf from 'protobufjs/minimal.js';
-import { ADS_PATH } from '../../src/api/xds/resource-types.ts';
-import { type ResourceType, TYPE_URLS } from '../../src/api/xds/resource-types.ts';
+import { ADS_PATH } from '../../src/integrations/xds/resource-types.ts';
+import { type ResourceType, TYPE_URLS } from '../../src/integrations/xds/resource-types.ts';
 import type { GrpcConnection, MessageStream } from './grpc-connection.ts';
 import { textsAt } from './message-fields.ts';
 

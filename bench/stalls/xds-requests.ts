@@ -1,6 +1,6 @@
 // The most expensive xDS streams: the largest service, the most names, and flooded requests.
-import { ADS_PATH } from '../../src/api/xds/resource-types.ts';
-import { MAX_NAMES, type ResourceType } from '../../src/api/xds/resource-types.ts';
+import { ADS_PATH } from '../../src/integrations/xds/resource-types.ts';
+import { MAX_NAMES, type ResourceType } from '../../src/integrations/xds/resource-types.ts';
 import { type GrpcConnection, openConnection } from '../load/grpc-connection.ts';
 import { openXdsStream } from '../load/xds-stream.ts';
 import { type Request, untilQuiet } from './requests.ts';

@@ -1,5 +1,5 @@
 // Consul as a peer: three servers with data directories on loopback. Only its HTTP API is used.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { CONSUL_VERSION, installConsul, startConsul } from '../../test/support/consul-agent.ts';
 import type { Target } from './target.ts';
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../test/support/poll.ts';
 import { freePorts } from '../../test/support/free-ports.ts';
 import { buildGo } from './go-program.ts';

@@ -5,7 +5,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../test/support/poll.ts';
 import { freePorts } from '../../test/support/free-ports.ts';
 import { type GrpcConnection, openConnection } from '../load/grpc-connection.ts';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { Certificates } from '../../test/support/certificates.ts';
 import { listenerAddress } from '../../test/support/listener-address.ts';
 import { pollUntil } from '../../test/support/poll.ts';

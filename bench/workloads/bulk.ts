@@ -1,7 +1,7 @@
 // Bulk registration, as in a catalogue import: duration, server cost, and memory before and after.
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import { residentMegabytes } from '../load/process-memory.ts';
 import type { Target } from '../targets/target.ts';

@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { closedLoop } from '../load/closed-loop.ts';
 import { openConnection } from '../load/grpc-connection.ts';
 import type { Target } from '../targets/target.ts';

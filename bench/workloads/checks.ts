@@ -4,7 +4,7 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import type { CheckedPorts, ConnectionCounter } from '../load/checked-services.ts';
 import { openConnection } from '../load/grpc-connection.ts';
 import { pacedLoop } from '../load/paced-loop.ts';

@@ -2,7 +2,7 @@
 // start to the first linearizable response.
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { openConnection } from '../load/grpc-connection.ts';
 import type { Target } from '../targets/target.ts';
 import { figure, type Workload } from './workload.ts';

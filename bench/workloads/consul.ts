@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { assert, defined } from '../../src/lib/assert.ts';
+import { assert, defined } from '../../src/shared/lib/assert.ts';
 import { percentile } from '../load/closed-loop.ts';
 import { buildConsulClient } from '../load/grpc-go.ts';
 import { type HttpConnection, openHttp } from '../load/http-connection.ts';

@@ -1,6 +1,6 @@
 // The DNS server: cost per response while another service keeps changing, and the effect of a query
 // flood from one source on the node's other clients.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { fetchStatus } from '../../test/support/grpc-client.ts';
 import { percentile } from '../load/closed-loop.ts';
 import { type QueryResults, runQueries } from '../load/dnsperf.ts';

@@ -2,7 +2,7 @@
 // nodes. Measures the time until the first registration started afterwards is acknowledged.
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../test/support/poll.ts';
 import { percentile } from '../load/closed-loop.ts';
 import { openConnection } from '../load/grpc-connection.ts';

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { clientTlsFiles, clientToken } from '../../test/support/client-credentials.ts';
 import { percentile } from '../load/closed-loop.ts';
 import { buildClient } from '../load/grpc-go.ts';

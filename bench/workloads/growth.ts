@@ -1,7 +1,7 @@
 // Scalability: the cost of a change by service size and by the number of watches on other services,
 // and call latency by total instance count.
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { publishChanges, watchAll } from '../load/watchers.ts';
 import { closedLoop } from '../load/closed-loop.ts';
 import { openConnection } from '../load/grpc-connection.ts';

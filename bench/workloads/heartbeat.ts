@@ -1,7 +1,7 @@
 // Server CPU above idle for many leases, each renewed every ten seconds, at a hundred per message.
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import type { HeartbeatStream } from '../targets/target.ts';
 import { figure, type Workload } from './workload.ts';

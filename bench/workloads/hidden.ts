@@ -2,10 +2,10 @@
 // names, and their latencies are compared.
 import { createSocket } from 'node:dgram';
 import { encode } from 'dns-packet';
-import { splitAddress } from '../../src/lib/address.ts';
-import { defined } from '../../src/lib/assert.ts';
+import { splitAddress } from '../../src/shared/lib/address.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { RegistryClient, TokenSource } from '../../src/client/index.ts';
-import { systemRuntime } from '../../src/server/system-clock.ts';
+import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { clientToken } from '../../test/support/client-credentials.ts';
 import { queryOf } from '../../test/support/dns-client.ts';
 import { fetchStatus } from '../../test/support/grpc-client.ts';

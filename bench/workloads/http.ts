@@ -4,7 +4,7 @@ import { fork } from 'node:child_process';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { fetchStatus } from '../../test/support/grpc-client.ts';
 import { percentile } from '../load/closed-loop.ts';
 import { type HttpConnection, openEvents, openHttp } from '../load/http-connection.ts';

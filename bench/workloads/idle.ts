@@ -1,7 +1,7 @@
 // An idle cluster: server CPU with and without instances, and the latency of occasional requests.
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { openConnection } from '../load/grpc-connection.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import type { Target } from '../targets/target.ts';

@@ -2,7 +2,7 @@
 // the effect on write latency.
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { percentile } from '../load/closed-loop.ts';
 import { type GrpcConnection, openConnection } from '../load/grpc-connection.ts';
 import type { Target } from '../targets/target.ts';

@@ -2,7 +2,7 @@
 // the latency from a change to a watcher of the other cluster.
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { cliCommand } from '../../test/support/deployment/deployment.ts';
 import { until } from '../../test/support/poll.ts';
 import { startSocketRelay } from '../../test/support/socket-relay.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { RegistryClient } from '../../src/client/index.ts';
 import { processRuntime } from '../../src/client/core/process.ts';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { ProxyProcess } from '../../test/support/proxy-process.ts';
 import { closedLoop, type LoopResult } from '../load/closed-loop.ts';
 import { haProxyVersion, startHaProxy } from '../load/haproxy.ts';

@@ -1,5 +1,5 @@
 // Linearizable lists of a service with ten instances, over unary calls spread over all nodes.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { closedLoop } from '../load/closed-loop.ts';
 import { connectToAll } from '../load/grpc-connection.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';

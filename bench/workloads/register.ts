@@ -1,7 +1,7 @@
 // Registration throughput over unary calls to all nodes, each with its own TTL and durable on a
 // quorum. A round is invalid unless the system's durable write counter matches the
 // acknowledgements.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { closedLoop } from '../load/closed-loop.ts';
 import { connectToAll } from '../load/grpc-connection.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';

@@ -1,6 +1,6 @@
 // Watch scale-out: the leader's CPU for a change with and without watchers on two read replicas,
 // and what those watchers cost the replicas.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { residentMegabytes } from '../load/process-memory.ts';
 import { publishChanges } from '../load/watchers.ts';
 import type { Replica, Target } from '../targets/target.ts';

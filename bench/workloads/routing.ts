@@ -1,9 +1,12 @@
 // Service definitions at the size of a fleet, with default settings: a failover of all services at
 // once, and a rolling replacement under a split, as a watcher sees it.
-import { defined } from '../../src/lib/assert.ts';
-import type { Definition } from '../../src/schema/gen/rollcall/v1/Definition.ts';
-import type { Instance, Instance__Output } from '../../src/schema/gen/rollcall/v1/Instance.ts';
-import type { WatchResponse__Output } from '../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
+import type { Definition } from '../../src/shared/schema/gen/rollcall/v1/Definition.ts';
+import type {
+  Instance,
+  Instance__Output,
+} from '../../src/shared/schema/gen/rollcall/v1/Instance.ts';
+import type { WatchResponse__Output } from '../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { registryClient, rpc } from '../../test/support/grpc-client.ts';
 import { pollUntil } from '../../test/support/poll.ts';
 import { leaderOf, putAll, range } from './definitions.ts';

@@ -2,9 +2,9 @@
 // DNS, on a large catalogue that keeps changing. The goal is 50 ms of CPU.
 import { openSync, readFileSync, readSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { systemRuntime } from '../../src/server/system-clock.ts';
+import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { RegistryClient, TokenSource } from '../../src/client/index.ts';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { clientToken } from '../../test/support/client-credentials.ts';
 import { fill, instanceAt, profiles, RING_CHANGES } from '../stalls/catalogue.ts';
 import {

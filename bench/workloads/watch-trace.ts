@@ -1,7 +1,7 @@
 // Where the time of a change goes, from the request to the last watcher, and the floor that the disk
 // and the network of this host set.
 import { readFileSync } from 'node:fs';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../test/support/poll.ts';
 import { percentile } from '../load/closed-loop.ts';
 import { publishChanges } from '../load/watchers.ts';

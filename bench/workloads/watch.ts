@@ -1,6 +1,6 @@
 // Watch fan-out latency: from the start of a registration until the last of many watchers has the
 // new content. Also measured while other processes use most of the CPU.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { openConnection } from '../load/grpc-connection.ts';
 import { publishWithGo } from '../load/grpc-go.ts';
 import type { Target } from '../targets/target.ts';

@@ -1,8 +1,8 @@
 // xDS fan-out relative to native watches, and the memory of an xDS stream. Every client has its own
 // connection, as real ones do.
 import protobuf from 'protobufjs/minimal.js';
-import { TYPE_URLS } from '../../src/api/xds/resource-types.ts';
-import { defined } from '../../src/lib/assert.ts';
+import { TYPE_URLS } from '../../src/integrations/xds/resource-types.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import {
   type GrpcConnection,
   type MessageStream,

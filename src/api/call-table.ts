@@ -1,11 +1,11 @@
 // The table of unary RPCs, from which the gRPC and HTTP servers and /openapi.json are built (ADR
 // 0043). Heartbeat, ListInstances, ListServices and the streams are hand-written for each protocol.
-import { defined } from '../lib/assert.ts';
-import type { Message, Protos, Rpcs } from '../schema/messages.ts';
-import { publicSchema } from '../schema/protos.ts';
-import { type ServiceName, serviceNames } from '../schema/service-names.ts';
+import { defined } from '../shared/lib/assert.ts';
+import type { Message, Protos, Rpcs } from '../shared/schema/messages.ts';
+import { publicSchema } from '../shared/schema/protos.ts';
+import { type ServiceName, serviceNames } from '../shared/schema/service-names.ts';
 import { endAgentMaintenance, listAgentMaintenance } from './handlers/agents.ts';
-import type { Caller } from './handlers/caller.ts';
+import type { Caller } from './auth/caller.ts';
 import {
   deleteDefinition,
   getDefinition,

@@ -1,21 +1,21 @@
 // A client backed by a static list of addresses, for tests and local development.
-import { splitAddress } from '../lib/address.ts';
-import type { Change__Output } from '../schema/gen/rollcall/v1/Change.ts';
-import type { ExplainRequest } from '../schema/gen/rollcall/v1/ExplainRequest.ts';
-import type { ExplainResponse__Output } from '../schema/gen/rollcall/v1/ExplainResponse.ts';
-import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
-import type { ReadOptions } from '../schema/gen/rollcall/v1/ReadOptions.ts';
-import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
-import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSummary.ts';
+import { splitAddress } from '../shared/lib/address.ts';
+import type { Change__Output } from '../shared/schema/gen/rollcall/v1/Change.ts';
+import type { ExplainRequest } from '../shared/schema/gen/rollcall/v1/ExplainRequest.ts';
+import type { ExplainResponse__Output } from '../shared/schema/gen/rollcall/v1/ExplainResponse.ts';
+import type { Instance__Output } from '../shared/schema/gen/rollcall/v1/Instance.ts';
+import type { ReadOptions } from '../shared/schema/gen/rollcall/v1/ReadOptions.ts';
+import type { Selector } from '../shared/schema/gen/rollcall/v1/Selector.ts';
+import type { ServiceSummary__Output } from '../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import { ALL_FIELDS_LEVEL } from './core/check-support.ts';
-import { trafficSummary } from '../model/no-traffic-reason.ts';
+import { trafficSummary } from '../shared/model/no-traffic-reason.ts';
 import { futureRevisionError } from './discovery/queries.ts';
 import { parseEndpoints } from './core/names.ts';
 import type { RegistryApi } from './core/registry-api.ts';
 import { warnUnknownOptions } from './core/option-names.ts';
 import { processRuntime } from './core/process.ts';
 import { Rollcall } from './rollcall.ts';
-import { DEFAULT_WEIGHT } from '../model/instance/defaults.ts';
+import { DEFAULT_WEIGHT } from '../shared/model/instance/defaults.ts';
 
 /** A `host:port` address, or an object with the address and further attributes. */
 export type FixedInstance = string | ({ readonly address: string } & FixedDetails);

@@ -35,7 +35,7 @@ import type { OwnInstance } from './registration/own-instance.ts';
 import { Provider, type RegisterOptions } from './registration/provider.ts';
 import type { OtherServer } from './registration/server-address.ts';
 import { ClientError } from './core/client-error.ts';
-import { POLICY_LIMITS } from '../model/call-policy.ts';
+import { POLICY_LIMITS } from '../shared/model/call-policy.ts';
 
 export interface ExplainOptions extends AskOptions {
   /** Default: the client's namespace. */

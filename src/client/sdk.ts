@@ -10,9 +10,9 @@ import { checkOptions, ignoreIfInvalid, warnInvalidOption } from './core/option-
 import { RegistryClient } from './core/registry-client.ts';
 import { Rollcall } from './rollcall.ts';
 import { TokenSource } from './core/token-source.ts';
-import { clientEvents } from '../net/tls/client-events.ts';
-import { TlsFiles } from '../net/tls/tls-files.ts';
-import { tlsPaths } from '../net/tls/tls-paths.ts';
+import { clientEvents } from '../shared/net/tls/client-events.ts';
+import { TlsFiles } from '../shared/net/tls/tls-files.ts';
+import { tlsPaths } from '../shared/net/tls/tls-paths.ts';
 
 export type { ServiceChange, ChangesOptions } from './discovery/changes.ts';
 export type { AskOptions } from './discovery/read-once.ts';
@@ -41,7 +41,7 @@ export type { CallEvent } from './adapters/instrumentation.ts';
 export type { Affinity } from './balancer/affinity.ts';
 export type { Picked } from './balancer/picked.ts';
 export type { PolicyName } from './balancer/policies.ts';
-export type { ErrorCondition, ErrorReason } from '../model/error-catalogue.ts';
+export type { ErrorCondition, ErrorReason } from '../shared/model/error-catalogue.ts';
 export { ClientError } from './core/client-error.ts';
 export { NoInstanceError } from './core/no-instance-error.ts';
 

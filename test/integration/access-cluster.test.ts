@@ -1,9 +1,9 @@
 // Tests that an acknowledged grant change applies on every node of a process cluster.
 import type { ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { systemRuntime } from '../../src/server/system-clock.ts';
+import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { RegistryClient, TokenSource } from '../../src/client/index.ts';
-import type { WatchResponse__Output } from '../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import type { WatchResponse__Output } from '../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { clientFor } from '../support/client-for.ts';
 import { fetchStatus } from '../support/grpc-client.ts';
 import { pollUntil } from '../support/poll.ts';

@@ -1,6 +1,6 @@
 // Runs the commands of docs/operations/access.md verbatim on real processes.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { commandsOf, runCommands } from '../support/harness/runbook.ts';
 import { tempDirForAll } from '../support/hooks.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';

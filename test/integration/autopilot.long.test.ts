@@ -2,8 +2,8 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { defined } from '../../src/lib/assert.ts';
-import type { MembersResponse__Output } from '../../src/schema/gen/rollcall/v1/MembersResponse.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
+import type { MembersResponse__Output } from '../../src/shared/schema/gen/rollcall/v1/MembersResponse.ts';
 import { Certificates } from '../support/certificates.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { commandsOf, localize, nodeOf, runCommands } from '../support/harness/runbook.ts';

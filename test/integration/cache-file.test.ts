@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Rollcall, rollcall, type Service } from '../../src/client/sdk.ts';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { clientFor } from '../support/client-for.ts';
 import { freePorts, listenLocally } from '../support/free-ports.ts';
 import { runCommands } from '../support/harness/runbook.ts';

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { tempDir } from '../support/disposable.ts';
 import type { ClientEvent } from '../support/harness/clients/event.ts';
 import { readEvents } from '../support/harness/clients/read-events.ts';

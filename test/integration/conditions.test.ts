@@ -3,12 +3,16 @@ import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { encodeInstance } from '../../src/api/http/encode.ts';
 import { rollcall } from '../../src/client/sdk.ts';
-import { itemOfEvent } from '../../src/console/model/changes.ts';
-import type { Instance } from '../../src/console/model/messages.ts';
+import { itemOfEvent } from '../../src/programs/console/model/changes.ts';
+import type { Instance } from '../../src/programs/console/model/messages.ts';
 import { FakeContext } from '../support/cli-context.ts';
 import { run } from '../support/cli-run.ts';
-import { AGENT, startWriteFixture, type WriteFixture } from '../unit/api/consul/write-fixture.ts';
-import { NO_LIMIT, selectorOf } from '../unit/registry/fixtures.ts';
+import {
+  AGENT,
+  startWriteFixture,
+  type WriteFixture,
+} from '../unit/integrations/consul/api/write-fixture.ts';
+import { NO_LIMIT, selectorOf } from '../unit/core/registry/fixtures.ts';
 
 const WEB = { Name: 'web', Port: 80, Check: { TTL: '1h', Status: 'passing' } };
 

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { clientFor } from '../support/client-for.ts';
 import { pollUntil, until } from '../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../support/process-cluster.ts';

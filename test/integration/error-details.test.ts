@@ -2,7 +2,7 @@
 import type { ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ClientError, RegistryClient } from '../../src/client/index.ts';
-import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../src/schema/status-details.ts';
+import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../src/shared/schema/status-details.ts';
 import { clientFor } from '../support/client-for.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { until } from '../support/poll.ts';

@@ -1,17 +1,17 @@
 // Follows the runbook for an entry that throws in apply. No request is known to produce one, so the
 // test appends a registration with a malformed body to the log of a stopped node.
 import { expect, test } from 'vitest';
-import { defined } from '../../src/lib/assert.ts';
-import { logIndex } from '../../src/lib/ids.ts';
-import { encodeCommand } from '../../src/registry/index.ts';
-import { readIdentity } from '../../src/storage/data-dir/identity.ts';
-import { openWal } from '../../src/storage/wal/open-wal.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
+import { logIndex } from '../../src/shared/lib/ids.ts';
+import { encodeCommand } from '../../src/core/registry/index.ts';
+import { readIdentity } from '../../src/core/storage/data-dir/identity.ts';
+import { openWal } from '../../src/core/storage/wal/open-wal.ts';
 import { run } from '../support/cli-run.ts';
 import { callNode } from '../support/grpc-client.ts';
 import { commandsOf, localize, runCommands } from '../support/harness/runbook.ts';
 import { pollUntil } from '../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../support/process-cluster.ts';
-import { commandOf, itemOf, NONE, register } from '../unit/registry/fixtures.ts';
+import { commandOf, itemOf, NONE, register } from '../unit/core/registry/fixtures.ts';
 
 /** Returns the index of the failing entry. */
 async function appendEntries({ dataDir }: ProcessNode, isCommitted: boolean): Promise<number> {

@@ -8,7 +8,7 @@ import {
   watch,
 } from '../../src/client/index.ts';
 import { rollcall } from '../../src/client/sdk.ts';
-import { systemRuntime } from '../../src/server/system-clock.ts';
+import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { clientFor } from '../support/client-for.ts';
 import { until } from '../support/poll.ts';
 import {

@@ -3,10 +3,10 @@
 // checks of a killed node.
 import { createServer } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { defined } from '../../src/lib/assert.ts';
-import type { HealthCheck } from '../../src/schema/gen/rollcall/v1/HealthCheck.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
+import type { HealthCheck } from '../../src/shared/schema/gen/rollcall/v1/HealthCheck.ts';
 import { commandsOf, runCommands } from '../support/harness/runbook.ts';
-import { grpcInstance, httpInstance, listening } from '../unit/probes/instances.ts';
+import { grpcInstance, httpInstance, listening } from '../unit/core/probes/instances.ts';
 import { registryClient, rpc } from '../support/grpc-client.ts';
 import { pollUntil } from '../support/poll.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';

@@ -4,7 +4,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TokenSource } from '../../src/client/index.ts';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { clientFor } from '../support/client-for.ts';
 import { tempDir } from '../support/disposable.ts';
 import { listenerAddress } from '../support/listener-address.ts';
@@ -78,11 +78,11 @@ test('their servers are not loaded', async () => {
   const loaded = loadedSources();
   expect(loaded).toContain('src/api/http/server.ts');
   for (const file of [
-    'src/api/consul/server.ts',
-    'src/api/dns/server.ts',
-    'src/api/xds/ads-service.ts',
-    'src/mirror/mirror.ts',
-    'src/mirror/kubernetes/api-client.ts',
+    'src/integrations/consul/api/server.ts',
+    'src/integrations/dns/server.ts',
+    'src/integrations/xds/ads-service.ts',
+    'src/integrations/mirror/mirror.ts',
+    'src/integrations/kubernetes/api-client.ts',
   ]) {
     expect(existsSync(join(repositoryRoot(), file)), file).toBe(true);
     expect(loaded).not.toContain(file);

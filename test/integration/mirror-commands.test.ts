@@ -1,15 +1,15 @@
 // The mirror commands, and the status of a mirror in `explain`, `history`, `status` and the metrics.
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { systemRuntime } from '../../src/server/system-clock.ts';
+import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { FakeContext } from '../support/cli-context.ts';
 import { run } from '../support/cli-run.ts';
 import { clientFor } from '../support/client-for.ts';
 import { until } from '../support/poll.ts';
 import { startTokenFixture } from '../support/token-fixture.ts';
 import { startHttpFixture } from '../unit/api/http/http-fixture.ts';
-import { runAt } from '../unit/cli/live-cli.ts';
-import { record, startMirror, startSite } from '../unit/mirror/mirror-fixture.ts';
+import { runAt } from '../unit/programs/cli/live-cli.ts';
+import { record, startMirror, startSite } from '../unit/integrations/mirror/mirror-fixture.ts';
 
 test('a mirror runs until it is interrupted, and purge then removes only its records', async () => {
   await using west = await startSite();

@@ -2,16 +2,16 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { consulUrl } from '../../src/cli/mirror/consul-access.ts';
-import { systemRuntime } from '../../src/server/system-clock.ts';
+import { consulUrl } from '../../src/programs/cli/mirror/consul-access.ts';
+import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { Certificates } from '../support/certificates.ts';
 import { FakeContext } from '../support/cli-context.ts';
 import { run } from '../support/cli-run.ts';
 import { until } from '../support/poll.ts';
-import { startWriteFixture } from '../unit/api/consul/write-fixture.ts';
-import { runAt } from '../unit/cli/live-cli.ts';
-import { agentEntry, ConsulStandIn } from '../unit/mirror/consul-stand-in.ts';
-import { record, startSite } from '../unit/mirror/mirror-fixture.ts';
+import { startWriteFixture } from '../unit/integrations/consul/api/write-fixture.ts';
+import { runAt } from '../unit/programs/cli/live-cli.ts';
+import { agentEntry, ConsulStandIn } from '../unit/integrations/consul/mirror/consul-stand-in.ts';
+import { record, startSite } from '../unit/integrations/mirror/mirror-fixture.ts';
 
 test.for([
   ['consul:8500', false, 'http://consul:8500'],

@@ -5,7 +5,12 @@ import { TokenSource } from '../../src/client/index.ts';
 import { clientFor } from '../support/client-for.ts';
 import { until } from '../support/poll.ts';
 import { startSocketRelay } from '../support/socket-relay.ts';
-import { record, startMirror, startSite, useInstance } from '../unit/mirror/mirror-fixture.ts';
+import {
+  record,
+  startMirror,
+  startSite,
+  useInstance,
+} from '../unit/integrations/mirror/mirror-fixture.ts';
 
 type Site = Awaited<ReturnType<typeof startSite>>;
 

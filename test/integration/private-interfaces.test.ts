@@ -13,7 +13,7 @@ import { type AddressInfo, connect, Socket } from 'node:net';
 import { createServer } from 'node:tls';
 import { Channel, ChannelCredentials, experimental, Server } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { createInjector } from '../../src/net/grpc/grpc-js-session.ts';
+import { createInjector } from '../../src/shared/net/grpc/grpc-js-session.ts';
 
 const require = createRequire(import.meta.url);
 

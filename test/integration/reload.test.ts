@@ -2,14 +2,14 @@
 // type declarations, with unusual Unicode in every string.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { assert } from '../../src/lib/assert.ts';
-import { logIndex } from '../../src/lib/ids.ts';
-import { DEFAULT_VIRTUAL_RANGE } from '../../src/lib/ipv4.ts';
-import { type Random, seededRandom } from '../../src/lib/random.ts';
-import { NODE_SERVICE, nodeRecordId } from '../../src/model/stored-node.ts';
-import { decodeChunk, encodeChunk } from '../../src/ports/snapshot-stream.ts';
-import { PERMISSIONS } from '../../src/registry/access/access-rule.ts';
-import type { FollowNode } from '../../src/registry/command.ts';
+import { assert } from '../../src/shared/lib/assert.ts';
+import { logIndex } from '../../src/shared/lib/ids.ts';
+import { DEFAULT_VIRTUAL_RANGE } from '../../src/shared/lib/ipv4.ts';
+import { type Random, seededRandom } from '../../src/shared/lib/random.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../src/shared/model/stored-node.ts';
+import { decodeChunk, encodeChunk } from '../../src/core/ports/snapshot-stream.ts';
+import { PERMISSIONS } from '../../src/core/registry/access/access-rule.ts';
+import type { FollowNode } from '../../src/core/registry/command.ts';
 import {
   type Command,
   type CommandBody,
@@ -24,25 +24,28 @@ import {
   type Selector,
   stateHasher,
   type StoredRecord,
-} from '../../src/registry/index.ts';
-import { VerifiedBackup, writeBackup } from '../../src/storage/offline/backup-file.ts';
-import { openStateStore } from '../../src/storage/state/state-store.ts';
-import { decodeMessage, encodeFrames } from '../../src/transport/wire.ts';
+} from '../../src/core/registry/index.ts';
+import { VerifiedBackup, writeBackup } from '../../src/core/storage/offline/backup-file.ts';
+import { openStateStore } from '../../src/core/storage/state/state-store.ts';
+import { decodeMessage, encodeFrames } from '../../src/core/transport/wire.ts';
 import { backupParts } from '../support/backups.ts';
 import { tempDir } from '../support/disposable.ts';
 import { drawInstanceBody } from '../support/field-draws.ts';
 import { declarationsIn, drawDeclared, type DrawRules, pick } from '../support/type-draws.ts';
 import { unusualText } from '../support/unusual-text.ts';
-import { bootstrapGrant } from '../unit/registry/access-fixture.ts';
+import { bootstrapGrant } from '../unit/core/registry/access-fixture.ts';
 import {
   commandOf,
   itemOf,
   NONE,
   registerBatch,
   reportedCheck,
-} from '../unit/registry/fixtures.ts';
+} from '../unit/core/registry/fixtures.ts';
 
-const declarations = new Map([...declarationsIn('src/model'), ...declarationsIn('src/registry')]);
+const declarations = new Map([
+  ...declarationsIn('src/shared/model'),
+  ...declarationsIn('src/core/registry'),
+]);
 
 /** The expected value: only lone surrogates change. */
 function wellFormed<T>(value: T): T {

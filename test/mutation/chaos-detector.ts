@@ -41,7 +41,7 @@ export async function runChaosDetector(
 
 async function runOnce({ faults, seconds }: ChaosDetector, directory: string, seed: number) {
   using temp = tempDir(`mutant-${seed}`);
-  const main = join(directory, 'build', 'src', 'cli', 'main.js');
+  const main = join(directory, 'build', 'cli', 'main.js');
   const args = ['--main', main, '--faults', faults.join(), '--minutes', String(seconds / 60)];
   args.push('--seed', String(seed), '--keep', temp.path, '--json');
   const options = { cwd: directory, limitMs: LIMIT_MS };

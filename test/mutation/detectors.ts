@@ -68,7 +68,7 @@ interface ScheduleReport {
 }
 
 async function runSchedules(directory: string, { seed, tries }: Limits): Promise<Outcome> {
-  const runner = join('build/test/unit/raft/schedules/run.js');
+  const runner = join('build/test/unit/core/raft/schedules/run.js');
   const args = [runner, '--json', '--count', String(tries), '--seed', String(seed)];
   const options = { cwd: directory, limitMs: LIMIT_MS };
   const finished = await start(process.execPath, args, options);

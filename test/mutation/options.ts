@@ -1,6 +1,6 @@
 // Command-line options of `npm run suite -- mutants`.
 import { Command, Option } from 'commander';
-import { integerArg } from '../../src/cli/options/client-options.ts';
+import { integerArg } from '../../src/programs/cli/options/client-options.ts';
 import { parseUsage } from '../support/usage.ts';
 import { type Detector, detectorKinds } from './mutant.ts';
 

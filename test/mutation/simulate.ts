@@ -1,7 +1,7 @@
 // Runs seeds or one scenario against the sources next to this file, and prints the findings as JSON
 // lines. `npm run suite -- mutants` starts it in a mutated copy of the build.
 import { parseArgs } from 'node:util';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import type { Violation } from '../support/checkers/history.ts';
 import { drawGuardedPlan, drawCampaignPlan, withDefinitions } from '../sim/plan/plan.ts';
 import { runPlan } from '../sim/run-plan.ts';

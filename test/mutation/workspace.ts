@@ -38,16 +38,17 @@ export async function openWorkspace(root: string): Promise<Workspace> {
   copySources(workspace, base, root);
   const problem = await compile(workspace, base, { include: ['src', 'test'] });
   if (problem !== undefined) throw new Error(`the sources do not compile: ${problem}`);
-  addThreadEntries(base);
+  addEntryPoints(base);
   return workspace;
 }
 
-/** A node looks for its threads where the bundler puts them. Mutants are compiled, not bundled. */
-function addThreadEntries(base: string): void {
-  const directory = join(base, 'build', 'src', 'cli', 'server');
-  mkdirSync(directory, { recursive: true });
-  for (const file of ['check-thread.js', 'dns-thread.js']) {
-    writeFileSync(join(directory, file), `import '../../server/${file}';\n`);
+/** A node looks for its entry points where the bundler puts them. Mutants are only compiled. */
+function addEntryPoints(base: string): void {
+  const directory = join(base, 'build', 'cli');
+  mkdirSync(join(directory, 'server'), { recursive: true });
+  writeFileSync(join(directory, 'main.js'), "import '../src/programs/cli/main.js';\n");
+  for (const file of ['server/check-thread.js', 'server/dns-thread.js']) {
+    writeFileSync(join(directory, file), `import '../../src/programs/${file}';\n`);
   }
 }
 

@@ -85,7 +85,7 @@ describe('the documents', () => {
       2,
     );
     expect(brokenLinks('docs/a.md', '[x](glossary.md) [y](../README.md#install)')).toEqual([]);
-    expect(missingFiles('docs/a.md', '`node/lost.ts`, `node/runtime/inputs.ts`')).toEqual([
+    expect(missingFiles('docs/a.md', '`node/lost.ts`, `core/node/runtime/inputs.ts`')).toEqual([
       'docs/a.md: node/lost.ts',
     ]);
     expect(unlistedSuites(['fuzz', 'sim'], '`npm run sim -- --seed 7`')).toEqual(['fuzz']);

@@ -1,6 +1,6 @@
 // Tests that run in parallel must get distinct ports.
 import { expect, test, vi } from 'vitest';
-import { highestPort } from '../../src/cli/dev/plan.ts';
+import { highestPort } from '../../src/programs/cli/dev/plan.ts';
 import { freeBasePort, freePorts } from '../support/free-ports.ts';
 
 /** Loads a separate copy of the module, as another test file would. */

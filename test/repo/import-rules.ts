@@ -1,98 +1,80 @@
-// Dependency rules: which folders of src may import each other (ARCHITECTURE.md), and which
-// packages each may use.
+// Dependency rules: which layers and folders of src may import each other
+// (docs/internals/source-layout.md), and which packages each folder may use.
 import { posix } from 'node:path';
 import type { Finding, SourceFile } from './source-tree.ts';
 
-/** The other folders that each folder of src may import. Every folder must be listed. */
-export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
-  lib: [],
-  raft: ['lib'],
-  registry: ['lib'],
-  input: ['schema', 'lib'],
-  config: ['input', 'net/tls', 'lib'],
-  telemetry: ['lib'],
-  schema: ['lib'],
-  model: ['schema', 'lib'],
-  'net/http2': [],
-  'net/grpc': ['net/http2', 'lib'],
-  'net/tls': ['lib'],
-  'net/listener': ['net/tls', 'ports', 'telemetry', 'lib'],
-  ports: ['raft', 'registry', 'lib'],
-  node: ['ports', 'raft', 'registry', 'lib'],
-  storage: ['ports', 'raft', 'registry', 'lib'],
-  transport: ['ports', 'raft', 'registry', 'net/grpc', 'net/http2', 'net/tls', 'telemetry', 'lib'],
-  probes: ['ports', 'registry', 'net/grpc', 'lib'],
-  // Runs in browsers, so its type check rejects the modules of lib that need Node.
-  console: ['schema', 'lib'],
-  explain: ['registry', 'lib'],
-  consul: ['input', 'schema', 'registry', 'lib'],
-  api: [
-    'consul',
-    'ports',
-    'explain',
-    'raft',
-    'registry',
-    'schema',
-    'net/grpc',
-    'net/listener',
-    'net/tls',
-    'config',
-    'input',
-    'telemetry',
-    'lib',
-  ],
-  client: ['schema', 'net/tls', 'lib'],
-  // The SDK's in-memory test registry reuses the real state machine.
-  'client/testing': ['client', 'explain', 'registry', 'schema', 'lib'],
-  proxy: ['client', 'schema', 'lib'],
-  agent: ['consul', 'client', 'ports', 'registry', 'schema', 'config', 'input', 'lib'],
-  mirror: ['consul', 'client', 'schema', 'lib'],
-  server: [
-    'api',
-    'transport',
-    'storage',
-    'probes',
-    'node',
-    'ports',
-    'registry',
-    'client',
-    'net/listener',
-    'net/tls',
-    'config',
-    'telemetry',
-    'lib',
-  ],
-  cli: [
-    'consul',
-    'server',
-    'proxy',
-    'mirror',
-    'agent',
-    'probes',
-    'storage',
-    'registry',
-    'client',
-    'schema',
-    'net/tls',
-    'config',
-    'input',
-    'telemetry',
-    'lib',
-  ],
+/** The folders directly in src, with their height. A layer may import only lower layers. */
+export const LAYERS: Readonly<Record<string, number>> = {
+  programs: 4,
+  integrations: 3,
+  api: 2,
+  client: 2,
+  core: 1,
+  shared: 0,
 };
 
-/** Every other folder may import src/model. */
+/** The only imports between integrations. */
+const INTEGRATION_IMPORTS: Readonly<Record<string, string>> = {
+  consul: 'mirror',
+  kubernetes: 'mirror',
+  dns: 'consul',
+};
+
+/** The other folders, by name, that each folder of src may import. Every folder must be listed. */
+export const FOLDERS: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
+  Object.entries({
+    'programs/cli': `server proxy agent consul/format consul/mirror kubernetes mirror client probes
+      storage registry schema net/tls config input telemetry lib`,
+    'programs/server': `consul consul/api dns xds api client transport storage probes node ports
+      registry net/tls config telemetry lib`,
+    'programs/agent': 'consul/format client ports registry schema config input lib',
+    'programs/proxy': 'client schema lib',
+    // Runs in browsers, so its type check rejects the modules of lib that need Node.
+    'programs/console': 'schema lib',
+    'integrations/consul': 'consul/api consul/format api ports registry lib',
+    'integrations/consul/format': 'registry input lib',
+    'integrations/consul/api': 'consul/format api ports registry config input lib',
+    'integrations/consul/mirror': 'consul/format mirror client schema lib',
+    'integrations/dns': 'consul/api consul/format api ports registry config lib',
+    'integrations/xds': 'api ports registry schema net/grpc telemetry lib',
+    'integrations/kubernetes': 'mirror client schema lib',
+    'integrations/mirror': 'client schema lib',
+    api: 'ports explain registry schema net/grpc net/tls config input telemetry lib',
+    client: 'schema net/tls lib',
+    // The SDK's in-memory test registry reuses the real state machine.
+    'client/testing': 'client explain registry schema lib',
+    'core/raft': 'lib',
+    'core/registry': 'lib',
+    'core/ports': 'raft registry lib',
+    'core/node': 'ports raft registry lib',
+    'core/storage': 'ports raft registry lib',
+    'core/transport': 'ports raft registry net/grpc net/http2 net/tls telemetry lib',
+    'core/probes': 'ports registry net/grpc lib',
+    'core/explain': 'registry lib',
+    'shared/lib': '',
+    'shared/schema': 'lib',
+    'shared/model': 'schema lib',
+    'shared/input': 'schema lib',
+    'shared/config': 'input net/tls lib',
+    'shared/telemetry': 'lib',
+    'shared/net/http2': '',
+    'shared/net/grpc': 'net/http2 lib',
+    'shared/net/tls': 'lib',
+  }).map(([folder, names]) => [folder, names.match(/\S+/g) ?? []]),
+);
+
+/** Every other folder may import `model`. */
 const BELOW_MODEL: ReadonlySet<string> = new Set(['lib', 'schema', 'raft']);
 
-/** The subfolders of src/node, lowest first. Each may import only those before it. */
-const NODE_LAYERS = `runtime peers requests state leases watches history drains checks members
-  snapshots disk loop status lifecycle`.split(/\s+/);
-
-/** The assembly and the node itself, directly in src/node, are above all layers. */
-function layerOf(path: string): number {
-  const subfolder = /^src\/node\/([^/]+)\//.exec(path)?.[1];
-  return subfolder === undefined ? NODE_LAYERS.length : NODE_LAYERS.indexOf(subfolder);
-}
+/**
+ * Subfolders in order, lowest first. Each may import only those before it, and not those that it is
+ * joined to by `|`. `.` stands for the files directly in the folder.
+ */
+const SUBFOLDER_ORDER: Readonly<Record<string, string>> = {
+  'core/node': `runtime peers requests state leases watches history drains checks members snapshots
+    disk loop status lifecycle .`,
+  api: 'listener auth validation handlers . grpc|http',
+};
 
 /** The folders that may use each package. Unlisted packages may not be used in src. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
@@ -107,25 +89,58 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'eventsource-parser': ['console'],
   'fastest-levenshtein': ['lib'],
   fastify: ['api'],
-  'ipaddr.js': ['api'],
+  'ipaddr.js': ['dns'],
   'lossless-json': ['input'],
   'modern-tar': ['cli'],
   msgpackr: ['lib', 'ports'],
   preact: ['console'],
   uplot: ['console'],
   'prom-client': ['api', 'proxy'],
-  pino: ['telemetry', 'ports', 'storage', 'transport', 'api'],
+  pino: ['telemetry', 'ports', 'storage', 'transport', 'api', 'dns'],
   'pino-pretty': ['telemetry'],
-  protobufjs: ['registry', 'schema', 'api', 'client/testing'],
-  re2js: ['consul'],
+  protobufjs: ['registry', 'schema', 'api', 'xds', 'client/testing'],
+  re2js: ['consul/format'],
   'string-width': ['cli'],
   undici: ['proxy'],
   yaml: ['input', 'cli'],
-  zod: ['config', 'api'],
+  zod: ['config', 'api', 'consul/api'],
 };
 
+/** A folder's path without its layer: `raft` for `core/raft`. The SDK's folders keep theirs. */
+const nameOf = (folder: string): string =>
+  folder.replace(/^(?:programs|integrations|core|shared)\//, '');
+
+const LONGEST_FIRST = Object.keys(FOLDERS).toSorted((a, b) => b.length - a.length);
+
 const folderOf = (path: string): string | undefined =>
-  /^src\/(client\/testing|net\/[^/]+|[^/]+)\//.exec(path)?.[1];
+  LONGEST_FIRST.find((folder) => path.startsWith(`src/${folder}/`));
+
+const ranksOf = (folder: string): readonly (readonly string[])[] =>
+  SUBFOLDER_ORDER[folder]?.split(/\s+/).map((rank) => rank.split('|')) ?? [];
+
+const subfolderOf = (path: string, folder: string): string =>
+  posix.dirname(posix.relative(`src/${folder}`, path)).replace(/\/.*/, '');
+
+/** The path prefixes that these rules name. A name that is no folder is returned as it is. */
+export const IMPORT_RULE_PREFIXES: readonly string[] = [
+  ...[...Object.keys(LAYERS), ...Object.keys(FOLDERS)].map((folder) => `src/${folder}/`),
+  ...Object.keys(SUBFOLDER_ORDER).flatMap((folder) =>
+    ranksOf(folder)
+      .flat()
+      .map((subfolder) => posix.join('src', folder, subfolder, '/')),
+  ),
+  ...[
+    Object.values(FOLDERS),
+    Object.values(PACKAGES),
+    Object.entries(INTEGRATION_IMPORTS),
+    [...BELOW_MODEL],
+  ]
+    .flat(2)
+    .map((name) => {
+      const folder = LONGEST_FIRST.find((one) => nameOf(one) === name);
+      return folder === undefined ? name : `src/${folder}/`;
+    }),
+];
 
 /** The package name of a bare specifier: `a` for `a/b.js`, `@a/b` for `@a/b/c.js`. */
 const packageOf = (specifier: string): string =>
@@ -139,7 +154,7 @@ export function checkImports(files: readonly SourceFile[]): readonly Finding[] {
     .filter((file) => file.path.startsWith('src/'))
     .flatMap((file) => {
       const from = folderOf(file.path);
-      if (from === undefined || FOLDERS[from] === undefined) {
+      if (from === undefined || (from in SUBFOLDER_ORDER && rankOf(file.path, from) < 0)) {
         return [finding(file.path, 1, 'the folder is not in the dependency rules')];
       }
       return file.imports.flatMap(({ specifier, line }) => {
@@ -149,24 +164,52 @@ export function checkImports(files: readonly SourceFile[]): readonly Finding[] {
     });
 }
 
+const rankOf = (path: string, folder: string): number =>
+  ranksOf(folder).findIndex((rank) => rank.includes(subfolderOf(path, folder)));
+
 function importProblem(path: string, from: string, specifier: string): string | undefined {
   if (specifier.startsWith('node:')) return undefined;
   if (!specifier.startsWith('.')) {
     const name = packageOf(specifier);
-    const allowed = PACKAGES[name]?.includes(from) ?? false;
-    return allowed ? undefined : `${from} may not use the package ${name}`;
+    const allowed = PACKAGES[name]?.includes(nameOf(from)) ?? false;
+    return allowed ? undefined : `${nameOf(from)} may not use the package ${name}`;
   }
   if (!/\.tsx?$/.test(specifier)) return `${specifier} does not end in .ts`;
   const target = posix.join(posix.dirname(path), specifier);
   if (target === `src/${from}/index.ts`) return 'a folder may not import its own index.ts';
   const to = folderOf(target);
   if (to === undefined) return `${specifier} is outside the folders of src`;
-  if (from === 'node' && to === 'node' && layerOf(target) > layerOf(path)) {
-    return `${specifier} is in a higher layer of src/node`;
+  if (to === from) return orderProblem(from, path, target);
+  return layerProblem(from, to) ?? folderProblem(from, to);
+}
+
+function orderProblem(folder: string, path: string, target: string): string | undefined {
+  if (!(folder in SUBFOLDER_ORDER)) return undefined;
+  const [from, to] = [subfolderOf(path, folder), subfolderOf(target, folder)];
+  if (from === to || rankOf(target, folder) < rankOf(path, folder)) return undefined;
+  return `in src/${folder}, ${to} is not below ${from}`;
+}
+
+/** These rules hold whatever FOLDERS allows. */
+function layerProblem(from: string, to: string): string | undefined {
+  const [fromLayer = '', fromPart = ''] = from.split('/');
+  const [toLayer = '', toPart] = to.split('/');
+  if (fromLayer === 'integrations' && toLayer === fromLayer) {
+    const allowed = toPart === fromPart || toPart === INTEGRATION_IMPORTS[fromPart];
+    return allowed ? undefined : `the integration ${fromPart} may not import ${toPart}`;
   }
-  if (to === 'model' && !BELOW_MODEL.has(from)) return undefined;
-  const allowed = to === from || (FOLDERS[from]?.includes(to) ?? false);
-  return allowed ? undefined : `${from} may not import ${to}`;
+  if (toLayer === fromLayer) return undefined;
+  const isBelow = (LAYERS[toLayer] ?? Infinity) < (LAYERS[fromLayer] ?? 0);
+  if (!isBelow) return `the layer ${fromLayer} may not import the layer ${toLayer}`;
+  return from === 'client' && toLayer === 'core'
+    ? 'only client/testing may import core'
+    : undefined;
+}
+
+function folderProblem(from: string, to: string): string | undefined {
+  if (nameOf(to) === 'model' && !BELOW_MODEL.has(nameOf(from))) return undefined;
+  const allowed = FOLDERS[from]?.includes(nameOf(to)) ?? false;
+  return allowed ? undefined : `${nameOf(from)} may not import ${nameOf(to)}`;
 }
 
 function finding(path: string, line: number, problem: string): Finding {

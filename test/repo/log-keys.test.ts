@@ -2,7 +2,13 @@
 // log collectors keep only one of them.
 import { expect, test } from 'vitest';
 import { repositoryRoot } from '../support/repository-root.ts';
-import { readSourceTree, type SourceFile, type SyntaxNode, walk } from './source-tree.ts';
+import {
+  readSourceTree,
+  type SourceFile,
+  type SyntaxNode,
+  unmatchedPrefixes,
+  walk,
+} from './source-tree.ts';
 
 /**
  * Includes the binding of componentLogger. `pid` and `hostname` are allowed: the logger has no
@@ -11,7 +17,7 @@ import { readSourceTree, type SourceFile, type SyntaxNode, walk } from './source
 const RESERVED = new Set(['level', 'time', 'msg', 'component']);
 const LOG_CALL = /\b(?:trace|debug|info|warn|error|fatal|child)$/;
 /** These files use their own log format or define the reserved keys. */
-const OTHER_WRITERS = /^src\/(?:client\/|cli\/proxy\/|telemetry\/logger)/;
+const OTHER_WRITERS = ['src/client/', 'src/programs/cli/proxy/', 'src/shared/telemetry/logger.ts'];
 
 const childrenOf = (node: SyntaxNode, field: string): readonly SyntaxNode[] =>
   [node[field] ?? []].flat() as SyntaxNode[];
@@ -45,8 +51,10 @@ function eventsIn(file: SourceFile): readonly { where: string; keys: readonly st
 }
 
 test('no log event repeats a key that the logger writes', () => {
-  const events = readSourceTree(repositoryRoot(), ['src'])
-    .filter(({ path }) => !OTHER_WRITERS.test(path))
+  const files = readSourceTree(repositoryRoot(), ['src']);
+  expect(unmatchedPrefixes(files, OTHER_WRITERS)).toEqual([]);
+  const events = files
+    .filter(({ path }) => !OTHER_WRITERS.some((prefix) => path.startsWith(prefix)))
     .flatMap(eventsIn);
   expect(events.length).toBeGreaterThan(80);
   expect(events.filter(({ keys }) => keys.some((key) => RESERVED.has(key)))).toEqual([]);

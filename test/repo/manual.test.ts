@@ -4,8 +4,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { EXIT } from '../../src/lib/exit-codes.ts';
-import { runProgram } from '../../src/cli/program.ts';
+import { EXIT } from '../../src/shared/lib/exit-codes.ts';
+import { runProgram } from '../../src/programs/cli/program.ts';
 import { FakeContext } from '../support/cli-context.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
@@ -106,7 +106,7 @@ const runbookTests = readRunbookTests();
 
 /** The program's source, with strings concatenated across lines joined. */
 const source = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith('.ts') && !name.startsWith(join('schema', 'gen')))
+  .filter((name) => name.endsWith('.ts') && !name.startsWith(join('shared', 'schema', 'gen')))
   .map((name) => readFileSync(join(root, 'src', name), 'utf8'))
   .join('\n')
   .replaceAll(/'\s*\+\s*'/g, '');

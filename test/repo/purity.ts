@@ -3,13 +3,13 @@
 // loop.
 import { type Finding, type SourceFile, type SyntaxNode, walk } from './source-tree.ts';
 
-const PURE_FOLDERS = ['src/raft/', 'src/registry/'];
-
 /** The allowed packages, which only compute. All others, including node: modules, are rejected. */
 const PURE_PACKAGES: Readonly<Record<string, readonly string[]>> = {
-  'src/raft/': [],
-  'src/registry/': ['protobufjs/minimal.js'],
+  'src/core/raft/': [],
+  'src/core/registry/': ['protobufjs/minimal.js'],
 };
+
+export const PURE_FOLDERS = Object.keys(PURE_PACKAGES);
 
 /** Impure globals, banned both as values and as types. */
 const IMPURE_NAMES = new Set([

@@ -1,13 +1,13 @@
 // Runs the repository's own lint rules, so that a forbidden import, an impure core or an oversized
 // file fails the build.
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { minVersion, satisfies } from 'semver';
 import { describe, expect, test } from 'vitest';
-import { checkStyle } from './style-rules.ts';
-import { checkImports, FOLDERS } from './import-rules.ts';
-import { checkPurity } from './purity.ts';
-import { describeFinding, readSourceTree } from './source-tree.ts';
+import { checkStyle, STYLE_RULE_PREFIXES } from './style-rules.ts';
+import { checkImports, FOLDERS, IMPORT_RULE_PREFIXES, LAYERS } from './import-rules.ts';
+import { checkPurity, PURE_FOLDERS } from './purity.ts';
+import { describeFinding, readSourceTree, unmatchedPrefixes } from './source-tree.ts';
 
 interface LockedPackage {
   readonly engines?: { readonly node?: string };
@@ -19,17 +19,26 @@ const files = readSourceTree(root);
 describe('this repository', () => {
   test('was read completely: the contract files are present', () => {
     const paths = files.map((file) => file.path);
-    expect(paths).toContain('src/raft/types.ts');
-    expect(paths).toContain('src/ports/ports.ts');
+    expect(paths).toContain('src/core/raft/types.ts');
+    expect(paths).toContain('src/core/ports/ports.ts');
     expect(paths.length).toBeGreaterThan(25);
+  });
+
+  test.for(['src', 'test/unit'])('%s contains only the six layers', (folder) => {
+    expect(readdirSync(join(root, folder)).toSorted()).toEqual(Object.keys(LAYERS).toSorted());
+  });
+
+  test('every path in a rule matches a file', () => {
+    const prefixes = [...IMPORT_RULE_PREFIXES, ...STYLE_RULE_PREFIXES, ...PURE_FOLDERS];
+    expect(unmatchedPrefixes(files, [...prefixes, 'src/raft/'])).toEqual(['src/raft/']);
   });
 
   test('imports follow the dependency rules', () => {
     expect(checkImports(files).map(describeFinding)).toEqual([]);
   });
 
-  test('ARCHITECTURE.md lists the same dependency rules', () => {
-    const text = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8');
+  test('docs/internals/source-layout.md lists the same dependency rules', () => {
+    const text = readFileSync(join(root, 'docs/internals/source-layout.md'), 'utf8');
     const rows = text.matchAll(/^\| `src\/([\w/]+)` \|.*\| ?([^|]*) \|$/gm);
     const documented = [...rows].map(([, folder = '', names = '']) => [
       folder,

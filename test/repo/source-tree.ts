@@ -43,7 +43,7 @@ export interface Finding {
 
 /** The source folders, excluding generated and built code. */
 const CODE_FOLDERS = ['src', 'test', 'bench', 'cluster'];
-const GENERATED = ['src/schema/gen/', 'node_modules/'];
+const GENERATED = ['src/shared/schema/gen/', 'node_modules/'];
 
 /** Parses every .ts and .tsx file of the tree, sorted by path. Throws when one does not parse. */
 export function readSourceTree(root: string, folders = CODE_FOLDERS): readonly SourceFile[] {
@@ -137,6 +137,13 @@ export function walk(
 function isSyntaxNode(value: unknown): value is SyntaxNode {
   return typeof value === 'object' && value !== null && 'type' in value && 'start' in value;
 }
+
+/** The prefixes that match no file. A rule with such a prefix would check nothing. */
+export const unmatchedPrefixes = (
+  files: readonly SourceFile[],
+  prefixes: readonly string[],
+): readonly string[] =>
+  [...new Set(prefixes)].filter((prefix) => !files.some(({ path }) => path.startsWith(prefix)));
 
 /** Formats a finding as one line. */
 export function describeFinding(finding: Finding): string {

@@ -12,19 +12,22 @@ const VAGUE_WORDS = new Set(
 const KEBAB_CASE = /^[a-z0-9]+(-[a-z0-9]+)*$/;
 
 /** Only the I/O layers may use the event emitters of Node's streams. */
-const EMITTER_FOLDERS = ['src/api/', 'src/transport/', 'src/client/adapters/'];
+const EMITTER_FOLDERS = ['src/api/', 'src/core/transport/', 'src/client/adapters/'];
 
 /**
  * The entry points of the program and the SDK. Only they read the environment, arguments, clock and
  * randomness, and inject them elsewhere.
  */
-const ENTRY_POINTS = ['src/cli/', 'src/client/core/process.ts'];
+const ENTRY_POINTS = ['src/programs/cli/', 'src/client/core/process.ts'];
 
 /**
  * Modules that must use an injected Clock. The APIs and the client compute gRPC deadlines from the
  * wall clock.
  */
-const CLOCKLESS_FOLDERS = ['src/node/', 'src/ports/'];
+const CLOCKLESS_FOLDERS = ['src/core/node/', 'src/core/ports/'];
+
+/** The path prefixes that these rules name. */
+export const STYLE_RULE_PREFIXES = [...EMITTER_FOLDERS, ...ENTRY_POINTS, ...CLOCKLESS_FOLDERS];
 
 export function checkStyle(files: readonly SourceFile[]): readonly Finding[] {
   return files.flatMap((file) => [

@@ -1,7 +1,7 @@
 // Runs one plan through its phases: faults, healing, convergence and checking.
-import type { RegistryNode } from '../../src/ports/registry-node.ts';
-import { entryCommand } from '../../src/ports/entry-content.ts';
-import { levelOfCommand, requiredLevel } from '../../src/registry/commands/command-table.ts';
+import type { RegistryNode } from '../../src/core/ports/registry-node.ts';
+import { entryCommand } from '../../src/core/ports/entry-content.ts';
+import { levelOfCommand, requiredLevel } from '../../src/core/registry/commands/command-table.ts';
 import { checkAccess } from '../support/checkers/access-checker.ts';
 import { checkAvailability, type Successes } from '../support/checkers/availability-checker.ts';
 import { checkHistory } from '../support/checkers/check-history.ts';

@@ -2,7 +2,7 @@
 // - Replay one seed: npm run sim -- --seed N [--trace] [--shrink]
 // - Run seeds for a time: npm run sim -- --minutes N
 import { Command } from 'commander';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { runCampaign, speed, referenceSpeed } from './campaign.ts';
 import {
   drawGuardedPlan,

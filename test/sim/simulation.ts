@@ -1,8 +1,8 @@
 // The simulation environment of one plan: machines, network, clients and faults on one timeline,
 // with the invariant checkers.
-import { assert, defined } from '../../src/lib/assert.ts';
-import { raftDefaults } from '../../src/raft/index.ts';
-import { type Random, seededRandom } from '../../src/lib/random.ts';
+import { assert, defined } from '../../src/shared/lib/assert.ts';
+import { raftDefaults } from '../../src/core/raft/index.ts';
+import { type Random, seededRandom } from '../../src/shared/lib/random.ts';
 import { AddressLedger } from './ledgers/addresses.ts';
 import type { Violation } from '../support/checkers/history.ts';
 import { InstanceFixture } from '../support/instance-fixture.ts';
@@ -13,7 +13,7 @@ import { SimApi } from './clients/sim-api.ts';
 import { Faults } from './faults/faults.ts';
 import { RaftLedger } from './ledgers/ledger.ts';
 import { Machine } from './machines/machine.ts';
-import type { Member, MemberIdentity } from '../../src/ports/peer-protocol.ts';
+import type { Member, MemberIdentity } from '../../src/core/ports/peer-protocol.ts';
 import { requestJoin } from './clients/joiner.ts';
 import { Operator } from './clients/operator.ts';
 import { SimNetwork } from './network/network.ts';

@@ -1,6 +1,6 @@
 // A peer frame of a chosen size, for tests of transports and queues.
-import { logIndex, term } from '../../src/lib/ids.ts';
-import type { PeerFrame } from '../../src/ports/peer-protocol.ts';
+import { logIndex, term } from '../../src/shared/lib/ids.ts';
+import type { PeerFrame } from '../../src/core/ports/peer-protocol.ts';
 
 /** An AppendEntries message with one entry. */
 export const appendEntriesWith = (payload: Uint8Array, index = 1): PeerFrame => ({

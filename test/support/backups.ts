@@ -1,14 +1,14 @@
 // Builds backups without a node, from a registry with instances and deduplication entries.
-import { logIndex, nodeId, term } from '../../src/lib/ids.ts';
-import { BackupEncoder } from '../../src/ports/backup-stream.ts';
-import { bootstrapRecord, encodeClusterRecord } from '../../src/ports/cluster-record.ts';
+import { logIndex, nodeId, term } from '../../src/shared/lib/ids.ts';
+import { BackupEncoder } from '../../src/core/ports/backup-stream.ts';
+import { bootstrapRecord, encodeClusterRecord } from '../../src/core/ports/cluster-record.ts';
 import {
   createRegistry,
   decodeCommand,
   type RegistryMeta,
   registryDefaults,
   type StoredRecord,
-} from '../../src/registry/index.ts';
+} from '../../src/core/registry/index.ts';
 import { entriesOf } from './data-dirs.ts';
 
 export interface BackupContent {

@@ -1,5 +1,5 @@
 // Builds the `Caller` that a listener passes to its handlers for a request with a token.
-import type { Caller } from '../../src/api/handlers/caller.ts';
+import type { Caller } from '../../src/api/auth/caller.ts';
 import { Credentials } from '../../src/api/auth/credentials.ts';
 
 export const callerWith = (token: string): Caller => ({

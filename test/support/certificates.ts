@@ -15,10 +15,14 @@ import {
   type CertificateAuthority,
   issueCertificate,
   createCa,
-} from '../../src/net/tls/certificate.ts';
-import { clusterUri, type CertificateSubject, spiffeIdOf } from '../../src/net/tls/subject.ts';
-import type { NodeTls } from '../../src/net/tls/acceptor.ts';
-import { type TlsEvents, TlsFiles } from '../../src/net/tls/tls-files.ts';
+} from '../../src/shared/net/tls/certificate.ts';
+import {
+  clusterUri,
+  type CertificateSubject,
+  spiffeIdOf,
+} from '../../src/shared/net/tls/subject.ts';
+import type { NodeTls } from '../../src/shared/net/tls/acceptor.ts';
+import { type TlsEvents, TlsFiles } from '../../src/shared/net/tls/tls-files.ts';
 
 const HOUR_MS = 3_600_000;
 

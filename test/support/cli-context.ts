@@ -2,10 +2,14 @@
 import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import type { ClientRuntime } from '../../src/client/index.ts';
-import type { CliContext } from '../../src/cli/context.ts';
-import type { HandledSignal, ProgramHost, RunningProgram } from '../../src/cli/run/program-host.ts';
-import type { Screen, ScreenEvents } from '../../src/cli/top/screen.ts';
-import { deferred } from '../../src/lib/deferred.ts';
+import type { CliContext } from '../../src/programs/cli/context.ts';
+import type {
+  HandledSignal,
+  ProgramHost,
+  RunningProgram,
+} from '../../src/programs/cli/run/program-host.ts';
+import type { Screen, ScreenEvents } from '../../src/programs/cli/top/screen.ts';
+import { deferred } from '../../src/shared/lib/deferred.ts';
 
 /** Monotonic time moves only by sleeping; wall time is real, because gRPC deadlines are. */
 export class FakeRuntime implements ClientRuntime {

@@ -1,5 +1,5 @@
 // Runs CLI command lines, standalone or against a scripted registry.
-import { runProgram } from '../../src/cli/program.ts';
+import { runProgram } from '../../src/programs/cli/program.ts';
 import { FakeContext } from './cli-context.ts';
 import { type Reply, type RecordedCall, ScriptedRegistry } from './scripted-registry.ts';
 

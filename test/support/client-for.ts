@@ -1,6 +1,6 @@
 // The SDK's low-level client on the system's clock.
 import { RegistryClient } from '../../src/client/core/registry-client.ts';
-import { systemRuntime } from '../../src/server/system-clock.ts';
+import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { closing } from './disposable.ts';
 
 type Options = Partial<ConstructorParameters<typeof RegistryClient>[0]>;

@@ -2,7 +2,7 @@
 // crash would leave it and as a power cut would (without unsynced data and directory entries).
 import { cp, mkdtemp, readdir, rm, stat, truncate } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { stateFiles, type StateFiles } from '../../src/storage/state/state-files.ts';
+import { stateFiles, type StateFiles } from '../../src/core/storage/state/state-files.ts';
 
 export interface CrashCopy {
   /** For example `before rename state.incoming`, with the suffix `, power` for a power cut. */

@@ -2,9 +2,9 @@
 // and a state store that lags behind it.
 import { cpSync, mkdtempSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { logIndex, nodeId, term, type LogIndex } from '../../src/lib/ids.ts';
-import { bootstrapRecord, encodeClusterRecord } from '../../src/ports/cluster-record.ts';
-import type { LogEntry, CompactionPoint } from '../../src/raft/index.ts';
+import { logIndex, nodeId, term, type LogIndex } from '../../src/shared/lib/ids.ts';
+import { bootstrapRecord, encodeClusterRecord } from '../../src/core/ports/cluster-record.ts';
+import type { LogEntry, CompactionPoint } from '../../src/core/raft/index.ts';
 import {
   type Command,
   type CommandBody,
@@ -13,11 +13,11 @@ import {
   encodeCommand,
   stateHasher,
   registryDefaults,
-} from '../../src/registry/index.ts';
-import { type DataDir, openDataDir } from '../../src/storage/data-dir/data-dir.ts';
-import { openStateStore } from '../../src/storage/state/state-store.ts';
-import { openWal } from '../../src/storage/wal/open-wal.ts';
-import { commandOf, deregister, register } from '../unit/registry/fixtures.ts';
+} from '../../src/core/registry/index.ts';
+import { type DataDir, openDataDir } from '../../src/core/storage/data-dir/data-dir.ts';
+import { openStateStore } from '../../src/core/storage/state/state-store.ts';
+import { openWal } from '../../src/core/storage/wal/open-wal.ts';
+import { commandOf, deregister, register } from '../unit/core/registry/fixtures.ts';
 
 export const options = { nodeId: 'n1', clusterId: 'rollcall' } as const;
 const segmentBytes = 1 << 17;

@@ -1,2 +1,2 @@
 // The documented default of every limit.
-export { defaultLimits } from '../../src/config/limits.ts';
+export { defaultLimits } from '../../src/shared/config/limits.ts';

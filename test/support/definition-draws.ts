@@ -1,6 +1,6 @@
 // Random service definitions, and the instance attributes that they select by. Shared by the
 // simulator and the chaos workload. Drafts are JSON, so that a plan can be saved.
-import type { Random } from '../../src/lib/random.ts';
+import type { Random } from '../../src/shared/lib/random.ts';
 import type { ModelDefinition, ModelSelector } from './checkers/definition-checker.ts';
 
 export interface SelectorDraft {

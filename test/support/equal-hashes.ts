@@ -1,6 +1,6 @@
 // Waits until nodes report the same state hash at the same applied index (G12).
-import { defined } from '../../src/lib/assert.ts';
-import type { StatusResponse__Output } from '../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
+import type { StatusResponse__Output } from '../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import { pollUntil } from './poll.ts';
 
 export interface QueriedNode {

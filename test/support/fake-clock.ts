@@ -1,5 +1,5 @@
 // A fake clock that moves only when a test advances it, running due timers in order.
-import type { Clock } from '../../src/ports/ports.ts';
+import type { Clock } from '../../src/core/ports/ports.ts';
 
 interface Timer {
   readonly dueMs: number;

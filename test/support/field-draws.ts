@@ -1,8 +1,11 @@
 // Draws a random instance from the field tables, so that a property test covers every new field.
-import { defined } from '../../src/lib/assert.ts';
-import { camelCase } from '../../src/lib/camel-case.ts';
-import { FIELDS_OF, KIND_NAMES } from '../../src/model/instance/check-fields.ts';
-import { INSTANCE_FIELDS, type InstanceBody } from '../../src/model/instance/instance-fields.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
+import { camelCase } from '../../src/shared/lib/camel-case.ts';
+import { FIELDS_OF, KIND_NAMES } from '../../src/shared/model/instance/check-fields.ts';
+import {
+  INSTANCE_FIELDS,
+  type InstanceBody,
+} from '../../src/shared/model/instance/instance-fields.ts';
 import { type DrawRules, pick } from './type-draws.ts';
 
 type Field = { readonly name: string; readonly type: string };

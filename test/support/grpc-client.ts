@@ -13,13 +13,13 @@ import {
   type ClientUnaryCall,
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
-import type { ProtoGrpcType as ClusterTypes } from '../../src/schema/gen/cluster.ts';
-import type { ProtoGrpcType as RegistryTypes } from '../../src/schema/gen/registry.ts';
-import type { ClusterClient } from '../../src/schema/gen/rollcall/v1/Cluster.ts';
-import type { DefinitionsClient } from '../../src/schema/gen/rollcall/v1/Definitions.ts';
-import type { RegistryClient } from '../../src/schema/gen/rollcall/v1/Registry.ts';
-import type { StatusResponse__Output } from '../../src/schema/gen/rollcall/v1/StatusResponse.ts';
-import type { ProtoGrpcType as RoutingTypes } from '../../src/schema/gen/routing.ts';
+import type { ProtoGrpcType as ClusterTypes } from '../../src/shared/schema/gen/cluster.ts';
+import type { ProtoGrpcType as RegistryTypes } from '../../src/shared/schema/gen/registry.ts';
+import type { ClusterClient } from '../../src/shared/schema/gen/rollcall/v1/Cluster.ts';
+import type { DefinitionsClient } from '../../src/shared/schema/gen/rollcall/v1/Definitions.ts';
+import type { RegistryClient } from '../../src/shared/schema/gen/rollcall/v1/Registry.ts';
+import type { StatusResponse__Output } from '../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { ProtoGrpcType as RoutingTypes } from '../../src/shared/schema/gen/routing.ts';
 import { clientTlsFiles, clientToken } from './client-credentials.ts';
 import { closing } from './disposable.ts';
 import { repositoryRoot } from './repository-root.ts';

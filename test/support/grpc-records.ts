@@ -1,6 +1,6 @@
 // Converts gRPC responses to the checkers' records: instances to text, watch messages to changes.
-import type { Instance__Output } from '../../src/schema/gen/rollcall/v1/Instance.ts';
-import type { WatchResponse__Output } from '../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import type { Instance__Output } from '../../src/shared/schema/gen/rollcall/v1/Instance.ts';
+import type { WatchResponse__Output } from '../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { ChangeRecord, WatchMessageRecord } from './checkers/history.ts';
 import { contentText, removeRecord, valueText } from './checkers/instance-text.ts';
 

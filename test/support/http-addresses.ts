@@ -1,5 +1,5 @@
 // Finds the HTTP addresses of a cluster's nodes, once every node knows all of them.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { pollUntil } from './poll.ts';
 import type { ProcessCluster } from './process-cluster.ts';
 

@@ -1,6 +1,6 @@
 // In-memory targets for active health checks, with their condition, reachability and a probe log.
-import type { Clock } from '../../src/ports/ports.ts';
-import type { Probe, ProbeOutcome, Prober } from '../../src/ports/prober.ts';
+import type { Clock } from '../../src/core/ports/ports.ts';
+import type { Probe, ProbeOutcome, Prober } from '../../src/core/ports/prober.ts';
 
 /**
  * A number is an HTTP status. `hangs` accepts connections but never responds, `gone` refuses them,

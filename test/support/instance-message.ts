@@ -1,5 +1,5 @@
 // A complete gRPC Instance message with defaults. Add new proto fields here.
-import type { Instance__Output } from '../../src/schema/gen/rollcall/v1/Instance.ts';
+import type { Instance__Output } from '../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 
 export const instanceMessage = (fields: Partial<Instance__Output> = {}): Instance__Output => ({
   namespace: 'default',

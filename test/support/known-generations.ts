@@ -1,5 +1,5 @@
 // Tracks the current and stale generations that clients know, for use in writes and heartbeats.
-import { type Revision, revision } from '../../src/lib/ids.ts';
+import { type Revision, revision } from '../../src/shared/lib/ids.ts';
 
 /** The generation that a write specifies: none, the newest known, or a replaced one. */
 export type GenerationChoice = 'any' | 'current' | 'stale';

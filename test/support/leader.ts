@@ -1,5 +1,5 @@
 // Finds a cluster's leader as reported by a majority of its nodes.
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import type { QueriedNode } from './equal-hashes.ts';
 import { pollUntil } from './poll.ts';
 

@@ -1,6 +1,6 @@
 // Finds the port of a server process's listener that was configured with port 0.
 import { readFileSync } from 'node:fs';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { pollUntil } from './poll.ts';
 
 /** The address that a listener was bound to, from the node's `ready` event. */

@@ -7,7 +7,7 @@ import {
   type LogIndex,
   type NodeId,
   type Term,
-} from '../../src/lib/ids.ts';
+} from '../../src/shared/lib/ids.ts';
 import {
   type Configuration,
   type HardState,
@@ -15,7 +15,7 @@ import {
   type CompactionPoint,
   type PersistBatch,
   UNCOMPACTED,
-} from '../../src/raft/index.ts';
+} from '../../src/core/raft/index.ts';
 
 /** The parts of a batch that a test specifies; the rest is derived from the log. */
 export interface BatchPlan {

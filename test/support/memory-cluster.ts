@@ -1,21 +1,21 @@
 // An in-process cluster of real nodes with fake time and in-memory disks and network. Nodes can be
 // killed, paused, partitioned, wiped and restarted from their disks.
 import { pino } from 'pino';
-import { defined } from '../../src/lib/assert.ts';
-import { type NodeId, nodeId, revision } from '../../src/lib/ids.ts';
-import { RegistryError } from '../../src/model/registry-error.ts';
-import { autopilotWith } from '../../src/node/members/autopilot.ts';
-import { createNode } from '../../src/node/node.ts';
-import { planLogLoss } from '../../src/ports/lost-log.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
+import { type NodeId, nodeId, revision } from '../../src/shared/lib/ids.ts';
+import { RegistryError } from '../../src/shared/model/registry-error.ts';
+import { autopilotWith } from '../../src/core/node/members/autopilot.ts';
+import { createNode } from '../../src/core/node/node.ts';
+import { planLogLoss } from '../../src/core/ports/lost-log.ts';
 import type {
   Hello,
   LostLog,
   Member,
   MemberChange,
   MemberIdentity,
-} from '../../src/ports/peer-protocol.ts';
-import type { Clock } from '../../src/ports/ports.ts';
-import type { Prober } from '../../src/ports/prober.ts';
+} from '../../src/core/ports/peer-protocol.ts';
+import type { Clock } from '../../src/core/ports/ports.ts';
+import type { Prober } from '../../src/core/ports/prober.ts';
 import type {
   AutopilotOptions,
   ConnectResult,
@@ -25,8 +25,8 @@ import type {
   ReadOptions,
   RegistryNode,
   RetentionLimits,
-} from '../../src/ports/registry-node.ts';
-import type { ApplyResult, CommandBody } from '../../src/registry/index.ts';
+} from '../../src/core/ports/registry-node.ts';
+import type { ApplyResult, CommandBody } from '../../src/core/registry/index.ts';
 import { FakeClock, PausableClock } from './fake-clock.ts';
 import {
   emptyMemoryLog,

@@ -1,6 +1,6 @@
 // An in-memory WalFiles that separates written from durable data, so that a test can simulate power
 // cuts and torn writes, and fail or count any call.
-import type { WalFile, WalFileMode, WalFiles } from '../../src/storage/wal/wal-files.ts';
+import type { WalFile, WalFileMode, WalFiles } from '../../src/core/storage/wal/wal-files.ts';
 
 interface Content {
   /** What a reader sees. */

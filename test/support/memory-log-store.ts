@@ -1,8 +1,8 @@
 // An in-memory LogStore for node tests and the simulator. It passes the conformance suite.
-import { assert } from '../../src/lib/assert.ts';
-import { deferred, type Deferred } from '../../src/lib/deferred.ts';
-import { logIndex, type LogIndex, term } from '../../src/lib/ids.ts';
-import type { StoredLog, LogStore } from '../../src/ports/ports.ts';
+import { assert } from '../../src/shared/lib/assert.ts';
+import { deferred, type Deferred } from '../../src/shared/lib/deferred.ts';
+import { logIndex, type LogIndex, term } from '../../src/shared/lib/ids.ts';
+import type { StoredLog, LogStore } from '../../src/core/ports/ports.ts';
 import {
   type Configuration,
   type HardState,
@@ -10,7 +10,7 @@ import {
   type CompactionPoint,
   type PersistBatch,
   UNCOMPACTED,
-} from '../../src/raft/index.ts';
+} from '../../src/core/raft/index.ts';
 import { runsOf } from './raft/entries.ts';
 
 /** The data that survives a restart. */

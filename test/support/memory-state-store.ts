@@ -1,8 +1,8 @@
 // An in-memory StateStore for node tests and the simulator. It passes the conformance suite. Like a
 // disk, it loses unwritten data in a crash and unsettled data in a power cut.
-import { assert, defined } from '../../src/lib/assert.ts';
-import { type LogIndex, logIndex, revision, term as toTerm } from '../../src/lib/ids.ts';
-import { OutOfSpace } from '../../src/lib/errors.ts';
+import { assert, defined } from '../../src/shared/lib/assert.ts';
+import { type LogIndex, logIndex, revision, term as toTerm } from '../../src/shared/lib/ids.ts';
+import { OutOfSpace } from '../../src/shared/lib/errors.ts';
 import type {
   SnapshotHeader,
   SnapshotStage,
@@ -10,11 +10,11 @@ import type {
   StoredState,
   StateSnapshot,
   StateStore,
-} from '../../src/ports/ports.ts';
-import type { StoredRecord } from '../../src/registry/index.ts';
-import { markerMismatch } from '../../src/storage/state/sealed-marker.ts';
-import { verifySnapshot } from '../../src/storage/state/state-validation.ts';
-import { compareBytewise } from '../../src/registry/byte-order.ts';
+} from '../../src/core/ports/ports.ts';
+import type { StoredRecord } from '../../src/core/registry/index.ts';
+import { markerMismatch } from '../../src/core/storage/state/sealed-marker.ts';
+import { verifySnapshot } from '../../src/core/storage/state/state-validation.ts';
+import { compareBytewise } from '../../src/core/registry/byte-order.ts';
 import { hashOfRecords } from './records-hash.ts';
 
 type Last = Omit<StateBatch, 'records'>;

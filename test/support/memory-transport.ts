@@ -1,9 +1,9 @@
 // An in-memory network of PeerTransport objects that can be partitioned, healed and killed. As in
 // the real transport, every node dials every other, frames travel on the stream that the sender
 // dialled, and a lost frame breaks the stream.
-import type { NodeId } from '../../src/lib/ids.ts';
-import type { Hello, PeerFrame, Rejection } from '../../src/ports/peer-protocol.ts';
-import type { Clock, PeerTransport, TransportHandlers } from '../../src/ports/ports.ts';
+import type { NodeId } from '../../src/shared/lib/ids.ts';
+import type { Hello, PeerFrame, Rejection } from '../../src/core/ports/peer-protocol.ts';
+import type { Clock, PeerTransport, TransportHandlers } from '../../src/core/ports/ports.ts';
 import { PausableClock } from './fake-clock.ts';
 
 export interface MemoryNetworkOptions {

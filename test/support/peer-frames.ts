@@ -1,11 +1,11 @@
 // One sample of every frame that nodes exchange, for the tests of the wire format and of the
 // transports.
-import { logIndex, nodeId, revision, term } from '../../src/lib/ids.ts';
-import type { Hello, Member, PeerFrame } from '../../src/ports/peer-protocol.ts';
-import { PROTOCOL_VERSION } from '../../src/ports/peer-protocol.ts';
-import type { Message } from '../../src/raft/index.ts';
-import type { CommandBody, RegisterItem } from '../../src/registry/index.ts';
-import { viewOf } from '../../src/registry/access/view.ts';
+import { logIndex, nodeId, revision, term } from '../../src/shared/lib/ids.ts';
+import type { Hello, Member, PeerFrame } from '../../src/core/ports/peer-protocol.ts';
+import { PROTOCOL_VERSION } from '../../src/core/ports/peer-protocol.ts';
+import type { Message } from '../../src/core/raft/index.ts';
+import type { CommandBody, RegisterItem } from '../../src/core/registry/index.ts';
+import { viewOf } from '../../src/core/registry/access/view.ts';
 
 const credentials = { digest: 'ab'.repeat(32), actor: 'ann', from: '10.0.0.7' };
 

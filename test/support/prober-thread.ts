@@ -1,9 +1,9 @@
 // An in-thread substitute for the health check worker. Messages are cloned over a real channel.
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import { systemClock } from '../../src/server/system-clock.ts';
-import { serveProbes } from '../../src/probes/probe-thread.ts';
-import { createWorkerProber, type ProbeThread } from '../../src/probes/worker-prober.ts';
-import type { Prober } from '../../src/ports/prober.ts';
+import { systemClock } from '../../src/programs/server/system-clock.ts';
+import { serveProbes } from '../../src/core/probes/probe-thread.ts';
+import { createWorkerProber, type ProbeThread } from '../../src/core/probes/worker-prober.ts';
+import type { Prober } from '../../src/core/ports/prober.ts';
 
 export class ProberThread {
   readonly prober: Prober;

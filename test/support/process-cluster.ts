@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defined } from '../../src/lib/assert.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
 import { setClientCertFor } from './client-credentials.ts';
 import type { Certificates } from './certificates.ts';
 import { type QueriedNode, untilEqualHashes } from './equal-hashes.ts';
@@ -14,7 +14,7 @@ import { freePorts } from './free-ports.ts';
 import { fetchStatus } from './grpc-client.ts';
 import { repositoryRoot } from './repository-root.ts';
 import { type SocketRelay, startSocketRelay } from './socket-relay.ts';
-import type { StatusResponse__Output } from '../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { StatusResponse__Output } from '../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 
 /** A host that is busy with other tests starts three processes slowly. */
 const START_MS = 60_000;

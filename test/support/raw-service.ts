@@ -1,8 +1,8 @@
 // grpc-js service definitions that pass messages as raw bytes.
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import type { ServiceDefinition as LoadedService } from '@grpc/proto-loader';
-import { publicProtos } from '../../src/schema/protos.ts';
-import type { ServiceName } from '../../src/schema/service-names.ts';
+import { publicProtos } from '../../src/shared/schema/protos.ts';
+import type { ServiceName } from '../../src/shared/schema/service-names.ts';
 
 /** grpc-js demands Buffers; these are handed through untouched. */
 const identity = (bytes: Buffer): Buffer => bytes;

@@ -1,7 +1,7 @@
 // Builds a valid registration command with default values.
-import { revision, type Revision } from '../../src/lib/ids.ts';
-import type { CommandBody } from '../../src/registry/index.ts';
-import { itemOf } from '../unit/registry/fixtures.ts';
+import { revision, type Revision } from '../../src/shared/lib/ids.ts';
+import type { CommandBody } from '../../src/core/registry/index.ts';
+import { itemOf } from '../unit/core/registry/fixtures.ts';
 
 export interface RegisterOptions {
   readonly service?: string;

@@ -9,7 +9,7 @@ import {
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { clientConstructors } from '../../src/schema/clients.ts';
+import { clientConstructors } from '../../src/shared/schema/clients.ts';
 import { bindGrpc } from './bind-grpc.ts';
 import { freeAddress } from './free-ports.ts';
 

@@ -1,7 +1,7 @@
 // Makes one call to a node's listener, with or without certificates, and returns the result.
 import { request } from 'node:https';
 import type { RegistryClient } from '../../src/client/index.ts';
-import type { TlsFiles } from '../../src/net/tls/tls-files.ts';
+import type { TlsFiles } from '../../src/shared/net/tls/tls-files.ts';
 import { clientFor } from './client-for.ts';
 
 export const clientWith = (

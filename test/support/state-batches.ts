@@ -1,8 +1,8 @@
 // Builds state store batches, with a model of the resulting state and an order-independent hash.
 import { createHash } from 'node:crypto';
-import { logIndex, revision, term } from '../../src/lib/ids.ts';
-import type { SnapshotHeader, StateBatch } from '../../src/ports/ports.ts';
-import type { StateHasher, MetaWithoutHash, StoredRecord } from '../../src/registry/index.ts';
+import { logIndex, revision, term } from '../../src/shared/lib/ids.ts';
+import type { SnapshotHeader, StateBatch } from '../../src/core/ports/ports.ts';
+import type { StateHasher, MetaWithoutHash, StoredRecord } from '../../src/core/registry/index.ts';
 
 /** Sum of a digest per record, as the registry's own hash is: 16 hex digits. */
 export const testHasher = (): StateHasher => {

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemRuntime } from '../../src/server/system-clock.ts';
+import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { type ClientRuntime, RegistryClient, TokenSource } from '../../src/client/index.ts';
 import { newestLevel, startFixture } from '../unit/api/grpc/server-fixture.ts';
 import { clientFor } from './client-for.ts';

@@ -3,8 +3,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAst } from 'rolldown/parseAst';
-import { defined } from '../../src/lib/assert.ts';
-import type { Random } from '../../src/lib/random.ts';
+import { defined } from '../../src/shared/lib/assert.ts';
+import type { Random } from '../../src/shared/lib/random.ts';
 import { repositoryRoot } from './repository-root.ts';
 
 type Statement = ReturnType<typeof parseAst>['body'][number];

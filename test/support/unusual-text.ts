@@ -1,5 +1,5 @@
 // Text that codecs tend to change.
-import type { Random } from '../../src/lib/random.ts';
+import type { Random } from '../../src/shared/lib/random.ts';
 
 /** Long enough for msgpackr to drop a byte order mark each time it decodes it. */
 export const MARKED_TEXT = `\ufeff\ufeff\ufeff${'x'.repeat(70)}`;

@@ -1,10 +1,10 @@
 // Fixtures and assertions for small write-ahead logs on an in-memory disk.
 import { expect } from 'vitest';
-import type { LogStore } from '../../src/ports/ports.ts';
-import type { Configuration, CompactionPoint } from '../../src/raft/index.ts';
-import { DamagedLogError } from '../../src/storage/errors.ts';
-import { openWal, type WalOptions } from '../../src/storage/wal/open-wal.ts';
-import type { WriteAheadLog } from '../../src/storage/wal/write-ahead-log.ts';
+import type { LogStore } from '../../src/core/ports/ports.ts';
+import type { Configuration, CompactionPoint } from '../../src/core/raft/index.ts';
+import { DamagedLogError } from '../../src/core/storage/errors.ts';
+import { openWal, type WalOptions } from '../../src/core/storage/wal/open-wal.ts';
+import type { WriteAheadLog } from '../../src/core/storage/wal/write-ahead-log.ts';
 import { type BatchPlan, LogModel } from './log-batches.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { runsOf } from './raft/entries.ts';

@@ -1,5 +1,5 @@
 // Locates the frames of a WAL segment without validating them, for tests that corrupt one.
-import { decodeHeader, isZeroSector, sectorBytes } from '../../src/storage/wal/frame.ts';
+import { decodeHeader, isZeroSector, sectorBytes } from '../../src/core/storage/wal/frame.ts';
 
 export interface FrameLocation {
   readonly at: number;

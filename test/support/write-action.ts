@@ -1,6 +1,6 @@
 // A planned client write and its effect on the values that the linearizability search tracks.
 // Shared by simulated clients and client processes.
-import type { Lifecycle } from '../../src/registry/index.ts';
+import type { Lifecycle } from '../../src/core/registry/index.ts';
 import type { WriteEffect } from './checkers/history.ts';
 import type { GenerationChoice } from './known-generations.ts';
 

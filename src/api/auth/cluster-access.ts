@@ -3,12 +3,12 @@
 // control on, they require the `operate` permission on all services. A node that an operator has
 // already added as a member may always join, and with --autopilot so may a node that presents its
 // own node certificate.
-import { revision } from '../../lib/ids.ts';
-import type { Member, MemberChange } from '../../ports/peer-protocol.ts';
-import type { Consistency } from '../../ports/registry-node.ts';
-import { allowsAllOf } from '../../registry/index.ts';
+import { revision } from '../../shared/lib/ids.ts';
+import type { Member, MemberChange } from '../../core/ports/peer-protocol.ts';
+import type { Consistency } from '../../core/ports/registry-node.ts';
+import { allowsAllOf } from '../../core/registry/index.ts';
 import { AccessError, missingPermission } from './access-error.ts';
-import type { CallContext, Caller } from '../handlers/caller.ts';
+import type { CallContext, Caller } from './caller.ts';
 import { type Principal, principalOf, authorizeRead } from './principal.ts';
 import { reauthorizeStream } from './stream-reauthorization.ts';
 import { isThisHost } from './local-client.ts';

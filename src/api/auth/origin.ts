@@ -1,7 +1,7 @@
 // The client's certificate name and address, cached per connection.
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { actorOf } from '../../net/tls/subject.ts';
+import { actorOf } from '../../shared/net/tls/subject.ts';
 
 /** Recorded with each change for the audit log. */
 export interface ClientOrigin {

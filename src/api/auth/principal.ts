@@ -1,10 +1,10 @@
 // Authentication and read authorization, shared by all APIs. A Principal is valid only in the event
 // loop iteration that produced it, since grants may change afterwards. Writes are authorized by the
 // state machine (`authorize` in registry/commands).
-import { TOKEN_REMEDY } from '../../model/error-catalogue.ts';
-import type { ReadOptions, WriteOptions } from '../../ports/registry-node.ts';
-import { anonymousOwner, type Owner } from '../../lib/fair-limit.ts';
-import { type Revision, revision } from '../../lib/ids.ts';
+import { TOKEN_REMEDY } from '../../shared/model/error-catalogue.ts';
+import type { ReadOptions, WriteOptions } from '../../core/ports/registry-node.ts';
+import { anonymousOwner, type Owner } from '../../shared/lib/fair-limit.ts';
+import { type Revision, revision } from '../../shared/lib/ids.ts';
 import {
   type ApplyResult,
   type CommandBody,
@@ -16,9 +16,9 @@ import {
   type Authentication,
   resolveGrant,
   type View,
-} from '../../registry/index.ts';
+} from '../../core/registry/index.ts';
 import { AccessError } from './access-error.ts';
-import type { CallContext, Caller } from '../handlers/caller.ts';
+import type { CallContext, Caller } from './caller.ts';
 
 /** An authenticated client. */
 export interface Principal {

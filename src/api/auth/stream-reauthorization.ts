@@ -1,7 +1,7 @@
 // Stream re-authorization: a long-lived call is checked again whenever a grant changes and when the
 // client's own grant expires.
 import { AccessError } from './access-error.ts';
-import type { CallContext, Caller } from '../handlers/caller.ts';
+import type { CallContext, Caller } from './caller.ts';
 import { type Principal, principalOf, resolvePrincipal } from './principal.ts';
 
 interface ReauthorizationListener {

@@ -1,10 +1,10 @@
 // Authenticates a call before its handler decodes anything. Handlers still authorize, and check the
 // credentials again at the revision that they read or change.
-import type { Call, Method } from '../../net/grpc/call.ts';
-import { serviceNames } from '../../schema/service-names.ts';
+import type { Call, Method } from '../../shared/net/grpc/call.ts';
+import { serviceNames } from '../../shared/schema/service-names.ts';
 import { AccessError } from '../auth/access-error.ts';
 import { principalOf, resolvePrincipal } from '../auth/principal.ts';
-import type { Caller } from '../handlers/caller.ts';
+import type { Caller } from '../auth/caller.ts';
 import { callerOf, type HandlerContext, failCall } from './call.ts';
 
 /** The largest request that is decoded for an unauthenticated client. */

@@ -1,6 +1,6 @@
 // SaveSnapshot streams a backup with backpressure: the next chunk is produced only after the
 // previous one has been sent.
-import type { Call, Method } from '../../net/grpc/call.ts';
+import type { Call, Method } from '../../shared/net/grpc/call.ts';
 import { type HandlerContext, checkMessageSize, failCall, streamCaller } from './call.ts';
 import { authorizeBackup } from '../auth/cluster-access.ts';
 import { decoderOf } from './request-decoder.ts';

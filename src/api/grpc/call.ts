@@ -1,16 +1,16 @@
 // The wrapper around gRPC handlers. Maps the client's deadline and cancellation to CallOptions, and
 // handler errors to gRPC statuses.
 import type { Logger } from 'pino';
-import type { Call, Method } from '../../net/grpc/call.ts';
-import { type Status, status, statusName } from '../../net/grpc/status.ts';
-import { RegistryError } from '../../model/registry-error.ts';
-import type { Clock } from '../../ports/ports.ts';
-import type { CallContext, Caller } from '../handlers/caller.ts';
+import type { Call, Method } from '../../shared/net/grpc/call.ts';
+import { type Status, status, statusName } from '../../shared/net/grpc/status.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
+import type { Clock } from '../../core/ports/ports.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { Credentials } from '../auth/credentials.ts';
 import { isExpected } from '../handlers/failure.ts';
 import { clientOriginOf } from '../auth/origin.ts';
 import { toCallFailure } from './status.ts';
-import { SMALL_RESPONSE_BYTES } from '../handlers/unread-responses.ts';
+import { SMALL_RESPONSE_BYTES } from '../listener/unread-responses.ts';
 import { ownerOf } from '../auth/principal.ts';
 
 /** Handler dependencies; one per server. */

@@ -1,14 +1,14 @@
 // Hand-written encoders for the responses on hot paths: Register, Heartbeat and the lists.
 // Instances are not re-encoded: the catalogue's stored bytes are copied in.
 import protobuf from 'protobufjs/minimal.js';
-import { frameParts } from '../../net/grpc/message-reader.ts';
-import type { HeartbeatResult } from '../../ports/registry-node.ts';
-import type { ServiceSummary } from '../../registry/index.ts';
-import type { MessageOf } from '../../schema/messages.ts';
+import { frameParts } from '../../shared/net/grpc/message-reader.ts';
+import type { HeartbeatResult } from '../../core/ports/registry-node.ts';
+import type { ServiceSummary } from '../../core/registry/index.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
 import type { PageMeta } from '../handlers/list-responses.ts';
 import type { BeatInput } from '../validation/request-types.ts';
 import { encoderOf } from './response-encoder.ts';
-import { bytesTag, varintTag } from './wire-reader.ts';
+import { bytesTag, varintTag } from '../validation/wire-reader.ts';
 
 type Writer = protobuf.Writer;
 

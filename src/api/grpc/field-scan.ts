@@ -1,6 +1,6 @@
 // Scans, compares and copies protobuf fields in place, without decoding them. Only canonical
 // encodings and ASCII text are accepted; anything else yields FALLBACK.
-import { bytesTag, varintTag } from './wire-reader.ts';
+import { bytesTag, varintTag } from '../validation/wire-reader.ts';
 
 /** The largest single-byte varint, and the largest ASCII code. */
 const MAX_7_BIT = 0x7f;

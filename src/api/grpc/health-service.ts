@@ -1,10 +1,10 @@
 // The grpc.health.v1 service. The overall status (service name "") is SERVING while this node is
 // ready, which needs no leader, like stale reads and watches. The Registry service is SERVING only
 // if a leader is also known.
-import type { Call, Method } from '../../net/grpc/call.ts';
-import { FairLimit } from '../../lib/fair-limit.ts';
-import { RegistryError } from '../../model/registry-error.ts';
-import { serviceNames } from '../../schema/service-names.ts';
+import type { Call, Method } from '../../shared/net/grpc/call.ts';
+import { FairLimit } from '../../shared/lib/fair-limit.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
+import { serviceNames } from '../../shared/schema/service-names.ts';
 import { ownerOf } from '../auth/principal.ts';
 import { isReady } from '../handlers/health.ts';
 import { type HandlerContext, callerOf, checkMessageSize, failCall, unary } from './call.ts';

@@ -1,6 +1,6 @@
 // Groups the periodic heartbeats of many connections. Each group then costs the cluster one relay
 // and one quorum round, which a heartbeat that arrives alone would need for itself.
-import type { Clock } from '../../ports/ports.ts';
+import type { Clock } from '../../core/ports/ports.ts';
 
 /** The longest wait. It is at most a twentieth of the client's own interval. */
 const WINDOW_MS = 100;

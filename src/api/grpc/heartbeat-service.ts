@@ -1,7 +1,7 @@
 // Heartbeat methods: a unary call, and a stream with one response per request, in order.
-import type { Steps } from '../../lib/time-slicing.ts';
-import type { Call, Method } from '../../net/grpc/call.ts';
-import type { Caller } from '../handlers/caller.ts';
+import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Call, Method } from '../../shared/net/grpc/call.ts';
+import type { Caller } from '../auth/caller.ts';
 import { heartbeat, type HeartbeatOutcome } from '../handlers/heartbeats.ts';
 import { whileAuthenticated } from '../auth/stream-reauthorization.ts';
 import { type HandlerContext, checkMessageSize, failCall, streamCaller, unary } from './call.ts';

@@ -1,7 +1,7 @@
 // A client-streaming method whose code is loaded on its first call.
-import { messageOf } from '../../lib/errors.ts';
-import type { Call, Method } from '../../net/grpc/call.ts';
-import { status } from '../../net/grpc/status.ts';
+import { messageOf } from '../../shared/lib/errors.ts';
+import type { Call, Method } from '../../shared/net/grpc/call.ts';
+import { status } from '../../shared/net/grpc/status.ts';
 
 type Handler = (call: Call) => void | Promise<void>;
 

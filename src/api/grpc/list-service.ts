@@ -1,8 +1,12 @@
 // The list methods of the gRPC Registry service, which respond with cached, pre-encoded pages.
-import { defined } from '../../lib/assert.ts';
-import { singleStep, type Steps } from '../../lib/time-slicing.ts';
-import type { Method } from '../../net/grpc/call.ts';
-import { type InstanceRecord, type ServiceSummary, withValidText } from '../../registry/index.ts';
+import { defined } from '../../shared/lib/assert.ts';
+import { singleStep, type Steps } from '../../shared/lib/time-slicing.ts';
+import type { Method } from '../../shared/net/grpc/call.ts';
+import {
+  type InstanceRecord,
+  type ServiceSummary,
+  withValidText,
+} from '../../core/registry/index.ts';
 import { ListResponses } from '../handlers/list-responses.ts';
 import { openInstanceList, openServiceList } from '../handlers/lists.ts';
 import { type HandlerContext, unary, type UnaryHandler } from './call.ts';

@@ -1,13 +1,13 @@
 // Fast path for a typical rollcall.v1.Instance. Its wire bytes are nearly the stored bytes, so they
 // are validated and copied in place, in a fifth of the time needed to decode, validate and
 // re-encode them. Unusual or invalid input falls back to request-decoder.ts and normal validation.
-import { DEFAULT_NAMESPACE } from '../../model/label.ts';
-import type { RegisterItem } from '../../registry/index.ts';
-import { allocateTransient } from '../../registry/record-memory.ts';
-import { hostProblem } from '../../model/values/host.ts';
-import type { ApiLimits } from '../validation/limits.ts';
-import { defaultTtlMs, defaultWeight } from '../../model/instance/defaults.ts';
-import { MAX_PORT } from '../../model/values/text.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import type { RegisterItem } from '../../core/registry/index.ts';
+import { allocateTransient } from '../../core/registry/record-memory.ts';
+import { hostProblem } from '../../shared/model/values/host.ts';
+import type { ApiLimits } from '../listener/limits.ts';
+import { defaultTtlMs, defaultWeight } from '../../shared/model/instance/defaults.ts';
+import { MAX_PORT } from '../../shared/model/values/text.ts';
 import {
   compareTexts,
   copy,
@@ -21,7 +21,7 @@ import {
   skipText,
   writeNumber,
 } from './field-scan.ts';
-import { bytesTag, type Reader } from './wire-reader.ts';
+import { bytesTag, type Reader } from '../validation/wire-reader.ts';
 
 const MAX_TAGS = 16;
 

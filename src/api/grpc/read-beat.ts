@@ -1,6 +1,6 @@
 // Hand-written decoder for rollcall.v1.Beat, one instance's heartbeat. Heartbeats are most of a
 // node's traffic, and the general decoder takes twice as long.
-import { revision } from '../../lib/ids.ts';
+import { revision } from '../../shared/lib/ids.ts';
 import type { BeatInput } from '../validation/request-types.ts';
 import {
   type Reader,
@@ -9,7 +9,7 @@ import {
   varintTag,
   readRevision,
   readText,
-} from './wire-reader.ts';
+} from '../validation/wire-reader.ts';
 
 const BEAT_FIELDS = 3;
 

@@ -1,7 +1,7 @@
 // Makes a gRPC client try its next address. Such a client returns to the first address that
 // completes the HTTP/2 handshake, whatever happens to its streams afterwards (docs/adr/0057).
-import type { Clock } from '../../ports/ports.ts';
-import type { RegistryNode } from '../../ports/registry-node.ts';
+import type { Clock } from '../../core/ports/ports.ts';
+import type { RegistryNode } from '../../core/ports/registry-node.ts';
 
 export type NodeHealth = Pick<RegistryNode, 'isCurrent' | 'isOutdated' | 'onHealthChange'>;
 

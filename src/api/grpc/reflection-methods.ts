@@ -2,7 +2,7 @@
 // never need it.
 import { createRequire } from 'node:module';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import type { Method } from '../../net/grpc/call.ts';
+import type { Method } from '../../shared/net/grpc/call.ts';
 import { lazyMethod } from './lazy-method.ts';
 
 const VERSIONS = ['v1', 'v1alpha'];

@@ -7,11 +7,11 @@ import type { PackageDefinition } from '@grpc/proto-loader';
 import { ReflectionService } from '@grpc/reflection';
 import type { Root } from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
-import type { Call } from '../../net/grpc/call.ts';
-import { status } from '../../net/grpc/status.ts';
-import { defined } from '../../lib/assert.ts';
-import { publicSchema } from '../../schema/protos.ts';
-import { errorDetailTypes } from '../../schema/status-details.ts';
+import type { Call } from '../../shared/net/grpc/call.ts';
+import { status } from '../../shared/net/grpc/status.ts';
+import { defined } from '../../shared/lib/assert.ts';
+import { publicSchema } from '../../shared/schema/protos.ts';
+import { errorDetailTypes } from '../../shared/schema/status-details.ts';
 import { MAX_ANONYMOUS_BYTES } from './authenticate.ts';
 
 /** The part of a grpc-js stream that the reflection library uses. */

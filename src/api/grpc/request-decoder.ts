@@ -3,10 +3,10 @@
 // Wins"), skips fields with the wrong wire type, and discards repeated elements far beyond their
 // limit.
 import protobuf from 'protobufjs/minimal.js';
-import { RegistryError, invalidArgument } from '../../model/registry-error.ts';
-import type { Steps } from '../../lib/time-slicing.ts';
-import type { Protos } from '../../schema/messages.ts';
-import type { ApiLimits } from '../validation/limits.ts';
+import { RegistryError, invalidArgument } from '../../shared/model/registry-error.ts';
+import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Protos } from '../../shared/schema/messages.ts';
+import type { ApiLimits } from '../listener/limits.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import {
   type FieldShape,
@@ -14,7 +14,7 @@ import {
   type ValueKind,
   messageShapeOf,
   wireTypeOf,
-} from './message-shape.ts';
+} from '../validation/message-shape.ts';
 import { readInstanceFast } from './plain-instance.ts';
 import { readBeat } from './read-beat.ts';
 import {
@@ -25,7 +25,7 @@ import {
   readRevision,
   readText,
   readTime,
-} from './wire-reader.ts';
+} from '../validation/wire-reader.ts';
 
 /** Returns undefined to fall back to the general decoder. */
 type FastRead = (reader: Reader, end: number, limits: ApiLimits) => object | undefined;

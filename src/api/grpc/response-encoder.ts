@@ -1,11 +1,11 @@
 // Protobuf encoders that protobufjs generates from the .proto files.
 import protobuf from 'protobufjs';
-import type { MessageOf, Protos } from '../../schema/messages.ts';
-import { parseProtos } from '../../schema/protos.ts';
+import type { MessageOf, Protos } from '../../shared/schema/messages.ts';
+import { parseProtos } from '../../shared/schema/protos.ts';
 
 /**
- * Adapts a schema to the `Message` type of schema/messages.ts: enum names become lower case, and
- * Instance fields take pre-encoded bytes. The wire format stays the same.
+ * Adapts a schema to the `Message` type of shared/schema/messages.ts: enum names become lower case,
+ * and Instance fields take pre-encoded bytes. The wire format stays the same.
  */
 function adapt(node: protobuf.ReflectionObject): void {
   if (node instanceof protobuf.Enum) {

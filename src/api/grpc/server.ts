@@ -1,20 +1,20 @@
 // The node's gRPC listener: its services, transport limits and graceful shutdown.
 import { createServer, type Socket } from 'node:net';
-import type { Method } from '../../net/grpc/call.ts';
-import { rejectCalls } from '../../net/grpc/reject-calls.ts';
-import { GrpcServer } from '../../net/grpc/server.ts';
-import type { GrpcServerOptions, GrpcStack, Rejection } from '../../net/grpc/stack.ts';
-import { status, statusName } from '../../net/grpc/status.ts';
-import { SLICE_MS } from '../../lib/time-slicing.ts';
+import type { Method } from '../../shared/net/grpc/call.ts';
+import { rejectCalls } from '../../shared/net/grpc/reject-calls.ts';
+import { GrpcServer } from '../../shared/net/grpc/server.ts';
+import type { GrpcServerOptions, GrpcStack, Rejection } from '../../shared/net/grpc/stack.ts';
+import { status, statusName } from '../../shared/net/grpc/status.ts';
+import { SLICE_MS } from '../../shared/lib/time-slicing.ts';
 import {
   createListener,
   HANDSHAKE_MS,
   type Listener,
   type ListenerOptions,
-} from '../../net/listener/listener.ts';
-import { type ServiceName, serviceNames } from '../../schema/service-names.ts';
-import { ACCESS_CONTROL_OFF, TLS_REQUIRED } from '../../net/tls/rejection.ts';
-import { createTlsServer } from '../../net/tls/secure-server.ts';
+} from '../listener/listener.ts';
+import { type ServiceName, serviceNames } from '../../shared/schema/service-names.ts';
+import { ACCESS_CONTROL_OFF, TLS_REQUIRED } from '../../shared/net/tls/rejection.ts';
+import { createTlsServer } from '../../shared/net/tls/secure-server.ts';
 import { OpenStreams } from '../handlers/open-streams.ts';
 import { wrongPortResponse } from '../listener/raw-response.ts';
 import { withAuth } from './authenticate.ts';
@@ -50,7 +50,8 @@ const builtinStack: GrpcStack = {
 
 /** Imports grpc-js only if it is chosen: loading it costs memory and start-up time. */
 export async function loadGrpcStack(name: GrpcStackName): Promise<GrpcStack> {
-  if (name === 'grpc-js') return (await import('../../net/grpc/grpc-js-server.ts')).grpcJsStack;
+  if (name === 'grpc-js')
+    return (await import('../../shared/net/grpc/grpc-js-server.ts')).grpcJsStack;
   return builtinStack;
 }
 

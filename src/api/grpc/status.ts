@@ -1,8 +1,8 @@
 // Maps failures to gRPC statuses (see the top of registry.proto). The message starts with the
 // ErrorInfo reason, so that users and programs see the same identifier.
-import { problemOf, STATUS_CODES, statusOf } from '../../model/error-catalogue.ts';
-import type { CallFailure } from '../../net/grpc/response-headers.ts';
-import { STATUS_DETAILS_KEY, encodeStatusDetails } from '../../schema/status-details.ts';
+import { problemOf, STATUS_CODES, statusOf } from '../../shared/model/error-catalogue.ts';
+import type { CallFailure } from '../../shared/net/grpc/response-headers.ts';
+import { STATUS_DETAILS_KEY, encodeStatusDetails } from '../../shared/schema/status-details.ts';
 import { type Failure, failure, toFailure } from '../handlers/failure.ts';
 
 export const toCallFailure = (error: unknown): CallFailure => callFailure(toFailure(error));

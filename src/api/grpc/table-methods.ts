@@ -1,6 +1,6 @@
 // Serves the call table over gRPC: decodes the request, runs the handler and encodes the response.
-import type { Method } from '../../net/grpc/call.ts';
-import type { ServiceName } from '../../schema/service-names.ts';
+import type { Method } from '../../shared/net/grpc/call.ts';
+import type { ServiceName } from '../../shared/schema/service-names.ts';
 import { type UnaryCall, unaryCalls } from '../call-table.ts';
 import { type HandlerContext, unary, type UnaryHandler } from './call.ts';
 import { encodeRegisterResponse } from './encode.ts';

@@ -1,11 +1,11 @@
 // Protobuf encoding and gRPC framing of watch messages. The watch hub encodes each change once for
 // all watchers; a message is a header followed by the encoded changes.
 import protobuf from 'protobufjs/minimal.js';
-import type { ProjectedChange, WatchFormat, WatchMessage } from '../../ports/watch-hub.ts';
-import { frameParts } from '../../net/grpc/message-reader.ts';
-import { withValidText } from '../../registry/index.ts';
+import type { ProjectedChange, WatchFormat, WatchMessage } from '../../core/ports/watch-hub.ts';
+import { frameParts } from '../../shared/net/grpc/message-reader.ts';
+import { withValidText } from '../../core/registry/index.ts';
 import { putVarint, varintSize } from './encode.ts';
-import { bytesTag, varintTag } from './wire-reader.ts';
+import { bytesTag, varintTag } from '../validation/wire-reader.ts';
 import { encoderOf } from './response-encoder.ts';
 
 const PUT = 1;

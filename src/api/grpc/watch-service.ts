@@ -3,10 +3,10 @@
 // states:
 //
 // waiting --first message--> opening --read permitted--> open --client, hub or error--> closed
-import type { CallFailure } from '../../net/grpc/response-headers.ts';
-import type { Call, Method } from '../../net/grpc/call.ts';
-import { invalidArgument } from '../../model/registry-error.ts';
-import type { WatchCursor } from '../../ports/watch-hub.ts';
+import type { CallFailure } from '../../shared/net/grpc/response-headers.ts';
+import type { Call, Method } from '../../shared/net/grpc/call.ts';
+import { invalidArgument } from '../../shared/model/registry-error.ts';
+import type { WatchCursor } from '../../core/ports/watch-hub.ts';
 import type { WatchInput } from '../validation/request-types.ts';
 import { openWatch, parseAcknowledgement } from '../handlers/watches.ts';
 import type { ConnectionWatches } from './connection-watches.ts';

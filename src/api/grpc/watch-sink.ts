@@ -1,9 +1,9 @@
 // Backpressure between a cursor of the watch hub and a gRPC stream. The stream buffers writes
 // without limit, so the sink tracks unsent data and pauses the cursor before the buffer grows
 // large.
-import type { Call } from '../../net/grpc/call.ts';
-import type { RegistryError } from '../../model/registry-error.ts';
-import type { WatchSink } from '../../ports/watch-hub.ts';
+import type { Call } from '../../shared/net/grpc/call.ts';
+import type { RegistryError } from '../../shared/model/registry-error.ts';
+import type { WatchSink } from '../../core/ports/watch-hub.ts';
 
 /**
  * High-water mark for bytes held back by HTTP/2 flow control. Above it, the cursor pauses until the

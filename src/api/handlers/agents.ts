@@ -1,20 +1,20 @@
 // Handlers for the maintenance flags of agents.
-import { RegistryError } from '../../model/registry-error.ts';
-import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
-import { digestOf } from '../../ports/watch-token.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
+import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
+import { digestOf } from '../../core/ports/watch-token.ts';
 import {
   AGENT_BATCH,
   AGENT_EXPIRY_LEVEL,
   canSeeAllIn,
   type SetAgentMaintenance,
-} from '../../registry/index.ts';
-import type { MessageOf } from '../../schema/messages.ts';
+} from '../../core/registry/index.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
-import { checkAgent } from '../../model/instance/instance-rules.ts';
+import { checkAgent } from '../../shared/model/instance/instance-rules.ts';
 import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validation/request.ts';
 import { defaultRead, type InputOf } from '../validation/request-types.ts';
-import { checkText, parseNamespace } from '../../model/values/text.ts';
-import type { CallContext, Caller } from './caller.ts';
+import { checkText, parseNamespace } from '../../shared/model/values/text.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { readOptions } from './lists.ts';
 import { submit, toError } from './registrations.ts';
 

@@ -1,8 +1,8 @@
 // Handlers for service definitions.
-import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
-import { mapInSteps } from '../../lib/time-slicing.ts';
-import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
-import { digestOf } from '../../ports/watch-token.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { mapInSteps } from '../../shared/lib/time-slicing.ts';
+import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
+import { digestOf } from '../../core/ports/watch-token.ts';
 import {
   type ApplyResult,
   CALL_POLICY_LEVEL,
@@ -17,8 +17,8 @@ import {
   type Selector,
   type VersionedDefinition,
   withEffectivePolicy,
-} from '../../registry/index.ts';
-import type { MessageOf } from '../../schema/messages.ts';
+} from '../../core/registry/index.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
 import {
   authorizeRead,
   type Principal,
@@ -27,11 +27,11 @@ import {
   viewOf,
 } from '../auth/principal.ts';
 import { parseDefinition } from '../validation/definition.ts';
-import type { ApiLimits } from '../validation/limits.ts';
+import type { ApiLimits } from '../listener/limits.ts';
 import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validation/request.ts';
 import { defaultRead, type InputOf } from '../validation/request-types.ts';
-import { checkLabel, checkText, parseNamespace } from '../../model/values/text.ts';
-import type { CallContext, Caller } from './caller.ts';
+import { checkLabel, checkText, parseNamespace } from '../../shared/model/values/text.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { toError } from './registrations.ts';
 import { readOptions } from './lists.ts';
 

@@ -1,9 +1,9 @@
 // The node's settings and metrics, for `rollcall debug`.
-import { RegistryError } from '../../model/registry-error.ts';
-import type { MessageOf } from '../../schema/messages.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
 import { checkOperator } from '../auth/cluster-access.ts';
 import { principalOf } from '../auth/principal.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 
 /** Authorizes against local state, because the call is needed most when there is no quorum. */
 export async function diagnostics(

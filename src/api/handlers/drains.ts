@@ -1,11 +1,11 @@
 // Graceful drain: the change is applied at once, and the response waits until no watcher routes to
 // the instance.
-import { invalidArgument } from '../../model/registry-error.ts';
-import type { Revision } from '../../lib/ids.ts';
-import type { Deregister, SetStatus } from '../../registry/index.ts';
-import type { CallContext, Caller } from './caller.ts';
+import { invalidArgument } from '../../shared/model/registry-error.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import type { Deregister, SetStatus } from '../../core/registry/index.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { resolvePrincipal, viewOf } from '../auth/principal.ts';
-import type { ApiLimits } from '../validation/limits.ts';
+import type { ApiLimits } from '../listener/limits.ts';
 import type { DrainInput } from '../validation/request-types.ts';
 
 const DEFAULT_DRAIN_MS = 15_000;

@@ -1,10 +1,10 @@
 // The ListEmptyServices handler: the services that the alert reports as down, and lists omit.
-import { canSee } from '../../registry/index.ts';
-import type { MessageOf } from '../../schema/messages.ts';
+import { canSee } from '../../core/registry/index.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseCurrentRead, parseNamespaceOrAll } from '../validation/request.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { readOptions } from './lists.ts';
 
 const MAX_SERVICES = 1000;

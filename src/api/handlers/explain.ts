@@ -1,16 +1,20 @@
 // The Explain handler: authorizes the client and gathers evidence of why an instance is or is not
 // listed.
-import { isCopyId } from '../../model/copy-id.ts';
-import { MAX_LABEL_BYTES } from '../../model/label.ts';
-import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
-import { type ExplainSources, explainInstance, explainService } from '../../explain/explanation.ts';
-import type { MessageOf } from '../../schema/messages.ts';
-import type { CallContext, Caller } from './caller.ts';
+import { isCopyId } from '../../shared/model/copy-id.ts';
+import { MAX_LABEL_BYTES } from '../../shared/model/label.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import {
+  type ExplainSources,
+  explainInstance,
+  explainService,
+} from '../../core/explain/explanation.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseCurrentRead } from '../validation/request.ts';
-import { checkText, parseNamespace } from '../../model/values/text.ts';
+import { checkText, parseNamespace } from '../../shared/model/values/text.ts';
 
 export async function explain(
   context: CallContext,

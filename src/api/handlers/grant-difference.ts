@@ -1,7 +1,7 @@
 // A short, human-readable summary of a change to a grant.
-import { utcMinute } from '../../model/grant-expiry.ts';
-import type { GrantChange, GrantFields } from '../../registry/index.ts';
-import { ruleText } from '../../input/access-rules.ts';
+import { utcMinute } from '../../shared/model/grant-expiry.ts';
+import type { GrantChange, GrantFields } from '../../core/registry/index.ts';
+import { ruleText } from '../../shared/input/access-rules.ts';
 
 const MAX_LENGTH = 500;
 

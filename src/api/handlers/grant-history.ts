@@ -1,11 +1,15 @@
 // The paginated audit log of grant changes, newest first. Requires operator permission.
-import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
-import { digestOf } from '../../ports/watch-token.ts';
-import { GRANT_CHANGES_LEVEL, type GrantChange, type GrantFields } from '../../registry/index.ts';
-import { ruleText } from '../../input/access-rules.ts';
+import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
+import { digestOf } from '../../core/ports/watch-token.ts';
+import {
+  GRANT_CHANGES_LEVEL,
+  type GrantChange,
+  type GrantFields,
+} from '../../core/registry/index.ts';
+import { ruleText } from '../../shared/input/access-rules.ts';
 import { authorizeOperator } from '../auth/cluster-access.ts';
-import type { MessageOf } from '../../schema/messages.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { describeGrantChange } from './grant-difference.ts';
 import { grantMessage } from './grants.ts';
 import { DEFAULT_PAGE_SIZE, requireCommandLevel } from './history.ts';

@@ -1,11 +1,11 @@
 // The paginated list of grants, ordered by name. A client without the `operate` permission on all
 // services sees only its own grant.
-import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
-import { digestOf } from '../../ports/watch-token.ts';
-import type { Grant } from '../../registry/index.ts';
+import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
+import { digestOf } from '../../core/ports/watch-token.ts';
+import type { Grant } from '../../core/registry/index.ts';
 import { mayOperate } from '../auth/cluster-access.ts';
-import type { MessageOf } from '../../schema/messages.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { rulesBytes } from './grant-history.ts';
 import { grantMessage } from './grants.ts';
 import { authorizeRead } from '../auth/principal.ts';

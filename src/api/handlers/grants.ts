@@ -1,9 +1,9 @@
 // Handlers that create, change and revoke grants. Tokens are generated here and appear only in the
 // response; the Raft log stores their digests.
 import { timingSafeEqual } from 'node:crypto';
-import { ruleText } from '../../input/access-rules.ts';
-import type { Revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../model/registry-error.ts';
+import { ruleText } from '../../shared/input/access-rules.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
 import {
   allowsAllOf,
   type ApplyResult,
@@ -14,11 +14,11 @@ import {
   type MakeGrant,
   type Credential,
   type Rule,
-} from '../../registry/index.ts';
-import type { MessageOf } from '../../schema/messages.ts';
+} from '../../core/registry/index.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
 import { AccessError } from '../auth/access-error.ts';
 import { isAdminHost } from '../auth/cluster-access.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { toError } from './registrations.ts';
 import { digestOfToken, TOKEN_BYTES, deriveToken, formatToken } from '../auth/credentials.ts';
 import {
@@ -36,7 +36,7 @@ import {
   parseGrantName,
 } from '../validation/grant.ts';
 import { staleRead } from '../validation/request.ts';
-import { checkText } from '../../model/values/text.ts';
+import { checkText } from '../../shared/model/values/text.ts';
 
 /** `token` is '' if no new token was created. */
 export type GrantResponse = MessageOf<'GrantResponse'>;

@@ -1,6 +1,6 @@
 // Node readiness, shared by all APIs.
-import { RegistryError } from '../../model/registry-error.ts';
-import type { NodeStatus } from '../../ports/registry-node.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
+import type { NodeStatus } from '../../core/ports/registry-node.ts';
 
 /**
  * True if the node has caught up, and is neither stopping nor retired. It can then serve stale

@@ -1,18 +1,18 @@
 // The handler for batched heartbeats. A beat is one instance's heartbeat. Rejected beats are
 // reported in the response; only a failure of the whole batch is an error.
-import type { Revision } from '../../lib/ids.ts';
-import { runSteps, type Steps } from '../../lib/time-slicing.ts';
-import { maskTokens } from '../../model/token-text.ts';
-import type { Beat, BeatFailure } from '../../ports/peer-protocol.ts';
-import type { HeartbeatResult } from '../../ports/registry-node.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import { runSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { maskTokens } from '../../shared/model/token-text.ts';
+import type { Beat, BeatFailure } from '../../core/ports/peer-protocol.ts';
+import type { HeartbeatResult } from '../../core/ports/registry-node.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import {
   type Principal,
   reauthenticate,
   hasNewGrant,
   resolvePrincipal,
 } from '../auth/principal.ts';
-import type { ApiLimits } from '../validation/limits.ts';
+import type { ApiLimits } from '../listener/limits.ts';
 import type { BeatInput } from '../validation/request-types.ts';
 import { parseBeat } from '../validation/request.ts';
 

@@ -1,10 +1,10 @@
 // The paginated audit log of changes to instances and service definitions, newest first.
-import { definitionChangeText } from '../../explain/definition-text.ts';
-import { describeDiff } from '../../explain/difference.ts';
-import { RegistryError } from '../../model/registry-error.ts';
-import { mapInSteps } from '../../lib/time-slicing.ts';
-import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
-import { digestOf } from '../../ports/watch-token.ts';
+import { definitionChangeText } from '../../core/explain/definition-text.ts';
+import { describeDiff } from '../../core/explain/difference.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
+import { mapInSteps } from '../../shared/lib/time-slicing.ts';
+import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
+import { digestOf } from '../../core/ports/watch-token.ts';
 import {
   canSee,
   type DefinitionChange,
@@ -15,14 +15,14 @@ import {
   redact,
   secretScope,
   withValidText,
-} from '../../registry/index.ts';
-import type { MessageOf } from '../../schema/messages.ts';
-import type { CallContext, Caller } from './caller.ts';
+} from '../../core/registry/index.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { countFitting, readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parsePageSize, parseCurrentRead, parseNamespaceOrAll } from '../validation/request.ts';
-import { checkInstanceOrCopyId, checkLabel } from '../../model/values/text.ts';
+import { checkInstanceOrCopyId, checkLabel } from '../../shared/model/values/text.ts';
 
 export const DEFAULT_PAGE_SIZE = 100;
 /** Size allowance for an entry's text fields, excluding the instance. */

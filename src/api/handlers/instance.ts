@@ -1,7 +1,7 @@
 // The GetInstance handler.
-import type { Revision } from '../../lib/ids.ts';
-import type { Steps } from '../../lib/time-slicing.ts';
-import type { CallOptions, ReadOptions } from '../../ports/registry-node.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { CallOptions, ReadOptions } from '../../core/ports/registry-node.ts';
 import {
   noSuchInstanceAt,
   noSuchInstance,
@@ -12,15 +12,15 @@ import {
   visibleRegistry,
   withLastHeartbeat,
   withValidText,
-} from '../../registry/index.ts';
-import type { MessageOf } from '../../schema/messages.ts';
-import type { CallContext, Caller } from './caller.ts';
+} from '../../core/registry/index.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { readOptions } from './lists.ts';
 import { pinRevision } from './pin-revision.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseRead } from '../validation/request.ts';
-import { checkInstanceOrCopyId, parseNamespace } from '../../model/values/text.ts';
+import { checkInstanceOrCopyId, parseNamespace } from '../../shared/model/values/text.ts';
 
 export async function getInstance(
   context: CallContext,

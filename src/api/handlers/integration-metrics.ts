@@ -1,5 +1,5 @@
 // The metrics that an integration adds to those of the node. Names lack the prefix `rollcall_`.
-import type { DurationHistogram } from '../../ports/node-metrics.ts';
+import type { DurationHistogram } from '../../core/ports/node-metrics.ts';
 
 /** Values with their labels. */
 export type Labelled = readonly (readonly [Readonly<Record<string, string>>, number])[];

@@ -1,8 +1,8 @@
 // LRU cache of encoded lists. An entry subscribes to its services and is dropped when one changes.
 // A change outside the client's visible scope does not drop the entry, because the slower response
 // after a cache miss would reveal that change.
-import type { Revision } from '../../lib/ids.ts';
-import type { ServiceScope, Subscription, WatchHub } from '../../ports/watch-hub.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import type { ServiceScope, Subscription, WatchHub } from '../../core/ports/watch-hub.ts';
 
 /** A complete list that fits in one page. */
 interface CachedPage {

@@ -1,16 +1,16 @@
 // Paginated lists of instances and services. Opening a list authorizes it and pins a revision; the
 // page is then read incrementally at that revision.
-import { defined } from '../../lib/assert.ts';
-import type { Revision } from '../../lib/ids.ts';
-import { mapInSteps, type Steps } from '../../lib/time-slicing.ts';
+import { defined } from '../../shared/lib/assert.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import { mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
 import {
   decodePageToken,
   encodePageToken,
   type PagePoint,
   type PaginationScope,
-} from '../../ports/page-token.ts';
-import type { ReadOptions } from '../../ports/registry-node.ts';
-import { digestOf, selectorDigest } from '../../ports/watch-token.ts';
+} from '../../core/ports/page-token.ts';
+import type { ReadOptions } from '../../core/ports/registry-node.ts';
+import { digestOf, selectorDigest } from '../../core/ports/watch-token.ts';
 import {
   canonicalSelector,
   type Grant,
@@ -21,8 +21,8 @@ import {
   type Selector,
   type ServiceSummary,
   type View,
-} from '../../registry/index.ts';
-import type { CallContext, Caller } from './caller.ts';
+} from '../../core/registry/index.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead } from '../auth/principal.ts';
 import { pinRevision } from './pin-revision.ts';
 import { defaultSelector, type InputOf, type ReadInput } from '../validation/request-types.ts';

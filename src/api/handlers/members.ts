@@ -1,8 +1,8 @@
 // Handlers for membership changes and leadership transfer.
-import type { MemberChange } from '../../ports/peer-protocol.ts';
-import type { MessageOf } from '../../schema/messages.ts';
+import type { MemberChange } from '../../core/ports/peer-protocol.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
 import { authorizeMemberChange } from '../auth/cluster-access.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { memberMessage, type StatusContext, statusFor, type VisibleStatus } from './node-status.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseAddMember, parseMemberId } from '../validation/cluster.ts';

@@ -1,10 +1,10 @@
 // Filters node status by permission. Basic health is public, because health checks and load
 // balancers send no token and must keep working once access control is enabled. The member list
 // requires authentication, and registry-wide figures require read access to all services.
-import type { Member } from '../../ports/peer-protocol.ts';
-import type { MessageOf } from '../../schema/messages.ts';
+import type { Member } from '../../core/ports/peer-protocol.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
 import { AccessError, missingPermission } from '../auth/access-error.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { type Principal, principalOf, resolvePrincipal, viewOf } from '../auth/principal.ts';
 
 export interface StatusContext extends CallContext {

@@ -1,10 +1,10 @@
 // Pins a revision, so that it can be read while later writes are applied. The past state comes from
 // the in-memory ring buffer if the revision is recent enough, and otherwise from the journal.
-import type { Revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../model/registry-error.ts';
-import type { ReadOptions } from '../../ports/registry-node.ts';
-import type { PinnedRevision, PinScope } from '../../registry/index.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
+import type { ReadOptions } from '../../core/ports/registry-node.ts';
+import type { PinnedRevision, PinScope } from '../../core/registry/index.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { type AuthorizedRead, authorizeRead, viewOf } from '../auth/principal.ts';
 import { staleRead } from '../validation/request.ts';
 

@@ -1,7 +1,7 @@
 // Watch formats that redact health check headers. The watch hub caches encodings by format object,
 // so watchers share encodings only if they may read the headers of the same services.
-import type { WatchFormat } from '../../ports/watch-hub.ts';
-import { redact, type View } from '../../registry/index.ts';
+import type { WatchFormat } from '../../core/ports/watch-hub.ts';
+import { redact, type View } from '../../core/registry/index.ts';
 
 /**
  * Limit on cached formats per base format. An evicted format stays correct; only new watchers stop

@@ -1,7 +1,7 @@
 // Handlers for instance writes. Each validates the request, submits a command to the node and maps
 // the result to a response.
-import { revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../model/registry-error.ts';
+import { revision } from '../../shared/lib/ids.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
 import {
   rejectionError,
   noSuchInstance,
@@ -11,10 +11,10 @@ import {
   type ReportCheck,
   sharedInterval,
   visibleRegistry,
-} from '../../registry/index.ts';
-import type { MessageOf } from '../../schema/messages.ts';
+} from '../../core/registry/index.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
 import { accessDenied } from '../auth/access-error.ts';
-import type { CallContext, Caller } from './caller.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { checkDrainable, withDrain, parseDrain } from './drains.ts';
 import { submitAsClient, type Principal, viewOf } from '../auth/principal.ts';
 import type {

@@ -1,16 +1,16 @@
 // The protocol-independent Watch handler. Each API supplies the message format and the sink.
-import { ALL_IN_USE, MAX_IN_USE } from '../../model/instances-in-use.ts';
-import type { Revision } from '../../lib/ids.ts';
-import type { WatchCursor, WatchFormat, WatchOpenOptions } from '../../ports/watch-hub.ts';
-import { secretScope } from '../../registry/index.ts';
-import type { CallContext, Caller } from './caller.ts';
+import { ALL_IN_USE, MAX_IN_USE } from '../../shared/model/instances-in-use.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import type { WatchCursor, WatchFormat, WatchOpenOptions } from '../../core/ports/watch-hub.ts';
+import { secretScope } from '../../core/registry/index.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
 import { type Principal, authorizeRead, ownerOf, viewOf } from '../auth/principal.ts';
-import type { ApiLimits } from '../validation/limits.ts';
+import type { ApiLimits } from '../listener/limits.ts';
 import { notCurrent } from './health.ts';
 import { redactingFormat } from './redacting-format.ts';
 import { defaultSelector, type WatchInput } from '../validation/request-types.ts';
 import { parseCurrentRead, parseSelector, staleRead } from '../validation/request.ts';
-import { checkCount, checkInstanceOrCopyId } from '../../model/values/text.ts';
+import { checkCount, checkInstanceOrCopyId } from '../../shared/model/values/text.ts';
 import { reauthorizeStream } from '../auth/stream-reauthorization.ts';
 
 /**

@@ -1,6 +1,6 @@
 // HTTP parameters of the Access calls, which manage grants and read their audit log.
-import { InputError } from '../../model/values/input-error.ts';
-import { type Expiry, parseExpiry } from '../../input/expiry.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import { type Expiry, parseExpiry } from '../../shared/input/expiry.ts';
 import {
   type FieldReader,
   listOf,
@@ -9,7 +9,7 @@ import {
   readName,
   reader,
   readText,
-} from '../../model/values/fields.ts';
+} from '../../shared/model/values/fields.ts';
 import { bind, type Bindings } from './binding.ts';
 import type { HandlerContext } from './call.ts';
 import { HISTORY_PAGE, readCount, sinceMs } from './parameters.ts';

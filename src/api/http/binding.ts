@@ -1,5 +1,5 @@
 // A binding maps HTTP parameters to a call's request message, for calls where the two differ.
-import type { Rpcs } from '../../schema/messages.ts';
+import type { Rpcs } from '../../shared/schema/messages.ts';
 import type { Call, HandlerContext, Route, RouteResponse } from './call.ts';
 import type { Fields } from './decode.ts';
 

@@ -2,8 +2,8 @@
 // Policy allows only the console's own scripts, and connections only to cluster members.
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
-import { RegistryError } from '../../model/registry-error.ts';
-import { jsonText } from '../../lib/json-text.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
+import { jsonText } from '../../shared/lib/json-text.ts';
 import { type RouteResponse, type HandlerContext, headerOf, type Route, route } from './call.ts';
 import {
   type ConsoleFile,

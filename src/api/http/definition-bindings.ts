@@ -1,9 +1,9 @@
 // HTTP parameters of PutDefinition.
-import { InputError } from '../../model/values/input-error.ts';
-import { readBoolean } from '../../model/values/fields.ts';
-import { isRawMap, type RawValue } from '../../input/raw-value.ts';
-import { readDefinition, unwrapResponse } from '../../input/service-definition.ts';
-import type { Definition } from '../../schema/gen/rollcall/v1/Definition.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import { readBoolean } from '../../shared/model/values/fields.ts';
+import { isRawMap, type RawValue } from '../../shared/input/raw-value.ts';
+import { readDefinition, unwrapResponse } from '../../shared/input/service-definition.ts';
+import type { Definition } from '../../shared/schema/gen/rollcall/v1/Definition.ts';
 import { bind, type Bindings } from './binding.ts';
 import { mergeNamespace } from './decode.ts';
 import { NAMESPACE } from './parameters.ts';

@@ -1,11 +1,15 @@
 // Hand-written JSON encoders for hot paths: heartbeats, and the items of lists and watches. They
 // follow the conventions of response-json.ts.
-import { jsonText } from '../../lib/json-text.ts';
-import type { HeartbeatResult } from '../../ports/registry-node.ts';
-import { decodeInstance, type HealthCheck, type ServiceSummary } from '../../registry/index.ts';
-import type { Protos } from '../../schema/messages.ts';
+import { jsonText } from '../../shared/lib/json-text.ts';
+import type { HeartbeatResult } from '../../core/ports/registry-node.ts';
+import {
+  decodeInstance,
+  type HealthCheck,
+  type ServiceSummary,
+} from '../../core/registry/index.ts';
+import type { Protos } from '../../shared/schema/messages.ts';
 import type { PageMeta } from '../handlers/list-responses.ts';
-import { checkMessage } from '../../model/instance/stored-check.ts';
+import { checkMessage } from '../../shared/model/instance/stored-check.ts';
 
 /** `failures` is always empty, because HTTP reports a failed heartbeat as an error. */
 export const encodeHeartbeatResponse = ({

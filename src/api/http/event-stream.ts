@@ -1,6 +1,6 @@
 // Delivers a watch to one client as server-sent events.
 import type { ServerResponse } from 'node:http';
-import type { WatchCursor, WatchSink } from '../../ports/watch-hub.ts';
+import type { WatchCursor, WatchSink } from '../../core/ports/watch-hub.ts';
 import { toHttpFailure } from './status.ts';
 
 const HEADERS = {

@@ -1,12 +1,12 @@
 // The heartbeat route for one instance, optionally with its full record.
-import { RegistryError } from '../../model/registry-error.ts';
-import { runSteps } from '../../lib/time-slicing.ts';
-import { InputError } from '../../model/values/input-error.ts';
-import { readName } from '../../model/values/fields.ts';
-import { readInstance } from '../../input/instance-definition.ts';
-import { protoName } from '../../input/named-fields.ts';
-import { isRawMap, type RawValue } from '../../input/raw-value.ts';
-import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
+import { RegistryError } from '../../shared/model/registry-error.ts';
+import { runSteps } from '../../shared/lib/time-slicing.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import { readName } from '../../shared/model/values/fields.ts';
+import { readInstance } from '../../shared/input/instance-definition.ts';
+import { protoName } from '../../shared/input/named-fields.ts';
+import { isRawMap, type RawValue } from '../../shared/input/raw-value.ts';
+import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { heartbeat } from '../handlers/heartbeats.ts';
 import { reregister } from '../handlers/registrations.ts';
 import { type HandlerContext, type Route, route } from './call.ts';

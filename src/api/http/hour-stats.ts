@@ -1,7 +1,7 @@
 // The route for a node's statistics of the last hour, with one array per series for charting.
-import { jsonText } from '../../lib/json-text.ts';
-import type { HourStats, IntervalStats } from '../../ports/node-metrics.ts';
-import type { MessageSchema } from '../../schema/message-schemas.ts';
+import { jsonText } from '../../shared/lib/json-text.ts';
+import type { HourStats, IntervalStats } from '../../core/ports/node-metrics.ts';
+import type { MessageSchema } from '../../shared/schema/message-schemas.ts';
 import { authorizeStats } from '../handlers/node-status.ts';
 import { type HandlerContext, type Route, route } from './call.ts';
 import { objectSchema } from './schema.ts';

@@ -5,10 +5,10 @@ import {
   extractInstances,
   readInstance,
   REQUIRED_FIELDS,
-} from '../../input/instance-definition.ts';
-import { InputError } from '../../model/values/input-error.ts';
-import { protoName } from '../../input/named-fields.ts';
-import { isRawMap, type RawValue } from '../../input/raw-value.ts';
+} from '../../shared/input/instance-definition.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import { protoName } from '../../shared/input/named-fields.ts';
+import { isRawMap, type RawValue } from '../../shared/input/raw-value.ts';
 import { customSchema, type Schema } from './schema.ts';
 
 /** The JSON schema of an instance, with all fields optional. */

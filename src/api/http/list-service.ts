@@ -1,6 +1,6 @@
 // The list routes, which respond with cached, pre-encoded pages.
-import { mapInSteps, type Steps } from '../../lib/time-slicing.ts';
-import type { InstanceRecord, ServiceSummary } from '../../registry/index.ts';
+import { mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import type { InstanceRecord, ServiceSummary } from '../../core/registry/index.ts';
 import { ListResponses, type ListFormat } from '../handlers/list-responses.ts';
 import { openInstanceList, openServiceList } from '../handlers/lists.ts';
 import { type RouteResponse, type Call, type HandlerContext, type Route, route } from './call.ts';

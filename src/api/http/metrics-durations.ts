@@ -7,7 +7,7 @@ import {
   type MetricType,
   type MetricValue,
 } from 'prom-client';
-import type { DurationHistogram } from '../../ports/node-metrics.ts';
+import type { DurationHistogram } from '../../core/ports/node-metrics.ts';
 
 interface NamedValue extends MetricValue<string> {
   readonly metricName: string;

@@ -1,10 +1,14 @@
 // Prometheus metrics of the active mirrors. Each mirror publishes its status in an instance that it
 // registers, so every node can report them.
 import { Gauge, type Registry } from 'prom-client';
-import { mirrorStatusOf } from '../../explain/mirror-note.ts';
-import { DEFAULT_NAMESPACE } from '../../model/label.ts';
-import { MIRROR_SERVICE, MIRROR_STATES, type MirrorStatus } from '../../model/mirror-status.ts';
-import { selectAll } from '../../registry/index.ts';
+import { mirrorStatusOf } from '../../core/explain/mirror-note.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import {
+  MIRROR_SERVICE,
+  MIRROR_STATES,
+  type MirrorStatus,
+} from '../../shared/model/mirror-status.ts';
+import { selectAll } from '../../core/registry/index.ts';
 import type { HandlerContext } from './call.ts';
 
 /** Bounds the number of time series. */

@@ -1,6 +1,6 @@
 // Prometheus metrics of instance counts by service and status (docs/adr/0054). They are rendered in
 // time slices and without prom-client, which would render all series in one step.
-import { type ServiceCount, type ServiceCounts, STATUSES } from '../../registry/index.ts';
+import { type ServiceCount, type ServiceCounts, STATUSES } from '../../core/registry/index.ts';
 import { isServing } from '../handlers/health.ts';
 import type { HandlerContext } from './call.ts';
 

@@ -1,13 +1,13 @@
 // The node's Prometheus metrics: names, units and help texts. Values are read from the node on each
 // scrape.
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
-import { expiresSoon } from '../../model/grant-expiry.ts';
-import { type ErrorCode, REASON_BY_CODE } from '../../model/registry-error.ts';
+import { expiresSoon } from '../../shared/model/grant-expiry.ts';
+import { type ErrorCode, REASON_BY_CODE } from '../../shared/model/registry-error.ts';
 import type { DurationRow, Labelled, MetricRow } from '../handlers/integration-metrics.ts';
-import type { RequestMetrics } from '../handlers/request-metrics.ts';
+import type { RequestMetrics } from '../listener/request-metrics.ts';
 import { isReady } from '../handlers/health.ts';
-import type { NodeMetrics } from '../../ports/node-metrics.ts';
-import type { NodeStatus } from '../../ports/registry-node.ts';
+import type { NodeMetrics } from '../../core/ports/node-metrics.ts';
+import type { NodeStatus } from '../../core/ports/registry-node.ts';
 import type { HandlerContext } from './call.ts';
 import { DurationsMetric } from './metrics-durations.ts';
 import { addMirrorMetrics } from './metrics-mirrors.ts';

@@ -1,6 +1,6 @@
 // Generates /openapi.json: requests from the validation schemas, responses from the .proto files.
 import { z } from 'zod';
-import { type MessageSchema, messageSchemas } from '../../schema/message-schemas.ts';
+import { type MessageSchema, messageSchemas } from '../../shared/schema/message-schemas.ts';
 import { type Route, route } from './call.ts';
 import { objectSchema } from './schema.ts';
 

@@ -3,9 +3,9 @@
 // (CSRF).
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
-import { parseAddress } from '../../config/address.ts';
-import { isLoopback } from '../../lib/address-range.ts';
-import type { RegistryNode } from '../../ports/registry-node.ts';
+import { parseAddress } from '../../shared/config/address.ts';
+import { isLoopback } from '../../shared/lib/address-range.ts';
+import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import { HttpError } from './status.ts';
 
 export interface OriginRules {

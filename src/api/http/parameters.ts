@@ -7,12 +7,12 @@ import {
   readName,
   reader,
   readText,
-} from '../../model/values/fields.ts';
-import { InputError } from '../../model/values/input-error.ts';
-import { readMilliseconds } from '../../model/values/duration.ts';
-import { type Timestamp, readTimestamp, unixTimeOf } from '../../input/timestamp.ts';
-import type { Revision } from '../../lib/ids.ts';
-import { runSteps } from '../../lib/time-slicing.ts';
+} from '../../shared/model/values/fields.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import { readMilliseconds } from '../../shared/model/values/duration.ts';
+import { type Timestamp, readTimestamp, unixTimeOf } from '../../shared/input/timestamp.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import { runSteps } from '../../shared/lib/time-slicing.ts';
 import type { ReadInput } from '../validation/request-types.ts';
 import type { HandlerContext } from './call.ts';
 import { converterOf, parseRevision } from './decode.ts';

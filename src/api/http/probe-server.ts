@@ -1,13 +1,9 @@
 // The listener of --listen-probes: /healthz and /readyz in plaintext, for a prober such as the
 // kubelet that has no client certificate.
 import type { Server, Socket } from 'node:net';
-import { ConnectionLimit } from '../../net/listener/connection-limit.ts';
-import { httpProtocol } from '../../net/listener/http-protocol.ts';
-import {
-  createListener,
-  type Listener,
-  type ListenerOptions,
-} from '../../net/listener/listener.ts';
+import { ConnectionLimit } from '../listener/connection-limit.ts';
+import { httpProtocol } from '../listener/http-protocol.ts';
+import { createListener, type Listener, type ListenerOptions } from '../listener/listener.ts';
 import type { HandlerContext } from './call.ts';
 import { healthRoutes } from './health-service.ts';
 import { originRules } from './origins.ts';

@@ -1,16 +1,16 @@
 // Prometheus endpoints: node metrics, and HTTP service discovery (http_sd_config), which lists all
 // instances of any status in one response. On an error, Prometheus keeps its current targets.
 import { Readable } from 'node:stream';
-import { formatAddress } from '../../lib/address.ts';
-import { isCopyId } from '../../model/copy-id.ts';
-import { jsonText } from '../../lib/json-text.ts';
-import { mapInSteps } from '../../lib/time-slicing.ts';
-import { decodeInstance, type InstanceRecord } from '../../registry/index.ts';
-import type { Caller } from '../handlers/caller.ts';
+import { formatAddress } from '../../shared/lib/address.ts';
+import { isCopyId } from '../../shared/model/copy-id.ts';
+import { jsonText } from '../../shared/lib/json-text.ts';
+import { mapInSteps } from '../../shared/lib/time-slicing.ts';
+import { decodeInstance, type InstanceRecord } from '../../core/registry/index.ts';
+import type { Caller } from '../auth/caller.ts';
 import { openInstanceList } from '../handlers/lists.ts';
 import { authorizeStats } from '../handlers/node-status.ts';
 import { defaultSelector, type ReadInput } from '../validation/request-types.ts';
-import { readName } from '../../model/values/fields.ts';
+import { readName } from '../../shared/model/values/fields.ts';
 import { countUnread, type HandlerContext, type Route, route } from './call.ts';
 import { createMetrics } from './metrics.ts';
 import { serviceMetrics } from './metrics-services.ts';

@@ -1,13 +1,17 @@
 // Parses request bodies into raw values. The media type in Content-Type is ignored, because curl -d
 // labels JSON as a form.
 import type { IncomingMessage } from 'node:http';
-import { messageOf } from '../../lib/errors.ts';
-import type { Steps } from '../../lib/time-slicing.ts';
-import { decodeText } from '../../input/decode-text.ts';
-import { InputError } from '../../model/values/input-error.ts';
-import { MAX_VALUE_CHARACTERS, parseJsonList } from '../../input/json-list.ts';
-import { protoName } from '../../input/named-fields.ts';
-import { parseRawJson, parseWithJsonMetadata, type RawValue } from '../../input/raw-value.ts';
+import { messageOf } from '../../shared/lib/errors.ts';
+import type { Steps } from '../../shared/lib/time-slicing.ts';
+import { decodeText } from '../../shared/input/decode-text.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import { MAX_VALUE_CHARACTERS, parseJsonList } from '../../shared/input/json-list.ts';
+import { protoName } from '../../shared/input/named-fields.ts';
+import {
+  parseRawJson,
+  parseWithJsonMetadata,
+  type RawValue,
+} from '../../shared/input/raw-value.ts';
 import { HttpError } from './status.ts';
 
 const PLAIN_REGISTRATION = /^\/+(?:registry\/+)?register\b/;

@@ -1,13 +1,19 @@
 // HTTP parameters of the Registry calls that differ from their request messages.
-import { mapInSteps } from '../../lib/time-slicing.ts';
-import { ZERO_WEIGHT_WARNING } from '../../model/zero-weight.ts';
-import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
-import { InputError } from '../../model/values/input-error.ts';
-import { readMilliseconds } from '../../model/values/duration.ts';
-import { oneOf, readName, reader, readBoolean, readText } from '../../model/values/fields.ts';
-import { isRawMap } from '../../input/raw-value.ts';
+import { mapInSteps } from '../../shared/lib/time-slicing.ts';
+import { ZERO_WEIGHT_WARNING } from '../../shared/model/zero-weight.ts';
+import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import { readMilliseconds } from '../../shared/model/values/duration.ts';
+import {
+  oneOf,
+  readName,
+  reader,
+  readBoolean,
+  readText,
+} from '../../shared/model/values/fields.ts';
+import { isRawMap } from '../../shared/input/raw-value.ts';
 import { parseDrain } from '../handlers/drains.ts';
-import { checkCount } from '../../model/values/text.ts';
+import { checkCount } from '../../shared/model/values/text.ts';
 import { bind, type Bindings } from './binding.ts';
 import type { HandlerContext, RouteResponse } from './call.ts';
 import { withNamespace, STATUS_NAMES } from './decode.ts';

@@ -1,7 +1,7 @@
 // Reports each HTTP request to the request metrics, under the pattern of its route.
 import type { ServerResponse } from 'node:http';
-import type { CallContext } from '../handlers/caller.ts';
-import type { ApiName, RecordRequest } from '../handlers/request-metrics.ts';
+import type { CallContext } from '../auth/caller.ts';
+import type { ApiName, RecordRequest } from '../listener/request-metrics.ts';
 
 /** As in nginx: the client closed the connection before the response. */
 const CLIENT_CLOSED = '499';

@@ -9,7 +9,7 @@ import {
   type FastifyRequest,
 } from 'fastify';
 import { authenticate, type HttpApiOptions, sendError, type Route, serve } from './call.ts';
-import type { ApiName } from '../handlers/request-metrics.ts';
+import type { ApiName } from '../listener/request-metrics.ts';
 import { RequestTimer } from './request-timer.ts';
 import { hostError, type HostRules } from './hosts.ts';
 import { checkOrigin, CROSS_ORIGIN_HEADERS, type OriginRules } from './origins.ts';

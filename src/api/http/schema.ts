@@ -1,10 +1,10 @@
 // Builds the zod schemas for query strings and bodies, which validate requests and generate
 // /openapi.json. The lenient field parsers in input/ parse the values.
 import { z } from 'zod';
-import { InputError } from '../../model/values/input-error.ts';
-import type { FieldReader, FieldSchema } from '../../model/values/fields.ts';
-import { matchFields } from '../../input/named-fields.ts';
-import { isRawMap, type RawValue } from '../../input/raw-value.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import type { FieldReader, FieldSchema } from '../../shared/model/values/fields.ts';
+import { matchFields } from '../../shared/input/named-fields.ts';
+import { isRawMap, type RawValue } from '../../shared/input/raw-value.ts';
 
 /** A field's parser and its OpenAPI description. */
 type FieldSpec = readonly [read: FieldReader, description: string];

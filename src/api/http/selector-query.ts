@@ -7,8 +7,8 @@ import {
   oneOf,
   reader,
   readText,
-} from '../../model/values/fields.ts';
-import { runSteps } from '../../lib/time-slicing.ts';
+} from '../../shared/model/values/fields.ts';
+import { runSteps } from '../../shared/lib/time-slicing.ts';
 import type { SelectorInput } from '../validation/request-types.ts';
 import { converterOf, STATUS_NAMES } from './decode.ts';
 import { NAMESPACE, READ_OPTIONS } from './parameters.ts';

@@ -1,10 +1,6 @@
 // The node's HTTP API: its routes, router options and listener.
-import { httpProtocol } from '../../net/listener/http-protocol.ts';
-import {
-  createListener,
-  type Listener,
-  type ListenerOptions,
-} from '../../net/listener/listener.ts';
+import { httpProtocol } from '../listener/http-protocol.ts';
+import { createListener, type Listener, type ListenerOptions } from '../listener/listener.ts';
 import { OpenStreams } from '../handlers/open-streams.ts';
 import { type HandlerContext, headerOf } from './call.ts';
 import { consoleRoutes } from './console-page.ts';

@@ -1,8 +1,8 @@
 // Maps errors to an HTTP status and the body {"error": {"code", "reason", "message", …}}.
 // Fields are reported under their HTTP names.
-import { type FailureStatus, STATUS_CODES, statusOf } from '../../model/error-catalogue.ts';
-import { ACCESS_CONTROL_OFF } from '../../net/tls/rejection.ts';
-import { InputError } from '../../model/values/input-error.ts';
+import { type FailureStatus, STATUS_CODES, statusOf } from '../../shared/model/error-catalogue.ts';
+import { ACCESS_CONTROL_OFF } from '../../shared/net/tls/rejection.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
 import { type Failure, toFailure } from '../handlers/failure.ts';
 import { errorBody, type RawError, rawResponse } from '../listener/raw-response.ts';
 

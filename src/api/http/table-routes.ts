@@ -1,10 +1,10 @@
 // Serves the call table over HTTP. Unless a call has a custom parameter mapping (see binding.ts),
 // its query parameters are the fields of its request message.
 import type protobuf from 'protobufjs';
-import { type FieldReader, readBoolean, readText } from '../../model/values/fields.ts';
-import { defined } from '../../lib/assert.ts';
-import type { Slicer, Steps } from '../../lib/time-slicing.ts';
-import { publicSchema } from '../../schema/protos.ts';
+import { type FieldReader, readBoolean, readText } from '../../shared/model/values/fields.ts';
+import { defined } from '../../shared/lib/assert.ts';
+import type { Slicer, Steps } from '../../shared/lib/time-slicing.ts';
+import { publicSchema } from '../../shared/schema/protos.ts';
 import { type UnaryCall, unaryCalls } from '../call-table.ts';
 import { accessBindings } from './access-bindings.ts';
 import { type Binding, bind, type Bindings, type Invoke } from './binding.ts';

@@ -1,10 +1,10 @@
 // Encodes watch messages as server-sent events (WHATWG HTML, "Server-sent events"). The id is the
 // resume token and the data is one WatchResponse. The watch hub encodes each change once for all
 // watchers.
-import type { ProjectedChange, WatchFormat, WatchMessage } from '../../ports/watch-hub.ts';
-import { jsonText } from '../../lib/json-text.ts';
+import type { ProjectedChange, WatchFormat, WatchMessage } from '../../core/ports/watch-hub.ts';
+import { jsonText } from '../../shared/lib/json-text.ts';
 import { encodeIdentity, encodeInstance } from './encode.ts';
-import { policyFields } from '../../model/call-policy.ts';
+import { policyFields } from '../../shared/model/call-policy.ts';
 
 function encodeChange(change: ProjectedChange): string {
   const instance =

@@ -1,8 +1,8 @@
 // The watch route, which streams changes as server-sent events.
-import { problemOf } from '../../model/error-catalogue.ts';
-import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
-import { readMilliseconds } from '../../model/values/duration.ts';
-import { readText } from '../../model/values/fields.ts';
+import { problemOf } from '../../shared/model/error-catalogue.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { readMilliseconds } from '../../shared/model/values/duration.ts';
+import { readText } from '../../shared/model/values/fields.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
 import { openWatch } from '../handlers/watches.ts';
 import { type HandlerContext, headerOf, type Route, route } from './call.ts';

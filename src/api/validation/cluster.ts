@@ -1,13 +1,13 @@
 // Validation of membership requests: member names, addresses and incarnations.
-import { addressProblem, parseAddress } from '../../config/address.ts';
-import { formatAddress, isWildcard } from '../../lib/address.ts';
-import { type NodeId, nodeId } from '../../lib/ids.ts';
-import { invalidArgument } from '../../model/registry-error.ts';
-import type { Member } from '../../ports/peer-protocol.ts';
+import { addressProblem, parseAddress } from '../../shared/config/address.ts';
+import { formatAddress, isWildcard } from '../../shared/lib/address.ts';
+import { type NodeId, nodeId } from '../../shared/lib/ids.ts';
+import { invalidArgument } from '../../shared/model/registry-error.ts';
+import type { Member } from '../../core/ports/peer-protocol.ts';
 import type { MemberInput } from './request-types.ts';
-import { checkLabel, checkPort, checkText } from '../../model/values/text.ts';
+import { checkLabel, checkPort, checkText } from '../../shared/model/values/text.ts';
 
-/** Matches --node-id (config/schema.ts); not configurable. */
+/** Matches --node-id (shared/config/schema.ts); not configurable. */
 const NODE_ID_BYTES = 63;
 /** A host of 253 bytes, brackets, colon and port. */
 const ADDRESS_BYTES = 261;

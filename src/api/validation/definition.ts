@@ -1,22 +1,27 @@
 // Validation of service definitions (routing.proto, Definition).
-import { invalidArgument } from '../../model/registry-error.ts';
+import { invalidArgument } from '../../shared/model/registry-error.ts';
 import {
   type Definition,
   encodeDefinition,
   type PortMap,
   type Selector,
   type Subset,
-} from '../../registry/index.ts';
-import type { ApiLimits } from './limits.ts';
+} from '../../core/registry/index.ts';
+import type { ApiLimits } from '../listener/limits.ts';
 import { parseSelector } from './request.ts';
 import type { InputOf, SelectorInput } from './request-types.ts';
-import { checkCount, checkLabel, checkPort, parseNamespace } from '../../model/values/text.ts';
+import {
+  checkCount,
+  checkLabel,
+  checkPort,
+  parseNamespace,
+} from '../../shared/model/values/text.ts';
 import {
   type CallPolicy,
   POLICY_LIMITS,
   policyFields,
   PROTOCOLS,
-} from '../../model/call-policy.ts';
+} from '../../shared/model/call-policy.ts';
 
 export const MAX_PORT_MAPS = 64;
 export const MAX_SUBSETS = 8;

@@ -1,17 +1,22 @@
 // Validation of grants: names, permissions, expiry and authentication method.
-import { problemOf } from '../../model/error-catalogue.ts';
-import { parseAddressRange } from '../../lib/address-range.ts';
-import { utcMinute } from '../../model/grant-expiry.ts';
-import { invalidArgument } from '../../model/registry-error.ts';
-import { adoptedTokenIn, hasToken, TOKEN_AS_NAME_ERROR } from '../../model/token-text.ts';
-import { isDnsRule, type MakeGrant, type Credential, type Rule } from '../../registry/index.ts';
-import { parseRules } from '../../input/access-rules.ts';
-import { InputError } from '../../model/values/input-error.ts';
-import { invalidCharacter } from '../../model/values/invalid-character.ts';
+import { problemOf } from '../../shared/model/error-catalogue.ts';
+import { parseAddressRange } from '../../shared/lib/address-range.ts';
+import { utcMinute } from '../../shared/model/grant-expiry.ts';
+import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { adoptedTokenIn, hasToken, TOKEN_AS_NAME_ERROR } from '../../shared/model/token-text.ts';
+import {
+  isDnsRule,
+  type MakeGrant,
+  type Credential,
+  type Rule,
+} from '../../core/registry/index.ts';
+import { parseRules } from '../../shared/input/access-rules.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import { invalidCharacter } from '../../shared/model/values/invalid-character.ts';
 import { digestOfToken } from '../auth/credentials.ts';
-import type { ApiLimits } from './limits.ts';
+import type { ApiLimits } from '../listener/limits.ts';
 import type { ChangeGrantInput, CreateGrantInput } from './request-types.ts';
-import { checkCount, checkSize, checkText, rejectToken } from '../../model/values/text.ts';
+import { checkCount, checkSize, checkText, rejectToken } from '../../shared/model/values/text.ts';
 
 const NAME_BYTES = 128;
 const MAX_RULES = 64;

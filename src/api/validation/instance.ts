@@ -1,18 +1,22 @@
 // Turns a requested instance into the item of a register command. The rules for its fields are in
 // model/instance.
-import { invalidArgument } from '../../model/registry-error.ts';
+import { invalidArgument } from '../../shared/model/registry-error.ts';
 import {
   summarizeBody,
   type InstanceBody,
   type Lifecycle,
   type RegisterItem,
-} from '../../registry/index.ts';
-import { encodeBody } from '../../registry/codec/instance-codec.ts';
-import { MAX_REPEATED_TAG_BYTES, parseDetails, repeatedTagBytes } from '../../consul/details.ts';
-import type { ApiLimits } from './limits.ts';
+} from '../../core/registry/index.ts';
+import { encodeBody } from '../../core/registry/codec/instance-codec.ts';
+import {
+  MAX_REPEATED_TAG_BYTES,
+  parseDetails,
+  repeatedTagBytes,
+} from '../../shared/model/consul/details.ts';
+import type { ApiLimits } from '../listener/limits.ts';
 import type { InstanceInput } from './request-types.ts';
-import { checkCount } from '../../model/values/text.ts';
-import { parseBody } from '../../model/instance/instance-rules.ts';
+import { checkCount } from '../../shared/model/values/text.ts';
+import { parseBody } from '../../shared/model/instance/instance-rules.ts';
 
 /** Enum values of rollcall.v1.Status. */
 const STATUS = {

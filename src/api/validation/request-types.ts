@@ -1,9 +1,9 @@
 // Decoded but unvalidated requests, shared by all APIs and derived from the generated types. The
 // other modules in this folder turn them into commands and selectors.
-import { type Revision, revision } from '../../lib/ids.ts';
-import type { RegisterItem } from '../../registry/index.ts';
-import type { CamelCase, Protos } from '../../schema/messages.ts';
-import type { BodyInput } from '../../model/instance/instance-rules.ts';
+import { type Revision, revision } from '../../shared/lib/ids.ts';
+import type { RegisterItem } from '../../core/registry/index.ts';
+import type { CamelCase, Protos } from '../../shared/schema/messages.ts';
+import type { BodyInput } from '../../shared/model/instance/instance-rules.ts';
 
 /**
  * A request as a handler receives it: camelCase names, enums as numbers, and absent fields as 0, ''

@@ -1,9 +1,9 @@
 // Validation of commands, heartbeats, selectors, read options and page sizes.
-import { type Revision, revision } from '../../lib/ids.ts';
-import { DEFAULT_NAMESPACE } from '../../model/label.ts';
-import { invalidArgument } from '../../model/registry-error.ts';
-import type { Steps } from '../../lib/time-slicing.ts';
-import type { Consistency } from '../../ports/registry-node.ts';
+import { type Revision, revision } from '../../shared/lib/ids.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { invalidArgument } from '../../shared/model/registry-error.ts';
+import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Consistency } from '../../core/ports/registry-node.ts';
 import type {
   Deregister,
   Register,
@@ -13,8 +13,8 @@ import type {
   Selector,
   SetStatus,
   Status,
-} from '../../registry/index.ts';
-import type { ApiLimits } from './limits.ts';
+} from '../../core/registry/index.ts';
+import type { ApiLimits } from '../listener/limits.ts';
 import type {
   BeatInput,
   DeregisterInput,
@@ -25,7 +25,7 @@ import type {
   SelectorInput,
   SetStatusInput,
 } from './request-types.ts';
-import { parseCheckStatus } from '../../model/instance/check-rules.ts';
+import { parseCheckStatus } from '../../shared/model/instance/check-rules.ts';
 import { lifecycleOfStatus, parseInstance } from './instance.ts';
 import {
   ALL_NAMESPACES,
@@ -38,7 +38,7 @@ import {
   isLabel,
   parseNamespace,
   parseTags,
-} from '../../model/values/text.ts';
+} from '../../shared/model/values/text.ts';
 
 export function parseRegister(input: RegisterInput, limits: ApiLimits): Register {
   checkText('request_id', input.requestId, limits.requestIdBytes);

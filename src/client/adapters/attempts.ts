@@ -3,7 +3,7 @@ import { keyOf } from '../balancer/endpoint.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { Picker } from '../balancer/picker.ts';
 import type { RetryBudget } from './retry-budget.ts';
-import { IDEMPOTENT_METHODS } from '../../model/call-policy.ts';
+import { IDEMPOTENT_METHODS } from '../../shared/model/call-policy.ts';
 
 export interface AttemptsParts {
   readonly picker: Picker;

@@ -9,7 +9,7 @@ import {
   type StatusObject,
   status,
 } from '@grpc/grpc-js';
-import { formatAddress } from '../../lib/address.ts';
+import { formatAddress } from '../../shared/lib/address.ts';
 import { keyOf } from '../balancer/endpoint.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { Instance } from '../discovery/instance.ts';

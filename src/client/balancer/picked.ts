@@ -1,6 +1,6 @@
 // An instance picked for one request. The outcome feeds load balancing and the circuit breaker.
-import { formatAddress } from '../../lib/address.ts';
-import { errorCode } from '../../lib/errors.ts';
+import { formatAddress } from '../../shared/lib/address.ts';
+import { errorCode } from '../../shared/lib/errors.ts';
 import type { Instance } from '../discovery/instance.ts';
 import type { Breaker } from './breaker.ts';
 import type { Endpoint } from './endpoint.ts';

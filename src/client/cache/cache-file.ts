@@ -1,7 +1,7 @@
 // The optional file from which a client starts while the registry is down (docs/adr/0059). It is
 // written in the background, merged with what other processes have written, and never throws.
 import { resolve } from 'node:path';
-import { errorCode, messageOf } from '../../lib/errors.ts';
+import { errorCode, messageOf } from '../../shared/lib/errors.ts';
 import type { ClientError } from '../core/client-error.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import {

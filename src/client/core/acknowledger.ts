@@ -1,6 +1,6 @@
 // Builds the acknowledgements of one watch stream, which drains wait for (ADR 0021).
-import { ALL_IN_USE, MAX_IN_USE } from '../../model/instances-in-use.ts';
-import type { WatchRequest } from '../../schema/gen/rollcall/v1/WatchRequest.ts';
+import { ALL_IN_USE, MAX_IN_USE } from '../../shared/model/instances-in-use.ts';
+import type { WatchRequest } from '../../shared/schema/gen/rollcall/v1/WatchRequest.ts';
 
 /** Instances that are out of rotation but still have in-flight requests from this client. */
 export interface InstancesInUse {

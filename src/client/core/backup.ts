@@ -1,7 +1,7 @@
 // Streams a backup from the first node that provides one. A partial backup cannot resume on another
 // node, whose bytes would differ.
-import type { SaveSnapshotRequest } from '../../schema/gen/rollcall/v1/SaveSnapshotRequest.ts';
-import type { SnapshotChunk__Output } from '../../schema/gen/rollcall/v1/SnapshotChunk.ts';
+import type { SaveSnapshotRequest } from '../../shared/schema/gen/rollcall/v1/SaveSnapshotRequest.ts';
+import type { SnapshotChunk__Output } from '../../shared/schema/gen/rollcall/v1/SnapshotChunk.ts';
 import { ClientError, isServiceError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
 

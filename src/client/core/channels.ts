@@ -1,13 +1,13 @@
 // A client's gRPC channels, one for each endpoint that it uses.
 import { type ClientOptions, connectivityState, credentials, Metadata } from '@grpc/grpc-js';
-import { splitAddress } from '../../lib/address.ts';
-import type { ExpectedSubject } from '../../net/tls/dial.ts';
-import { secureChannel } from '../../net/tls/grpc-credentials.ts';
-import type { TlsFiles } from '../../net/tls/tls-files.ts';
-import { clientConstructors } from '../../schema/clients.ts';
-import type { ClusterClient } from '../../schema/gen/rollcall/v1/Cluster.ts';
-import type { RegistryClient as RegistryStub } from '../../schema/gen/rollcall/v1/Registry.ts';
-import { connectUntil, unrefConnections } from '../../schema/grpc-internals.ts';
+import { splitAddress } from '../../shared/lib/address.ts';
+import type { ExpectedSubject } from '../../shared/net/tls/dial.ts';
+import { secureChannel } from '../../shared/net/tls/grpc-credentials.ts';
+import type { TlsFiles } from '../../shared/net/tls/tls-files.ts';
+import { clientConstructors } from '../../shared/schema/clients.ts';
+import type { ClusterClient } from '../../shared/schema/gen/rollcall/v1/Cluster.ts';
+import type { RegistryClient as RegistryStub } from '../../shared/schema/gen/rollcall/v1/Registry.ts';
+import { connectUntil, unrefConnections } from '../../shared/schema/grpc-internals.ts';
 import type { ClientRuntime } from './runtime.ts';
 import type { TokenSource } from './token-source.ts';
 

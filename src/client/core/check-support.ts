@@ -1,7 +1,7 @@
 // Verifies that the cluster supports newer request fields before they are sent. An older node would
 // skip them as unknown protobuf fields, and for example register a weaker check.
-import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
-import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
+import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
+import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { ClientError } from './client-error.ts';
 import type { RegistryCalls } from './registry-api.ts';
 import {
@@ -9,8 +9,8 @@ import {
   CHECK_KINDS,
   KIND_NAMES,
   kindOf,
-} from '../../model/instance/check-fields.ts';
-import { INSTANCE_FIELDS } from '../../model/instance/instance-fields.ts';
+} from '../../shared/model/instance/check-fields.ts';
+import { INSTANCE_FIELDS } from '../../shared/model/instance/instance-fields.ts';
 
 /** A field or feature, and the command level that introduced it. */
 export interface Requirement {

@@ -5,11 +5,11 @@ import {
   type ErrorDetails,
   type ErrorReason,
   isSpecificReason,
-} from '../../model/error-catalogue.ts';
-import { detailsFromText } from '../../model/legacy-errors.ts';
+} from '../../shared/model/error-catalogue.ts';
+import { detailsFromText } from '../../shared/model/legacy-errors.ts';
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../schema/status-details.ts';
-import { type LocalCert, explainTlsError } from '../../net/tls/failure.ts';
+import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../shared/schema/status-details.ts';
+import { type LocalCert, explainTlsError } from '../../shared/net/tls/failure.ts';
 
 /**
  * The outcome of a failed call.

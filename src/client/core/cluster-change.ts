@@ -1,7 +1,7 @@
 // Failover for membership changes. These calls have no request_id, so a retry after an unknown
 // outcome could fail with "already exists". They go only to nodes that have just responded, and are
 // not retried once an attempt may have been applied.
-import type { StatusResponse__Output } from '../../schema/gen/rollcall/v1/StatusResponse.ts';
+import type { StatusResponse__Output } from '../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import { ClientError } from './client-error.ts';
 import { type RetryOptions, withFailover } from './retry.ts';
 

@@ -1,10 +1,13 @@
 // Reads service definitions, and changes part of one with compare-and-swap.
-import type { Definition, Definition__Output } from '../../schema/gen/rollcall/v1/Definition.ts';
-import type { DefinitionResponse__Output } from '../../schema/gen/rollcall/v1/DefinitionResponse.ts';
+import type {
+  Definition,
+  Definition__Output,
+} from '../../shared/schema/gen/rollcall/v1/Definition.ts';
+import type { DefinitionResponse__Output } from '../../shared/schema/gen/rollcall/v1/DefinitionResponse.ts';
 import { ClientError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
 import { backoffMs } from './retry.ts';
-import { hasSettings } from '../../model/call-policy.ts';
+import { hasSettings } from '../../shared/model/call-policy.ts';
 
 export interface DefinitionUpdate {
   readonly namespace: string;

@@ -1,7 +1,7 @@
 // Waits for a drain. If the node stops while watchers are pending, the call is retried with the
 // same request_id.
-import type { DeregisterRequest } from '../../schema/gen/rollcall/v1/DeregisterRequest.ts';
-import type { Drain } from '../../schema/gen/rollcall/v1/Drain.ts';
+import type { DeregisterRequest } from '../../shared/schema/gen/rollcall/v1/DeregisterRequest.ts';
+import type { Drain } from '../../shared/schema/gen/rollcall/v1/Drain.ts';
 import { ClientError } from './client-error.ts';
 import type { RegistryCalls } from './registry-api.ts';
 import type { InstanceSpec } from '../registration/registration.ts';

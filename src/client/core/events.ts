@@ -1,6 +1,6 @@
 // SDK events, which are logged and published on diagnostics channels.
 import { channel } from 'node:diagnostics_channel';
-import { printable } from '../../lib/printable.ts';
+import { printable } from '../../shared/lib/printable.ts';
 import type { GrantExpiry } from './grant-expiry.ts';
 
 /** Any logger with `info` and `warn`, such as pino or console. */

@@ -1,6 +1,11 @@
 // Warns before the client's grant expires, after which all its calls would be rejected.
-import { expiresSoon, expiryText, warnAtMs, type Validity } from '../../model/grant-expiry.ts';
-import type { Grant__Output } from '../../schema/gen/rollcall/v1/Grant.ts';
+import {
+  expiresSoon,
+  expiryText,
+  warnAtMs,
+  type Validity,
+} from '../../shared/model/grant-expiry.ts';
+import type { Grant__Output } from '../../shared/schema/gen/rollcall/v1/Grant.ts';
 import { ClientError } from './client-error.ts';
 import { ownGrant } from './grants.ts';
 import type { RegistryClient } from './registry-client.ts';

@@ -1,6 +1,6 @@
 // Reads access grants through the paginated API.
-import type { Grant__Output } from '../../schema/gen/rollcall/v1/Grant.ts';
-import type { ListGrantsResponse__Output } from '../../schema/gen/rollcall/v1/ListGrantsResponse.ts';
+import type { Grant__Output } from '../../shared/schema/gen/rollcall/v1/Grant.ts';
+import type { ListGrantsResponse__Output } from '../../shared/schema/gen/rollcall/v1/ListGrantsResponse.ts';
 import type { CallContext, RegistryClient } from './registry-client.ts';
 import { fetchAllPages } from './pagination.ts';
 

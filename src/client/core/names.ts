@@ -1,7 +1,7 @@
 // Client-side validation of names and addresses, so that one invalid name cannot fail a watch that
 // several services share.
-import { unquote } from '../../lib/unquote.ts';
-import { LABEL, suggestLabel } from '../../model/label.ts';
+import { unquote } from '../../shared/lib/unquote.ts';
+import { LABEL, suggestLabel } from '../../shared/model/label.ts';
 
 export const isServiceName = (name: string): boolean => LABEL.test(name);
 /** Returns the name if it is valid, and throws a TypeError otherwise. */

@@ -1,7 +1,7 @@
 // Selects the node that a client uses: finds one that is current, learns the members' addresses,
 // and returns to the client's first choice after a failover (docs/adr/0057).
-import { STALE_AFTER_MS } from '../../model/freshness.ts';
-import type { StatusResponse__Output } from '../../schema/gen/rollcall/v1/StatusResponse.ts';
+import { STALE_AFTER_MS } from '../../shared/model/freshness.ts';
+import type { StatusResponse__Output } from '../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import { acceptsConnections, hasHostName, nodesBehind } from './addresses.ts';
 import type { Channels } from './channels.ts';
 import type { ClientError } from './client-error.ts';

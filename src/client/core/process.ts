@@ -1,7 +1,7 @@
 // The SDK's access to environment variables, time and randomness.
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { unquote } from '../../lib/unquote.ts';
+import { unquote } from '../../shared/lib/unquote.ts';
 import type { ClientRuntime } from './runtime.ts';
 
 const MAX_TIMER_MS = 2 ** 31 - 1;

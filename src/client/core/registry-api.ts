@@ -1,7 +1,7 @@
 // The registry interface that the SDK depends on, implemented by the cluster client and by fakes.
-import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
-import type { StatusResponse__Output } from '../../schema/gen/rollcall/v1/StatusResponse.ts';
-import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
+import type { Change__Output } from '../../shared/schema/gen/rollcall/v1/Change.ts';
+import type { StatusResponse__Output } from '../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { RegistryClient } from './registry-client.ts';
 import { watch, type WatchOptions } from './watch.ts';
 

@@ -1,18 +1,21 @@
 // A typed gRPC client of the cluster, with failover between endpoints.
 import { type CallOptions, type Client, Metadata, type ServiceError } from '@grpc/grpc-js';
-import { clientConstructors } from '../../schema/clients.ts';
-import type { AccessDefinition } from '../../schema/gen/rollcall/v1/Access.ts';
-import type { ClusterClient, ClusterDefinition } from '../../schema/gen/rollcall/v1/Cluster.ts';
-import type { DefinitionsDefinition } from '../../schema/gen/rollcall/v1/Definitions.ts';
-import type { DiagnosticsResponse__Output } from '../../schema/gen/rollcall/v1/DiagnosticsResponse.ts';
-import type { Member } from '../../schema/gen/rollcall/v1/Member.ts';
-import type { MembersResponse__Output } from '../../schema/gen/rollcall/v1/MembersResponse.ts';
+import { clientConstructors } from '../../shared/schema/clients.ts';
+import type { AccessDefinition } from '../../shared/schema/gen/rollcall/v1/Access.ts';
+import type {
+  ClusterClient,
+  ClusterDefinition,
+} from '../../shared/schema/gen/rollcall/v1/Cluster.ts';
+import type { DefinitionsDefinition } from '../../shared/schema/gen/rollcall/v1/Definitions.ts';
+import type { DiagnosticsResponse__Output } from '../../shared/schema/gen/rollcall/v1/DiagnosticsResponse.ts';
+import type { Member } from '../../shared/schema/gen/rollcall/v1/Member.ts';
+import type { MembersResponse__Output } from '../../shared/schema/gen/rollcall/v1/MembersResponse.ts';
 import type {
   RegistryDefinition,
   RegistryClient as RegistryStub,
-} from '../../schema/gen/rollcall/v1/Registry.ts';
-import type { StatusResponse__Output } from '../../schema/gen/rollcall/v1/StatusResponse.ts';
-import type { TlsFiles } from '../../net/tls/tls-files.ts';
+} from '../../shared/schema/gen/rollcall/v1/Registry.ts';
+import type { StatusResponse__Output } from '../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { TlsFiles } from '../../shared/net/tls/tls-files.ts';
 import { ANONYMOUS, type ChannelSettings, Channels } from './channels.ts';
 import { ClientError, clientErrorFrom } from './client-error.ts';
 import type { TokenSource } from './token-source.ts';

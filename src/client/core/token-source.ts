@@ -1,8 +1,8 @@
 // Supplies the client's access token. A token file is reread to support rotation.
 import { readFileSync } from 'node:fs';
-import { cleanPath, unquote, fileErrorText } from '../../lib/unquote.ts';
-import { messageOf } from '../../lib/errors.ts';
-import { adoptedTokenIn, tokensIn } from '../../model/token-text.ts';
+import { cleanPath, unquote, fileErrorText } from '../../shared/lib/unquote.ts';
+import { messageOf } from '../../shared/lib/errors.ts';
+import { adoptedTokenIn, tokensIn } from '../../shared/model/token-text.ts';
 
 /** A token source, with the name of the flag, variable or option that set it. */
 export interface TokenLocation {

@@ -1,10 +1,10 @@
 // One stream of a watch. It acknowledges messages, and looks for another node when its own stops
 // responding or reports that it is not current.
-import { isProgress, reachesRevision } from '../../model/watch-reducer.ts';
+import { isProgress, reachesRevision } from '../../shared/model/watch-reducer.ts';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../model/freshness.ts';
-import type { WatchRequest } from '../../schema/gen/rollcall/v1/WatchRequest.ts';
-import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
+import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../shared/model/freshness.ts';
+import type { WatchRequest } from '../../shared/schema/gen/rollcall/v1/WatchRequest.ts';
+import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { Acknowledger, type InstancesInUse } from './acknowledger.ts';
 import { ClientError, isServiceError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';

@@ -1,8 +1,8 @@
 // A watch that continues from its resume token on another node when its stream ends, or when
 // another node should serve it.
-import type { Consistency } from '../../schema/gen/rollcall/v1/Consistency.ts';
-import type { Selector } from '../../schema/gen/rollcall/v1/Selector.ts';
-import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
+import type { Consistency } from '../../shared/schema/gen/rollcall/v1/Consistency.ts';
+import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
+import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { InstancesInUse } from './acknowledger.ts';
 import { ClientError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';

@@ -1,7 +1,7 @@
 // The ordered, resumable change stream of a service, on a dedicated watch.
-import { SnapshotBuffer } from '../../model/watch-reducer.ts';
-import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
-import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
+import { SnapshotBuffer } from '../../shared/model/watch-reducer.ts';
+import type { Change__Output } from '../../shared/schema/gen/rollcall/v1/Change.ts';
+import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import { type Instance, instanceFrom } from './instance.ts';
 

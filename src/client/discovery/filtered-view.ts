@@ -1,13 +1,13 @@
 // A view of a service filtered by tags and port. Lists the healthy instances or, if there are none,
 // recently failed instances as a last resort (`probation`).
-import { portOf } from '../../model/endpoint.ts';
-import { countEach, trafficSummary } from '../../model/no-traffic-reason.ts';
+import { portOf } from '../../shared/model/endpoint.ts';
+import { countEach, trafficSummary } from '../../shared/model/no-traffic-reason.ts';
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import type { WatchedService } from './watched-service.ts';
 import type { Instance } from './instance.ts';
 import type { ListListener, Freshness, ReadyOptions, ServiceView } from './service-view.ts';
-import type { CallPolicy } from '../../model/call-policy.ts';
+import type { CallPolicy } from '../../shared/model/call-policy.ts';
 
 export interface Filter {
   /** An instance must have all of these. */

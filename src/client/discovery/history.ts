@@ -1,5 +1,5 @@
 // Reads the registry's journal, the audit log of instance changes.
-import type { HistoryEntry__Output } from '../../schema/gen/rollcall/v1/HistoryEntry.ts';
+import type { HistoryEntry__Output } from '../../shared/schema/gen/rollcall/v1/HistoryEntry.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import { validNamespace, validService } from '../core/names.ts';
 import { checkOptions } from '../core/option-names.ts';

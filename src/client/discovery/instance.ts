@@ -1,5 +1,5 @@
 // The SDK's representation of a service instance, converted from the protobuf message.
-import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
+import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 
 /** The status of an instance. Only `healthy` instances receive traffic. */
 export type Status = 'starting' | 'healthy' | 'unhealthy' | 'draining';

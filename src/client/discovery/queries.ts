@@ -1,5 +1,5 @@
 // One-shot reads of services and instances, at the current or a past revision.
-import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/ServiceSummary.ts';
+import type { ServiceSummary__Output } from '../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import { validNamespace, validService } from '../core/names.ts';

@@ -1,5 +1,5 @@
 // One-shot reads from a node. Unlike cached reads, they fail while the registry is unavailable.
-import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
+import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { CallContext } from '../core/registry-client.ts';
 

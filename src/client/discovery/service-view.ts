@@ -2,7 +2,7 @@
 // depend on. Backed by the registry, a static list or the test registry.
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { Instance } from './instance.ts';
-import type { CallPolicy } from '../../model/call-policy.ts';
+import type { CallPolicy } from '../../shared/model/call-policy.ts';
 
 export interface Freshness {
   /** True while the watch is connected to a node that is current. If false, the list is the last known state. */

@@ -1,12 +1,12 @@
 // Sends the statuses of one instance's reported checks. Reports of a check are sent in order, and
 // only the latest is retried, so an outage neither queues reports nor restores an older status.
-import type { ReportCheckRequest } from '../../schema/gen/rollcall/v1/ReportCheckRequest.ts';
+import type { ReportCheckRequest } from '../../shared/schema/gen/rollcall/v1/ReportCheckRequest.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 import { type CheckStatus, toStatusProto } from './check.ts';
 import type { InstanceSpec } from './registration.ts';
-import { kindOf } from '../../model/instance/check-fields.ts';
-import { checkNames } from '../../model/instance/defaults.ts';
+import { kindOf } from '../../shared/model/instance/check-fields.ts';
+import { checkNames } from '../../shared/model/instance/defaults.ts';
 
 export interface ReportOptions {
   /** The name of the check. Required only if the instance has several reported checks. */

@@ -1,5 +1,5 @@
 // Health checks as an application defines them, converted to rollcall.v1.HealthCheck.
-import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
+import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
 import { parseInteger } from '../core/number-field.ts';
 import {
   ignoreIfInvalid,
@@ -14,10 +14,10 @@ import {
   type CheckFieldType,
   type CheckKind,
   KIND_NAMES,
-} from '../../model/instance/check-fields.ts';
-import type { CamelCase } from '../../schema/messages.ts';
-import { parseLeniently } from '../../model/instance/check-text.ts';
-import { messageOf } from '../../lib/errors.ts';
+} from '../../shared/model/instance/check-fields.ts';
+import type { CamelCase } from '../../shared/schema/messages.ts';
+import { parseLeniently } from '../../shared/model/instance/check-text.ts';
+import { messageOf } from '../../shared/lib/errors.ts';
 
 /** `warning` keeps the instance in rotation, and `critical` takes it out. */
 export type CheckStatus = 'passing' | 'warning' | 'critical';

@@ -1,13 +1,17 @@
 // Converts the application's registration options to an instance record.
 import { Server as TlsServer } from 'node:tls';
-import { ZERO_WEIGHT_WARNING } from '../../model/zero-weight.ts';
+import { ZERO_WEIGHT_WARNING } from '../../shared/model/zero-weight.ts';
 import { validService } from '../core/names.ts';
 import type { InstanceSpec } from './registration.ts';
 import { parseInteger, parsePort } from '../core/number-field.ts';
 import { warnInvalidOption } from '../core/option-names.ts';
 import { type Check, toCheckProto } from './check.ts';
 import type { BoundAddress } from './server-address.ts';
-import { DEFAULT_TTL_MS, defaultInstanceId, MAX_WEIGHT } from '../../model/instance/defaults.ts';
+import {
+  DEFAULT_TTL_MS,
+  defaultInstanceId,
+  MAX_WEIGHT,
+} from '../../shared/model/instance/defaults.ts';
 
 export type { Check };
 

@@ -3,11 +3,11 @@ import type {
   _rollcall_v1_Instance_Lifecycle__Output as Lifecycle,
   Instance,
   Instance__Output,
-} from '../../schema/gen/rollcall/v1/Instance.ts';
-import type { Holder__Output as ReplacedInstance } from '../../schema/gen/rollcall/v1/Holder.ts';
-import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
-import type { RegisterBatchResponse__Output } from '../../schema/gen/rollcall/v1/RegisterBatchResponse.ts';
-import type { RegisterResponse__Output } from '../../schema/gen/rollcall/v1/RegisterResponse.ts';
+} from '../../shared/schema/gen/rollcall/v1/Instance.ts';
+import type { Holder__Output as ReplacedInstance } from '../../shared/schema/gen/rollcall/v1/Holder.ts';
+import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
+import type { RegisterBatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/RegisterBatchResponse.ts';
+import type { RegisterResponse__Output } from '../../shared/schema/gen/rollcall/v1/RegisterResponse.ts';
 import { requireFieldSupport } from '../core/check-support.ts';
 import { ClientError } from '../core/client-error.ts';
 import { runBounded } from '../core/bounded-concurrency.ts';

@@ -1,10 +1,10 @@
 // Omits an optional check field that the registry has rejected. Version 0.2.0 did not send these
 // fields, so its programs may have any value in them. Only the registry knows the valid ones.
-import { problemOf } from '../../model/error-catalogue.ts';
+import { problemOf } from '../../shared/model/error-catalogue.ts';
 import { ClientError } from '../core/client-error.ts';
 import { warnInvalidOption } from '../core/option-names.ts';
 import type { InstanceSpec } from './registration.ts';
-import { CHECK_FIELDS } from '../../model/instance/check-fields.ts';
+import { CHECK_FIELDS } from '../../shared/model/instance/check-fields.ts';
 
 const OPTIONAL_FIELDS = new Set<string>(
   CHECK_FIELDS.filter(({ isStrict }) => !isStrict).map(({ name }) => name),

@@ -1,8 +1,8 @@
 // Graceful shutdown of one registration: deregister, drain, close the server (ADR 0037).
 import cluster from 'node:cluster';
 import type { Server } from 'node:net';
-import { deferred } from '../../lib/deferred.ts';
-import { messageOf } from '../../lib/errors.ts';
+import { deferred } from '../../shared/lib/deferred.ts';
+import { messageOf } from '../../shared/lib/errors.ts';
 import type { ClientEvent, EmitEvent } from '../core/events.ts';
 import { warnInvalidOption, warnUnknownOptions } from '../core/option-names.ts';
 import { finishesWithin, processRuntime } from '../core/process.ts';

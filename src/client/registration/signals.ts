@@ -1,7 +1,7 @@
 // SIGTERM and SIGINT for all registrations of the process: drain first, then either call the
 // application's own handlers or close the servers and exit (ADR 0037).
 import { constants } from 'node:os';
-import { deferred } from '../../lib/deferred.ts';
+import { deferred } from '../../shared/lib/deferred.ts';
 import type { ClientEvent } from '../core/events.ts';
 import { processRuntime, processSingleton } from '../core/process.ts';
 import { SignalGate } from './signal-gate.ts';

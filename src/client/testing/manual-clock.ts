@@ -1,5 +1,5 @@
 // A manual clock for tests. Advancing it runs due timers in order.
-import { seededRandom } from '../../lib/random.ts';
+import { seededRandom } from '../../shared/lib/random.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 
 interface Sleeper {

@@ -1,8 +1,8 @@
 // The RegistryApi of the in-memory registry.
-import { type CommandBody, sharedInterval } from '../../registry/index.ts';
-import type { BeatFailure__Output } from '../../schema/gen/rollcall/v1/BeatFailure.ts';
-import type { HeartbeatRequest } from '../../schema/gen/rollcall/v1/HeartbeatRequest.ts';
-import type { ReportCheckRequest } from '../../schema/gen/rollcall/v1/ReportCheckRequest.ts';
+import { type CommandBody, sharedInterval } from '../../core/registry/index.ts';
+import type { BeatFailure__Output } from '../../shared/schema/gen/rollcall/v1/BeatFailure.ts';
+import type { HeartbeatRequest } from '../../shared/schema/gen/rollcall/v1/HeartbeatRequest.ts';
+import type { ReportCheckRequest } from '../../shared/schema/gen/rollcall/v1/ReportCheckRequest.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
@@ -10,7 +10,10 @@ import { expectResult, generationFrom, type MemoryRegistry } from './memory-regi
 import { getInstance, listInstances, listServices } from './memory-lists.ts';
 import { explain, history } from './memory-history.ts';
 import { toRegisterItem } from './record-conversion.ts';
-import { CHECK_STATUS_BY_NUMBER, CHECK_STATUS_NAMES } from '../../model/instance/stored-check.ts';
+import {
+  CHECK_STATUS_BY_NUMBER,
+  CHECK_STATUS_NAMES,
+} from '../../shared/model/instance/stored-check.ts';
 
 export function memoryApi(memory: MemoryRegistry): RegistryApi {
   /** Responds asynchronously, like a network call. Rejects during a simulated outage. */

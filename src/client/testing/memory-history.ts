@@ -1,14 +1,19 @@
 // Explain and History for the in-memory registry, with the same text as the cluster.
-import { invalidArgument } from '../../model/registry-error.ts';
-import { runSteps, type Steps } from '../../lib/time-slicing.ts';
-import { describeDiff } from '../../explain/difference.ts';
-import { explainInstance, explainService } from '../../explain/explanation.ts';
-import type { RevisionChanges, CommandHeader, PastChange, Registry } from '../../registry/index.ts';
-import type { ExplainRequest } from '../../schema/gen/rollcall/v1/ExplainRequest.ts';
-import type { ExplainResponse__Output } from '../../schema/gen/rollcall/v1/ExplainResponse.ts';
-import type { HistoryEntry__Output } from '../../schema/gen/rollcall/v1/HistoryEntry.ts';
-import type { HistoryRequest } from '../../schema/gen/rollcall/v1/HistoryRequest.ts';
-import type { HistoryResponse__Output } from '../../schema/gen/rollcall/v1/HistoryResponse.ts';
+import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { runSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { describeDiff } from '../../core/explain/difference.ts';
+import { explainInstance, explainService } from '../../core/explain/explanation.ts';
+import type {
+  RevisionChanges,
+  CommandHeader,
+  PastChange,
+  Registry,
+} from '../../core/registry/index.ts';
+import type { ExplainRequest } from '../../shared/schema/gen/rollcall/v1/ExplainRequest.ts';
+import type { ExplainResponse__Output } from '../../shared/schema/gen/rollcall/v1/ExplainResponse.ts';
+import type { HistoryEntry__Output } from '../../shared/schema/gen/rollcall/v1/HistoryEntry.ts';
+import type { HistoryRequest } from '../../shared/schema/gen/rollcall/v1/HistoryRequest.ts';
+import type { HistoryResponse__Output } from '../../shared/schema/gen/rollcall/v1/HistoryResponse.ts';
 import { toClientError, toProto, STATUS_NAMES } from './record-conversion.ts';
 
 type Query = Pick<PastChange, 'namespace' | 'instanceId' | 'serviceName'>;

@@ -5,14 +5,14 @@ import {
   type RevisionChanges,
   type InstanceRecord,
   type Selector,
-} from '../../registry/index.ts';
-import type { GetInstanceRequest } from '../../schema/gen/rollcall/v1/GetInstanceRequest.ts';
-import type { GetInstanceResponse__Output } from '../../schema/gen/rollcall/v1/GetInstanceResponse.ts';
-import type { ListInstancesRequest } from '../../schema/gen/rollcall/v1/ListInstancesRequest.ts';
-import type { ListInstancesResponse__Output } from '../../schema/gen/rollcall/v1/ListInstancesResponse.ts';
-import type { ListServicesRequest } from '../../schema/gen/rollcall/v1/ListServicesRequest.ts';
-import type { ListServicesResponse__Output } from '../../schema/gen/rollcall/v1/ListServicesResponse.ts';
-import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
+} from '../../core/registry/index.ts';
+import type { GetInstanceRequest } from '../../shared/schema/gen/rollcall/v1/GetInstanceRequest.ts';
+import type { GetInstanceResponse__Output } from '../../shared/schema/gen/rollcall/v1/GetInstanceResponse.ts';
+import type { ListInstancesRequest } from '../../shared/schema/gen/rollcall/v1/ListInstancesRequest.ts';
+import type { ListInstancesResponse__Output } from '../../shared/schema/gen/rollcall/v1/ListInstancesResponse.ts';
+import type { ListServicesRequest } from '../../shared/schema/gen/rollcall/v1/ListServicesRequest.ts';
+import type { ListServicesResponse__Output } from '../../shared/schema/gen/rollcall/v1/ListServicesResponse.ts';
+import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import { futureRevisionError } from '../discovery/queries.ts';
 import { NO_LIMIT, type MemoryRegistry } from './memory-registry.ts';
 import { toClientError, toProto, checkResults, toSelector } from './record-conversion.ts';

@@ -11,10 +11,10 @@ import {
   matches,
   NEWEST_LEVEL,
   registryDefaults,
-} from '../../registry/index.ts';
-import { type Revision, revision } from '../../lib/ids.ts';
-import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
-import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
+} from '../../core/registry/index.ts';
+import { type Revision, revision } from '../../shared/lib/ids.ts';
+import type { Change__Output } from '../../shared/schema/gen/rollcall/v1/Change.ts';
+import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { WatchOptions } from '../core/watch.ts';
 import { MemoryJournal } from './memory-history.ts';
 import { toClientError, toProto, toSelector } from './record-conversion.ts';

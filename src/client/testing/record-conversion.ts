@@ -1,6 +1,6 @@
 // Converts instance records between protobuf messages and the state machine's types.
-import { statusOf } from '../../model/error-catalogue.ts';
-import { invalidArgument, type RegistryError } from '../../model/registry-error.ts';
+import { statusOf } from '../../shared/model/error-catalogue.ts';
+import { invalidArgument, type RegistryError } from '../../shared/model/registry-error.ts';
 import protobuf from 'protobufjs/minimal.js';
 import {
   summarizeBody,
@@ -10,19 +10,19 @@ import {
   type InstanceRecord,
   type RegisterItem,
   type Selector,
-} from '../../registry/index.ts';
-import { clientConstructors } from '../../schema/clients.ts';
-import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
-import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
-import type { Selector as ProtoSelector } from '../../schema/gen/rollcall/v1/Selector.ts';
-import { instanceBytes } from '../../schema/instance-bytes.ts';
+} from '../../core/registry/index.ts';
+import { clientConstructors } from '../../shared/schema/clients.ts';
+import type { CheckResult__Output } from '../../shared/schema/gen/rollcall/v1/CheckResult.ts';
+import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
+import type { Selector as ProtoSelector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
+import { instanceBytes } from '../../shared/schema/instance-bytes.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
-import { messageOf } from '../../lib/errors.ts';
-import { fillCheckDefaults, withDefaults } from '../../model/instance/defaults.ts';
-import { parseBody } from '../../model/instance/instance-rules.ts';
-import { type RecordLimits, recordLimitSpecs } from '../../model/instance/record-limits.ts';
-import { checkCount } from '../../model/values/text.ts';
+import { messageOf } from '../../shared/lib/errors.ts';
+import { fillCheckDefaults, withDefaults } from '../../shared/model/instance/defaults.ts';
+import { parseBody } from '../../shared/model/instance/instance-rules.ts';
+import { type RecordLimits, recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
+import { checkCount } from '../../shared/model/values/text.ts';
 
 /** The protobuf tag of GetInstanceResponse.instance. */
 const INSTANCE_KEY = (2 << 3) | 2;

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { messageOf } from '../../../src/lib/errors.ts';
+import { messageOf } from '../../../src/shared/lib/errors.ts';
 import { condaInstall } from '../../support/conda.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { print } from '../../support/print.ts';

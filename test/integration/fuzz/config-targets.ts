@@ -1,8 +1,8 @@
 // Fuzz targets for configuration: invalid YAML and invalid values in files, variables and flags.
 import * as fc from 'fast-check';
-import { ConfigError } from '../../../src/config/config-error.ts';
-import { loadConfig } from '../../../src/config/load-config.ts';
-import { fields } from '../../../src/config/schema.ts';
+import { ConfigError } from '../../../src/shared/config/config-error.ts';
+import { loadConfig } from '../../../src/shared/config/load-config.ts';
+import { fields } from '../../../src/shared/config/schema.ts';
 import { mutated } from './mutation.ts';
 import { type Target, target, unlessRejected } from './target.ts';
 

@@ -1,15 +1,19 @@
 // Fuzz target for the bodies of Consul's writes. What is accepted must also read back as registered.
 import { deepStrictEqual } from 'node:assert';
 import * as fc from 'fast-check';
-import { instanceInput } from '../../../src/api/consul/writes/instance-writes.ts';
+import { instanceInput } from '../../../src/integrations/consul/api/writes/instance-writes.ts';
 import { parseInstance } from '../../../src/api/validation/instance.ts';
-import { healthEntry } from '../../../src/consul/entries.ts';
-import { instanceOf, registeredCheck, registrationOf } from '../../../src/consul/registration.ts';
-import * as requests from '../../../src/consul/requests.ts';
-import { readAgentService } from '../../../src/consul/service-definition.ts';
-import { InputError } from '../../../src/model/values/input-error.ts';
-import { parseRawJson, type RawValue } from '../../../src/input/raw-value.ts';
-import { RegistryError } from '../../../src/model/registry-error.ts';
+import { healthEntry } from '../../../src/integrations/consul/format/entries.ts';
+import {
+  instanceOf,
+  registeredCheck,
+  registrationOf,
+} from '../../../src/integrations/consul/format/registration.ts';
+import * as requests from '../../../src/integrations/consul/format/requests.ts';
+import { readAgentService } from '../../../src/integrations/consul/format/service-definition.ts';
+import { InputError } from '../../../src/shared/model/values/input-error.ts';
+import { parseRawJson, type RawValue } from '../../../src/shared/input/raw-value.ts';
+import { RegistryError } from '../../../src/shared/model/registry-error.ts';
 import { defaultLimits as limits } from '../../support/default-limits.ts';
 import { mutated } from './mutation.ts';
 import { type Target, target, unlessRejected } from './target.ts';

@@ -5,22 +5,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as fc from 'fast-check';
-import { InvariantError } from '../../../src/lib/assert.ts';
-import { MalformedArrayError } from '../../../src/lib/positional.ts';
-import { UnknownFormatError } from '../../../src/lib/unknown-format.ts';
-import { decodeBackup } from '../../../src/ports/backup-stream.ts';
+import { InvariantError } from '../../../src/shared/lib/assert.ts';
+import { MalformedArrayError } from '../../../src/shared/lib/positional.ts';
+import { UnknownFormatError } from '../../../src/shared/lib/unknown-format.ts';
+import { decodeBackup } from '../../../src/core/ports/backup-stream.ts';
 import {
   decodeChunk,
   encodeChunk,
   SnapshotFormatError,
-} from '../../../src/ports/snapshot-stream.ts';
-import { createRegistryLoader, type StoredRecord } from '../../../src/registry/index.ts';
-import { DataDirError } from '../../../src/storage/errors.ts';
-import { readIdentity } from '../../../src/storage/data-dir/identity.ts';
-import { decodeMeta } from '../../../src/storage/state/keys.ts';
-import { checksumOf } from '../../../src/storage/checksummed-fields.ts';
-import { readMarker } from '../../../src/storage/state/sealed-marker.ts';
-import { statePaths } from '../../../src/storage/state/state-files.ts';
+} from '../../../src/core/ports/snapshot-stream.ts';
+import { createRegistryLoader, type StoredRecord } from '../../../src/core/registry/index.ts';
+import { DataDirError } from '../../../src/core/storage/errors.ts';
+import { readIdentity } from '../../../src/core/storage/data-dir/identity.ts';
+import { decodeMeta } from '../../../src/core/storage/state/keys.ts';
+import { checksumOf } from '../../../src/core/storage/checksummed-fields.ts';
+import { readMarker } from '../../../src/core/storage/state/sealed-marker.ts';
+import { statePaths } from '../../../src/core/storage/state/state-files.ts';
 import { samplesInHex } from '../golden/samples.ts';
 import { backupParts, contentOf } from '../../support/backups.ts';
 import { mutated } from './mutation.ts';

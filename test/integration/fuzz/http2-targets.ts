@@ -3,20 +3,24 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
-import type { Call, Method } from '../../../src/net/grpc/call.ts';
-import { timeoutMs } from '../../../src/net/grpc/deadline.ts';
-import { payloadOf, MessageError, MessageReader } from '../../../src/net/grpc/message-reader.ts';
-import { GrpcServer } from '../../../src/net/grpc/server.ts';
-import { ConnectionError, FLAG, FRAME_TYPE } from '../../../src/net/http2/codes.ts';
-import { HpackDecoder } from '../../../src/net/http2/hpack-decoder.ts';
-import { decodeHuffman } from '../../../src/net/http2/huffman.ts';
-import { contentLength, isValidRequest } from '../../../src/net/http2/request-headers.ts';
-import { framed } from '../../unit/net/grpc/raw-call.ts';
-import { frame, headerBlock, HELLO } from '../../unit/net/http2/pair.ts';
+import type { Call, Method } from '../../../src/shared/net/grpc/call.ts';
+import { timeoutMs } from '../../../src/shared/net/grpc/deadline.ts';
+import {
+  payloadOf,
+  MessageError,
+  MessageReader,
+} from '../../../src/shared/net/grpc/message-reader.ts';
+import { GrpcServer } from '../../../src/shared/net/grpc/server.ts';
+import { ConnectionError, FLAG, FRAME_TYPE } from '../../../src/shared/net/http2/codes.ts';
+import { HpackDecoder } from '../../../src/shared/net/http2/hpack-decoder.ts';
+import { decodeHuffman } from '../../../src/shared/net/http2/huffman.ts';
+import { contentLength, isValidRequest } from '../../../src/shared/net/http2/request-headers.ts';
+import { framed } from '../../unit/shared/net/grpc/raw-call.ts';
+import { frame, headerBlock, HELLO } from '../../unit/shared/net/http2/pair.ts';
 import { growthTarget } from './growth.ts';
 import { mutated } from './mutation.ts';
 import { type Target, target, unlessRejected } from './target.ts';
-import { Slicer } from '../../../src/lib/time-slicing.ts';
+import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
 
 const MAX_MESSAGE_BYTES = 1 << 20;
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');

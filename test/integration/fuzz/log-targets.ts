@@ -2,11 +2,11 @@
 // code behind the checksum validation is reached too.
 import { crc32 } from 'node:zlib';
 import * as fc from 'fast-check';
-import { logIndex, nodeId } from '../../../src/lib/ids.ts';
-import { UnknownFormatError } from '../../../src/lib/unknown-format.ts';
-import { DamagedLogError } from '../../../src/storage/errors.ts';
-import { sectorBytes, sectorCount } from '../../../src/storage/wal/frame.ts';
-import { inspectLog } from '../../../src/storage/wal/inspect.ts';
+import { logIndex, nodeId } from '../../../src/shared/lib/ids.ts';
+import { UnknownFormatError } from '../../../src/shared/lib/unknown-format.ts';
+import { DamagedLogError } from '../../../src/core/storage/errors.ts';
+import { sectorBytes, sectorCount } from '../../../src/core/storage/wal/frame.ts';
+import { inspectLog } from '../../../src/core/storage/wal/inspect.ts';
 import { type BatchPlan, LogModel, payload } from '../../support/log-batches.ts';
 import { MemoryDisk } from '../../support/memory-disk.ts';
 import { logWith, openOn, segmentFile } from '../../support/wal-fixtures.ts';

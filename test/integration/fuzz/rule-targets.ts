@@ -1,12 +1,12 @@
 // Fuzz targets for the cost of validating access rules and health checks.
-import { parseChecks } from '../../../src/model/instance/check-rules.ts';
-import { RegistryError } from '../../../src/model/registry-error.ts';
-import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../../src/registry/index.ts';
-import { normalizePem } from '../../../src/lib/pem.ts';
-import { parseRules } from '../../../src/input/access-rules.ts';
-import { InputError } from '../../../src/model/values/input-error.ts';
+import { parseChecks } from '../../../src/shared/model/instance/check-rules.ts';
+import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../../src/core/registry/index.ts';
+import { normalizePem } from '../../../src/shared/lib/pem.ts';
+import { parseRules } from '../../../src/shared/input/access-rules.ts';
+import { InputError } from '../../../src/shared/model/values/input-error.ts';
 import { defaultLimits } from '../../support/default-limits.ts';
-import { checkOf } from '../../unit/registry/fixtures.ts';
+import { checkOf } from '../../unit/core/registry/fixtures.ts';
 import { growthTarget } from './growth.ts';
 import { type Target, unlessRejected } from './target.ts';
 

@@ -16,21 +16,21 @@ import {
   parseTarget,
 } from '../../../src/api/validation/request.ts';
 import { defaultSelector } from '../../../src/api/validation/request-types.ts';
-import { runSteps } from '../../../src/lib/time-slicing.ts';
-import { InvariantError } from '../../../src/lib/assert.ts';
-import { nodeId } from '../../../src/lib/ids.ts';
-import { RegistryError } from '../../../src/model/registry-error.ts';
-import { UnknownFormatError } from '../../../src/lib/unknown-format.ts';
-import { membershipOf } from '../../../src/ports/cluster-record.ts';
-import { decodePageToken } from '../../../src/ports/page-token.ts';
-import { decodeResumeToken, digestOf } from '../../../src/ports/watch-token.ts';
-import { decodeCommand } from '../../../src/registry/index.ts';
-import { clientConstructors } from '../../../src/schema/clients.ts';
-import { frameToArray } from '../../../src/transport/frame-wire.ts';
-import { decodeMessage, encodeFrames, WireError } from '../../../src/transport/wire.ts';
+import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { InvariantError } from '../../../src/shared/lib/assert.ts';
+import { nodeId } from '../../../src/shared/lib/ids.ts';
+import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import { UnknownFormatError } from '../../../src/shared/lib/unknown-format.ts';
+import { membershipOf } from '../../../src/core/ports/cluster-record.ts';
+import { decodePageToken } from '../../../src/core/ports/page-token.ts';
+import { decodeResumeToken, digestOf } from '../../../src/core/ports/watch-token.ts';
+import { decodeCommand } from '../../../src/core/registry/index.ts';
+import { clientConstructors } from '../../../src/shared/schema/clients.ts';
+import { frameToArray } from '../../../src/core/transport/frame-wire.ts';
+import { decodeMessage, encodeFrames, WireError } from '../../../src/core/transport/wire.ts';
 import { samplesInHex } from '../golden/samples.ts';
 import { sampleFrames } from '../../support/peer-frames.ts';
-import { peerFrame } from '../../unit/transport/frame-arbitraries.ts';
+import { peerFrame } from '../../unit/core/transport/frame-arbitraries.ts';
 import { mutated } from './mutation.ts';
 import { type Target, target, unlessRejected } from './target.ts';
 

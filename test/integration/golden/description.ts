@@ -1,10 +1,10 @@
 // Summarizes a data directory or a backup as plain values that can be stored and compared.
-import { createRegistryLoader, type StoredRecord } from '../../../src/registry/index.ts';
-import { VerifiedBackup } from '../../../src/storage/offline/backup-file.ts';
-import { checkData } from '../../../src/storage/offline/data-check.ts';
-import type { Finding } from '../../../src/storage/offline/data-finding.ts';
-import { decodeClusterRecord } from '../../../src/ports/cluster-record.ts';
-import { defined } from '../../../src/lib/assert.ts';
+import { createRegistryLoader, type StoredRecord } from '../../../src/core/registry/index.ts';
+import { VerifiedBackup } from '../../../src/core/storage/offline/backup-file.ts';
+import { checkData } from '../../../src/core/storage/offline/data-check.ts';
+import type { Finding } from '../../../src/core/storage/offline/data-finding.ts';
+import { decodeClusterRecord } from '../../../src/core/ports/cluster-record.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
 
 export interface DataDirDescription {
   readonly nodeId: string;

@@ -5,10 +5,10 @@ import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import { recordEntry } from '../../../src/consul/entries.ts';
-import { defined } from '../../../src/lib/assert.ts';
-import { logIndex, revision } from '../../../src/lib/ids.ts';
-import { decodeClusterRecord } from '../../../src/ports/cluster-record.ts';
+import { recordEntry } from '../../../src/integrations/consul/format/entries.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
+import { logIndex, revision } from '../../../src/shared/lib/ids.ts';
+import { decodeClusterRecord } from '../../../src/core/ports/cluster-record.ts';
 import {
   createRegistry,
   createRegistryLoader,
@@ -17,19 +17,19 @@ import {
   instanceBefore,
   loadBlockEntries,
   registryDefaults,
-} from '../../../src/registry/index.ts';
-import { checkData } from '../../../src/storage/offline/data-check.ts';
-import { openDataDir } from '../../../src/storage/data-dir/data-dir.ts';
-import { readFailureMarker } from '../../../src/storage/data-dir/disk-failure-marker.ts';
-import { readIdentity } from '../../../src/storage/data-dir/identity.ts';
-import { openStateStore } from '../../../src/storage/state/state-store.ts';
-import { recoverSurvivor } from '../../../src/storage/offline/recover.ts';
-import { inspectLog } from '../../../src/storage/wal/inspect.ts';
-import { openWal } from '../../../src/storage/wal/open-wal.ts';
+} from '../../../src/core/registry/index.ts';
+import { checkData } from '../../../src/core/storage/offline/data-check.ts';
+import { openDataDir } from '../../../src/core/storage/data-dir/data-dir.ts';
+import { readFailureMarker } from '../../../src/core/storage/data-dir/disk-failure-marker.ts';
+import { readIdentity } from '../../../src/core/storage/data-dir/identity.ts';
+import { openStateStore } from '../../../src/core/storage/state/state-store.ts';
+import { recoverSurvivor } from '../../../src/core/storage/offline/recover.ts';
+import { inspectLog } from '../../../src/core/storage/wal/inspect.ts';
+import { openWal } from '../../../src/core/storage/wal/open-wal.ts';
 import { tempDirForAll } from '../../support/hooks.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
-import { instancesOf, weightsOf } from '../../unit/registry/definitions/definition-fixture.ts';
-import { commandOf, deregister } from '../../unit/registry/fixtures.ts';
+import { instancesOf, weightsOf } from '../../unit/core/registry/definitions/definition-fixture.ts';
+import { commandOf, deregister } from '../../unit/core/registry/fixtures.ts';
 import type { GoldenManifest } from './manifest.ts';
 import { unpack } from './pack.ts';
 import { describeDataDir, describeBackup } from './description.ts';

@@ -1,5 +1,5 @@
 // The schema of book.json, the manifest of one version's golden files.
-import type { Identity } from '../../../src/storage/data-dir/identity.ts';
+import type { Identity } from '../../../src/core/storage/data-dir/identity.ts';
 import type { BackupDescription, DataDirDescription } from './description.ts';
 
 /** A data directory with a quarantined log. */

@@ -2,11 +2,11 @@
 // failed disk, an interrupted recovery and a readmitted member.
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { defined } from '../../../src/lib/assert.ts';
-import { nodeId } from '../../../src/lib/ids.ts';
-import { openDataDir } from '../../../src/storage/data-dir/data-dir.ts';
-import { writeFailureMarker } from '../../../src/storage/data-dir/disk-failure-marker.ts';
-import { NEW_EPOCH_DIR } from '../../../src/storage/data-dir/epoch-directory.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
+import { nodeId } from '../../../src/shared/lib/ids.ts';
+import { openDataDir } from '../../../src/core/storage/data-dir/data-dir.ts';
+import { writeFailureMarker } from '../../../src/core/storage/data-dir/disk-failure-marker.ts';
+import { NEW_EPOCH_DIR } from '../../../src/core/storage/data-dir/epoch-directory.ts';
 import { pollUntil } from '../../support/poll.ts';
 import type { ProcessCluster } from '../../support/process-cluster.ts';
 

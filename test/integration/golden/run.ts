@@ -14,14 +14,14 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { brotliCompressSync } from 'node:zlib';
 import { Command } from 'commander';
-import { defined } from '../../../src/lib/assert.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
 import { setTokenFor } from '../../support/client-credentials.ts';
 import { definitionsClient, registryClient, rpc } from '../../support/grpc-client.ts';
 import { listenerAddress } from '../../support/listener-address.ts';
 import { ProcessCluster } from '../../support/process-cluster.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { MARKED_TEXT } from '../../support/unusual-text.ts';
-import { readIdentity } from '../../../src/storage/data-dir/identity.ts';
+import { readIdentity } from '../../../src/core/storage/data-dir/identity.ts';
 import type { QuarantinedDir, GoldenManifest } from './manifest.ts';
 import { pack } from './pack.ts';
 import {

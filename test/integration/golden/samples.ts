@@ -1,9 +1,9 @@
 // Samples of the small formats, each with its decoded value. Every recorded version has the bytes
 // in samples.json, and their meaning must never change. Peer frames have their own samples in
-// test/unit/transport/golden.
+// test/unit/core/transport/golden.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { logIndex, nodeId, revision, term } from '../../../src/lib/ids.ts';
+import { logIndex, nodeId, revision, term } from '../../../src/shared/lib/ids.ts';
 import {
   bootstrapRecord,
   decodeClusterRecord,
@@ -11,23 +11,27 @@ import {
   encodeMembership,
   withMembers,
   withRejoins,
-} from '../../../src/ports/cluster-record.ts';
-import { decodePageToken, encodePageToken } from '../../../src/ports/page-token.ts';
-import { decodeChunk, encodeChunk } from '../../../src/ports/snapshot-stream.ts';
-import { decodeResumeToken, digestOf, encodeResumeToken } from '../../../src/ports/watch-token.ts';
+} from '../../../src/core/ports/cluster-record.ts';
+import { decodePageToken, encodePageToken } from '../../../src/core/ports/page-token.ts';
+import { decodeChunk, encodeChunk } from '../../../src/core/ports/snapshot-stream.ts';
+import {
+  decodeResumeToken,
+  digestOf,
+  encodeResumeToken,
+} from '../../../src/core/ports/watch-token.ts';
 import {
   type Command,
   decodeCommand,
   EMPTY_HTTP_TARGET,
   encodeCommand,
-} from '../../../src/registry/index.ts';
+} from '../../../src/core/registry/index.ts';
 import {
   IDENTITY_FILE,
   readIdentity,
   writeIdentity,
-} from '../../../src/storage/data-dir/identity.ts';
-import { decodeMeta, encodeMeta, type StateMeta } from '../../../src/storage/state/keys.ts';
-import { decodeMessage, encodeHello, encodeRejection } from '../../../src/transport/wire.ts';
+} from '../../../src/core/storage/data-dir/identity.ts';
+import { decodeMeta, encodeMeta, type StateMeta } from '../../../src/core/storage/state/keys.ts';
+import { decodeMessage, encodeHello, encodeRejection } from '../../../src/core/transport/wire.ts';
 import { tempDir } from '../../support/disposable.ts';
 import {
   agentMaintenance,
@@ -36,8 +40,8 @@ import {
   register,
   report,
   reportedCheck,
-} from '../../unit/registry/fixtures.ts';
-import { fullPut } from '../../unit/registry/definitions/definition-fixture.ts';
+} from '../../unit/core/registry/fixtures.ts';
+import { fullPut } from '../../unit/core/registry/definitions/definition-fixture.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
 import { MARKED_TEXT } from '../../support/unusual-text.ts';
 

@@ -1,15 +1,15 @@
 // Builds the rarest startup state: a peer's snapshot was received and sealed and the log starts
 // after it, but the process died before the snapshot replaced the state.
-import { logIndex, term } from '../../../src/lib/ids.ts';
+import { logIndex, term } from '../../../src/shared/lib/ids.ts';
 import {
   createRegistry,
   decodeCommand,
   stateHasher,
   registryDefaults,
-} from '../../../src/registry/index.ts';
-import { openDataDir } from '../../../src/storage/data-dir/data-dir.ts';
-import { openStateStore } from '../../../src/storage/state/state-store.ts';
-import { openWal } from '../../../src/storage/wal/open-wal.ts';
+} from '../../../src/core/registry/index.ts';
+import { openDataDir } from '../../../src/core/storage/data-dir/data-dir.ts';
+import { openStateStore } from '../../../src/core/storage/state/state-store.ts';
+import { openWal } from '../../../src/core/storage/wal/open-wal.ts';
 import { entriesOf, makeDataDir, options } from '../../support/data-dirs.ts';
 
 const received = 40;

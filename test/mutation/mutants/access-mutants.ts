@@ -3,8 +3,8 @@ import { guarded, inArea, patch, type Mutant, tests } from '../mutant.ts';
 
 const access = inArea('access');
 const tenants = tests('unit/api/tenants.thorough.test.ts');
-const grants = tests('unit/registry/access/grants.test.ts');
-const retries = tests('unit/registry/retries.thorough.test.ts');
+const grants = tests('unit/core/registry/access/grants.test.ts');
+const retries = tests('unit/core/registry/retries.thorough.test.ts');
 const streams = tests('unit/api/grpc/access.thorough.test.ts');
 
 export const accessMutants: readonly Mutant[] = [
@@ -25,7 +25,7 @@ export const accessMutants: readonly Mutant[] = [
   access(
     'GetInstance ignores the visible scope',
     tenants,
-    'registry/access/visible-registry.ts',
+    'core/registry/access/visible-registry.ts',
     'return record && canSee(view, namespace, record.serviceName) ? record : undefined;',
     'return record;',
   ),
@@ -38,15 +38,15 @@ export const accessMutants: readonly Mutant[] = [
   ),
   access(
     'the journal ignores the visible scope',
-    tests('unit/node/history/history.test.ts'),
-    'node/history/history.ts',
+    tests('unit/core/node/history/history.test.ts'),
+    'core/node/history/history.ts',
     '    canSee(view, entry.namespace, service);\n  return',
     '    canSee(view && undefined, entry.namespace, service);\n  return',
   ),
   access(
     'a node reads hidden changes for a prefix rule',
     tests('unit/api/hidden-work.thorough.test.ts'),
-    'node/history/journal-services.ts',
+    'core/node/history/journal-services.ts',
     'if (!hasPrefixes && !this.#registry.journal.hasMoves()) return undefined;',
     'if (hasPrefixes || !this.#registry.journal.hasMoves()) return undefined;',
   ),
@@ -65,14 +65,14 @@ export const accessMutants: readonly Mutant[] = [
   access(
     'a heartbeat reveals that a hidden instance exists',
     tenants,
-    'node/leases/heartbeat-rounds.ts',
+    'core/node/leases/heartbeat-rounds.ts',
     "return grants.allow(grant, 'register', namespace, serviceName) ? slot : undefined;",
     "return grants.allow(grant, 'register', namespace, serviceName) ? slot : slot;",
   ),
   access(
     'DNS resolves names that are hidden from the client',
     tenants,
-    'api/dns/resolver.ts',
+    'integrations/dns/resolver.ts',
     'return hasHiddenChildren(qname, view) ? NODATA : NXDOMAIN;',
     'return hasHiddenChildren(qname, view) ? NODATA : undefined;',
   ),
@@ -93,35 +93,35 @@ export const accessMutants: readonly Mutant[] = [
   access(
     'a deregistration reveals that a hidden instance exists',
     grants,
-    'registry/commands/instance-commands.ts',
+    'core/registry/commands/instance-commands.ts',
     '? notRegistered(state)',
     "? { kind: 'deregistered', revision: state.revision, existed: true }",
   ),
   access(
     'a registration takes over the id of a forbidden service',
     grants,
-    'registry/commands/register-commands.ts',
+    'core/registry/commands/register-commands.ts',
     "if (existing === undefined || allows(grant, 'register', namespace, existing.serviceName)) {",
     "if (existing === undefined || allows(grant, 'register', namespace, serviceName)) {",
   ),
   access(
     'a request_id used by another principal is revealed',
     [tenants, grants],
-    'registry/retries.ts',
+    'core/registry/retries.ts',
     "if (isSameGrant) return { kind: 'requestIdReused', revision: state.revision };",
     "return { kind: 'requestIdReused', revision: state.revision };",
   ),
   access(
     'a previously denied write is applied once per token that retries it',
     retries,
-    'registry/retries.ts',
+    'core/registry/retries.ts',
     'if (hasFingerprintKeys && tookEffect(state, result))',
     'if (!hasFingerprintKeys && tookEffect(state, result))',
   ),
   access(
     'a retry by another principal reveals the outcome',
     retries,
-    'registry/retries.ts',
+    'core/registry/retries.ts',
     'if (grant !== undefined && specOf(body).canSeeResult?.(grant, body, first.serviceName)) {',
     'if (grant !== undefined) {',
   ),
@@ -135,21 +135,21 @@ export const accessMutants: readonly Mutant[] = [
   access(
     'a write through a lagging node uses a revoked grant',
     guarded,
-    'registry/access/grants.ts',
+    'core/registry/access/grants.ts',
     '  grants.byNumber.delete(number);\n',
     '',
   ),
   access(
     'the leader authorizes heartbeats with stale permissions',
     guarded,
-    'node/leases/heartbeat-rounds.ts',
+    'core/node/leases/heartbeat-rounds.ts',
     "return grants.allow(grant, 'register', namespace, serviceName) ? slot : undefined;",
     `const before = stale.get(this) ?? {};
     stale.set(this, before);
     const isAllowed = grants.allow(grant, 'register', namespace, serviceName);
     return (before[[grant, serviceName].join()] ??= isAllowed) ? slot : undefined;`,
     patch(
-      'node/leases/heartbeat-rounds.ts',
+      'core/node/leases/heartbeat-rounds.ts',
       'const NONE: LeaseHandle = -1;',
       'const NONE: LeaseHandle = -1;\nconst stale = new WeakMap<object, Record<string, boolean>>();',
     ),
@@ -164,14 +164,14 @@ export const accessMutants: readonly Mutant[] = [
   access(
     'a snapshot has only the first rule of a grant',
     guarded,
-    'registry/codec/grant-codec.ts',
+    'core/registry/codec/grant-codec.ts',
     'storedGrant.store(grant)',
     'storedGrant.store({ ...grant, rules: grant.rules.slice(0, 1) })',
   ),
   access(
     'streams are not re-authorized after a snapshot',
     guarded,
-    'registry/registry.ts',
+    'core/registry/registry.ts',
     'state.grants.changes += grants.changes + 1;',
     'state.grants.changes = grants.changes;',
   ),

@@ -2,63 +2,66 @@
 import { chaos, inArea, type Mutant, tests } from '../mutant.ts';
 
 const dns = inArea('dns');
-const services = tests('unit/api/dns/services.test.ts');
+const services = tests('unit/integrations/dns/services.test.ts');
 const campaign = chaos(['killFollower']);
 
 export const dnsMutants: readonly Mutant[] = [
   dns(
     'an unhealthy instance is returned',
     [services, campaign],
-    'api/dns/endpoint.ts',
+    'integrations/dns/endpoint.ts',
     'return { id, healthy, label,',
     'return { id, healthy: healthy || port > 0, label,',
   ),
   dns(
     'a service change is not sent to the DNS thread',
     [services, campaign],
-    'api/dns/service-feed.ts',
+    'integrations/dns/service-feed.ts',
     'this.#changed.add(feed);',
     '',
   ),
   dns(
     'a response is not updated after a removal',
-    [tests('unit/api/dns/updates.test.ts'), campaign],
-    'api/dns/service-feed.ts',
+    [tests('unit/integrations/dns/updates.test.ts'), campaign],
+    'integrations/dns/service-feed.ts',
     'else removedIds.push(id);',
     '',
   ),
   dns(
     "the DNS thread is not notified when the node's readiness changes",
-    tests('unit/api/dns/availability.test.ts'),
-    'api/dns/server.ts',
+    tests('unit/integrations/dns/availability.test.ts'),
+    'integrations/dns/server.ts',
     'node.onHealthChange(() => this.#sendHealth()),',
     'node.onHealthChange(() => undefined),',
   ),
   dns(
     'a change appears late',
-    tests('unit/api/dns/freshness.test.ts'),
-    'api/dns/service-feed.ts',
+    tests('unit/integrations/dns/freshness.test.ts'),
+    'integrations/dns/service-feed.ts',
     'const BATCH_MS = 10;',
     'const BATCH_MS = 120;',
   ),
   dns(
     'a drain does not wait for DNS clients',
-    [tests('unit/api/dns/drains.thorough.test.ts'), campaign],
-    'api/dns/service-cache.ts',
+    [tests('unit/integrations/dns/drains.thorough.test.ts'), campaign],
+    'integrations/dns/service-cache.ts',
     'Math.max(0, entry.lastServedMs + ANSWER_LIFETIME_MS - nowMs)',
     'Math.max(0, Math.min(0, entry.lastServedMs + ANSWER_LIFETIME_MS - nowMs))',
   ),
   dns(
     'a truncated response lacks the TC bit',
-    tests('unit/api/dns/protocol.test.ts'),
-    'api/dns/reply.ts',
+    tests('unit/integrations/dns/protocol.test.ts'),
+    'integrations/dns/reply.ts',
     'FLAG_AA | (isTruncated ? FLAG_TC : 0)',
     'FLAG_AA',
   ),
   dns(
     'the consul zone returns a hidden service',
-    [tests('unit/api/dns/consul-zone.test.ts'), tests('unit/api/tenants.thorough.test.ts')],
-    'api/dns/consul-resolver.ts',
+    [
+      tests('unit/integrations/dns/consul-zone.test.ts'),
+      tests('unit/api/tenants.thorough.test.ts'),
+    ],
+    'integrations/dns/consul-resolver.ts',
     'if (!canSee(view, DEFAULT_NAMESPACE, qname.service)) return NXDOMAIN;',
     '',
   ),

@@ -2,41 +2,41 @@
 import { chaos, inArea, type Mutant, tests } from '../mutant.ts';
 
 const drains = inArea('drains');
-const barrier = tests('unit/node/drains/barrier.test.ts');
+const barrier = tests('unit/core/node/drains/barrier.test.ts');
 
 export const drainMutants: readonly Mutant[] = [
   drains(
     'a barrier ignores the watchers of a dead leader',
     [barrier, chaos(['killLeader'])],
-    'node/drains/barrier.ts',
+    'core/node/drains/barrier.ts',
     'pending += counts.get(member) ?? ASSUMED_PENDING;',
     'pending += counts.get(member) ?? (this.#node.peers.isConnected(member) ? ASSUMED_PENDING : 0);',
   ),
   drains(
     'a barrier misses a watcher that moves during a leader change',
     barrier,
-    'node/drains/pending-watchers.ts',
+    'core/node/drains/pending-watchers.ts',
     'if (!this.#isPending(request, holder)) continue;',
     'if (request.reported === 0) continue;',
   ),
   drains(
     'a disconnected watcher gets no grace period',
     barrier,
-    'node/watches/holders.ts',
+    'core/node/watches/holders.ts',
     'if (this.#connected.delete(holder)) this.#startGrace(holder, GRACE_MS);',
     'this.#connected.delete(holder);',
   ),
   drains(
     'a restarted node does not wait for its former watchers',
     barrier,
-    'node/watches/holders.ts',
+    'core/node/watches/holders.ts',
     'if (restarted) this.#startGrace',
     'if (!restarted) this.#startGrace',
   ),
   drains(
     'a node responds before it has applied the change',
-    tests('unit/node/drains/pending-watchers.test.ts'),
-    'node/drains/pending-watchers.ts',
+    tests('unit/core/node/drains/pending-watchers.test.ts'),
+    'core/node/drains/pending-watchers.ts',
     'if (!health.serving || registry.revision < revision) return undefined;',
     'if (!health.serving) return undefined;',
   ),

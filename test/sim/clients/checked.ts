@@ -1,8 +1,8 @@
 // Instances with active checks. Each has its own host, whose condition the plan controls and the
 // nodes must detect.
-import { EMPTY_HTTP_TARGET, type InstanceRecord } from '../../../src/registry/index.ts';
+import { EMPTY_HTTP_TARGET, type InstanceRecord } from '../../../src/core/registry/index.ts';
 import type { Violation } from '../../support/checkers/history.ts';
-import { checkOf, type ItemFields, reportedCheck } from '../../unit/registry/fixtures.ts';
+import { checkOf, type ItemFields, reportedCheck } from '../../unit/core/registry/fixtures.ts';
 import type { Condition, InstanceFixture } from '../../support/instance-fixture.ts';
 import type { Machine } from '../machines/machine.ts';
 import { AGENT, EXTENDED, OWNED } from '../plan/agent-plan.ts';

@@ -1,5 +1,5 @@
 // Dispatches the client actions of a plan.
-import type { Random } from '../../../src/lib/random.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
 import { setCondition } from './checked.ts';
 import { changeDefinition } from './definer.ts';
 import { drain } from './drainer.ts';

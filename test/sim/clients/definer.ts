@@ -1,10 +1,10 @@
 // Puts and deletes service definitions. The outcomes are checked by replaying the committed log.
-import { NO_POLICY } from '../../../src/model/call-policy.ts';
-import type { Random } from '../../../src/lib/random.ts';
-import { runSteps } from '../../../src/lib/time-slicing.ts';
-import type { CommandBody, Definition, Selector } from '../../../src/registry/index.ts';
+import { NO_POLICY } from '../../../src/shared/model/call-policy.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import type { CommandBody, Definition, Selector } from '../../../src/core/registry/index.ts';
 import { type SelectorDraft, selectorFrom } from '../../support/definition-draws.ts';
-import { selectorOf } from '../../unit/registry/fixtures.ts';
+import { selectorOf } from '../../unit/core/registry/fixtures.ts';
 import type { DefinitionAction } from '../plan/definition-plan.ts';
 import { anyMachine, type ClientContext } from './session.ts';
 import type { WriteJob } from './writer.ts';

@@ -1,6 +1,6 @@
 // A graceful shutdown. The instance first re-registers with other attributes, which can remove its
 // copies while slow watchers still hold them.
-import { revision } from '../../../src/lib/ids.ts';
+import { revision } from '../../../src/shared/lib/ids.ts';
 import type { WriteAction } from '../../support/write-action.ts';
 import { clockOf } from '../machines/boot.ts';
 import { anyMachine, type ClientContext } from './session.ts';

@@ -1,7 +1,7 @@
 // The simulated token administrator. It creates, changes and revokes grants one at a time, during
 // client traffic and faults, and retries until the outcome is known.
 import { AccessError } from '../../../src/api/auth/access-error.ts';
-import type { CallContext, Caller } from '../../../src/api/handlers/caller.ts';
+import type { CallContext, Caller } from '../../../src/api/auth/caller.ts';
 import {
   bootstrap,
   changeGrant,
@@ -9,8 +9,8 @@ import {
   type GrantResponse,
   revokeGrant,
 } from '../../../src/api/handlers/grants.ts';
-import type { Random } from '../../../src/lib/random.ts';
-import { RegistryError } from '../../../src/model/registry-error.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import { RegistryError } from '../../../src/shared/model/registry-error.ts';
 import type { PermissionRecord } from '../../support/checkers/access-checker.ts';
 import {
   type AccessAction,

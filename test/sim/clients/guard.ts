@@ -1,24 +1,24 @@
 // Access control for the simulated clients. Calls pass through the authorization shared by all APIs
 // with the client's current token, and each outcome is recorded for the permissions checker.
-import { sharedNamesGuard } from '../../../src/api/auth/shared-names.ts';
+import { sharedNamesGuard } from '../../../src/integrations/consul/shared-names.ts';
 import { defaultRead } from '../../../src/api/validation/request-types.ts';
 import { AccessError } from '../../../src/api/auth/access-error.ts';
 import { authorizeMemberChange } from '../../../src/api/auth/cluster-access.ts';
-import type { CallContext, Caller } from '../../../src/api/handlers/caller.ts';
+import type { CallContext, Caller } from '../../../src/api/auth/caller.ts';
 import { submitAsClient, authorizeRead, viewOf } from '../../../src/api/auth/principal.ts';
 import { heartbeat } from '../../../src/api/handlers/heartbeats.ts';
 import { openWatch } from '../../../src/api/handlers/watches.ts';
-import { revision } from '../../../src/lib/ids.ts';
-import type { Random } from '../../../src/lib/random.ts';
-import { RegistryError } from '../../../src/model/registry-error.ts';
-import type { Beat } from '../../../src/ports/peer-protocol.ts';
+import { revision } from '../../../src/shared/lib/ids.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import type { Beat } from '../../../src/core/ports/peer-protocol.ts';
 import type {
   Consistency,
   HeartbeatResult,
   RegistryNode,
-} from '../../../src/ports/registry-node.ts';
-import type { WatchCursor, WatchOpenOptions } from '../../../src/ports/watch-hub.ts';
-import type { ApplyResult, CommandBody } from '../../../src/registry/index.ts';
+} from '../../../src/core/ports/registry-node.ts';
+import type { WatchCursor, WatchOpenOptions } from '../../../src/core/ports/watch-hub.ts';
+import type { ApplyResult, CommandBody } from '../../../src/core/registry/index.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import {
   type GrantUse,
@@ -26,14 +26,14 @@ import {
   type PermissionRecord,
 } from '../../support/checkers/access-checker.ts';
 import { defaultLimits } from '../../support/default-limits.ts';
-import { selectorOf } from '../../unit/registry/fixtures.ts';
+import { selectorOf } from '../../unit/core/registry/fixtures.ts';
 import { OPERATE, TENANT_SERVICES, NO_TOKEN_CLIENT, TENANTS } from '../plan/access-plan.ts';
 import { clockOf } from '../machines/boot.ts';
 import type { Coverage } from '../coverage.ts';
 import type { Timeline } from '../timeline.ts';
 import { observedPermissions } from './observed-permissions.ts';
-import { UnreadResponses } from '../../../src/api/handlers/unread-responses.ts';
-import { ConnectionLimit } from '../../../src/net/listener/connection-limit.ts';
+import { UnreadResponses } from '../../../src/api/listener/unread-responses.ts';
+import { ConnectionLimit } from '../../../src/api/listener/connection-limit.ts';
 
 /**
  * A client's credentials, and the checker's name for the grant. A recreated grant gets a new name.

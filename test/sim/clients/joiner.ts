@@ -1,6 +1,6 @@
 // Simulates --join: the new node asks any member's API to add it to the cluster.
-import type { Random } from '../../../src/lib/random.ts';
-import type { Member, MemberIdentity } from '../../../src/ports/peer-protocol.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import type { Member, MemberIdentity } from '../../../src/core/ports/peer-protocol.ts';
 import type { ClientContext } from './session.ts';
 import type { Process } from '../timeline.ts';
 

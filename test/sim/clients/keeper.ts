@@ -1,7 +1,7 @@
 // Heartbeats of the simulated clients: single heartbeats, unchanged re-registrations, and keepers,
 // which send heartbeats for a while and then stop.
-import { type Revision, revision } from '../../../src/lib/ids.ts';
-import type { Random } from '../../../src/lib/random.ts';
+import { type Revision, revision } from '../../../src/shared/lib/ids.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
 import type { HeartbeatRecord } from '../../support/checkers/history.ts';
 import type { GenerationChoice } from '../../support/known-generations.ts';
 import { mayExpire } from '../../support/write-action.ts';

@@ -1,5 +1,5 @@
 // Infers from the result of a write which permissions the client had or lacked.
-import type { ApplyResult, CommandBody } from '../../../src/registry/index.ts';
+import type { ApplyResult, CommandBody } from '../../../src/core/registry/index.ts';
 import { type GrantUse, AUTHENTICATED } from '../../support/checkers/access-checker.ts';
 import { serviceOf } from '../plan/access-plan.ts';
 

@@ -1,9 +1,9 @@
 // The simulated operator. During client traffic and faults it adds, promotes and removes members,
 // replaces nodes that lost their disk, and transfers leadership. It retries until the outcome is
 // known.
-import type { NodeId } from '../../../src/lib/ids.ts';
-import type { Random } from '../../../src/lib/random.ts';
-import type { Member, MemberChange } from '../../../src/ports/peer-protocol.ts';
+import type { NodeId } from '../../../src/shared/lib/ids.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import type { Member, MemberChange } from '../../../src/core/ports/peer-protocol.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { Operation } from '../plan/plan.ts';
 import { anyMachine, type ClientContext } from './session.ts';

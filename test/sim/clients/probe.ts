@@ -1,6 +1,6 @@
 // Liveness probe: without faults, a write and a linearizable read through a node must succeed
 // (G15).
-import { revision } from '../../../src/lib/ids.ts';
+import { revision } from '../../../src/shared/lib/ids.ts';
 import { deregistration } from '../../support/registration.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { ClientContext } from './session.ts';

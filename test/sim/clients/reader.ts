@@ -1,12 +1,16 @@
 // Reads of the simulated clients at every consistency level: single instances, lists, and
 // pagination across nodes.
-import { type Revision, revision } from '../../../src/lib/ids.ts';
-import type { Random } from '../../../src/lib/random.ts';
-import { runSteps } from '../../../src/lib/time-slicing.ts';
-import type { Consistency, RegistryNode } from '../../../src/ports/registry-node.ts';
-import type { InstanceRecord, ListPosition, PinnedRevision } from '../../../src/registry/index.ts';
+import { type Revision, revision } from '../../../src/shared/lib/ids.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import type { Consistency, RegistryNode } from '../../../src/core/ports/registry-node.ts';
+import type {
+  InstanceRecord,
+  ListPosition,
+  PinnedRevision,
+} from '../../../src/core/registry/index.ts';
 import type { ReadRecord } from '../../support/checkers/history.ts';
-import { selectorOf } from '../../unit/registry/fixtures.ts';
+import { selectorOf } from '../../unit/core/registry/fixtures.ts';
 import { contentOf, valueOf } from './record-text.ts';
 import { anyMachine, type ClientContext, type Session } from './session.ts';
 

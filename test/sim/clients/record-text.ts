@@ -1,6 +1,6 @@
 // Formats instances as the strings that the checkers compare, and encodes them for simulated RPC.
-import { decodeInstance, type InstanceRecord } from '../../../src/registry/index.ts';
-import type { ProjectedChange, WatchFormat } from '../../../src/ports/watch-hub.ts';
+import { decodeInstance, type InstanceRecord } from '../../../src/core/registry/index.ts';
+import type { ProjectedChange, WatchFormat } from '../../../src/core/ports/watch-hub.ts';
 import type { ChangeRecord } from '../../support/checkers/history.ts';
 import { contentText, removeRecord, valueText } from '../../support/checkers/instance-text.ts';
 

@@ -1,6 +1,6 @@
 // Per-client session state, and the history and environment that all simulated clients share.
-import type { Random } from '../../../src/lib/random.ts';
-import { type Revision, revision } from '../../../src/lib/ids.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import { type Revision, revision } from '../../../src/shared/lib/ids.ts';
 import type { Attempt } from '../../support/checkers/availability-checker.ts';
 import type {
   DrainRecord,

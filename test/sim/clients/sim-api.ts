@@ -1,9 +1,9 @@
 // Simulated RPC between a client and a node. Calls have latency, the node may be down or crash
 // before responding, and the client may time out.
-import { deferred } from '../../../src/lib/deferred.ts';
-import type { Random } from '../../../src/lib/random.ts';
-import { RegistryError } from '../../../src/model/registry-error.ts';
-import type { RegistryNode } from '../../../src/ports/registry-node.ts';
+import { deferred } from '../../../src/shared/lib/deferred.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import type { RegistryNode } from '../../../src/core/ports/registry-node.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { Process, Timeline } from '../timeline.ts';
 

@@ -1,7 +1,7 @@
 // Tenants are clients with their own grants. They write their own instances, send heartbeats for
 // permanent ones, list and watch.
-import type { Random } from '../../../src/lib/random.ts';
-import { revision } from '../../../src/lib/ids.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import { revision } from '../../../src/shared/lib/ids.ts';
 import type { AccessHistory, GrantUse } from '../../support/checkers/access-checker.ts';
 import { applyGroup } from '../../support/checkers/revision-order.ts';
 import type { AccessAction } from '../plan/access-plan.ts';

@@ -1,9 +1,9 @@
 // A simulated watcher of all services or of one. When its stream ends, it resumes on the next node
 // with its resume token. A slow watcher applies backpressure by accepting one message at a time.
 // An acknowledging watcher takes time to apply each message, and drains must wait for it.
-import type { Random } from '../../../src/lib/random.ts';
-import { revision } from '../../../src/lib/ids.ts';
-import type { WatchCursor } from '../../../src/ports/watch-hub.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import { revision } from '../../../src/shared/lib/ids.ts';
+import type { WatchCursor } from '../../../src/core/ports/watch-hub.ts';
 import type { AckingWatcher } from '../../support/checkers/drain-checker.ts';
 import type { WatchMessageRecord } from '../../support/checkers/history.ts';
 import type { Guard } from './guard.ts';

@@ -1,11 +1,11 @@
 // Writes of the simulated clients. A write is retried on other nodes with the same request id until
 // its outcome is known, and then once more.
-import type { Revision } from '../../../src/lib/ids.ts';
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
-import type { ApplyResult, CommandBody } from '../../../src/registry/index.ts';
+import type { Revision } from '../../../src/shared/lib/ids.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
+import type { ApplyResult, CommandBody } from '../../../src/core/registry/index.ts';
 import type { WriteEffect, WriteRecord } from '../../support/checkers/history.ts';
 import { drawAttributes } from '../../support/definition-draws.ts';
-import { type ItemFields, itemOf } from '../../unit/registry/fixtures.ts';
+import { type ItemFields, itemOf } from '../../unit/core/registry/fixtures.ts';
 import { effectOf, idsOf, type WriteAction } from '../../support/write-action.ts';
 import { EXCLUSIVE } from '../plan/agent-plan.ts';
 import { checkedPart, mayFail } from './checked.ts';

@@ -1,8 +1,8 @@
 // A disk that acknowledges a write as durable and loses it in a power failure. The remaining log
 // looks intact but ends one write earlier.
-import type { HardState } from '../../../src/raft/index.ts';
-import { walkBody } from '../../../src/storage/wal/batch-codec.ts';
-import { bodyIsIntact, decodeHeader, extractBody } from '../../../src/storage/wal/frame.ts';
+import type { HardState } from '../../../src/core/raft/index.ts';
+import { walkBody } from '../../../src/core/storage/wal/batch-codec.ts';
+import { bodyIsIntact, decodeHeader, extractBody } from '../../../src/core/storage/wal/frame.ts';
 import type { MemoryDisk } from '../../support/memory-disk.ts';
 import { type FrameLocation, framesIn } from '../../support/wal-frames.ts';
 import { segmentsOf } from './log-damage.ts';

@@ -1,8 +1,8 @@
 // Corrupts outgoing snapshot chunks: flips a bit, corrupts a record before the checksum is
 // computed, or substitutes a chunk from another snapshot of the same machine.
-import type { Random } from '../../../src/lib/random.ts';
-import type { PeerFrame, SnapshotChunk } from '../../../src/ports/peer-protocol.ts';
-import { checksumOf, decodeChunk, encodeChunk } from '../../../src/ports/snapshot-stream.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import type { PeerFrame, SnapshotChunk } from '../../../src/core/ports/peer-protocol.ts';
+import { checksumOf, decodeChunk, encodeChunk } from '../../../src/core/ports/snapshot-stream.ts';
 
 export const chunkDamages = ['bit', 'record', 'swap'] as const;
 export type ChunkDamage = (typeof chunkDamages)[number];

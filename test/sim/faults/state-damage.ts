@@ -1,6 +1,6 @@
 // Corrupts the state store: a changed or missing record, unreadable files, a stale copy or one from
 // another node, or a received snapshot that is not installed yet.
-import type { Random } from '../../../src/lib/random.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
 import { hashOfRecords } from '../../support/records-hash.ts';
 import { copyOf, type MemoryState } from '../../support/memory-state-store.ts';
 

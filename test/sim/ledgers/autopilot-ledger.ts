@@ -1,7 +1,7 @@
 // Checks each membership change of an autopilot leader against the real state of the machines and
 // links, which the leader cannot see (docs/adr/0051).
-import type { Member } from '../../../src/ports/peer-protocol.ts';
-import type { AutopilotOptions } from '../../../src/ports/registry-node.ts';
+import type { Member } from '../../../src/core/ports/peer-protocol.ts';
+import type { AutopilotOptions } from '../../../src/core/ports/registry-node.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { Simulation } from '../simulation.ts';
 

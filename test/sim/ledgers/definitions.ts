@@ -6,14 +6,14 @@ import {
   type InstanceRecord,
   ownStatus,
   type Registry,
-} from '../../../src/registry/index.ts';
+} from '../../../src/core/registry/index.ts';
 import {
   checkDefinitions,
   type DefinedState,
   type ModelInstance,
 } from '../../support/checkers/definition-checker.ts';
 import type { Violation } from '../../support/checkers/history.ts';
-import { NO_LIMIT, selectorOf } from '../../unit/registry/fixtures.ts';
+import { NO_LIMIT, selectorOf } from '../../unit/core/registry/fixtures.ts';
 
 interface Decoded {
   readonly seen: DecodedInstance;

@@ -3,9 +3,9 @@
 // on a quorum. The Raft core asserts only what a single node can see.
 import { crc32 } from 'node:zlib';
 import type { Violation } from '../../support/checkers/history.ts';
-import type { StoredLog, LogStore } from '../../../src/ports/ports.ts';
-import type { NodeStatus } from '../../../src/ports/registry-node.ts';
-import type { LogEntry, CompactionPoint, PersistBatch } from '../../../src/raft/index.ts';
+import type { StoredLog, LogStore } from '../../../src/core/ports/ports.ts';
+import type { NodeStatus } from '../../../src/core/ports/registry-node.ts';
+import type { LogEntry, CompactionPoint, PersistBatch } from '../../../src/core/raft/index.ts';
 import { termsOf } from './log-terms.ts';
 import { MembershipLedger } from './membership-ledger.ts';
 import { type KnownDisk, MessageLedger } from './message-ledger.ts';

@@ -1,5 +1,5 @@
 // Expands the run-length encoded terms of a log store.
-import type { StoredLog } from '../../../src/ports/ports.ts';
+import type { StoredLog } from '../../../src/core/ports/ports.ts';
 
 /** Returns the term of each entry after the compaction point. */
 export function termsOf({ runs, lastIndex, compacted }: StoredLog): number[] {

@@ -1,8 +1,8 @@
 // Tracks every configuration entry ever written, to determine the quorum at an index and which
 // incarnations have been admitted.
-import { decodeClusterRecord } from '../../../src/ports/cluster-record.ts';
-import type { Member } from '../../../src/ports/peer-protocol.ts';
-import type { LogEntry } from '../../../src/raft/index.ts';
+import { decodeClusterRecord } from '../../../src/core/ports/cluster-record.ts';
+import type { Member } from '../../../src/core/ports/peer-protocol.ts';
+import type { LogEntry } from '../../../src/core/raft/index.ts';
 
 export interface KnownConfiguration {
   readonly index: number;

@@ -1,7 +1,7 @@
 // Tests the checker that compares a node's messages with its disk.
 import { describe, expect, test } from 'vitest';
 import type { Violation } from '../../support/checkers/history.ts';
-import { logIndex, term as toTerm } from '../../../src/lib/ids.ts';
+import { logIndex, term as toTerm } from '../../../src/shared/lib/ids.ts';
 import { type KnownDisk, MessageLedger } from './message-ledger.ts';
 
 /** A disk with entries of term 5 and the given current term. */

@@ -3,7 +3,7 @@
 // a less up-to-date log (5.4.1, 9.6). Such a bug causes harm only together with a crash, which few
 // seeds hit, but the message reveals it at once.
 import type { Violation } from '../../support/checkers/history.ts';
-import type { Message } from '../../../src/raft/index.ts';
+import type { Message } from '../../../src/core/raft/index.ts';
 
 /** What a node is known to have on its disk. */
 export interface KnownDisk {

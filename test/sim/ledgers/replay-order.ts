@@ -1,9 +1,9 @@
 // Derives the changes of each revision by replaying the committed log, independently of what
-// watchers received. The reference model in test/unit/registry runs alongside, to catch bugs that
-// affect all nodes equally (G2, G4, G10, G22).
+// watchers received. The reference model in test/unit/core/registry runs alongside, to catch bugs
+// that affect all nodes equally (G2, G4, G10, G22).
 import { isDeepStrictEqual } from 'node:util';
-import { entryCommand, entryLevel } from '../../../src/ports/entry-content.ts';
-import type { LogEntry } from '../../../src/raft/index.ts';
+import { entryCommand, entryLevel } from '../../../src/core/ports/entry-content.ts';
+import type { LogEntry } from '../../../src/core/raft/index.ts';
 import {
   type ApplyResult,
   type Change,
@@ -12,11 +12,11 @@ import {
   decodeCommand,
   FIRST_LEVEL,
   JOURNAL_LEVEL,
-} from '../../../src/registry/index.ts';
+} from '../../../src/core/registry/index.ts';
 import { differences } from '../../support/checkers/definition-checker.ts';
 import type { ChangeRecord, Violation } from '../../support/checkers/history.ts';
 import { removeRecord } from '../../support/checkers/instance-text.ts';
-import { type NaiveLimits, NaiveRegistry } from '../../unit/registry/naive-registry.ts';
+import { type NaiveLimits, NaiveRegistry } from '../../unit/core/registry/naive-registry.ts';
 import type { Counter } from '../coverage.ts';
 import { contentOf, putRecord } from '../clients/record-text.ts';
 import { seenIn } from './definitions.ts';

@@ -1,14 +1,14 @@
 // Boots a simulated machine: opens the log and starts a node on it, as cli/serve does. Everything
 // outside the node is simulated.
 import type { Logger } from 'pino';
-import { defined } from '../../../src/lib/assert.ts';
-import { type NodeId, nodeId } from '../../../src/lib/ids.ts';
-import { autopilotWith } from '../../../src/node/members/autopilot.ts';
-import { createNode } from '../../../src/node/node.ts';
-import type { Member, MemberIdentity } from '../../../src/ports/peer-protocol.ts';
-import type { Clock } from '../../../src/ports/ports.ts';
-import type { NodeOptions, RegistryNode } from '../../../src/ports/registry-node.ts';
-import { openWal } from '../../../src/storage/wal/open-wal.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
+import { type NodeId, nodeId } from '../../../src/shared/lib/ids.ts';
+import { autopilotWith } from '../../../src/core/node/members/autopilot.ts';
+import { createNode } from '../../../src/core/node/node.ts';
+import type { Member, MemberIdentity } from '../../../src/core/ports/peer-protocol.ts';
+import type { Clock } from '../../../src/core/ports/ports.ts';
+import type { NodeOptions, RegistryNode } from '../../../src/core/ports/registry-node.ts';
+import { openWal } from '../../../src/core/storage/wal/open-wal.ts';
 import type { InstanceFixture } from '../../support/instance-fixture.ts';
 import { rangeOf } from '../ledgers/addresses.ts';
 import { observeDefinitions } from '../ledgers/definitions.ts';

@@ -1,9 +1,9 @@
 // A simulated machine: the disks, clocks and identity that outlive its processes, and the lifecycle
 // of its node.
-import { type NodeId, nodeId } from '../../../src/lib/ids.ts';
-import type { Random } from '../../../src/lib/random.ts';
-import type { NodeOptions, RegistryNode } from '../../../src/ports/registry-node.ts';
-import { DamagedLogError } from '../../../src/storage/errors.ts';
+import { type NodeId, nodeId } from '../../../src/shared/lib/ids.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import type { NodeOptions, RegistryNode } from '../../../src/core/ports/registry-node.ts';
+import { DamagedLogError } from '../../../src/core/storage/errors.ts';
 import { asMember, boot, type MachineContext } from './boot.ts';
 import { Garble } from '../faults/garble.ts';
 import { type ClockFaults, createNodeClock } from './node-clock.ts';

@@ -1,6 +1,6 @@
 // The simulated clock of a process: monotonic time drifts, wall time jumps, and timers fire late
 // while the process is paused.
-import type { Clock } from '../../../src/ports/ports.ts';
+import type { Clock } from '../../../src/core/ports/ports.ts';
 import type { Process, Timeline } from '../timeline.ts';
 
 /** The clock faults of a machine, shared by all of its processes. */

@@ -1,8 +1,8 @@
 // The simulated disk under the real write-ahead log. It wraps a MemoryDisk with latency, errors,
 // stalls, a full disk, and torn writes on a crash or power failure. Data that a killed process was
 // writing is in the page cache, and is certain to be durable only after it is written again.
-import { DamagedLogError, DiskError } from '../../../src/storage/errors.ts';
-import type { Random } from '../../../src/lib/random.ts';
+import { DamagedLogError, DiskError } from '../../../src/core/storage/errors.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
 import { type DiskCall, MemoryDisk } from '../../support/memory-disk.ts';
 import {
   type DamagedDisk,
@@ -27,7 +27,7 @@ const SECTOR = 512;
 const READ_MS = 0.1;
 const CAPACITY_BYTES = 1 << 30;
 
-/** The polling interval of node/disk/disk-reserve.ts, plus time to write the backlog. */
+/** The polling interval of core/node/disk/disk-reserve.ts, plus time to write the backlog. */
 const SPACE_SEEN_MS = 1250;
 
 /** A read error while opening the log is reported as corruption. */

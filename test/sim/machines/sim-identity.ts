@@ -1,9 +1,9 @@
 // The simulated identity.json of a data directory. It quarantines a lost log as
-// storage/data-dir/lost-log.ts does, but atomically, because the on-disk steps have their own
+// core/storage/data-dir/lost-log.ts does, but atomically, because the on-disk steps have their own
 // tests.
-import type { Random } from '../../../src/lib/random.ts';
-import { planLogLoss } from '../../../src/ports/lost-log.ts';
-import type { LostLog } from '../../../src/ports/peer-protocol.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import { planLogLoss } from '../../../src/core/ports/lost-log.ts';
+import type { LostLog } from '../../../src/core/ports/peer-protocol.ts';
 
 export class SimIdentity {
   readonly #random: Random;

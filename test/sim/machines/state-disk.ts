@@ -1,12 +1,12 @@
 // The simulated disk of the state store. It runs test/support/memory-state-store.ts in simulated
 // time, with crashes, power failures, write errors, and corruption that is detected on open.
-import { assert } from '../../../src/lib/assert.ts';
-import type { LogIndex } from '../../../src/lib/ids.ts';
-import { OutOfSpace } from '../../../src/lib/errors.ts';
-import { stateHasher } from '../../../src/registry/index.ts';
-import { contentBuilder, validateState } from '../../../src/storage/state/state-validation.ts';
-import type { Random } from '../../../src/lib/random.ts';
-import type { StateBatch } from '../../../src/ports/ports.ts';
+import { assert } from '../../../src/shared/lib/assert.ts';
+import type { LogIndex } from '../../../src/shared/lib/ids.ts';
+import { OutOfSpace } from '../../../src/shared/lib/errors.ts';
+import { stateHasher } from '../../../src/core/registry/index.ts';
+import { contentBuilder, validateState } from '../../../src/core/storage/state/state-validation.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import type { StateBatch } from '../../../src/core/ports/ports.ts';
 import {
   type DiskStep,
   emptyMemoryState,

@@ -1,8 +1,8 @@
 // The simulated network between nodes: directed paths with their own latency, which can be cut,
 // slowed and made lossy. It carries the bytes of the real wire format.
-import { defined } from '../../../src/lib/assert.ts';
-import type { Random } from '../../../src/lib/random.ts';
-import type { Message } from '../../../src/raft/index.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
+import type { Message } from '../../../src/core/raft/index.ts';
 import type { SimTransport } from './transport.ts';
 import type { Timeline } from '../timeline.ts';
 

@@ -1,10 +1,10 @@
 // A simulated peer connection. Each lane delivers its bytes intact and in order until the
 // connection breaks. Data sent into a partition is retransmitted, as by TCP, until a ping times
 // out.
-import type { PeerFrame } from '../../../src/ports/peer-protocol.ts';
-import { isResponse } from '../../../src/node/peers/raft-traffic.ts';
-import type { Lane } from '../../../src/ports/ports.ts';
-import { decodeMessage, encodeFrames } from '../../../src/transport/wire.ts';
+import type { PeerFrame } from '../../../src/core/ports/peer-protocol.ts';
+import { isResponse } from '../../../src/core/node/peers/raft-traffic.ts';
+import type { Lane } from '../../../src/core/ports/ports.ts';
+import { decodeMessage, encodeFrames } from '../../../src/core/transport/wire.ts';
 import type { SimNetwork } from './network.ts';
 import type { SimTransport } from './transport.ts';
 

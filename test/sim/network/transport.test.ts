@@ -1,9 +1,9 @@
 // Runs the transport conformance suite against the simulated network.
-import { seededRandom } from '../../../src/lib/random.ts';
+import { seededRandom } from '../../../src/shared/lib/random.ts';
 import {
   type PeerTransportHarness,
   peerTransportConformance,
-} from '../../unit/conformance/peer-transport.ts';
+} from '../../unit/core/ports/conformance/peer-transport.ts';
 import { SimNetwork } from './network.ts';
 import { createNodeClock } from '../machines/node-clock.ts';
 import { type Process, Timeline } from '../timeline.ts';

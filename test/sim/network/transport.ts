@@ -1,9 +1,14 @@
 // A PeerTransport on the simulated network. It uses the real handshake, detects closed connections,
 // and reconnects with the real backoff, though later after a partition.
-import type { NodeId } from '../../../src/lib/ids.ts';
-import type { Hello, PeerFrame, Rejection } from '../../../src/ports/peer-protocol.ts';
-import type { Clock, Lane, PeerTransport, TransportHandlers } from '../../../src/ports/ports.ts';
-import { decodeMessage, encodeHello, encodeRejection } from '../../../src/transport/wire.ts';
+import type { NodeId } from '../../../src/shared/lib/ids.ts';
+import type { Hello, PeerFrame, Rejection } from '../../../src/core/ports/peer-protocol.ts';
+import type {
+  Clock,
+  Lane,
+  PeerTransport,
+  TransportHandlers,
+} from '../../../src/core/ports/ports.ts';
+import { decodeMessage, encodeHello, encodeRejection } from '../../../src/core/transport/wire.ts';
 import type { SimNetwork } from './network.ts';
 import { SimStream } from './stream.ts';
 import type { Process } from '../timeline.ts';

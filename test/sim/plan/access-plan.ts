@@ -1,6 +1,6 @@
 // The access control part of a plan: the grants that an operator creates, changes and revokes, and
 // the tenants' requests. Drawn from separate random generators.
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
 import { AUTHENTICATED } from '../../support/checkers/access-checker.ts';
 import type { WriteAction } from '../../support/write-action.ts';
 

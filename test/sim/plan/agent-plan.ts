@@ -1,11 +1,11 @@
 // The actions for the command levels that the other clients do not use: conditional registrations,
 // extended and reported checks, agent maintenance, and the `dns` and `backup` permissions.
-import { seededRandom } from '../../../src/lib/random.ts';
-import type { CommandBody } from '../../../src/registry/index.ts';
+import { seededRandom } from '../../../src/shared/lib/random.ts';
+import type { CommandBody } from '../../../src/core/registry/index.ts';
 import { unusualText } from '../../support/unusual-text.ts';
 import type { WriteAction } from '../../support/write-action.ts';
-import { makeGrant } from '../../unit/registry/access-fixture.ts';
-import { agentMaintenance, report } from '../../unit/registry/fixtures.ts';
+import { makeGrant } from '../../unit/core/registry/access-fixture.ts';
+import { agentMaintenance, report } from '../../unit/core/registry/fixtures.ts';
 
 export const AGENT = '10.0.0.1';
 /** The agent's instances, each with the reported check `up`. */

@@ -1,6 +1,6 @@
 // The disk corruption part of a plan. It is drawn from a separate random generator, so half of the
 // seeds are unaffected by it.
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
 import { type ChunkDamage, chunkDamages } from '../faults/garble.ts';
 import { type LogDamage, logDamages } from '../faults/log-damage.ts';
 import type { Parameters } from './parameters.ts';

@@ -1,6 +1,6 @@
 // The service definitions of a plan: puts and deletes, watchers of the defined services, and drains.
 // Drawn from a separate random generator, so the rest of the plan stays the same.
-import { seededRandom } from '../../../src/lib/random.ts';
+import { seededRandom } from '../../../src/shared/lib/random.ts';
 import { type DefinitionDraft, drawDefinition } from '../../support/definition-draws.ts';
 import { TENANT_SERVICES, TENANTS } from './access-plan.ts';
 import type { FaultAction } from './fault-plan.ts';

@@ -1,5 +1,5 @@
 // The fault actions of a plan, and their random generation.
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
 import type { DamageAction } from './damage-plan.ts';
 import type { FaultKind, Parameters } from './parameters.ts';
 

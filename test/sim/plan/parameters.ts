@@ -1,12 +1,12 @@
 // The per-seed parameters (swarm testing): enabled fault kinds, speeds, and limits small enough to
 // make rare paths common. Seeds differ in kind, not only in timing.
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
 import type {
   NodeLimits,
   AutopilotOptions,
   RaftLimits,
   RetentionLimits,
-} from '../../../src/ports/registry-node.ts';
+} from '../../../src/core/ports/registry-node.ts';
 import type { NetworkParameters } from '../network/network.ts';
 
 /** One switch for each kind of fault. */

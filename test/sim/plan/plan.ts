@@ -1,9 +1,9 @@
 // A plan lists everything that a run does. It is generated from the seed in advance, so it can be
 // shrunk action by action and saved to a file. The node name 'leader' means the leader at that
 // time.
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
-import type { Consistency } from '../../../src/ports/registry-node.ts';
-import type { Lifecycle } from '../../../src/registry/index.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
+import type { Consistency } from '../../../src/core/ports/registry-node.ts';
+import type { Lifecycle } from '../../../src/core/registry/index.ts';
 import type { GenerationChoice } from '../../support/known-generations.ts';
 import type { Condition } from '../../support/instance-fixture.ts';
 import type { WriteAction } from '../../support/write-action.ts';

@@ -1,7 +1,7 @@
 // Seeded runs without an operator: a voter dies and a new node starts, while other nodes flap, crash
 // and are partitioned. Autopilot must repair the membership (docs/adr/0051).
-import { defined } from '../../../src/lib/assert.ts';
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
 import type { Violation } from '../../support/checkers/history.ts';
 import { registration } from '../../support/registration.ts';
 import { AutopilotLedger, NOTICED_MS } from '../ledgers/autopilot-ledger.ts';

@@ -1,8 +1,8 @@
 // Seeded runs in which every node starts with both --initial-members and --join (docs/adr/0049),
 // under partitions, crashes and wiped disks from the first boot on.
-import { defined } from '../../../src/lib/assert.ts';
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
-import type { MemberChange } from '../../../src/ports/peer-protocol.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
+import type { MemberChange } from '../../../src/core/ports/peer-protocol.ts';
 import type { Violation } from '../../support/checkers/history.ts';
 import { asMember } from '../machines/boot.ts';
 import type { Machine } from '../machines/machine.ts';

@@ -1,5 +1,5 @@
 // The final phase of a scenario: all faults are healed and the cores must converge.
-import { raftDefaults } from '../../../src/raft/index.ts';
+import { raftDefaults } from '../../../src/core/raft/index.ts';
 import type { Cores } from './cores.ts';
 
 /** Number of election timeouts allowed for convergence. */

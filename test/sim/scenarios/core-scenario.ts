@@ -1,6 +1,6 @@
 // Helper for defining scenarios that run on bare Raft cores.
-import { InvariantError } from '../../../src/lib/assert.ts';
-import type { RaftConfig } from '../../../src/raft/index.ts';
+import { InvariantError } from '../../../src/shared/lib/assert.ts';
+import type { RaftConfig } from '../../../src/core/raft/index.ts';
 import { Cores } from './cores.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -1,7 +1,7 @@
 // A Raft cluster for scenarios, which control each message, write and tick to force one exact order
 // of events. Election safety and state machine safety are checked after every step.
-import { nodeId } from '../../../src/lib/ids.ts';
-import { type LogEntry, type RaftConfig, raftDefaults } from '../../../src/raft/index.ts';
+import { nodeId } from '../../../src/shared/lib/ids.ts';
+import { type LogEntry, type RaftConfig, raftDefaults } from '../../../src/core/raft/index.ts';
 import type { Violation } from '../../support/checkers/history.ts';
 import { RaftCluster } from '../../support/raft/cluster.ts';
 import { entries, members, payloadOf } from '../../support/raft/entries.ts';

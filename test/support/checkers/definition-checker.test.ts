@@ -4,8 +4,8 @@ import {
   definitionOf,
   portMap,
   subset,
-} from '../../unit/registry/definitions/definition-fixture.ts';
-import { bodyOf, selectorOf } from '../../unit/registry/fixtures.ts';
+} from '../../unit/core/registry/definitions/definition-fixture.ts';
+import { bodyOf, selectorOf } from '../../unit/core/registry/fixtures.ts';
 import {
   checkDefinitions,
   type ModelDefinition,

@@ -1,6 +1,6 @@
 // Mutations that make a valid history violate one guarantee, at a position chosen by a seed. A
 // mutation returns undefined if the history has no suitable position.
-import type { Random } from '../../../src/lib/random.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
 import type {
   ChangeRecord,
   History,

@@ -1,7 +1,7 @@
 // Checker B: a per-instance linearizability search that ignores revisions (Wing and Gong, in Lowe's
 // just-in-time form). An operation may take effect at any time between its call and its response.
 // One without a response may take effect at any time after its call, or never.
-import { groupBy } from '../../../src/lib/group-by.ts';
+import { groupBy } from '../../../src/shared/lib/group-by.ts';
 import type { History, ReadRecord, Violation, WriteEffect, WriteRecord } from './history.ts';
 import type { WriteOutcome } from './write-outcomes.ts';
 

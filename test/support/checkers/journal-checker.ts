@@ -1,5 +1,5 @@
 // Checks G21: each node's journal has every change exactly once, in order, and nothing else.
-import { groupBy } from '../../../src/lib/group-by.ts';
+import { groupBy } from '../../../src/shared/lib/group-by.ts';
 import type { ChangeRecord, History, JournalRecord, Violation } from './history.ts';
 import type { RevisionOrder } from './revision-order.ts';
 

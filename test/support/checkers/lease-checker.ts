@@ -1,7 +1,7 @@
 // Checks lease expiry. No instance expires within a TTL of sending an acknowledged heartbeat (G7).
 // A stable leader detects missed heartbeats in time (G8). An instance that keeps sending heartbeats
 // never expires, whatever happens to the registry (G9).
-import { groupBy } from '../../../src/lib/group-by.ts';
+import { groupBy } from '../../../src/shared/lib/group-by.ts';
 import type {
   HeartbeatRecord,
   ChangeRecord,

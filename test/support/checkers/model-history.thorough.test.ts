@@ -1,7 +1,7 @@
 // Tests the checkers on model histories: valid ones must pass and mutated ones must fail.
 import { describe, expect, test } from 'vitest';
 import { checkHistory } from './check-history.ts';
-import { seededRandom } from '../../../src/lib/random.ts';
+import { seededRandom } from '../../../src/shared/lib/random.ts';
 import { mutations } from './history-mutation.ts';
 import { modelHistory, smallModel } from './model-history.ts';
 

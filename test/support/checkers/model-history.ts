@@ -1,7 +1,7 @@
 // Generates valid histories from a small sequential model of the registry, with concurrent clients
 // and watchers that lag, get merged messages and are reset. The checkers must accept every
 // generated history and reject every mutation of one.
-import { seededRandom, type Random } from '../../../src/lib/random.ts';
+import { seededRandom, type Random } from '../../../src/shared/lib/random.ts';
 import type {
   HeartbeatRecord,
   ChangeRecord,

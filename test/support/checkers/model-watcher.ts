@@ -1,5 +1,5 @@
 // A watcher of the model. It gets changes immediately, merged into one message, or by a reset.
-import type { Random } from '../../../src/lib/random.ts';
+import type { Random } from '../../../src/shared/lib/random.ts';
 import type { ChangeRecord, WatchMessageRecord } from './history.ts';
 
 export class ModelWatcher {

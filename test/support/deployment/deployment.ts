@@ -1,7 +1,7 @@
 // The deployment fixture: the instances of a service, the clients that call them, and any other
 // programs. Disposing of it kills them all.
 import { join } from 'node:path';
-import { defined } from '../../../src/lib/assert.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
 import type { WatchMessageRecord } from '../checkers/history.ts';
 import { freePorts } from '../free-ports.ts';
 import { repositoryRoot } from '../repository-root.ts';

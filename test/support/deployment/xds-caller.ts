@@ -1,7 +1,7 @@
 // Calls the gRPC port of the service under test with grpc-js, which finds its instances by xDS.
 import { Client, credentials } from '@grpc/grpc-js';
 import { register } from '@grpc/grpc-js-xds';
-import { grpcBootstrap } from '../../../src/cli/xds/grpc-bootstrap.ts';
+import { grpcBootstrap } from '../../../src/programs/cli/xds/grpc-bootstrap.ts';
 import { until } from '../poll.ts';
 
 /**

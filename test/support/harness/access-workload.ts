@@ -2,10 +2,10 @@
 // changing. The permission checker compares each response with those changes.
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
+import { systemRuntime } from '../../../src/programs/server/system-clock.ts';
 import { ClientError, RegistryClient, TokenSource } from '../../../src/client/index.ts';
-import { seededRandom } from '../../../src/lib/random.ts';
-import type { TlsFiles } from '../../../src/net/tls/tls-files.ts';
+import { seededRandom } from '../../../src/shared/lib/random.ts';
+import type { TlsFiles } from '../../../src/shared/net/tls/tls-files.ts';
 import { type AccessHistory, type GrantUse, AUTHENTICATED } from '../checkers/access-checker.ts';
 import { fetchStatus } from '../grpc-client.ts';
 import { monotonicMs } from '../monotonic-clock.ts';

@@ -1,6 +1,6 @@
 // Queries all nodes for the cluster's leader, health and final state.
 import { setTimeout as delay } from 'node:timers/promises';
-import type { StatusResponse__Output } from '../../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { StatusResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import { finalList } from './final-list.ts';
 import { monotonicMs } from '../monotonic-clock.ts';
 import { pollUntil } from '../poll.ts';

@@ -1,8 +1,8 @@
 // Reads a node's final state for the checkers: a full linearizable list and its journal.
 import { type ServiceError, status } from '@grpc/grpc-js';
-import type { HistoryEntry__Output } from '../../../src/schema/gen/rollcall/v1/HistoryEntry.ts';
-import type { HistoryResponse__Output } from '../../../src/schema/gen/rollcall/v1/HistoryResponse.ts';
-import type { ListInstancesResponse__Output } from '../../../src/schema/gen/rollcall/v1/ListInstancesResponse.ts';
+import type { HistoryEntry__Output } from '../../../src/shared/schema/gen/rollcall/v1/HistoryEntry.ts';
+import type { HistoryResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/HistoryResponse.ts';
+import type { ListInstancesResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/ListInstancesResponse.ts';
 import type { FinalList, JournalRecord } from '../checkers/history.ts';
 import { callNode } from '../grpc-client.ts';
 import { removeRecord } from '../checkers/instance-text.ts';

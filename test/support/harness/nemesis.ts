@@ -1,7 +1,7 @@
 // The nemesis: injects and heals each fault of a round on schedule, reserves a fault's nodes
 // against other faults, and records the observed effects.
 import { setTimeout as delay } from 'node:timers/promises';
-import { seededRandom } from '../../../src/lib/random.ts';
+import { seededRandom } from '../../../src/shared/lib/random.ts';
 import { monotonicMs } from '../monotonic-clock.ts';
 import type { Testbed, TestbedNode } from './environments/testbed.ts';
 import { findLeader, untilHealthy } from './cluster-view.ts';

@@ -3,8 +3,8 @@ import type { Violation } from '../checkers/history.ts';
 import { clusterClient, rpc } from '../grpc-client.ts';
 import { monotonicMs } from '../monotonic-clock.ts';
 import { runDelayMs } from '../process-state.ts';
-import type { ClusterClient } from '../../../src/schema/gen/rollcall/v1/Cluster.ts';
-import type { StatusResponse__Output } from '../../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { ClusterClient } from '../../../src/shared/schema/gen/rollcall/v1/Cluster.ts';
+import type { StatusResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import type { Testbed, TestbedNode } from './environments/testbed.ts';
 import type { NodeObservation } from './verdict/evidence.ts';
 

@@ -1,6 +1,6 @@
 // Parses the command line of a fault suite.
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { integerArg } from '../../../src/cli/options/client-options.ts';
+import { integerArg } from '../../../src/programs/cli/options/client-options.ts';
 import type { Capability } from './environments/testbed.ts';
 import { missingInContainers } from './environments/container-testbed.ts';
 import { faultKinds, faults } from './faults/catalog.ts';

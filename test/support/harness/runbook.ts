@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { defined } from '../../../src/lib/assert.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
 import { ProcessNode } from '../process-cluster.ts';
 import { repositoryRoot } from '../repository-root.ts';
 

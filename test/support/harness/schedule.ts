@@ -1,8 +1,8 @@
 // Schedules faults in rounds: each fault once by itself, or drawn from a seed. A drawn round has up
 // to three overlapping faults that leave a majority. Everything is then healed and left idle
 // briefly, so that rounds are independent.
-import { assert } from '../../../src/lib/assert.ts';
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
+import { assert } from '../../../src/shared/lib/assert.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
 import { faults } from './faults/catalog.ts';
 import type { FaultKind } from './faults/consequences.ts';
 

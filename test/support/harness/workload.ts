@@ -1,6 +1,6 @@
 // The workload of a run: watchers in one process and all other clients in another. Watchers start
 // before the first write, so that every revision is observed.
-import { seededRandom } from '../../../src/lib/random.ts';
+import { seededRandom } from '../../../src/shared/lib/random.ts';
 import type { Testbed } from './environments/testbed.ts';
 import { type ClientHandle, startClients } from './clients/client-handle.ts';
 import { type ClientCounts, type ClientProgress, noClients } from './clients/event.ts';

@@ -1,7 +1,7 @@
 // A cluster of Raft nodes on one simulated network. Time passes and messages arrive only when the
 // test calls for it.
-import { nodeId } from '../../../src/lib/ids.ts';
-import type { Input, Membership, RaftView } from '../../../src/raft/index.ts';
+import { nodeId } from '../../../src/shared/lib/ids.ts';
+import type { Input, Membership, RaftView } from '../../../src/core/raft/index.ts';
 import type { DiskContent } from './disk.ts';
 import { payloadOf } from './entries.ts';
 import { Network, type Packet, type PacketFilter } from './network.ts';

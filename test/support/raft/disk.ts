@@ -1,6 +1,6 @@
 // The durable storage of a simulated Raft node. Only its content survives a crash.
-import { assert } from '../../../src/lib/assert.ts';
-import { logIndex, type NodeId, term } from '../../../src/lib/ids.ts';
+import { assert } from '../../../src/shared/lib/assert.ts';
+import { logIndex, type NodeId, term } from '../../../src/shared/lib/ids.ts';
 import {
   type CompactionPoint,
   createRaft,
@@ -11,7 +11,7 @@ import {
   type Raft,
   type RaftConfig,
   raftDefaults,
-} from '../../../src/raft/index.ts';
+} from '../../../src/core/raft/index.ts';
 import { logStart, isConfiguration, members, membershipOf, runsOf } from './entries.ts';
 
 /** The initial content of a disk. The default is an empty node that knows of no cluster. */

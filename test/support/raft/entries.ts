@@ -1,6 +1,11 @@
 // Log entries and cluster configurations for tests of the Raft core.
-import { logIndex, type NodeId, nodeId, term } from '../../../src/lib/ids.ts';
-import type { CompactionPoint, LogEntry, Membership, TermRun } from '../../../src/raft/index.ts';
+import { logIndex, type NodeId, nodeId, term } from '../../../src/shared/lib/ids.ts';
+import type {
+  CompactionPoint,
+  LogEntry,
+  Membership,
+  TermRun,
+} from '../../../src/core/raft/index.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -1,6 +1,6 @@
 // The simulated network: a queue of Raft messages in flight, and the links that are cut.
-import type { NodeId } from '../../../src/lib/ids.ts';
-import type { Envelope } from '../../../src/raft/index.ts';
+import type { NodeId } from '../../../src/shared/lib/ids.ts';
+import type { Envelope } from '../../../src/core/raft/index.ts';
 
 export interface Packet extends Envelope {
   readonly from: NodeId;

@@ -3,8 +3,8 @@
 //
 // A write has three stages, each in order: it becomes durable, its messages are released, and it is
 // reported to the core. A crash loses the stages that have not happened.
-import { assert } from '../../../src/lib/assert.ts';
-import type { NodeId } from '../../../src/lib/ids.ts';
+import { assert } from '../../../src/shared/lib/assert.ts';
+import type { NodeId } from '../../../src/shared/lib/ids.ts';
 import type {
   CompactionPoint,
   Envelope,
@@ -17,7 +17,7 @@ import type {
   RaftView,
   Ready,
   RejectReason,
-} from '../../../src/raft/index.ts';
+} from '../../../src/core/raft/index.ts';
 import { Disk, type DiskContent } from './disk.ts';
 import { isConfiguration } from './entries.ts';
 import type { Network } from './network.ts';

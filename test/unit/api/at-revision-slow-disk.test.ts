@@ -3,10 +3,10 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { openInstanceList, openServiceList } from '../../../src/api/handlers/lists.ts';
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';
-import { deferred } from '../../../src/lib/deferred.ts';
-import { revision } from '../../../src/lib/ids.ts';
-import { runSteps } from '../../../src/lib/time-slicing.ts';
-import { itemOf } from '../registry/fixtures.ts';
+import { deferred } from '../../../src/shared/lib/deferred.ts';
+import { revision } from '../../../src/shared/lib/ids.ts';
+import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { itemOf } from '../core/registry/fixtures.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { MemoryCluster } from '../../support/memory-cluster.ts';
 import { adminContext } from './contexts.ts';

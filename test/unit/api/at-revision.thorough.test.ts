@@ -1,17 +1,17 @@
 // Reads at a past revision: every node returns the state of that revision, from memory or from the
 // journal.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { CallContext } from '../../../src/api/handlers/caller.ts';
+import type { CallContext } from '../../../src/api/auth/caller.ts';
 import { bootstrap, createGrant } from '../../../src/api/handlers/grants.ts';
 import { getInstance } from '../../../src/api/handlers/instance.ts';
 import { openInstanceList, openServiceList } from '../../../src/api/handlers/lists.ts';
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';
 import { openWatch } from '../../../src/api/handlers/watches.ts';
-import { type Revision, revision } from '../../../src/lib/ids.ts';
-import { seededRandom } from '../../../src/lib/random.ts';
-import { runSteps } from '../../../src/lib/time-slicing.ts';
-import { type CommandBody, decodeInstance } from '../../../src/registry/index.ts';
-import { itemOf } from '../registry/fixtures.ts';
+import { type Revision, revision } from '../../../src/shared/lib/ids.ts';
+import { seededRandom } from '../../../src/shared/lib/random.ts';
+import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { type CommandBody, decodeInstance } from '../../../src/core/registry/index.ts';
+import { itemOf } from '../core/registry/fixtures.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { MemoryCluster } from '../../support/memory-cluster.ts';
 import { adminContext } from './contexts.ts';

@@ -1,15 +1,15 @@
 // The `backup` permission allows SaveSnapshot and nothing else.
 import { Metadata } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { DnsClients, networkViews } from '../../../src/api/dns/client-access.ts';
+import { DnsClients, networkViews } from '../../../src/integrations/dns/client-access.ts';
 import { bootstrap } from '../../../src/api/handlers/grants.ts';
-import { runProgram } from '../../../src/cli/program.ts';
-import { parseRules, ruleText } from '../../../src/input/access-rules.ts';
-import { requiredLevel, resolveGrant } from '../../../src/registry/index.ts';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
+import { runProgram } from '../../../src/programs/cli/program.ts';
+import { parseRules, ruleText } from '../../../src/shared/input/access-rules.ts';
+import { requiredLevel, resolveGrant } from '../../../src/core/registry/index.ts';
+import { systemRuntime } from '../../../src/programs/server/system-clock.ts';
 import { FakeContext } from '../../support/cli-context.ts';
 import { callerWith } from '../../support/caller-with.ts';
-import { fixtureOf, makeGrant } from '../registry/access-fixture.ts';
+import { fixtureOf, makeGrant } from '../core/registry/access-fixture.ts';
 import { adminContext } from './contexts.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';

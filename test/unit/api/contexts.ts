@@ -1,11 +1,11 @@
 // The contexts that the API's handlers run in, with default limits.
 import { pino } from 'pino';
-import { sharedNamesGuard } from '../../../src/api/auth/shared-names.ts';
-import type { CallContext } from '../../../src/api/handlers/caller.ts';
-import { UnreadResponses } from '../../../src/api/handlers/unread-responses.ts';
-import { ConnectionLimit } from '../../../src/net/listener/connection-limit.ts';
-import type { RegistryNode } from '../../../src/ports/registry-node.ts';
-import { systemClock } from '../../../src/server/system-clock.ts';
+import { sharedNamesGuard } from '../../../src/integrations/consul/shared-names.ts';
+import type { CallContext } from '../../../src/api/auth/caller.ts';
+import { UnreadResponses } from '../../../src/api/listener/unread-responses.ts';
+import { ConnectionLimit } from '../../../src/api/listener/connection-limit.ts';
+import type { RegistryNode } from '../../../src/core/ports/registry-node.ts';
+import { systemClock } from '../../../src/programs/server/system-clock.ts';
 import { defaultLimits } from '../../support/default-limits.ts';
 import { secrets } from '../../support/secrets.ts';
 

@@ -2,11 +2,11 @@
 // watches, and what explain, history, the metrics and Prometheus discovery show.
 import { credentials, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { clientConstructors } from '../../../src/schema/clients.ts';
-import type { Definition } from '../../../src/schema/gen/rollcall/v1/Definition.ts';
-import type { HistoryResponse__Output } from '../../../src/schema/gen/rollcall/v1/HistoryResponse.ts';
-import type { Selector } from '../../../src/schema/gen/rollcall/v1/Selector.ts';
-import type { WatchResponse__Output } from '../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import { clientConstructors } from '../../../src/shared/schema/clients.ts';
+import type { Definition } from '../../../src/shared/schema/gen/rollcall/v1/Definition.ts';
+import type { HistoryResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/HistoryResponse.ts';
+import type { Selector } from '../../../src/shared/schema/gen/rollcall/v1/Selector.ts';
+import type { WatchResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { closing } from '../../support/disposable.ts';
 import { definitionsClient, rpc, withToken } from '../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';

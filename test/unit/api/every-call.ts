@@ -1,8 +1,8 @@
 // Generic callers for every RPC in the proto schema and every route in the OpenAPI document. A test
 // that iterates over them also covers future ones.
 import { type Client, Metadata, type MethodDefinition } from '@grpc/grpc-js';
-import { type MessageSchema, messageSchemas } from '../../../src/schema/message-schemas.ts';
-import { publicProtos } from '../../../src/schema/protos.ts';
+import { type MessageSchema, messageSchemas } from '../../../src/shared/schema/message-schemas.ts';
+import { publicProtos } from '../../../src/shared/schema/protos.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,8 +1,8 @@
 // Explain over gRPC and HTTP: identical responses, and suggestions for unknown names.
 import { beforeAll, describe, expect, test } from 'vitest';
-import { toApiJson } from '../../../src/cli/output/json-output.ts';
-import type { ExplainRequest } from '../../../src/schema/gen/rollcall/v1/ExplainRequest.ts';
-import type { ExplainResponse__Output } from '../../../src/schema/gen/rollcall/v1/ExplainResponse.ts';
+import { toApiJson } from '../../../src/programs/cli/output/json-output.ts';
+import type { ExplainRequest } from '../../../src/shared/schema/gen/rollcall/v1/ExplainRequest.ts';
+import type { ExplainResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/ExplainResponse.ts';
 import { rpc } from '../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { instance, newestLevel } from './grpc/server-fixture.ts';

@@ -1,9 +1,9 @@
 // The grant audit log over gRPC and HTTP: content, permissions, pagination, and the error before
 // history is recorded.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Grant__Output } from '../../../src/schema/gen/rollcall/v1/Grant.ts';
-import type { GrantHistoryRequest } from '../../../src/schema/gen/rollcall/v1/GrantHistoryRequest.ts';
-import type { GrantHistoryResponse__Output } from '../../../src/schema/gen/rollcall/v1/GrantHistoryResponse.ts';
+import type { Grant__Output } from '../../../src/shared/schema/gen/rollcall/v1/Grant.ts';
+import type { GrantHistoryRequest } from '../../../src/shared/schema/gen/rollcall/v1/GrantHistoryRequest.ts';
+import type { GrantHistoryResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/GrantHistoryResponse.ts';
 import type { RegistryClient } from '../../../src/client/index.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';

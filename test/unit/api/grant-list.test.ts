@@ -1,7 +1,7 @@
 // Pagination of the grant list over gRPC and HTTP. Every page includes the client's own grant.
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { allGrants, RegistryClient, TokenSource } from '../../../src/client/index.ts';
-import type { Grants } from '../../../src/console/model/permissions.ts';
+import type { Grants } from '../../../src/programs/console/model/permissions.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { newestLevel } from './grpc/server-fixture.ts';

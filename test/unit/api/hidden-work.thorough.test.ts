@@ -2,28 +2,31 @@
 // much is hidden. Work is measured by V8's function call counts.
 import { Session } from 'node:inspector/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { healthEntries } from '../../../src/api/consul/catalog-lists.ts';
-import { CatalogReader, type CatalogSource } from '../../../src/api/consul/catalog-reader.ts';
-import { accessOf } from '../../../src/api/consul/read-barrier.ts';
-import type { CallContext, Caller } from '../../../src/api/handlers/caller.ts';
+import { healthEntries } from '../../../src/integrations/consul/api/catalog-lists.ts';
+import {
+  CatalogReader,
+  type CatalogSource,
+} from '../../../src/integrations/consul/api/catalog-reader.ts';
+import { accessOf } from '../../../src/integrations/consul/api/read-barrier.ts';
+import type { CallContext, Caller } from '../../../src/api/auth/caller.ts';
 import { explain } from '../../../src/api/handlers/explain.ts';
 import { bootstrap, createGrant } from '../../../src/api/handlers/grants.ts';
 import { history } from '../../../src/api/handlers/history.ts';
 import { getInstance } from '../../../src/api/handlers/instance.ts';
-import { runSteps, singleStep } from '../../../src/lib/time-slicing.ts';
+import { runSteps, singleStep } from '../../../src/shared/lib/time-slicing.ts';
 import { openInstanceList, openServiceList } from '../../../src/api/handlers/lists.ts';
 import { deregister } from '../../../src/api/handlers/registrations.ts';
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';
-import { Resolver } from '../../../src/api/dns/resolver.ts';
-import { ServiceCache } from '../../../src/api/dns/service-cache.ts';
-import { RCODE, labelBytes, RR_TYPE } from '../../../src/api/dns/wire.ts';
-import { Zone } from '../../../src/api/dns/zone.ts';
-import { revision } from '../../../src/lib/ids.ts';
-import type { View } from '../../../src/registry/index.ts';
-import { itemOf } from '../registry/fixtures.ts';
+import { Resolver } from '../../../src/integrations/dns/resolver.ts';
+import { ServiceCache } from '../../../src/integrations/dns/service-cache.ts';
+import { RCODE, labelBytes, RR_TYPE } from '../../../src/integrations/dns/wire.ts';
+import { Zone } from '../../../src/integrations/dns/zone.ts';
+import { revision } from '../../../src/shared/lib/ids.ts';
+import type { View } from '../../../src/core/registry/index.ts';
+import { itemOf } from '../core/registry/fixtures.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { MemoryCluster } from '../../support/memory-cluster.ts';
-import { consulSettings } from './consul/consul-fixture.ts';
+import { consulSettings } from '../integrations/consul/api/consul-fixture.ts';
 import { adminContext, listenerContext } from './contexts.ts';
 
 let cluster: MemoryCluster;

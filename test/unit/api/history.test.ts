@@ -1,9 +1,9 @@
 // The audit log over gRPC and HTTP: filters, pagination, and its use by Explain for removed
 // instances.
 import { beforeAll, describe, expect, test } from 'vitest';
-import { toApiJson } from '../../../src/cli/output/json-output.ts';
-import type { HistoryRequest } from '../../../src/schema/gen/rollcall/v1/HistoryRequest.ts';
-import type { HistoryResponse__Output } from '../../../src/schema/gen/rollcall/v1/HistoryResponse.ts';
+import { toApiJson } from '../../../src/programs/cli/output/json-output.ts';
+import type { HistoryRequest } from '../../../src/shared/schema/gen/rollcall/v1/HistoryRequest.ts';
+import type { HistoryResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/HistoryResponse.ts';
 import { rpc } from '../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { instance, newestLevel } from './grpc/server-fixture.ts';

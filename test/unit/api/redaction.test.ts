@@ -4,7 +4,7 @@ import { RegistryClient, TokenSource } from '../../../src/client/index.ts';
 import { watch } from '../../../src/client/core/watch.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
-import { runAt } from '../cli/live-cli.ts';
+import { runAt } from '../programs/cli/live-cli.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { readEvents } from './http/event-reader.ts';
 import { startHttpFixture } from './http/http-fixture.ts';

@@ -1,7 +1,7 @@
 // Reported checks, permanent instances and origins through gRPC, HTTP and the CLI.
 import { describe, expect, test } from 'vitest';
 import { disposeAfterAll } from '../../support/hooks.ts';
-import { runAt } from '../cli/live-cli.ts';
+import { runAt } from '../programs/cli/live-cli.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
 

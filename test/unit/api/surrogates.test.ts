@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { rpc } from '../../support/grpc-client.ts';
 import { withSurrogates } from '../../support/unusual-text.ts';
-import { itemOf, NONE } from '../registry/fixtures.ts';
-import { startWriteFixture } from './consul/write-fixture.ts';
+import { itemOf, NONE } from '../core/registry/fixtures.ts';
+import { startWriteFixture } from '../integrations/consul/api/write-fixture.ts';
 import { instance, newestLevel, type ServerFixture, startFixture } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
 

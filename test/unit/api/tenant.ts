@@ -3,24 +3,24 @@
 // depend on other tenants.
 import type { ClientOptions } from '@grpc/grpc-js';
 import { decode, encode } from 'dns-packet';
-import { DnsClients, networkViews } from '../../../src/api/dns/client-access.ts';
-import { Responder } from '../../../src/api/dns/responder.ts';
-import { ServiceCache } from '../../../src/api/dns/service-cache.ts';
-import { ServiceFeed } from '../../../src/api/dns/service-feed.ts';
-import { DnsCounters } from '../../../src/api/dns/counters.ts';
-import type { FromThread, ToThread } from '../../../src/api/dns/thread-messages.ts';
-import { Zone } from '../../../src/api/dns/zone.ts';
-import { systemClock } from '../../../src/server/system-clock.ts';
-import { type Random, seededRandom } from '../../../src/lib/random.ts';
-import type { Clock } from '../../../src/ports/ports.ts';
-import type { RegistryNode } from '../../../src/ports/registry-node.ts';
-import type { RegistryClient } from '../../../src/schema/gen/rollcall/v1/Registry.ts';
+import { DnsClients, networkViews } from '../../../src/integrations/dns/client-access.ts';
+import { Responder } from '../../../src/integrations/dns/responder.ts';
+import { ServiceCache } from '../../../src/integrations/dns/service-cache.ts';
+import { ServiceFeed } from '../../../src/integrations/dns/service-feed.ts';
+import { DnsCounters } from '../../../src/integrations/dns/counters.ts';
+import type { FromThread, ToThread } from '../../../src/integrations/dns/thread-messages.ts';
+import { Zone } from '../../../src/integrations/dns/zone.ts';
+import { systemClock } from '../../../src/programs/server/system-clock.ts';
+import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
+import type { Clock } from '../../../src/core/ports/ports.ts';
+import type { RegistryNode } from '../../../src/core/ports/registry-node.ts';
+import type { RegistryClient } from '../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
 import { rpc, withToken } from '../../support/grpc-client.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { queryOf } from '../../support/dns-client.ts';
 import { call, failure } from './grpc/server-fixture.ts';
 import type { HttpFixture } from './http/http-fixture.ts';
-import { Slicer } from '../../../src/lib/time-slicing.ts';
+import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
 
 const SERVICES = ['web', 'pay', 'virtual'] as const;
 const IDS = ['a', 'b', 'c', 'd', 'e'] as const;

@@ -4,7 +4,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { until } from '../../support/poll.ts';
-import { startConsulFixture } from './consul/consul-fixture.ts';
+import { startConsulFixture } from '../integrations/consul/api/consul-fixture.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
 import { type Exchange, Tenant } from './tenant.ts';

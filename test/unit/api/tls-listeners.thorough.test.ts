@@ -4,7 +4,7 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { connect, type TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { TlsFiles } from '../../../src/net/tls/tls-files.ts';
+import { TlsFiles } from '../../../src/shared/net/tls/tls-files.ts';
 import { Certificates } from '../../support/certificates.ts';
 import { statusCodeOf } from '../../support/http-response.ts';
 import { until } from '../../support/poll.ts';

@@ -13,14 +13,14 @@ import {
 } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { rollcall } from '../../../src/client/sdk.ts';
-import { Proxy } from '../../../src/proxy/proxy.ts';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
+import { Proxy } from '../../../src/programs/proxy/proxy.ts';
+import { systemRuntime } from '../../../src/programs/server/system-clock.ts';
 import { Backend } from '../../e2e/interop/xds/backend.ts';
 import { definitionsClient, rpc } from '../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { until } from '../../support/poll.ts';
 import { instance, newestLevel, startFixture } from '../api/grpc/server-fixture.ts';
-import { runAt } from '../cli/live-cli.ts';
+import { runAt } from '../programs/cli/live-cli.ts';
 
 const env = disposeAfterAll(await startFixture());
 await newestLevel(env.node);

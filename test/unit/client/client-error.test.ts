@@ -2,8 +2,11 @@
 import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { clientErrorFrom } from '../../../src/client/core/client-error.ts';
-import { encodeStatusDetails, STATUS_DETAILS_KEY } from '../../../src/schema/status-details.ts';
-import { TLS_REQUIRED } from '../../../src/net/tls/rejection.ts';
+import {
+  encodeStatusDetails,
+  STATUS_DETAILS_KEY,
+} from '../../../src/shared/schema/status-details.ts';
+import { TLS_REQUIRED } from '../../../src/shared/net/tls/rejection.ts';
 
 function serviceError(code: status, details: string, metadata = new Metadata()): ServiceError {
   return Object.assign(new Error(details), { code, details, metadata });

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { ClientError, type FailureOutcome } from '../../../src/client/core/client-error.ts';
 import { changeCluster } from '../../../src/client/core/cluster-change.ts';
-import type { StatusResponse__Output } from '../../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { StatusResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import { FakeRuntime } from '../../support/cli-context.ts';
 
 const endpoints = ['a:1', 'b:1', 'c:1'];

@@ -1,8 +1,8 @@
 // A client is warned before its token expires, once per expiry time.
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { watchGrantExpiry, RegistryClient, TokenSource } from '../../../src/client/index.ts';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
-import { type Deferred, deferred } from '../../../src/lib/deferred.ts';
+import { systemRuntime } from '../../../src/programs/server/system-clock.ts';
+import { type Deferred, deferred } from '../../../src/shared/lib/deferred.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { startFixture } from '../api/grpc/server-fixture.ts';
 import { pollUntil, until } from '../../support/poll.ts';

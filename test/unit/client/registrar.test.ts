@@ -3,7 +3,7 @@ import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Registrar, type RegistrarEvent, RegistryClient } from '../../../src/client/index.ts';
 import type { InstanceSpec } from '../../../src/client/registration/registration.ts';
-import { TLS_REQUIRED } from '../../../src/net/tls/rejection.ts';
+import { TLS_REQUIRED } from '../../../src/shared/net/tls/rejection.ts';
 import { FakeRuntime } from '../../support/cli-context.ts';
 import {
   type Reply,

@@ -1,7 +1,7 @@
 // Token revocation at run time: clients report the remedy once, and resume with the rotated token.
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { runProgram } from '../../../src/cli/program.ts';
+import { runProgram } from '../../../src/programs/cli/program.ts';
 import {
   createRegistryApi,
   RegistryClient,

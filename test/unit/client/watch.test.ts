@@ -1,7 +1,7 @@
 // Watch failover: it resumes on another node with the token of the last delivered message (G5).
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
+import { systemRuntime } from '../../../src/programs/server/system-clock.ts';
 import { type ClientRuntime, RegistryClient, watch } from '../../../src/client/index.ts';
 import { FakeRuntime } from '../../support/cli-context.ts';
 import { type Reply, ScriptedRegistry, type WatchScript } from '../../support/scripted-registry.ts';

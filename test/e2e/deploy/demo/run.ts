@@ -2,7 +2,7 @@
 // registered by the CLI, and a client that watches and calls them. The leader, a service and a
 // registration are then removed, and a node restarts. Exits 0 only if no acknowledged write was
 // lost, the watch matched the revision order, and no call went to a removed instance.
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { checkHistory } from '../../../support/checkers/check-history.ts';
 import type { FinalList, WatchMessageRecord } from '../../../support/checkers/history.ts';
 import { quantile } from '../../../support/deployment/calls.ts';

@@ -6,7 +6,7 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { rollcall } from '../../../../src/client/sdk.ts';
-import { assert } from '../../../../src/lib/assert.ts';
+import { assert } from '../../../../src/shared/lib/assert.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { pythonWith } from '../../interop/python/environment.ts';
 import { describeFailure } from '../../../support/deployment/calls.ts';

@@ -1,6 +1,6 @@
 // npm run suite -- rollout: a rolling deployment under 300 calls per second. No call may fail, even
 // if the leader dies meanwhile. As a control, some calls must fail without draining.
-import { systemRuntime } from '../../../../src/server/system-clock.ts';
+import { systemRuntime } from '../../../../src/programs/server/system-clock.ts';
 import { ClientError, RegistryClient } from '../../../../src/client/index.ts';
 import { describeFailure } from '../../../support/deployment/calls.ts';
 import {

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { closedLoop } from '../../../../bench/load/closed-loop.ts';
 import { openConnection } from '../../../../bench/load/grpc-connection.ts';
 import { registerRequest } from '../../../../bench/targets/payload.ts';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 
 const inFlight = 256;

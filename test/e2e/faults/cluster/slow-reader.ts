@@ -7,8 +7,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import protobuf from 'protobufjs';
 import { type GrpcConnection, openConnection } from '../../../../bench/load/grpc-connection.ts';
 import { instanceValue } from '../../../../bench/targets/payload.ts';
-import { defined } from '../../../../src/lib/assert.ts';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { until } from '../../../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../../../support/process-cluster.ts';
 

@@ -2,10 +2,10 @@
 // the others keep serving. The cluster must end up healthy again.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
-import { EXIT } from '../../../../src/lib/exit-codes.ts';
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
-import { readIdentity, writeIdentity } from '../../../../src/storage/data-dir/identity.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { EXIT } from '../../../../src/shared/lib/exit-codes.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
+import { readIdentity, writeIdentity } from '../../../../src/core/storage/data-dir/identity.ts';
 import type { ProcessNode } from '../../../support/process-cluster.ts';
 import { type Cell, type Role, seedOf } from './cells.ts';
 import { damageFile } from './damages.ts';

@@ -1,5 +1,5 @@
 // The kinds of damage, each a transformation of one file's content at a seeded position.
-import type { Random } from '../../../../src/lib/random.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 import type { StoredFile } from './stored-file.ts';
 
 export const damageKinds = ['flip', 'truncate', 'empty', 'delete', 'zero', 'old', 'other'] as const;

@@ -1,7 +1,7 @@
 // Tests the damage matrix without processes: it covers every file, applies the stated damage and
 // detects each kind of wrong response.
 import { describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../src/lib/random.ts';
+import { seededRandom } from '../../../../src/shared/lib/random.ts';
 import { donorOf, type Outcome } from './cell.ts';
 import { cellsOf, nameOfCell, quickCells, roles, seedOf } from './cells.ts';
 import { damageFile, damageKinds } from './damages.ts';

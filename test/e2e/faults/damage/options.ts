@@ -1,6 +1,6 @@
 // The command line of the damage matrix.
 import { Command, Option } from 'commander';
-import { integerArg } from '../../../../src/cli/options/client-options.ts';
+import { integerArg } from '../../../../src/programs/cli/options/client-options.ts';
 import { parseUsage } from '../../../support/usage.ts';
 import { type Cell, cellsOf, type CellFilter, quickCells, roles } from './cells.ts';
 import { damageKinds } from './damages.ts';

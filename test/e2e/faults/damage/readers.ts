@@ -1,12 +1,12 @@
 // Readers that check responses against the expected state. PollingReader polls one node at each
 // consistency level, and Watcher watches all changes through one node.
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../../../src/lib/assert.ts';
-import type { Consistency } from '../../../../src/schema/gen/rollcall/v1/Consistency.ts';
-import type { Instance__Output } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
-import type { ListInstancesResponse__Output } from '../../../../src/schema/gen/rollcall/v1/ListInstancesResponse.ts';
-import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import type { Consistency } from '../../../../src/shared/schema/gen/rollcall/v1/Consistency.ts';
+import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
+import type { ListInstancesResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/ListInstancesResponse.ts';
+import type { RegistryClient } from '../../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { registryClient, rpc } from '../../../support/grpc-client.ts';
 import { FailoverWatch } from '../../../support/harness/clients/failover-watch.ts';
 import { endpoint, padding } from './writer.ts';

@@ -1,7 +1,7 @@
 // Tests that rewriting a log yields several segments with the same content, whatever its size.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { checkData, isIntact } from '../../../../src/storage/offline/data-check.ts';
+import { checkData, isIntact } from '../../../../src/core/storage/offline/data-check.ts';
 import { makeDataDir } from '../../../support/data-dirs.ts';
 import { tempDirForEach } from '../../../support/hooks.ts';
 import { respool } from './respool.ts';

@@ -2,10 +2,10 @@
 // has a second segment.
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type LogIndex, logIndex } from '../../../../src/lib/ids.ts';
-import { readIdentity } from '../../../../src/storage/data-dir/identity.ts';
-import { inspectLog } from '../../../../src/storage/wal/inspect.ts';
-import { openWal } from '../../../../src/storage/wal/open-wal.ts';
+import { type LogIndex, logIndex } from '../../../../src/shared/lib/ids.ts';
+import { readIdentity } from '../../../../src/core/storage/data-dir/identity.ts';
+import { inspectLog } from '../../../../src/core/storage/wal/inspect.ts';
+import { openWal } from '../../../../src/core/storage/wal/open-wal.ts';
 
 const largestSegment = 16 << 10;
 /** Large enough for the membership record. */

@@ -1,10 +1,10 @@
 // The single writer. It retries each write with its request id until it is acknowledged, and the
 // acknowledgements define the expected state.
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../../../src/lib/assert.ts';
-import { revision } from '../../../../src/lib/ids.ts';
-import type { Random } from '../../../../src/lib/random.ts';
-import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { revision } from '../../../../src/shared/lib/ids.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
+import type { RegistryClient } from '../../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
 import { deregisterCall, registerCall } from '../../../support/harness/clients/write-call.ts';
 import { registryClient } from '../../../support/grpc-client.ts';
 import type { Op, ExpectedState } from './expected-state.ts';

@@ -1,6 +1,6 @@
 // The console test fixture: a cluster of server processes and a browser.
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { findBrowser, quiet } from '../../../support/harness/report/browser.ts';
 import { httpAddressesOf } from '../../../support/http-addresses.ts';
 import { pollUntil } from '../../../support/poll.ts';

@@ -1,10 +1,10 @@
 // A cluster for one conformance scenario, and an operator's client for it.
 import { randomUUID } from 'node:crypto';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import type {
   Instance,
   Instance__Output,
-} from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
+} from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import {

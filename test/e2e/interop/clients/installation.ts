@@ -1,7 +1,7 @@
 // Installs the clients outside the checkout, with the commands of their guides.
 import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { condaInstall } from '../../../support/conda.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { shell, toolchain } from './toolchain.ts';

@@ -1,6 +1,6 @@
 // Generates the seeded request sequences. The pools are small, so that requests often meet.
-import { defined } from '../../../../src/lib/assert.ts';
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import { AGENT, get, isObject, put, type Request } from './differential-http.ts';
 
 export type Step =

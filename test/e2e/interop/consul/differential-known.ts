@@ -1,6 +1,6 @@
 // The table of known differences from Consul. docs/reference/consul-api.md lists the same names.
 import { isDeepStrictEqual as isEqual } from 'node:util';
-import { nodeUuid } from '../../../../src/consul/names.ts';
+import { nodeUuid } from '../../../../src/shared/model/consul/names.ts';
 import { at, type Difference, identityOf, isObject } from './differential-http.ts';
 
 /** What the suite knows about the state when it finds a difference. */

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, aroundAll } from 'vitest';
-import { nodeUuid } from '../../../../src/consul/names.ts';
+import { nodeUuid } from '../../../../src/shared/model/consul/names.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { installConsul, startConsul } from '../../../support/consul-agent.ts';
 import { freePorts } from '../../../support/free-ports.ts';

@@ -1,8 +1,8 @@
 // The applications and discovery clients of the migration suite. Both use only Consul's HTTP API.
 import { createServer } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { HealthEntry } from '../../../../src/consul/entry-types.ts';
-import { assert } from '../../../../src/lib/assert.ts';
+import type { HealthEntry } from '../../../../src/integrations/consul/format/entry-types.ts';
+import { assert } from '../../../../src/shared/lib/assert.ts';
 import { listenLocally } from '../../../support/free-ports.ts';
 
 const TIMEOUT_MS = 15_000;

@@ -1,6 +1,6 @@
 // Registrations, TTL passes and blocking queries that run on all nodes while leaders are killed.
 import { setTimeout as delay } from 'node:timers/promises';
-import { messageOf } from '../../../../src/lib/errors.ts';
+import { messageOf } from '../../../../src/shared/lib/errors.ts';
 
 /** The pause between a client's requests, which bounds the load. */
 const PAUSE_MS = 100;

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { assert } from '../../../../src/lib/assert.ts';
+import { assert } from '../../../../src/shared/lib/assert.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { type Environment, PROGRAMS } from './environment.ts';
 

@@ -1,7 +1,7 @@
 // Sends raw bytes and records what a client would see. The response parser here is deliberately
 // independent of the proxy's, so that a fault in one cannot hide a fault in the other.
 import { setTimeout as delay } from 'node:timers/promises';
-import { UpstreamSocket } from '../../../../src/proxy/upstream-socket.ts';
+import { UpstreamSocket } from '../../../../src/programs/proxy/upstream-socket.ts';
 import type { Case } from './cases.ts';
 
 interface Response {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { aroundAll } from 'vitest';
 import { rollcall } from '../../../../src/client/sdk.ts';
-import { assert } from '../../../../src/lib/assert.ts';
+import { assert } from '../../../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { print } from '../../../support/print.ts';
 import { build, cached } from '../install.ts';

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { request } from 'node:https';
-import { deferred } from '../../../../src/lib/deferred.ts';
+import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import { listenLocally } from '../../../support/free-ports.ts';
 import type { KubernetesCluster } from '../../../support/kubernetes.ts';
 

@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RegistryClient } from '../../../../src/client/index.ts';
-import { defined } from '../../../../src/lib/assert.ts';
-import type { MirrorStatus } from '../../../../src/model/mirror-status.ts';
-import { listMirrors } from '../../../../src/mirror/administration.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import type { MirrorStatus } from '../../../../src/shared/model/mirror-status.ts';
+import { listMirrors } from '../../../../src/integrations/mirror/administration.ts';
 import type {
   Instance,
   Instance__Output,
-} from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
+} from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { endpointsText, type SliceJson } from '../../../support/kubernetes-objects.ts';

@@ -1,10 +1,10 @@
 // A watcher on each side that records every state in which a live endpoint is not in rotation.
 import { readFileSync } from 'node:fs';
 import { watch } from '../../../../src/client/index.ts';
-import { KubernetesClient } from '../../../../src/mirror/kubernetes/api-client.ts';
-import { type Slice, SLICES } from '../../../../src/mirror/kubernetes/objects.ts';
-import { Reflector } from '../../../../src/mirror/kubernetes/reflector.ts';
-import { systemRuntime } from '../../../../src/server/system-clock.ts';
+import { KubernetesClient } from '../../../../src/integrations/kubernetes/api-client.ts';
+import { type Slice, SLICES } from '../../../../src/integrations/kubernetes/objects.ts';
+import { Reflector } from '../../../../src/integrations/kubernetes/reflector.ts';
+import { systemRuntime } from '../../../../src/programs/server/system-clock.ts';
 import type { Environment } from './environment.ts';
 
 export interface LiveEndpoints {

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { httpAddressesOf } from '../../../support/http-addresses.ts';

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { assert, defined } from '../../../../src/lib/assert.ts';
+import { assert, defined } from '../../../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';

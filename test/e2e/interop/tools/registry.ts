@@ -1,6 +1,6 @@
 // Runs `rollcall dev`, plus one node that serves DNS on the standard port for simple resolvers.
 import { join } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { cliCommand, type Deployment } from '../../../support/deployment/deployment.ts';
 import { fetchStatus } from '../../../support/grpc-client.ts';
 import { serverCommand } from '../../../support/process-cluster.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { eventually } from '../eventually.ts';
 import { Backend } from './backend.ts';
 import { Clients, sample } from './clients.ts';

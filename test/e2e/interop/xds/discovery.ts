@@ -1,6 +1,6 @@
 // Names, weights, splits, failover, and records that a client would reject.
 import assert from 'node:assert/strict';
-import type { Instance } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
+import type { Instance } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { print } from '../../../support/print.ts';
 import { Backend } from './backend.ts';
 import { Clients, sample } from './clients.ts';

@@ -1,7 +1,7 @@
 // Runs Envoy with the generated configuration. A second configuration adds the admin interface and,
 // for wildcard CDS, the listener that the user has to supply.
 import assert from 'node:assert/strict';
-import { messageOf } from '../../../../src/lib/errors.ts';
+import { messageOf } from '../../../../src/shared/lib/errors.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { eventually } from '../eventually.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rollcall } from '../../../../src/client/sdk.ts';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { run } from '../../../support/harness/environments/command.ts';
 import type { ProcessNode } from '../../../support/process-cluster.ts';

@@ -1,7 +1,7 @@
 // Rolling replacements under load from all clients, while registry nodes are killed.
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import type { ProcessNode } from '../../../support/process-cluster.ts';

@@ -1,6 +1,6 @@
 // npm run suite -- xds-clients: unmodified gRPC clients and Envoy against a three-node cluster.
 import { beforeAll, beforeEach, describe } from 'vitest';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import { isIsolated } from '../tools/namespaces.ts';
 import { discovery } from './discovery.ts';

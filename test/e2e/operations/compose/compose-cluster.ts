@@ -3,8 +3,8 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { createServer } from 'node:net';
 import { promisify } from 'node:util';
-import { defined } from '../../../../src/lib/assert.ts';
-import type { StatusResponse__Output } from '../../../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import type { StatusResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import { runCommands } from '../../../support/harness/runbook.ts';
 import { untilEqualHashes } from '../../../support/equal-hashes.ts';
 import { fetchStatus } from '../../../support/grpc-client.ts';

@@ -1,7 +1,7 @@
 // The web console in a browser on the host: it reaches every container, and fails over when the
 // node that served the page stops.
 import { chromium } from 'playwright-core';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { findBrowser, quiet } from '../../../support/harness/report/browser.ts';
 import { sees } from '../../interop/browser/visibility.ts';
 import type { Trial } from './trial.ts';

@@ -1,6 +1,6 @@
 // Tests the first start with the commands of docs/operations/containers.md: the image, the time
 // from `up` to the first write, cluster health and container confinement.
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import type { WriteRecord } from '../../../support/checkers/history.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';
 import { registryClient, rpc } from '../../../support/grpc-client.ts';

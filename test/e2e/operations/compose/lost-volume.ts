@@ -1,6 +1,6 @@
 // Replaces a node that lost its volume, under the same compose service, with the commands of
 // docs/operations/containers.md.
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { finalList } from '../../../support/harness/final-list.ts';
 import { containerCommands } from './first-start.ts';
 import type { Trial } from './trial.ts';

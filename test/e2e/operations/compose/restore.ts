@@ -1,7 +1,7 @@
 // Restores a cluster from a backup after losing all volumes, with the commands of
 // docs/operations/containers.md.
 import { join } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { finalList } from '../../../support/harness/final-list.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { assert } from '../../../../src/lib/assert.ts';
+import { assert } from '../../../../src/shared/lib/assert.ts';
 import { freeBasePort } from '../../../support/free-ports.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';

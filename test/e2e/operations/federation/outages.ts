@@ -1,6 +1,6 @@
 // Trials in which the source or the mirror fails, while a local service is under load.
 import { randomUUID } from 'node:crypto';
-import { assert } from '../../../../src/lib/assert.ts';
+import { assert } from '../../../../src/shared/lib/assert.ts';
 import { type Federation, type Observation, STALE_AFTER_MS } from './federation.ts';
 
 /** The records are renewed every sixth of their TTL, after a read that takes up to a second. */

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { rollcall } from '../../../../src/client/sdk.ts';
-import { assert } from '../../../../src/lib/assert.ts';
-import { deferred } from '../../../../src/lib/deferred.ts';
+import { assert } from '../../../../src/shared/lib/assert.ts';
+import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import type { SpawnedProgram } from '../../../support/spawned-program.ts';
 import type { Federation, Site } from './federation.ts';
 

@@ -1,7 +1,7 @@
 // npm run suite -- helm: the Helm chart on a real API server, with its pods as local processes.
 import { join } from 'node:path';
 import { aroundAll, type TestContext } from 'vitest';
-import { messageOf } from '../../../../src/lib/errors.ts';
+import { messageOf } from '../../../../src/shared/lib/errors.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import {
   installKubernetes,

@@ -3,8 +3,8 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../../../src/lib/assert.ts';
-import { messageOf } from '../../../../src/lib/errors.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { messageOf } from '../../../../src/shared/lib/errors.ts';
 import type { KubernetesCluster } from '../../../support/kubernetes.ts';
 import { list, NAMESPACE, type Pod, type Probe } from './objects.ts';
 import { setUpPod } from './pod-setup.ts';

@@ -1,6 +1,6 @@
 // The life of a release, from installation to removal. Each step builds on the one before.
 import assert from 'node:assert/strict';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';
 import { REGISTER_AND_WATCH } from '../../../support/register-and-watch.ts';
 import { type Kubelet, passes } from './kubelet.ts';

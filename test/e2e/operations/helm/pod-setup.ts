@@ -2,7 +2,7 @@
 // this checkout's build, with the ENV, WORKDIR and ENTRYPOINT of cluster/Dockerfile.
 import { mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import type { KubernetesCluster } from '../../../support/kubernetes.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { list, NAMESPACE, type Pod, type Volume } from './objects.ts';

@@ -1,6 +1,6 @@
 // Scenario: all nodes are lost and restored from an old backup. A client holds newer revisions,
 // tokens, generations and responses, none of which may be reused with a different meaning.
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { contentOf, expectThat, failureOf, LongLivedClient, type Registration } from './client.ts';
 import { expectFenced } from './former-member.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';

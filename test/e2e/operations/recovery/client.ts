@@ -1,9 +1,9 @@
 // A client that outlives clusters. It keeps its highest revision, resume and page tokens,
 // generations and responses, in order to test them after a recovery.
 import type { ServiceError } from '@grpc/grpc-js';
-import type { HeartbeatResponse__Output } from '../../../../src/schema/gen/rollcall/v1/HeartbeatResponse.ts';
-import type { ListInstancesResponse__Output } from '../../../../src/schema/gen/rollcall/v1/ListInstancesResponse.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import type { HeartbeatResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/HeartbeatResponse.ts';
+import type { ListInstancesResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/ListInstancesResponse.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { callNode, registryClient } from '../../../support/grpc-client.ts';
 
 const timeoutMs = 30_000;

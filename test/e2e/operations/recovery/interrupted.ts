@@ -4,7 +4,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { seededRandom } from '../../../../src/lib/random.ts';
+import { seededRandom } from '../../../../src/shared/lib/random.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { contentOf, expectThat, LongLivedClient } from './client.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';

@@ -2,7 +2,7 @@
 // documented runbooks on them.
 import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import {
   commandsOf,
   localize,

@@ -2,7 +2,7 @@
 // cluster is restored from such a backup. Also runs the other commands of backup.md.
 import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { listenerAddress } from '../../../support/listener-address.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessNode, serverCommand } from '../../../support/process-cluster.ts';

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { assert, defined } from '../../../../src/lib/assert.ts';
+import { assert, defined } from '../../../../src/shared/lib/assert.ts';
 import { startFixture } from '../../../unit/api/grpc/server-fixture.ts';
 import { lintPackage, checkExports } from './exports.ts';
 import { emptyProject, installTimeoutMs } from './project.ts';

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { assert } from '../../../../src/lib/assert.ts';
+import { assert } from '../../../../src/shared/lib/assert.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 
 const run = promisify(execFile);

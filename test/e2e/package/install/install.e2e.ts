@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { aroundAll } from 'vitest';
-import { assert, defined } from '../../../../src/lib/assert.ts';
+import { assert, defined } from '../../../../src/shared/lib/assert.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { scenario } from '../../../support/scenario.ts';
 import { makeClient, checkClient } from './client.ts';
@@ -47,7 +47,7 @@ async function runHint(output: string, otherDir: string): Promise<void> {
 /** Fetches the console page and its first module, which the build puts next to the program. */
 async function checkConsole(endpoint: string): Promise<void> {
   const { hostname, port } = new URL(`http://${endpoint}`);
-  for (const path of ['', 'console/main.js', 'console/preact.mjs']) {
+  for (const path of ['', 'console/programs/console/main.js', 'console/preact.mjs']) {
     const url = `http://${hostname}:${Number(port) + 2}/${path}`;
     const { status } = await fetch(url, { headers: { accept: 'text/html' } });
     assert(status === 200, `the package must include the console: ${url} returned ${status}`);

@@ -4,7 +4,7 @@ import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { assert } from '../../../../src/lib/assert.ts';
+import { assert } from '../../../../src/shared/lib/assert.ts';
 import { installTimeoutMs } from './project.ts';
 
 const run = promisify(execFile);

@@ -5,7 +5,7 @@
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import type * as Sdk from '../../../../src/client/sdk.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { pollUntil } from '../../poll.ts';
 import { type Call, callService, instanceOf, measure } from '../calls.ts';
@@ -80,7 +80,7 @@ async function byWatch(options: Options<'watch' | 'acknowledging-watch'>): Promi
     return void new FailoverWatch({ endpoints, first: 0, onMessage });
   }
   const { RegistryClient, watch } = await import('../../../../src/client/index.ts');
-  const { systemRuntime } = await import('../../../../src/server/system-clock.ts');
+  const { systemRuntime } = await import('../../../../src/programs/server/system-clock.ts');
   const client = new RegistryClient({ endpoints, runtime: systemRuntime });
   const selector = { services: ['payment'], healthy_only: true };
   const request = { selector, resumeToken: '', signal: new AbortController().signal };

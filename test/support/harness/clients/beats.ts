@@ -1,7 +1,7 @@
 // Sends batched heartbeats and records the outcome for each instance.
-import type { Revision } from '../../../../src/lib/ids.ts';
-import type { HeartbeatResponse__Output } from '../../../../src/schema/gen/rollcall/v1/HeartbeatResponse.ts';
-import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
+import type { Revision } from '../../../../src/shared/lib/ids.ts';
+import type { HeartbeatResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/HeartbeatResponse.ts';
+import type { RegistryClient } from '../../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
 import type { HeartbeatRecord } from '../../checkers/history.ts';
 import { rpc } from '../../grpc-client.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';

@@ -1,8 +1,8 @@
 // Workload for active TCP checks: each service is a port of this process that opens and closes.
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
-import { defined } from '../../../../src/lib/assert.ts';
-import { seededRandom } from '../../../../src/lib/random.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { seededRandom } from '../../../../src/shared/lib/random.ts';
 import { freePorts } from '../../free-ports.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { ClientContext } from './client-context.ts';

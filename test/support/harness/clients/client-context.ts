@@ -1,7 +1,7 @@
 // State shared by the clients of one process: connections, history file, counters and generations.
-import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
-import { assert, defined } from '../../../../src/lib/assert.ts';
-import type { Random } from '../../../../src/lib/random.ts';
+import type { RegistryClient } from '../../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
+import { assert, defined } from '../../../../src/shared/lib/assert.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 import { registryClient } from '../../grpc-client.ts';
 import { KnownGenerations } from '../../known-generations.ts';
 import type { ClientEvent, ClientSettings } from './event.ts';

@@ -1,6 +1,6 @@
 // The harness's handle on a client process: starts it, sends commands and receives progress.
 import { type ChildProcess, fork } from 'node:child_process';
-import { type Deferred, deferred } from '../../../../src/lib/deferred.ts';
+import { type Deferred, deferred } from '../../../../src/shared/lib/deferred.ts';
 import { compiled } from '../../repository-root.ts';
 import type { ClientResponse, ClientCommand, ClientProgress, ProcessSettings } from './event.ts';
 

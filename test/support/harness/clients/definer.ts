@@ -1,10 +1,10 @@
 // Service definition workload (G22). A sequential client changes its own instances and definitions.
 // After each write it compares what a random node returns with the definition checker's result.
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { defined } from '../../../../src/lib/assert.ts';
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
-import type { DefinitionsClient } from '../../../../src/schema/gen/rollcall/v1/Definitions.ts';
-import type { Instance__Output } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
+import type { DefinitionsClient } from '../../../../src/shared/schema/gen/rollcall/v1/Definitions.ts';
+import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import {
   checkDefinitions,
   type DefinedState,

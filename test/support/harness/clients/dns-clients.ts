@@ -1,8 +1,8 @@
 // DNS workload: queries all nodes over UDP and TCP and records the responses.
 import { encode } from 'dns-packet';
-import { parseAddress } from '../../../../src/config/address.ts';
-import { assert, defined } from '../../../../src/lib/assert.ts';
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { parseAddress } from '../../../../src/shared/config/address.ts';
+import { assert, defined } from '../../../../src/shared/lib/assert.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import type { LookupRecord } from '../../checkers/history.ts';
 import { type DnsResponse, queryOverTcp, queryOverUdp, queryOf } from '../../dns-client.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';

@@ -1,5 +1,5 @@
 // Graceful shutdown workload: each service drains, then deregisters once no client uses it.
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { WriteAction } from '../../write-action.ts';
 import type { ClientContext } from './client-context.ts';

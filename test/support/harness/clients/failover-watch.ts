@@ -1,7 +1,7 @@
 // A watch with failover: when its stream ends, it resumes at the next endpoint with its last token.
-import { defined } from '../../../../src/lib/assert.ts';
-import { type Deferred, deferred } from '../../../../src/lib/deferred.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { type Deferred, deferred } from '../../../../src/shared/lib/deferred.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { type OpenWatch, openOverGrpc, type WatchCall } from './watch-call.ts';
 
 export interface WatchOptions {

@@ -1,6 +1,6 @@
 // Lease renewals for contended instances: single heartbeats and unchanged re-registrations.
-import { revision } from '../../../../src/lib/ids.ts';
-import type { Random } from '../../../../src/lib/random.ts';
+import { revision } from '../../../../src/shared/lib/ids.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 import type { WriteRecord } from '../../checkers/history.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { mayExpire } from '../../write-action.ts';

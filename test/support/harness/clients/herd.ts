@@ -1,7 +1,7 @@
 // A thundering herd: many watchers resume at once with the same token, as after a network outage.
 // Each first response, applied to the state at that token, is recorded as a full read.
-import { defined } from '../../../../src/lib/assert.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { registryClient } from '../../grpc-client.ts';
 import { recordMessage } from '../../grpc-records.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';

@@ -1,7 +1,7 @@
 // Workload of well-behaved services. Each registers its own instance and sends heartbeats to every
 // node, starting before the registration. Later it stops them or deregisters. While it sends
 // heartbeats, the instance must not expire, whatever happens to the registry (G9).
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { sendHeartbeats } from './beats.ts';
 import type { ClientContext } from './client-context.ts';

@@ -1,6 +1,6 @@
 // An open-loop load generator: starts operations without waiting for earlier ones, so that calls
 // stuck on a dead node do not keep others from finding the new leader.
-import type { Random } from '../../../../src/lib/random.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 import type { TaskGroup } from './task-group.ts';
 
 export interface Pace {

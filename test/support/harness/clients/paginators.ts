@@ -1,6 +1,6 @@
 // Pagination workload: each page comes from another node, and all must share one revision.
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
-import type { Instance__Output } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
+import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { ClientContext } from './client-context.ts';
 import { type ReadRequest, listCall, recordFailedRead, recordRead, readOptions } from './reads.ts';

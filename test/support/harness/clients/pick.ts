@@ -1,6 +1,6 @@
 // Uniform and weighted random choice.
-import { defined } from '../../../../src/lib/assert.ts';
-import type { Random } from '../../../../src/lib/random.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 
 export const pick = <T>(random: Random, choices: readonly T[]): T =>
   defined(choices[random.integer(0, choices.length)], 'there is something to choose from');

@@ -1,7 +1,7 @@
 // Workload of services that send heartbeats to one fixed node. An instance may expire while that
 // node is unavailable, but not within a TTL of a heartbeat that the node acknowledged (G7). No
 // heartbeat to another node can mask a violation.
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { sendHeartbeats } from './beats.ts';
 import type { ClientContext } from './client-context.ts';

@@ -1,7 +1,7 @@
 // The entry point of a chaos client process. It takes JSON settings as its first argument and
 // commands over IPC. It completes its history and exits on command, on a signal, or when its parent
 // exits.
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { ClientGroup } from './client-group.ts';
 import type { ClientResponse, ClientCommand, ProcessSettings } from './event.ts';
 import { HistoryFile } from './history-file.ts';

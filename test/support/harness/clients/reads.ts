@@ -1,11 +1,11 @@
 // Performs reads over gRPC and records them.
 import type { ServiceError } from '@grpc/grpc-js';
 import { status } from '@grpc/grpc-js';
-import type { GetInstanceResponse__Output } from '../../../../src/schema/gen/rollcall/v1/GetInstanceResponse.ts';
-import type { Instance__Output } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
-import type { ListInstancesRequest } from '../../../../src/schema/gen/rollcall/v1/ListInstancesRequest.ts';
-import type { ListInstancesResponse__Output } from '../../../../src/schema/gen/rollcall/v1/ListInstancesResponse.ts';
-import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
+import type { GetInstanceResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/GetInstanceResponse.ts';
+import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
+import type { ListInstancesRequest } from '../../../../src/shared/schema/gen/rollcall/v1/ListInstancesRequest.ts';
+import type { ListInstancesResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/ListInstancesResponse.ts';
+import type { RegistryClient } from '../../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
 import type { ReadRecord } from '../../checkers/history.ts';
 import { rpc } from '../../grpc-client.ts';
 import { contentOf, valueOf } from '../../grpc-records.ts';

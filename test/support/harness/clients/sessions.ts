@@ -1,6 +1,6 @@
 // Session workload: clients read or write on one node, then read on another with a minimum
 // revision. No response may be older than that revision (G11).
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { ClientContext } from './client-context.ts';
 import { runOpenLoop } from './pace.ts';

@@ -1,5 +1,5 @@
 // Workload of instances without heartbeats, which must expire neither early nor late (G7, G8).
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import type { ClientContext } from './client-context.ts';
 import { runOpenLoop } from './pace.ts';
 import { pick } from './pick.ts';

@@ -1,5 +1,5 @@
 // Sequential writers that never give up, for testing operations that must not fail any write.
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import type { ClientContext } from './client-context.ts';
 import { pick } from './pick.ts';
 import { LONG_TTL_MS, SERVICES } from './targets.ts';

@@ -1,6 +1,6 @@
 // Tests the choice of contended instances and the limit on concurrent writes to each.
 import { describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../src/lib/random.ts';
+import { seededRandom } from '../../../../src/shared/lib/random.ts';
 import { eraAt, Targets } from './targets.ts';
 
 const drawn = (targets: Targets, era: number): ReadonlySet<string> => {

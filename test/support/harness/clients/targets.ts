@@ -1,7 +1,7 @@
 // Chooses the instances that clients write to. All processes contend for a few of them, derived
 // from the shared clock. The set changes over time, so that each instance's linearizability search
 // stays short in a long run.
-import type { Random } from '../../../../src/lib/random.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 import { pick } from './pick.ts';
 
 /** The service that is also queried over DNS, so its drains last as long as the DNS TTL. */

@@ -1,6 +1,6 @@
 // Workload of single-instance services that register, leave and return at another address. Their
 // DNS names appear and vanish, while their virtual addresses must stay the same.
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import type { ClientContext } from './client-context.ts';
 import { runOpenLoop } from './pace.ts';
 import { pick } from './pick.ts';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { clientTlsFiles } from '../../client-credentials.ts';
 import { registryClient } from '../../grpc-client.ts';
 import { serverEvents } from '../../server-events.ts';

@@ -1,7 +1,7 @@
 // A recording watcher of all services or of one. It moves to the next node when its stream ends or
 // goes idle, and occasionally at random. A stuck watcher stops reading for seconds at a time.
-import type { Random } from '../../../../src/lib/random.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { WatchMessageRecord } from '../../checkers/history.ts';
 import { recordMessage } from '../../grpc-records.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';

@@ -1,5 +1,5 @@
 // All watchers of a process. They open before its first write and stay open until the end.
-import { seededRandom } from '../../../../src/lib/random.ts';
+import { seededRandom } from '../../../../src/shared/lib/random.ts';
 import { pollUntil } from '../../poll.ts';
 import type { ClientContext } from './client-context.ts';
 import { SERVICES } from './targets.ts';

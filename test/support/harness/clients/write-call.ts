@@ -1,10 +1,10 @@
 // A write as a gRPC call: the same request for every attempt, and the response as comparable text.
 import { createHash } from 'node:crypto';
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { type Revision, revision } from '../../../../src/lib/ids.ts';
-import type { Drain } from '../../../../src/schema/gen/rollcall/v1/Drain.ts';
-import type { Instance } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
-import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
+import { type Revision, revision } from '../../../../src/shared/lib/ids.ts';
+import type { Drain } from '../../../../src/shared/schema/gen/rollcall/v1/Drain.ts';
+import type { Instance } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
+import type { RegistryClient } from '../../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
 import { rpc } from '../../grpc-client.ts';
 import type { WriteAction } from '../../write-action.ts';
 

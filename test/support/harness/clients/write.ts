@@ -1,8 +1,8 @@
 // Performs and records one client write. It is retried on other nodes with the same request id
 // until its outcome is known, and sometimes resent much later to check the response (G4).
-import type { Revision } from '../../../../src/lib/ids.ts';
-import type { Random } from '../../../../src/lib/random.ts';
-import type { Instance } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
+import type { Revision } from '../../../../src/shared/lib/ids.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
+import type { Instance } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WriteRecord } from '../../checkers/history.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { effectOf, idsOf, type WriteAction } from '../../write-action.ts';

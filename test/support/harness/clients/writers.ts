@@ -1,5 +1,5 @@
 // Write workload: registrations, removals, status changes and heartbeats of contended instances.
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { GenerationChoice } from '../../known-generations.ts';
 import { idsOf, type WriteAction } from '../../write-action.ts';

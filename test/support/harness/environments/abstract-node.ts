@@ -1,6 +1,6 @@
 // The base class of testbed nodes: addresses, and controls for network, disk, clock, cable and
 // release.
-import type { StatusResponse__Output } from '../../../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { StatusResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import type {
   TestbedNode,
   NodeCable,

@@ -2,8 +2,8 @@
 // restart policy restarts a dead process, so `start` only waits for that.
 import { setTimeout as delay } from 'node:timers/promises';
 import { join } from 'node:path';
-import type { StatusResponse__Output } from '../../../../src/schema/gen/rollcall/v1/StatusResponse.ts';
-import { defined } from '../../../../src/lib/assert.ts';
+import type { StatusResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import type { ComposeNode } from '../../../e2e/operations/compose/compose-cluster.ts';
 import { pollUntil } from '../../poll.ts';
 import { isGone } from '../../process-state.ts';

@@ -2,7 +2,7 @@
 // network and two images. Clients run on the host and use the compose file's published ports.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { ComposeCluster, addressesInUse } from '../../../e2e/operations/compose/compose-cluster.ts';
 import { findEngine } from '../../../e2e/operations/compose/engine.ts';
 import { buildImage } from '../../../e2e/operations/compose/first-start.ts';

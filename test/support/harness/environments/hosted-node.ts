@@ -1,6 +1,6 @@
 // A testbed node that runs as a local process, with its network namespace, disk and clock.
 import { ProcessNode } from '../../process-cluster.ts';
-import type { StatusResponse__Output } from '../../../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { StatusResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import type { TestbedNode } from './testbed.ts';
 import { BaseNode, type NodeControls, type NodeLocation } from './abstract-node.ts';
 import { fixedCable, onlyInContainers, onlyRelease } from './unsupported.ts';

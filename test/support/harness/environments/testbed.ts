@@ -1,6 +1,6 @@
 // The environment that runs a chaos test's server processes, and the faults it can inject. It
 // provides the mechanisms only; test/support/harness/faults decides what to inject and when.
-import type { StatusResponse__Output } from '../../../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { StatusResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import type { Certificates } from '../../certificates.ts';
 
 /** Capabilities that depend on the host. */

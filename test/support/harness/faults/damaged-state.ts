@@ -3,8 +3,8 @@
 import { open, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import type { Random } from '../../../../src/lib/random.ts';
-import { recordKey } from '../../../../src/storage/state/keys.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
+import { recordKey } from '../../../../src/core/storage/state/keys.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { type Fault, NoEffect, affectsAll, affectsOne } from './fault.ts';
 import {
@@ -99,8 +99,8 @@ async function damage(dataDir: string, random: Random): Promise<string> {
 }
 
 /**
- * Matches the messages of src/storage/state/state-store.ts. With nothing left to discard, the node
- * starts from the first entry, or from a snapshot if the log is compacted.
+ * Matches the messages of src/core/storage/state/state-store.ts. With nothing left to discard, the
+ * node starts from the first entry, or from a snapshot if the log is compacted.
  */
 const rebuilt =
   /the stored state is discarded|state_discarded|snapshot_pull_begun|"running","applied_index":[01][,}]/;

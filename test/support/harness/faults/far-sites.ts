@@ -1,5 +1,5 @@
 // Fault: intercontinental latency between nodes. Client latency is unaffected.
-import type { Random } from '../../../../src/lib/random.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { TestbedNode } from '../environments/testbed.ts';
 import { type FaultContext, type Fault, NoEffect } from './fault.ts';

@@ -1,6 +1,6 @@
 // The types of a fault: its definition, its injection and its observed effect. A run is
 // inconclusive if one of its faults had no observed effect.
-import type { Random } from '../../../../src/lib/random.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 import type { Capability, Testbed, TestbedNode } from '../environments/testbed.ts';
 import type { FaultKind } from './consequences.ts';
 import type { PathCuts } from './path-cuts.ts';

@@ -1,7 +1,7 @@
 // Faults: full disks. Essential work continues, writes that need space get a specific error while
 // no majority has any, and service recovers without a restart (docs/operations/operations.md, "The
 // disk is full").
-import { RESERVE_SETTING } from '../../../../src/node/disk/disk-reserve.ts';
+import { RESERVE_SETTING } from '../../../../src/core/node/disk/disk-reserve.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { TestbedNode } from '../environments/testbed.ts';
 import { type FaultContext, type Fault, affectsAll, affectsOne } from './fault.ts';

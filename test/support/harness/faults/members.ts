@@ -43,8 +43,9 @@ export const changeMembers: Fault = {
 };
 
 /**
- * Matches a node's report of an incarnation mismatch (see src/node/peers/admission.ts). A node that
- * an earlier fault replaced starts with --join, and reports the rejection of that request instead.
+ * Matches a node's report of an incarnation mismatch (see src/core/node/peers/admission.ts). A node
+ * that an earlier fault replaced starts with --join, and reports the rejection of that request
+ * instead.
  */
 const MISMATCH = /incarnation|another data.dir|requesting to join.*rejected/;
 

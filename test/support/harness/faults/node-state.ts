@@ -1,7 +1,7 @@
 // Helpers for faults: observe a node's process, log and status, restart it, and choose targets.
 import { statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { pollUntil } from '../../poll.ts';
 import { isGone } from '../../process-state.ts';

@@ -1,6 +1,6 @@
 // Faults: network partitions that silently drop packets between nodes. Clients are unaffected.
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Random } from '../../../../src/lib/random.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { TestbedNode } from '../environments/testbed.ts';
 import { type FaultContext, type Fault, type Injection, affectsOne } from './fault.ts';

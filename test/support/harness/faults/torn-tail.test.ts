@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import { seededRandom } from '../../../../src/lib/random.ts';
-import { openWal } from '../../../../src/storage/wal/open-wal.ts';
+import { seededRandom } from '../../../../src/shared/lib/random.ts';
+import { openWal } from '../../../../src/core/storage/wal/open-wal.ts';
 import { tempDirForEach } from '../../hooks.ts';
 import { LogModel, payload } from '../../log-batches.ts';
 import { expectEntries, expectLog } from '../../wal-fixtures.ts';

@@ -2,7 +2,7 @@
 // Acknowledged data is not touched.
 import { open, type FileHandle, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Random } from '../../../../src/lib/random.ts';
+import type { Random } from '../../../../src/shared/lib/random.ts';
 import {
   bodyIsIntact,
   bodyCapacity,
@@ -10,8 +10,8 @@ import {
   encodeFrame,
   isZeroSector,
   sectorBytes,
-} from '../../../../src/storage/wal/frame.ts';
-import { decodeSegmentHeader, segmentIdOf } from '../../../../src/storage/wal/segment.ts';
+} from '../../../../src/core/storage/wal/frame.ts';
+import { decodeSegmentHeader, segmentIdOf } from '../../../../src/core/storage/wal/segment.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { type Fault, NoEffect, affectsOne } from './fault.ts';
 import { expectEffect, logEnd, logSince, restartNode, pickFollower } from './node-state.ts';

@@ -13,7 +13,7 @@ import { clock, formatCount, duration, scriptJson, escapeHtml } from './markup.t
 import { secondsOf } from './series.ts';
 import { writeReport } from './write-report.ts';
 import { requireProgram } from '../../required-program.ts';
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 
 let loaded: LoadedRun;
 let html = '';

@@ -1,7 +1,7 @@
 // The run over time, as SVG: faults as bars, leaders and terms as a band for each node, throughput
 // and latency by the second. Long runs are broken into rows, so that a second is never thinner than
 // two pixels.
-import { defined } from '../../../../src/lib/assert.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import type { FaultRecord } from '../verdict/evidence.ts';
 import { hostStalls } from '../verdict/host-stalls.ts';
 import type { LoadedRun } from '../verdict/load-history.ts';

@@ -5,7 +5,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { seededRandom, type Random } from '../../../../src/lib/random.ts';
+import { seededRandom, type Random } from '../../../../src/shared/lib/random.ts';
 import type { History } from '../../checkers/history.ts';
 import { modelHistory } from '../../checkers/model-history.ts';
 import type { ClientEvent } from '../clients/event.ts';

@@ -1,12 +1,12 @@
 // Access control over gRPC: authentication, read and write permissions, and revocation.
 import { credentials, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { AccessClient } from '../../../../src/schema/gen/rollcall/v1/Access.ts';
-import type { CreateGrantRequest } from '../../../../src/schema/gen/rollcall/v1/CreateGrantRequest.ts';
-import type { GrantResponse__Output } from '../../../../src/schema/gen/rollcall/v1/GrantResponse.ts';
-import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import type { AccessClient } from '../../../../src/shared/schema/gen/rollcall/v1/Access.ts';
+import type { CreateGrantRequest } from '../../../../src/shared/schema/gen/rollcall/v1/CreateGrantRequest.ts';
+import type { GrantResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/GrantResponse.ts';
+import type { RegistryClient } from '../../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { rpc, withToken } from '../../../support/grpc-client.ts';
 import { until } from '../../../support/poll.ts';
 import {

@@ -1,9 +1,9 @@
 // Every method of the schema authenticates and checks the size before it decodes a request.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { status } from '../../../../src/net/grpc/status.ts';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import { status } from '../../../../src/shared/net/grpc/status.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
-import { framed, RawSession } from '../../net/grpc/raw-call.ts';
+import { framed, RawSession } from '../../shared/net/grpc/raw-call.ts';
 import { newestLevel, startFixture } from './server-fixture.ts';
 
 const { Registry, Cluster, Access } = clientConstructors();

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import type { HealthCheckResponse } from './health-messages.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { pollUntil, until } from '../../../support/poll.ts';
 import { call, failure, instance, newestLevel, startFixture } from './server-fixture.ts';
 

@@ -1,8 +1,8 @@
 // Backpressure: request-response streams stop reading while the client does not read responses.
 import { expect, test } from 'vitest';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { rpc } from '../../../support/grpc-client.ts';
-import { framed, RawSession } from '../../net/grpc/raw-call.ts';
+import { framed, RawSession } from '../../shared/net/grpc/raw-call.ts';
 import { startFixture } from './server-fixture.ts';
 
 const { HeartbeatStream } = clientConstructors().Registry.service;

@@ -2,12 +2,12 @@
 import { credentials, makeGenericClientConstructor, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { type UnaryHandler, deadlineOf, unary } from '../../../../src/api/grpc/call.ts';
-import { RegistryError } from '../../../../src/model/registry-error.ts';
-import type { CallOptions } from '../../../../src/ports/registry-node.ts';
-import { serviceNames } from '../../../../src/schema/service-names.ts';
+import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
+import type { CallOptions } from '../../../../src/core/ports/registry-node.ts';
+import { serviceNames } from '../../../../src/shared/schema/service-names.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { rawService } from '../../../support/raw-service.ts';
-import { serveMethods } from '../../net/grpc/serve-methods.ts';
+import { serveMethods } from '../../shared/net/grpc/serve-methods.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { listenerContext } from '../contexts.ts';

@@ -1,7 +1,7 @@
 // Active health checks as clients see them: definitions, results and removal reasons.
 import { expect, test } from 'vitest';
-import { type CommandBody, type CheckResultItem } from '../../../../src/registry/index.ts';
-import { revision } from '../../../../src/lib/ids.ts';
+import { type CommandBody, type CheckResultItem } from '../../../../src/core/registry/index.ts';
+import { revision } from '../../../../src/shared/lib/ids.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { instance, newestLevel, startFixture } from './server-fixture.ts';

@@ -1,17 +1,20 @@
 // The API layer of membership calls: validation, allowed client addresses, and what reaches the
-// node. Node behaviour is tested in test/unit/node and test/e2e/faults/cluster.
+// node. Node behaviour is tested in test/unit/core/node and test/e2e/faults/cluster.
 import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { tableMethods } from '../../../../src/api/grpc/table-methods.ts';
-import type { CallFailure } from '../../../../src/net/grpc/response-headers.ts';
-import type { Call } from '../../../../src/net/grpc/call.ts';
-import { RegistryError } from '../../../../src/model/registry-error.ts';
-import type { Member, MemberChange } from '../../../../src/ports/peer-protocol.ts';
-import type { ReadOptions, RegistryNode } from '../../../../src/ports/registry-node.ts';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
-import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../../../src/schema/status-details.ts';
+import type { CallFailure } from '../../../../src/shared/net/grpc/response-headers.ts';
+import type { Call } from '../../../../src/shared/net/grpc/call.ts';
+import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
+import type { Member, MemberChange } from '../../../../src/core/ports/peer-protocol.ts';
+import type { ReadOptions, RegistryNode } from '../../../../src/core/ports/registry-node.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
+import {
+  decodeStatusDetails,
+  STATUS_DETAILS_KEY,
+} from '../../../../src/shared/schema/status-details.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
-import { voterOf } from '../../node/identities.ts';
+import { voterOf } from '../../core/node/identities.ts';
 import { listenerContext } from '../contexts.ts';
 import { startFixture } from './server-fixture.ts';
 

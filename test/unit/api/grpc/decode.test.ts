@@ -5,10 +5,10 @@ import { describe, expect, test } from 'vitest';
 import { defaultLimits } from '../../../support/default-limits.ts';
 import { forAll } from '../../../support/properties.ts';
 import { decode } from '../../../support/request-decoders.ts';
-import type { ApiLimits } from '../../../../src/api/validation/limits.ts';
-import { runSteps } from '../../../../src/lib/time-slicing.ts';
-import { RegistryError } from '../../../../src/model/registry-error.ts';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import type { ApiLimits } from '../../../../src/api/listener/limits.ts';
+import { runSteps } from '../../../../src/shared/lib/time-slicing.ts';
+import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 
 const { service } = clientConstructors().Registry;
 const text = fc.string({ unit: 'binary', maxLength: 20 });

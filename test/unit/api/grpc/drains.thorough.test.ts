@@ -2,10 +2,10 @@
 import { connect } from 'node:http2';
 import { type ClientDuplexStream, type ServiceError, status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
-import type { DeregisterResponse__Output } from '../../../../src/schema/gen/rollcall/v1/DeregisterResponse.ts';
-import type { WatchRequest } from '../../../../src/schema/gen/rollcall/v1/WatchRequest.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
+import type { DeregisterResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/DeregisterResponse.ts';
+import type { WatchRequest } from '../../../../src/shared/schema/gen/rollcall/v1/WatchRequest.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { pollUntil } from '../../../support/poll.ts';

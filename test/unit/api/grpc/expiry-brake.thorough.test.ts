@@ -1,7 +1,7 @@
 // The expiry brake as clients see it: no unhealthy instances are returned, and Status names the
 // affected services.
 import { expect, test } from 'vitest';
-import type { ListInstancesResponse__Output } from '../../../../src/schema/gen/rollcall/v1/ListInstancesResponse.ts';
+import type { ListInstancesResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/ListInstancesResponse.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { until } from '../../../support/poll.ts';
 import { instance, newestLevel, startFixture } from './server-fixture.ts';

@@ -3,11 +3,11 @@ import { connect } from 'node:http2';
 import { createConnection } from 'node:net';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { timeoutMs } from '../../../../src/net/grpc/deadline.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import { timeoutMs } from '../../../../src/shared/net/grpc/deadline.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { rpc } from '../../../support/grpc-client.ts';
-import { framed, RawSession } from '../../net/grpc/raw-call.ts';
+import { framed, RawSession } from '../../shared/net/grpc/raw-call.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { call, instance, startFixture } from './server-fixture.ts';
 

@@ -1,7 +1,7 @@
 // Heartbeat and HeartbeatStream over gRPC.
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import type { HeartbeatResponse__Output } from '../../../../src/schema/gen/rollcall/v1/HeartbeatResponse.ts';
+import type { HeartbeatResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/HeartbeatResponse.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { pollUntil } from '../../../support/poll.ts';

@@ -3,10 +3,10 @@
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { createConnection } from 'node:net';
 import { expect, test } from 'vitest';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { until } from '../../../support/poll.ts';
-import { frame, HELLO } from '../../net/http2/pair.ts';
+import { frame, HELLO } from '../../shared/net/http2/pair.ts';
 import { startFixture } from './server-fixture.ts';
 
 const CHECK_MS = 10_000;

@@ -6,10 +6,10 @@ import protobuf from 'protobufjs/minimal.js';
 import { defaultLimits } from '../../../support/default-limits.ts';
 import { decode } from '../../../support/request-decoders.ts';
 import { readInstanceFast } from '../../../../src/api/grpc/plain-instance.ts';
-import type { ApiLimits } from '../../../../src/api/validation/limits.ts';
+import type { ApiLimits } from '../../../../src/api/listener/limits.ts';
 import { parseInstance } from '../../../../src/api/validation/instance.ts';
-import type { RegisterItem } from '../../../../src/registry/index.ts';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import type { RegisterItem } from '../../../../src/core/registry/index.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 
 const { service } = clientConstructors().Registry;
 

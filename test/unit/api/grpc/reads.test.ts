@@ -2,11 +2,11 @@
 // freshness.
 import { Metadata, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import type { GetInstanceResponse__Output } from '../../../../src/schema/gen/rollcall/v1/GetInstanceResponse.ts';
-import type { ListInstancesResponse__Output } from '../../../../src/schema/gen/rollcall/v1/ListInstancesResponse.ts';
-import type { ListServicesResponse__Output } from '../../../../src/schema/gen/rollcall/v1/ListServicesResponse.ts';
-import { revision as revisionOf } from '../../../../src/lib/ids.ts';
-import { systemClock } from '../../../../src/server/system-clock.ts';
+import type { GetInstanceResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/GetInstanceResponse.ts';
+import type { ListInstancesResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/ListInstancesResponse.ts';
+import type { ListServicesResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/ListServicesResponse.ts';
+import { revision as revisionOf } from '../../../../src/shared/lib/ids.ts';
+import { systemClock } from '../../../../src/programs/server/system-clock.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { call, failure, instance, newestLevel, startFixture } from './server-fixture.ts';

@@ -2,12 +2,12 @@
 import { once } from 'node:events';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import { RequestMetrics } from '../../../../src/api/handlers/request-metrics.ts';
-import { createThrottledLog } from '../../../../src/telemetry/throttled-log.ts';
+import { RequestMetrics } from '../../../../src/api/listener/request-metrics.ts';
+import { createThrottledLog } from '../../../../src/shared/telemetry/throttled-log.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { until } from '../../../support/poll.ts';
-import { startConsulFixture } from '../consul/consul-fixture.ts';
+import { startConsulFixture } from '../../integrations/consul/api/consul-fixture.ts';
 import { startHttpFixture } from '../http/http-fixture.ts';
 import { instance, startFixture } from './server-fixture.ts';
 

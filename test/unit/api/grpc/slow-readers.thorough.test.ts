@@ -1,22 +1,22 @@
 // Watch backpressure: a watcher that stops reading costs almost nothing, and later receives each
 // instance's latest state once (G17).
-import { RequestBuffers } from '../../../../src/net/grpc/unread-requests.ts';
+import { RequestBuffers } from '../../../../src/shared/net/grpc/unread-requests.ts';
 import { connect } from 'node:http2';
 import { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { createWatchSink } from '../../../../src/api/grpc/watch-sink.ts';
-import { systemClock } from '../../../../src/server/system-clock.ts';
-import { BuiltinCall } from '../../../../src/net/grpc/builtin-call.ts';
-import { WorkQueue } from '../../../../src/net/grpc/work-queue.ts';
-import { Sender } from '../../../../src/net/http2/sender.ts';
-import { Stream, type StreamTransport } from '../../../../src/net/http2/stream.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import { systemClock } from '../../../../src/programs/server/system-clock.ts';
+import { BuiltinCall } from '../../../../src/shared/net/grpc/builtin-call.ts';
+import { WorkQueue } from '../../../../src/shared/net/grpc/work-queue.ts';
+import { Sender } from '../../../../src/shared/net/http2/sender.ts';
+import { Stream, type StreamTransport } from '../../../../src/shared/net/http2/stream.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { until } from '../../../support/poll.ts';
 import { instance, startFixture } from './server-fixture.ts';
-import { Slicer } from '../../../../src/lib/time-slicing.ts';
+import { Slicer } from '../../../../src/shared/lib/time-slicing.ts';
 
 const { Watch } = clientConstructors().Registry.service;
 

@@ -7,8 +7,11 @@ import {
   type ErrorCode,
   invalidArgument,
   RegistryError,
-} from '../../../../src/model/registry-error.ts';
-import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../../../src/schema/status-details.ts';
+} from '../../../../src/shared/model/registry-error.ts';
+import {
+  decodeStatusDetails,
+  STATUS_DETAILS_KEY,
+} from '../../../../src/shared/schema/status-details.ts';
 
 function read(error: unknown) {
   const { code, details, fields = [] } = toCallFailure(error);

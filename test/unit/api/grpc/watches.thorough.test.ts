@@ -1,9 +1,9 @@
 // Watch over gRPC: initial state, changes, resumption, limits and slow clients.
 import { type ClientDuplexStream, type ServiceError, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
-import type { WatchRequest } from '../../../../src/schema/gen/rollcall/v1/WatchRequest.ts';
-import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import type { RegistryClient } from '../../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
+import type { WatchRequest } from '../../../../src/shared/schema/gen/rollcall/v1/WatchRequest.ts';
+import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { pollUntil, until } from '../../../support/poll.ts';

@@ -1,7 +1,7 @@
 // Semantics of Register, RegisterBatch, Deregister and SetStatus over gRPC.
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import type { Instance__Output } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
+import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { failure, instance, startFixture } from './server-fixture.ts';

@@ -1,12 +1,12 @@
 // Heartbeats through a follower that lags behind the leader for the whole test.
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import type { CallContext, Caller } from '../../../../src/api/handlers/caller.ts';
+import type { CallContext, Caller } from '../../../../src/api/auth/caller.ts';
 import { bootstrap, createGrant, revokeGrant } from '../../../../src/api/handlers/grants.ts';
 import { heartbeat } from '../../../../src/api/handlers/heartbeats.ts';
 import { setStatus } from '../../../../src/api/handlers/registrations.ts';
 import { whileAuthenticated } from '../../../../src/api/auth/stream-reauthorization.ts';
-import { revision } from '../../../../src/lib/ids.ts';
+import { revision } from '../../../../src/shared/lib/ids.ts';
 import { callerWith } from '../../../support/caller-with.ts';
 import { MemoryCluster, registration } from '../../../support/memory-cluster.ts';
 import { adminContext } from '../contexts.ts';

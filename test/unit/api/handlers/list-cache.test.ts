@@ -1,11 +1,11 @@
 // The list cache: pages are invalidated exactly when their scope changes, and the size limit holds.
 import { describe, expect, test } from 'vitest';
 import { ListCache } from '../../../../src/api/handlers/list-cache.ts';
-import { type Revision, revision } from '../../../../src/lib/ids.ts';
-import { Subscriptions } from '../../../../src/node/watches/subscriptions.ts';
-import type { ServiceScope } from '../../../../src/ports/watch-hub.ts';
-import type { InstanceRecord } from '../../../../src/registry/index.ts';
-import { WatchFixture } from '../../node/watches/watch-fixture.ts';
+import { type Revision, revision } from '../../../../src/shared/lib/ids.ts';
+import { Subscriptions } from '../../../../src/core/node/watches/subscriptions.ts';
+import type { ServiceScope } from '../../../../src/core/ports/watch-hub.ts';
+import type { InstanceRecord } from '../../../../src/core/registry/index.ts';
+import { WatchFixture } from '../../core/node/watches/watch-fixture.ts';
 
 const record = (namespace: string, serviceName: string): InstanceRecord => ({
   namespace,

@@ -1,15 +1,15 @@
 // Validation of active health checks: defaults, invalid input and error messages.
 import { describe, expect, test } from 'vitest';
-import { parseChecks } from '../../../../src/model/instance/check-rules.ts';
+import { parseChecks } from '../../../../src/shared/model/instance/check-rules.ts';
 import {
   EMPTY_GRPC_TARGET,
   EMPTY_HTTP_TARGET,
   type CheckTarget,
   type HealthCheck,
-} from '../../../../src/registry/index.ts';
+} from '../../../../src/core/registry/index.ts';
 import { defaultLimits } from '../../../support/default-limits.ts';
-import { cert, key } from '../../probes/certificate.ts';
-import type { HealthCheckInput } from '../../../../src/model/instance/check-rules.ts';
+import { cert, key } from '../../core/probes/certificate.ts';
+import type { HealthCheckInput } from '../../../../src/shared/model/instance/check-rules.ts';
 
 const tcp: CheckTarget = { kind: 'tcp', port: 0 };
 const grpc: CheckTarget = EMPTY_GRPC_TARGET;

@@ -7,8 +7,8 @@ import {
   checkPort,
   checkText,
   parseTags,
-} from '../../../../src/model/values/text.ts';
-import { RegistryError } from '../../../../src/model/registry-error.ts';
+} from '../../../../src/shared/model/values/text.ts';
+import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
 
 function problem(check: () => unknown): string {
   try {

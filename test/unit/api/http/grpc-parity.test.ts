@@ -1,6 +1,6 @@
 // Parity of the two APIs: each HTTP response is the JSON form of the gRPC response.
 import { describe, expect, test } from 'vitest';
-import { toApiJson } from '../../../../src/cli/output/json-output.ts';
+import { toApiJson } from '../../../../src/programs/cli/output/json-output.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { instance, newestLevel } from '../grpc/server-fixture.ts';

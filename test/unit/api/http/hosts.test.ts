@@ -1,8 +1,8 @@
 // The Host allow-list.
 import { get } from 'node:http';
 import { expect, test } from 'vitest';
-import { nodeVariables } from '../../../../src/cli/dev/shared-settings.ts';
-import { loadConfig } from '../../../../src/config/load-config.ts';
+import { nodeVariables } from '../../../../src/programs/cli/dev/shared-settings.ts';
+import { loadConfig } from '../../../../src/shared/config/load-config.ts';
 import { statusCodeOf } from '../../../support/http-response.ts';
 import { startHttpFixture } from './http-fixture.ts';
 

@@ -1,7 +1,7 @@
 // /v1/cluster/hour on a node that has just started: all series have the same length.
 import { credentials } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { clientConstructors } from '../../../../src/schema/clients.ts';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { newestLevel } from '../grpc/server-fixture.ts';

@@ -1,10 +1,10 @@
 // Test fixture: a real node with HTTP and gRPC servers, so that their responses can be compared.
-import { dnsMetrics } from '../../../../src/api/dns/counters.ts';
-import { XdsCounters, xdsMetrics } from '../../../../src/api/xds/counters.ts';
+import { dnsMetrics } from '../../../../src/integrations/dns/counters.ts';
+import { XdsCounters, xdsMetrics } from '../../../../src/integrations/xds/counters.ts';
 import type { HostRules } from '../../../../src/api/http/hosts.ts';
 import { createHttpServer, type HttpListenerOptions } from '../../../../src/api/http/server.ts';
-import type { Listener } from '../../../../src/net/listener/listener.ts';
-import { listenAtHost } from '../../../../src/transport/host-listener.ts';
+import type { Listener } from '../../../../src/api/listener/listener.ts';
+import { listenAtHost } from '../../../../src/core/transport/host-listener.ts';
 import { defaultLimits } from '../../../support/default-limits.ts';
 import { listenerContext } from '../contexts.ts';
 import { type ServerFixture, startFixture, type FixtureOptions } from '../grpc/server-fixture.ts';

@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { describe, expect, test } from 'vitest';
-import { revision } from '../../../../src/lib/ids.ts';
+import { revision } from '../../../../src/shared/lib/ids.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
-import { itemOf } from '../../registry/fixtures.ts';
+import { itemOf } from '../../core/registry/fixtures.ts';
 import { adminContext } from '../contexts.ts';
 import { newestLevel } from '../grpc/server-fixture.ts';
 import { bootstrap } from '../../../../src/api/handlers/grants.ts';

@@ -6,10 +6,10 @@ import { headerOf, route } from '../../../../src/api/http/call.ts';
 import { createRouting } from '../../../../src/api/http/routing.ts';
 import { objectSchema, customSchema } from '../../../../src/api/http/schema.ts';
 import { toHttpFailure } from '../../../../src/api/http/status.ts';
-import { httpProtocol } from '../../../../src/net/listener/http-protocol.ts';
-import { createListener } from '../../../../src/net/listener/listener.ts';
-import { systemClock } from '../../../../src/server/system-clock.ts';
-import { listenAtHost } from '../../../../src/transport/host-listener.ts';
+import { httpProtocol } from '../../../../src/api/listener/http-protocol.ts';
+import { createListener } from '../../../../src/api/listener/listener.ts';
+import { systemClock } from '../../../../src/programs/server/system-clock.ts';
+import { listenAtHost } from '../../../../src/core/transport/host-listener.ts';
 import { listenerContext } from '../contexts.ts';
 import { startFixture } from '../grpc/server-fixture.ts';
 

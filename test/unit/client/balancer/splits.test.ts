@@ -10,7 +10,7 @@ import { instanceFrom } from '../../../../src/client/discovery/instance.ts';
 import { FilteredView } from '../../../../src/client/discovery/filtered-view.ts';
 import { WatchedService } from '../../../../src/client/discovery/watched-service.ts';
 import { ManualClock } from '../../../../src/client/testing/manual-clock.ts';
-import { seededRandom } from '../../../../src/lib/random.ts';
+import { seededRandom } from '../../../../src/shared/lib/random.ts';
 import { instanceMessage } from '../../../support/instance-message.ts';
 
 const REQUESTS = 10_000;

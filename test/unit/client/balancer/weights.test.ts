@@ -7,7 +7,7 @@ import { Rollcall } from '../../../../src/client/rollcall.ts';
 import { memoryApi } from '../../../../src/client/testing/memory-api.ts';
 import { MemoryRegistry } from '../../../../src/client/testing/memory-registry.ts';
 import { ManualClock } from '../../../../src/client/testing/manual-clock.ts';
-import { type Random, seededRandom } from '../../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../../src/shared/lib/random.ts';
 
 const REQUESTS = 10_000;
 

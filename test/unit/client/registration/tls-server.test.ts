@@ -2,12 +2,12 @@
 import { createServer } from 'node:https';
 import { expect, onTestFinished, test } from 'vitest';
 import { rollcall } from '../../../../src/client/sdk.ts';
-import { defined } from '../../../../src/lib/assert.ts';
-import { isActive } from '../../../../src/node/checks/check-task.ts';
-import { decodeInstance } from '../../../../src/registry/index.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { isActive } from '../../../../src/core/node/checks/check-task.ts';
+import { decodeInstance } from '../../../../src/core/registry/index.ts';
 import { startFixture } from '../../api/grpc/server-fixture.ts';
-import { cert, key } from '../../probes/certificate.ts';
-import { probe } from '../../probes/probe.ts';
+import { cert, key } from '../../core/probes/certificate.ts';
+import { probe } from '../../core/probes/probe.ts';
 
 test('the check that is registered for an HTTPS server passes', async () => {
   await using env = await startFixture();

@@ -1,5 +1,5 @@
 // The registry of a traffic run: three voters and a read replica, with autopilot.
-import { defined } from '../../../../../src/lib/assert.ts';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { findLeader, untilHealthy } from '../../../../support/harness/cluster-view.ts';
 import { run } from '../../../../support/harness/environments/command.ts';
 import { openTestbed } from '../../../../support/harness/environments/open-testbed.ts';

@@ -1,8 +1,8 @@
 // One seed of the traffic suite. Each round injects a fault for longer than a drain timeout, and
 // meanwhile replaces every instance, so a caller that misses the changes has none left.
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../../../../src/lib/assert.ts';
-import { type Random, seededRandom } from '../../../../../src/lib/random.ts';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
+import { type Random, seededRandom } from '../../../../../src/shared/lib/random.ts';
 import type { TestbedNode } from '../../../../support/harness/environments/testbed.ts';
 import { ViolationError } from '../../../../support/harness/faults/fault.ts';
 import { monotonicMs } from '../../../../support/monotonic-clock.ts';

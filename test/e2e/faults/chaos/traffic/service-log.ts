@@ -1,6 +1,6 @@
 // What the registry knows of the service, from a watch on every node: the first node to report a
 // revision dates its changes.
-import type { WatchResponse__Output } from '../../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import type { WatchResponse__Output } from '../../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { FailoverWatch } from '../../../../support/harness/clients/failover-watch.ts';
 import type { TestbedNode } from '../../../../support/harness/environments/testbed.ts';
 import { monotonicMs } from '../../../../support/monotonic-clock.ts';

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { defined } from '../../../../../src/lib/assert.ts';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
 import type { Call } from '../../../../support/deployment/calls.ts';
 import {
   Deployment,

@@ -3,7 +3,7 @@
 // only that a node responds: leaving a node that is cut off or removed is up to Rollcall.
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { status } from '@grpc/grpc-js';
-import { defined } from '../../../../../src/lib/assert.ts';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { listenLocally } from '../../../../support/free-ports.ts';
 import type { TestbedNode } from '../../../../support/harness/environments/testbed.ts';
 

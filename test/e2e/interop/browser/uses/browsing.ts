@@ -2,7 +2,7 @@
 // unusual service names.
 import { createRequire } from 'node:module';
 import type { AxeResults } from 'axe-core';
-import { assert } from '../../../../../src/lib/assert.ts';
+import { assert } from '../../../../../src/shared/lib/assert.ts';
 import type { ConsoleFixture } from '../console-fixture.ts';
 import { sees } from '../visibility.ts';
 import { withFleet } from '../fleet.ts';

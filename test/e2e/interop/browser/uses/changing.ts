@@ -1,6 +1,6 @@
 // Console scenarios: instance changes, both external and through the page's buttons.
 import type { Page } from 'playwright-core';
-import { assert } from '../../../../../src/lib/assert.ts';
+import { assert } from '../../../../../src/shared/lib/assert.ts';
 import { sees } from '../visibility.ts';
 import type { UseCase } from '../use-case.ts';
 

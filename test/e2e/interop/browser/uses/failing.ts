@@ -1,5 +1,5 @@
 // Console scenarios with node failures: the page fails over, and reports when no node is left.
-import { assert, defined } from '../../../../../src/lib/assert.ts';
+import { assert, defined } from '../../../../../src/shared/lib/assert.ts';
 import type { ProcessNode } from '../../../../support/process-cluster.ts';
 import type { ConsoleFixture } from '../console-fixture.ts';
 import { sees } from '../visibility.ts';

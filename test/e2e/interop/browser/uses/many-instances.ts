@@ -1,6 +1,6 @@
 // Console scenarios with 10,000 instances: updates are cheap and the visible row does not move.
 import type { Page } from 'playwright-core';
-import { assert, defined } from '../../../../../src/lib/assert.ts';
+import { assert, defined } from '../../../../../src/shared/lib/assert.ts';
 import type { ConsoleFixture } from '../console-fixture.ts';
 import { sees } from '../visibility.ts';
 import type { UseCase } from '../use-case.ts';

@@ -1,5 +1,5 @@
 // Console scenario for a mirror of another cluster.
-import { assert } from '../../../../../src/lib/assert.ts';
+import { assert } from '../../../../../src/shared/lib/assert.ts';
 import { clientFor } from '../../../../support/client-for.ts';
 import { cliCommand } from '../../../../support/deployment/deployment.ts';
 import { ProcessCluster } from '../../../../support/process-cluster.ts';

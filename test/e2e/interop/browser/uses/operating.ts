@@ -1,7 +1,7 @@
 // Console scenarios on a realistic fleet: readable IDs and reasons, sorting, namespaces, hosts,
 // history filters, call targets and checks.
 import type { Locator, Page } from 'playwright-core';
-import { assert } from '../../../../../src/lib/assert.ts';
+import { assert } from '../../../../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../../../support/poll.ts';
 import type { ConsoleFixture } from '../console-fixture.ts';
 import { CRITICAL_OUTPUT, FAILING_ID, LONG_VERSION, WARNING_ID, withFleet } from '../fleet.ts';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
-import { defined } from '../../../../../src/lib/assert.ts';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { freeBasePort } from '../../../../support/free-ports.ts';
 import { findBrowser, quiet } from '../../../../support/harness/report/browser.ts';
 import { commandsOf, runCommands } from '../../../../support/harness/runbook.ts';

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Page } from 'playwright-core';
-import { assert } from '../../../../../src/lib/assert.ts';
+import { assert } from '../../../../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../../../support/poll.ts';
 import { repositoryRoot } from '../../../../support/repository-root.ts';
 import { ConsoleFixture } from '../console-fixture.ts';

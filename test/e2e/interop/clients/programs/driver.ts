@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import { createInterface } from 'node:readline';
 import { rollcall } from '../../../../../src/client/sdk.ts';
-import { messageOf } from '../../../../../src/lib/errors.ts';
+import { messageOf } from '../../../../../src/shared/lib/errors.ts';
 import type { Arguments, Results } from '../driver.ts';
 
 const log = (...parts: unknown[]): void => void process.stderr.write(`${JSON.stringify(parts)}\n`);

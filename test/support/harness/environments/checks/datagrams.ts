@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { run } from '../command.ts';
 import type { TestbedNode } from '../testbed.ts';
 import { ipOf } from '../peer-network.ts';
-import { defined } from '../../../../../src/lib/assert.ts';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
 
 const port = 7500;
 

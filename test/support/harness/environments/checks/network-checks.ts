@@ -1,5 +1,5 @@
 // Testbed self-test: one-way partitions, packet loss and healing.
-import { defined } from '../../../../../src/lib/assert.ts';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../../poll.ts';
 import type { Testbed, TestbedNode } from '../testbed.ts';
 import { countDelivered } from './datagrams.ts';

@@ -1,0 +1,84 @@
+// Describes journal entries: the actor, time, source address and reason of a status change or
+// removal.
+import { isCopyId } from '../../shared/model/copy-id.ts';
+import { printable } from '../../shared/lib/printable.ts';
+import type { InstanceRecord, PastChange } from '../registry/index.ts';
+import { durationText, timeAgo } from '../../shared/lib/time-text.ts';
+import { checkLabels, outputText, quotedLabel } from './check-labels.ts';
+
+/** Returns, for example, "by ann from 10.0.0.7 12 min ago (19:20:01 UTC)". */
+function actorText({ actor, from, atMs }: PastChange, nowMs: number): string {
+  const client = actor === '' ? from && `a client at ${from}` : actor + (from && ` from ${from}`);
+  return `${client && `by ${client} `}${timeAgo(atMs, nowMs)}`;
+}
+
+/** Returns the quoted reason, or '' if none was given. */
+const reasonText = ({ reason }: PastChange): string =>
+  reason === '' ? '' : `: "${printable(reason)}"`;
+
+/**
+ * Returns a clause that attributes the current maintenance or lifecycle state to a change, or '' if
+ * that change is unknown.
+ */
+export function attributionText(
+  changes: readonly PastChange[],
+  field: 'maintenance' | 'lifecycle',
+  nowMs: number,
+): string {
+  const setsField = ({ before, after }: PastChange): boolean =>
+    after !== undefined && before?.[field] !== after[field];
+  const change = changes.find(setsField);
+  if (field === 'maintenance' && change?.reason === 'maintenance_inherited') {
+    return ', inherited from an earlier instance at the same address';
+  }
+  return change === undefined ? '' : `, set ${actorText(change, nowMs)}${reasonText(change)}`;
+}
+
+/**
+ * Describes a removal without a final period, as in "payment-7 was deregistered by ann …". Returns
+ * undefined if the change is not a removal.
+ */
+export function removalText(change: PastChange | undefined, nowMs: number): string | undefined {
+  if (change?.before === undefined || change.after !== undefined) return undefined;
+  const { instanceId, reason, before } = change;
+  const attribution = actorText(change, nowMs);
+  if (isCopyId(instanceId)) {
+    return `${instanceId} was removed ${attribution}, because ${copyRemovalCause(change, before)}`;
+  }
+  switch (reason) {
+    case 'deregistered':
+      return `${instanceId} was deregistered ${attribution}`;
+    case 'ttl_expired':
+      return `${instanceId} was removed ${attribution}, because it sent no heartbeat within its TTL of ${durationText(before.ttlMs)}`;
+    case 'checks_failed':
+      return `${instanceId} was removed ${attribution}, because ${failureText(before)}`;
+    case 'moved':
+      return `${instanceId} moved to another service ${attribution}`;
+    default:
+      return `${instanceId} was deregistered ${attribution}${reasonText(change)}`;
+  }
+}
+
+function copyRemovalCause(change: PastChange, { serviceName }: InstanceRecord): string {
+  switch (change.reason) {
+    case 'no_longer_matches':
+      return `${serviceName} no longer selects its original or needs it for failover`;
+    case 'deregistered':
+      return 'its original was deregistered';
+    case 'ttl_expired':
+      return 'the TTL of its original expired';
+    case 'checks_failed':
+      return 'the checks of its original failed';
+    default:
+      return `its original was removed or left rotation${reasonText(change)}`;
+  }
+}
+
+function failureText(record: InstanceRecord): string {
+  const all = record.health?.checks.filter(({ result }) => result?.status === 'unhealthy') ?? [];
+  // If checks have their own removal timeouts, only those can have caused the removal.
+  const failing = all.find(({ removal }) => removal !== undefined) ?? all[0];
+  if (failing?.result === undefined) return 'its checks failed';
+  const { name, result } = failing;
+  return `its check ${quotedLabel(checkLabels(record).get(name) ?? name)} failed${outputText(result)}`;
+}

@@ -1,0 +1,106 @@
+// Describes what a service definition does to a service or to one of its instances.
+import { parseCopyId } from '../../shared/model/copy-id.ts';
+import { printable } from '../../shared/lib/printable.ts';
+import {
+  splitSentence,
+  type PortMapFields,
+  policyText,
+  portText,
+  type SelectorFields,
+  selectorText,
+} from '../../shared/model/rule-text.ts';
+import { timeAgo } from '../../shared/lib/time-text.ts';
+import {
+  decodeInstance,
+  type DefinitionChange,
+  type DefinitionTable,
+  type InstanceRecord,
+  type PortMap,
+  type Selector,
+} from '../registry/index.ts';
+
+const selectorFields = (selector: Selector): SelectorFields => ({
+  ...selector,
+  metadata: Object.fromEntries(selector.metadata),
+});
+
+const portFields = ({ name, port, targetPort, targetName }: PortMap): PortMapFields => ({
+  name,
+  port,
+  target_port: targetPort,
+  target_name: targetName,
+});
+
+/** For example `app=payment`, or `all instances from payment`. */
+const selectedText = (selector: Selector): string =>
+  selectorText(selectorFields(selector)).replace(/^from /, 'all instances from ');
+
+/** Sentences about the service's definition; '' if it has none. */
+export function definitionText(
+  table: DefinitionTable,
+  { namespace, serviceName }: Pick<InstanceRecord, 'namespace' | 'serviceName'>,
+  nowMs: number,
+): string {
+  const found = table.get(namespace, serviceName);
+  if (found === undefined) return '';
+  const { selector, split, failover, minHealthy, callPolicy } = found.definition;
+  const status = table.status(namespace, serviceName);
+  const { activeFailover, splitHealthy, updatedBy } = status;
+  const subsets = split.map((subset) => ({ ...subset, selector: selectorFields(subset.selector) }));
+  const threshold =
+    minHealthy === 1 ? 'no instance is healthy' : `fewer than ${minHealthy} instances are healthy`;
+  const sentences = [
+    `Its definition was last changed ${updatedBy && `by ${updatedBy} `}${timeAgo(status.updatedAtMs, nowMs)}.`,
+    selector && `It selects ${selectedText(selector)}.`,
+    split.length > 0 && splitSentence(subsets, splitHealthy),
+    activeFailover.length > 0 && `Failover to ${activeFailover.join(' and ')} is active.`,
+    activeFailover.length === 0 &&
+      failover.length > 0 &&
+      `It fails over to ${failover.join(', then ')} when ${threshold}.`,
+    callPolicy && `Its call policy is: ${policyText(callPolicy)}.`,
+    status.incomplete && 'A limit was reached, so some instances were not copied or reweighted.',
+  ];
+  return printable(sentences.filter((sentence) => typeof sentence === 'string').join(' '));
+}
+
+const MAX_CHANGE_LENGTH = 300;
+
+/** Describes a change to a definition by listing all of its rules after the change. */
+export function definitionChangeText({ definition, version, isDeleted }: DefinitionChange): string {
+  if (isDeleted) return `definition ${version} removed`;
+  const { selector, ports, split, failover, minHealthy, callPolicy } = definition;
+  const rules = [
+    selector && `selects ${selectedText(selector)}`,
+    split.length > 0 &&
+      `split ${split.map((one) => `${one.percent}% to ${selectedText(one.selector)}`).join(', ')}`,
+    failover.length > 0 && `failover to ${failover.join(', ')} (min_healthy ${minHealthy})`,
+    ports.length > 0 && `ports ${ports.map(portFields).map(portText).join(', ')}`,
+    callPolicy && `call policy ${policyText(callPolicy)}`,
+  ].filter((rule) => typeof rule === 'string');
+  const text = printable(`definition ${version}: ${rules.join('; ') || 'no rules'}`);
+  return text.length > MAX_CHANGE_LENGTH
+    ? `${text.slice(0, MAX_CHANGE_LENGTH).toWellFormed()}…`
+    : text;
+}
+
+/** Sentences about what a definition does to the instance; '' if nothing. */
+export function membershipText(table: DefinitionTable, record: InstanceRecord): string {
+  const { namespace, serviceName, instanceId, status } = record;
+  const originalId = parseCopyId(instanceId)?.originalId;
+  const { weight, registeredWeight } = decodeInstance(record.encoded);
+  const sentences: string[] = [];
+  if (originalId !== undefined) {
+    const verb = table.isFailoverMember(namespace, serviceName, originalId)
+      ? 'fails over to'
+      : 'selects';
+    sentences.push(
+      `It is a copy of ${originalId}, which the definition of ${serviceName} ${verb}.`,
+    );
+  }
+  if (registeredWeight !== 0 && status === 'healthy') {
+    sentences.push(
+      `The split of ${serviceName} sets its weight to ${weight} (registered: ${registeredWeight}).`,
+    );
+  }
+  return sentences.join(' ');
+}

@@ -1,0 +1,263 @@
+// Describes one instance: whether it gets traffic, why, since when, which node checked it, and how
+// to restore traffic.
+import {
+  AGENT_MAINTENANCE,
+  type Condition,
+  CONDITIONS,
+  serviceMaintenanceOf,
+  withPort,
+  LIVENESS_CHECK,
+} from '../../shared/model/condition.ts';
+import { noTrafficReason } from '../../shared/model/no-traffic-reason.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { shellWord, printable } from '../../shared/lib/printable.ts';
+import { NODE_CHECK } from '../../shared/model/stored-node.ts';
+import {
+  decodeEndpoint,
+  recordCondition,
+  type HealthCheck,
+  type RecordedResult,
+  decodeInstance,
+  type InstanceRecord,
+  hasMissedTtl,
+  type PastChange,
+} from '../registry/index.ts';
+import { checkLabel, checkSubject, outputText } from './check-labels.ts';
+import { attributionText } from './change-text.ts';
+import { durationText, timeAgo } from '../../shared/lib/time-text.ts';
+
+const conditionOf = ({ status, encoded }: InstanceRecord, original: InstanceRecord): Condition =>
+  withPort(recordCondition(original, original.encoded, status), decodeEndpoint(encoded).port);
+
+/** The short reason for getting no traffic, in the same words that the SDK uses. */
+export function shortReason(record: InstanceRecord, original = record): string | undefined {
+  const checks = decodeInstance(record.encoded).checks.map((check) => ({
+    label: checkLabel(check),
+    failure: failureOf(resultOf(record, check.name)),
+  }));
+  return noTrafficReason(conditionOf(record, original), checks);
+}
+
+const failureOf = (result: RecordedResult | undefined): string | undefined =>
+  result?.status === 'unhealthy' ? result.output : undefined;
+
+interface Cause {
+  /** A clause that follows "gets no traffic:". */
+  readonly why: string;
+  /** A sentence that describes the remedy. */
+  readonly remedy: string;
+}
+
+/** The time and history that an explanation refers to. Times are Unix milliseconds. */
+export interface ExplainContext {
+  readonly nowMs: number;
+  /** Time of the last heartbeat. Undefined if it was not fetched. */
+  readonly heartbeatMs: number | undefined;
+  /** The journal entries that were fetched, newest first. */
+  readonly changes: readonly PastChange[];
+}
+
+/** For a copy, `original` is the registered instance. */
+export function describeInstance(
+  record: InstanceRecord,
+  context: ExplainContext,
+  original = record,
+): string {
+  const { instanceId, serviceName, status } = record;
+  const condition = conditionOf(record, original);
+  const effect = CONDITIONS[condition].exclusion === undefined ? 'gets traffic' : 'gets no traffic';
+  if (condition === 'zero_share') {
+    return `${instanceId} gets no traffic: the split of ${serviceName} gives its subset 0%. To change that, use rollcall split.`;
+  }
+  // The client may lack permission to read the original, so only its condition is revealed.
+  if (record !== original) {
+    return `${instanceId} ${effect}: its original is ${CONDITIONS[condition].exclusion ?? status}.`;
+  }
+  const [first, ...others] = causesOf(record, context);
+  if (first === undefined)
+    return `${instanceId} ${effect}: ${healthyText(record, context)}${originText(record)}`;
+  const more = others.map(({ why, remedy }) => ` Also, ${why}. ${remedy}`);
+  return `${instanceId} gets no traffic: ${first.why}. ${first.remedy}${more.join('')}${originText(record)}`;
+}
+
+/**
+ * Returns every reason why the instance gets no traffic, in the precedence order of
+ * core/registry/health/status.ts.
+ */
+function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cause[] {
+  const { lifecycle, maintenance, ttlMs } = record;
+  const { nowMs, heartbeatMs, changes } = context;
+  const causes: Cause[] = [];
+  const setHealthy = commandFor(record, 'set-status', 'healthy');
+  if (lifecycle === 'draining') {
+    const consul = consulMaintenanceOf(record);
+    const reason = consul?.reason ? ` ("${consul.reason}")` : '';
+    const state = consul === undefined ? 'draining' : `in Consul maintenance mode${reason}`;
+    const command = consul === undefined ? setHealthy : `${consul.command} on its agent`;
+    const why = `it is ${state}${attributionText(changes, 'lifecycle', nowMs)}`;
+    causes.push({ why, remedy: `To restore traffic, run ${command}.` });
+  }
+  if (maintenance) {
+    const remedy = `To end maintenance, run ${commandFor(record, 'maintenance off')}.`;
+    const why = `it is in maintenance${attributionText(changes, 'maintenance', nowMs)}`;
+    causes.push({ why, remedy });
+  }
+  if (hasMissedTtl(record)) {
+    const hasSent = heartbeatMs !== undefined && heartbeatMs > record.registeredAtMs;
+    const last = hasSent ? `, last heartbeat ${timeAgo(heartbeatMs, nowMs)}` : '';
+    const why = `it sent no heartbeat within its TTL of ${durationText(ttlMs)}${last}`;
+    const brakeNote =
+      'Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.';
+    causes.push({ why, remedy: `A heartbeat restores traffic. ${brakeNote}` });
+  }
+  if (lifecycle === 'starting') {
+    const why = `it is starting${attributionText(changes, 'lifecycle', nowMs)}`;
+    causes.push({
+      why,
+      remedy: `It gets traffic once it reports healthy, or after ${setHealthy}.`,
+    });
+  }
+  return [
+    ...causes,
+    ...agentCauses(record, nowMs),
+    ...nodeCauses(record),
+    ...checkCauses(record, nowMs),
+  ];
+}
+
+/** The printable reason, and the command that ends the maintenance. `record` must be draining. */
+function consulMaintenanceOf({
+  encoded,
+  instanceId,
+}: InstanceRecord): { readonly reason: string; readonly command: string } | undefined {
+  const { origin } = decodeInstance(encoded);
+  const mode = serviceMaintenanceOf(origin);
+  if (mode === undefined) return undefined;
+  const suffix = `:${origin?.agent}`;
+  const plainId = instanceId.endsWith(suffix) ? instanceId.slice(0, -suffix.length) : instanceId;
+  const argument = shellWord(printable(mode.id ?? plainId));
+  return { reason: printable(mode.reason), command: `consul maint -disable -service ${argument}` };
+}
+
+const resultOf = ({ health }: InstanceRecord, check: string): RecordedResult | undefined =>
+  health?.checks.find(({ name }) => name === check)?.result;
+
+function agentCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
+  const result = resultOf(record, AGENT_MAINTENANCE);
+  if (result === undefined) return [];
+  const agent = decodeInstance(record.encoded).origin?.agent ?? '';
+  const duration = durationText(nowMs - result.sinceMs);
+  const why = `its agent ${agent} has been in maintenance for ${duration}${outputText(result)}`;
+  return [{ why, remedy: "Traffic resumes when the agent's maintenance mode ends." }];
+}
+
+function nodeCauses(record: InstanceRecord): readonly Cause[] {
+  const result = resultOf(record, NODE_CHECK);
+  if (result?.status !== 'unhealthy') return [];
+  const why = `its Consul node is critical${outputText(result)}`;
+  return [{ why, remedy: 'Traffic resumes when the node is healthy.' }];
+}
+
+function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
+  const { checks, deregisterAfterMs } = decodeInstance(record.encoded);
+  return checks.flatMap((check): readonly Cause[] => {
+    const result = resultOf(record, check.name);
+    const recovery = recoveryText(record, check);
+    if (result === undefined) {
+      const why = `its check ${checkSubject(check)} has no result yet`;
+      return [{ why, remedy: `It gets traffic after ${recovery}.` }];
+    }
+    if (result.status !== 'unhealthy') return [];
+    const why = `its check ${checkSubject(check)} ${failureText(check, result, nowMs)}`;
+    const afterMs = check.deregisterAfterMs ?? deregisterAfterMs;
+    const which = check.deregisterAfterMs === undefined ? 'a' : 'this';
+    const removal =
+      afterMs === 0
+        ? ''
+        : ` It is removed once ${which} check has failed for ${durationText(afterMs)}.`;
+    return [{ why, remedy: `Traffic resumes after ${recovery}.${removal}` }];
+  });
+}
+
+/** What makes the check pass, as a noun phrase. */
+function recoveryText(record: InstanceRecord, check: HealthCheck): string {
+  const { name, target, successesToHealthy: passes } = check;
+  if (target.kind === 'reported') {
+    if (name === LIVENESS_CHECK) return 'the next report of rollcall agent on its host';
+    const isRunByAgent = target.ttlMs === 0 && resultOf(record, LIVENESS_CHECK) !== undefined;
+    if (isRunByAgent) return 'a passing result from rollcall agent on its host';
+    return `a report such as ${commandFor(record, 'report-check', `passing --check-name ${name}`)}`;
+  }
+  return passes === 1 ? 'one successful check' : `${passes} consecutive successful checks`;
+}
+
+function failureText({ target }: HealthCheck, result: RecordedResult, nowMs: number): string {
+  const duration = durationText(nowMs - result.sinceMs);
+  if (target.kind === 'reported') {
+    const ttl =
+      target.ttlMs === 0 ? '' : `, and needs a report every ${durationText(target.ttlMs)}`;
+    return `has been critical for ${duration}${outputText(result)}${ttl}`;
+  }
+  if (result.nodeId === '') return 'still has its initial status, critical';
+  // Only changed results are recorded, so the time of the latest probe is unknown.
+  return `fails${outputText(result)}, checked by ${result.nodeId}, failing since ${timeAgo(result.sinceMs, nowMs)}`;
+}
+
+/** Returns a CLI command that the user can copy. */
+function commandFor(record: InstanceRecord, verb: string, argument?: string): string {
+  const { namespace, instanceId } = record;
+  const namespaceFlag = namespace === DEFAULT_NAMESPACE ? '' : ` --namespace ${namespace}`;
+  return (
+    ['rollcall', verb, instanceId, ...(argument === undefined ? [] : [argument])].join(' ') +
+    namespaceFlag
+  );
+}
+
+function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainContext): string {
+  const { ttlMs } = record;
+  const { checks, permanent, port } = decodeInstance(record.encoded);
+  const results = checks.flatMap((check) => {
+    const result = resultOf(record, check.name);
+    return result === undefined
+      ? []
+      : `Its check ${checkSubject(check)} ${passText(check, result, nowMs)}.`;
+  });
+  const last =
+    heartbeatMs === undefined ? '' : `${heartbeatText(record, heartbeatMs, nowMs)}, and `;
+  const ttlText = `It ${last}is removed after ${durationText(ttlMs)} without a heartbeat.`;
+  return [
+    port === 0 ? 'it is healthy, but cannot be called.' : 'it is healthy.',
+    ...(ttlMs === 0 ? [] : [ttlText]),
+    ...(permanent === true ? ['It is permanent, and needs no heartbeats.'] : []),
+    ...results,
+  ].join(' ');
+}
+
+/** Until the first heartbeat, `heartbeatMs` is the time of the registration. */
+const heartbeatText = (record: InstanceRecord, heartbeatMs: number, nowMs: number): string =>
+  heartbeatMs > record.registeredAtMs
+    ? `sent its last heartbeat ${timeAgo(heartbeatMs, nowMs)}`
+    : `has no heartbeat on record since its registration ${timeAgo(record.registeredAtMs, nowMs)}`;
+
+function passText({ target }: HealthCheck, result: RecordedResult, nowMs: number): string {
+  const isWarning = result.status === 'warning';
+  if (target.kind !== 'reported' && result.nodeId === '') {
+    return `has the initial status ${isWarning ? 'warning' : 'passing'}`;
+  }
+  const duration = durationText(nowMs - result.sinceMs);
+  const state = isWarning
+    ? `has had a warning for ${duration}${outputText(result)}`
+    : `has passed for ${duration}`;
+  const ttlMs = target.kind === 'reported' ? target.ttlMs : 0;
+  return ttlMs === 0 ? state : `${state}, and fails after ${durationText(ttlMs)} without a report`;
+}
+
+/** Sentences about an instance from another system, each with a leading space. */
+function originText(record: InstanceRecord): string {
+  const { origin, port } = decodeInstance(record.encoded);
+  if (origin === undefined) return '';
+  const agent = origin.agent === '' ? '' : `, agent ${origin.agent}`;
+  const portless =
+    port === 0 ? ' It has no port, so the SDK, the proxy and SRV records skip it.' : '';
+  return ` Its origin is ${printable(origin.source)}${agent}.${portless}`;
+}

@@ -1,0 +1,140 @@
+// Confirms failures from other members, so that one node's network fault neither makes a healthy
+// instance unhealthy nor removes it (docs/adr/0058).
+import { plural } from '../../../shared/lib/plural.ts';
+import { isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
+import type { Environment } from '../runtime/environment.ts';
+import type { Assignment } from './assignment.ts';
+import { type CheckedInstance, type CheckTask, hostOf, recordedStatus } from './check-task.ts';
+import type { Connectivity } from './connectivity.ts';
+import { hasPassed, type PeerProbes, type Verdict } from './peer-probes.ts';
+
+type Context = Pick<Environment, 'clock' | 'self'>;
+
+interface Parts {
+  readonly probe: (task: CheckTask) => Promise<ProbeOutcome>;
+  readonly peerProbes: PeerProbes;
+  readonly connectivity: Connectivity;
+}
+
+/** The state of a check whose last probe from this node could not connect. */
+interface Suspicion {
+  /** Selects the member to ask about an unhealthy instance. It stays while its probes pass. */
+  turn: number;
+  /** Consecutive probes that no other member responded to. */
+  unanswered: number;
+  /** Consecutive probes that passed on another member. */
+  contradicted: number;
+}
+
+/** If no member responds this often in a row, the failure counts unconfirmed. */
+const MAX_UNANSWERED = 2;
+/** One contradiction may only mean that the instance started between the two probes. */
+const MIN_CONTRADICTED = 2;
+
+export class Confirmation {
+  readonly #node: Context;
+  readonly #parts: Parts;
+  readonly #suspicions = new WeakMap<CheckTask, Suspicion>();
+  /** The checks that pass only on other members, each with the time until which that is reported. */
+  readonly #unreachable = new Map<CheckTask, number>();
+
+  constructor(node: Context, parts: Parts) {
+    this.#node = node;
+    this.#parts = parts;
+  }
+
+  /** Probes from this node. If it cannot connect, another member's passing probe counts instead. */
+  async probe(task: CheckTask, assignment: Assignment): Promise<ProbeOutcome> {
+    const known = this.#suspicions.get(task);
+    // After a first failure the probes run in parallel, so that two timeouts do not add up.
+    const early = known && this.#askOthers(task, assignment, known);
+    const own = await this.#parts.probe(task);
+    if (own.result === 'unknown') return own;
+    if (!isConnectionFailure(own)) {
+      this.forget(task);
+      return own;
+    }
+    const suspicion = known ?? { turn: 0, unanswered: 0, contradicted: 0 };
+    this.#suspicions.set(task, suspicion);
+    if (known === undefined && task.failures + 1 < task.check.failuresToUnhealthy) return own;
+    const second = await (early ?? this.#askOthers(task, assignment, suspicion));
+    if (second === undefined) return own;
+    if (hasPassed(second)) {
+      this.#onContradicted(task, own, suspicion);
+      return { ...second, reached: false };
+    }
+    this.#unreachable.delete(task);
+    suspicion.turn++;
+    suspicion.contradicted = 0;
+    suspicion.unanswered = second.result === 'unknown' ? suspicion.unanswered + 1 : 0;
+    const isPending = suspicion.unanswered > 0 && suspicion.unanswered <= MAX_UNANSWERED;
+    return isPending ? { ...own, result: 'unknown' } : own;
+  }
+
+  /**
+   * Whether one of the checks that call for the instance's removal also fails on a member other than
+   * its owner, and passes on none. True if no such member can be asked, or the check is reported.
+   */
+  async confirmRemoval(
+    { record, hash, deregisterAfterMs }: CheckedInstance,
+    tasks: readonly CheckTask[],
+    assignment: Assignment,
+  ): Promise<boolean> {
+    const { peerProbes } = this.#parts;
+    const others = assignment.spec.checkers.filter(
+      (one) => one !== assignment.ownerOf(hash) && peerProbes.canAsk(one),
+    );
+    const failing = (record.health?.checks ?? [])
+      .filter(({ result, removal }) =>
+        deregisterAfterMs > 0
+          ? result === undefined || result.status === 'unhealthy'
+          : removal?.failingSinceMs !== undefined,
+      )
+      .map(({ name }) => tasks.find(({ check }) => check.name === name));
+    const active = failing.filter((task) => task !== undefined);
+    if (others.length === 0 || active.length === 0 || active.length < failing.length) return true;
+    const verdicts = await Promise.all(active.map((task) => peerProbes.ask(others, task)));
+    return verdicts.some(({ result }) => result === 'failed');
+  }
+
+  forget(task: CheckTask): void {
+    this.#suspicions.delete(task);
+    this.#unreachable.delete(task);
+  }
+
+  get problem(): string | undefined {
+    const nowMs = this.#node.clock.now();
+    for (const [task, untilMs] of this.#unreachable) {
+      if (nowMs >= untilMs) this.#unreachable.delete(task);
+    }
+    const { size } = this.#unreachable;
+    const [example] = this.#unreachable.keys();
+    if (example === undefined) return undefined;
+    return `this node cannot connect for ${plural(size, 'check')} that other members run successfully, for example to ${hostOf(example)}: check its routes and firewall`;
+  }
+
+  /** Returns undefined if there is no member to ask. */
+  #askOthers(
+    task: CheckTask,
+    { spec }: Assignment,
+    { turn }: Suspicion,
+  ): Promise<Verdict> | undefined {
+    const { peerProbes } = this.#parts;
+    const others = spec.checkers.filter(
+      (one) => one !== this.#node.self.nodeId && peerProbes.canAsk(one),
+    );
+    if (others.length === 0) return undefined;
+    // An instance may stay down for long, and one member at a time is enough to see it recover.
+    const at = turn % others.length;
+    const isDown = recordedStatus(task) === 'unhealthy';
+    return peerProbes.ask(isDown ? others.slice(at, at + 1) : others, task);
+  }
+
+  #onContradicted(task: CheckTask, own: ProbeOutcome, suspicion: Suspicion): void {
+    suspicion.unanswered = 0;
+    if (++suspicion.contradicted < MIN_CONTRADICTED) return;
+    const { intervalMs, timeoutMs } = task.check;
+    this.#unreachable.set(task, this.#node.clock.now() + 2 * (intervalMs + timeoutMs));
+    this.#parts.connectivity.onContradicted(hostOf(task), own);
+  }
+}

@@ -1,0 +1,97 @@
+// Runs a check on other members, and runs checks for them. A request names a registered check and
+// no address, so a member probes only what it could have been assigned.
+import type { NodeId } from '../../../shared/lib/ids.ts';
+import type { PeerFrame, ProbeRequest, ProbeResponse } from '../../ports/peer-protocol.ts';
+import type { ProbeOutcome } from '../../ports/prober.ts';
+import type { PeerOutbox } from '../peers/peer-outbox.ts';
+import { PeerRequests } from '../peers/peer-requests.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { Environment } from '../runtime/environment.ts';
+import type { CheckTask } from './check-task.ts';
+
+interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId'> {
+  readonly peers: Peers;
+  readonly outbox: PeerOutbox;
+}
+
+export type Verdict = Pick<ProbeOutcome, 'result' | 'output'>;
+
+/** The type number of the `probeRequest` frame (docs/internals/protocol.md). */
+const PROBE_REQUEST_FRAME = 24;
+/** How much longer than its probe a member may take to respond. */
+const ROUND_TRIP_MS = 500;
+/** The maximum number of concurrent probes for other members. */
+const MAX_SERVED = 2000;
+const NO_VERDICT: Verdict = { result: 'unknown', output: '' };
+
+export const hasPassed = ({ result }: Verdict): boolean =>
+  result === 'passed' || result === 'warning';
+
+export class PeerProbes {
+  readonly #node: Context;
+  readonly #probe: (task: CheckTask) => Promise<ProbeOutcome>;
+  readonly #requests: PeerRequests<Verdict>;
+  #served = 0;
+
+  constructor(node: Context, probe: (task: CheckTask) => Promise<ProbeOutcome>) {
+    this.#node = node;
+    this.#probe = probe;
+    this.#requests = new PeerRequests(node.firstId);
+  }
+
+  /** Whether the member is this node, or is connected and has a version that probes on request. */
+  canAsk(member: NodeId): boolean {
+    const { self, peers } = this.#node;
+    return member === self.nodeId || peers.supports(member, PROBE_REQUEST_FRAME);
+  }
+
+  /**
+   * Resolves with the first probe that passes. Otherwise resolves with a failure if any member saw
+   * one, or else with `unknown`.
+   */
+  async ask(members: readonly NodeId[], task: CheckTask): Promise<Verdict> {
+    const verdicts = members.map((member) => this.#askOne(member, task));
+    const passes = new Promise<Verdict>((resolve) => {
+      for (const verdict of verdicts) void verdict.then((one) => hasPassed(one) && resolve(one));
+    });
+    const best = Promise.all(verdicts).then(
+      (all) => all.find(hasPassed) ?? all.find(({ result }) => result === 'failed') ?? NO_VERDICT,
+    );
+    return Promise.race([passes, best]);
+  }
+
+  /** `task` is undefined if this node does not know the check, or cannot run it. */
+  async serve(
+    { id }: ProbeRequest,
+    task: CheckTask | undefined,
+    reply: (frame: PeerFrame) => void,
+  ): Promise<void> {
+    const mayRun = task !== undefined && this.#served < MAX_SERVED;
+    this.#served++;
+    const { result, output } = mayRun ? await this.#probe(task) : NO_VERDICT;
+    this.#served--;
+    reply({ kind: 'probeResponse', id, result, output });
+  }
+
+  onResponse({ id, result, output }: ProbeResponse): void {
+    this.#requests.resolve(id, { result, output });
+  }
+
+  tick(nowMs: number): void {
+    this.#requests.tick(nowMs);
+  }
+
+  async #askOne(member: NodeId, task: CheckTask): Promise<Verdict> {
+    const { self, clock, outbox } = this.#node;
+    if (member === self.nodeId) return this.#probe(task);
+    const { namespace, instanceId, generation } = task.instance.record;
+    const { name: check, timeoutMs } = task.check;
+    const verdict = await this.#requests.request(
+      member,
+      clock.now() + timeoutMs + ROUND_TRIP_MS,
+      (id) =>
+        outbox.add(member, { kind: 'probeRequest', id, namespace, instanceId, generation, check }),
+    );
+    return verdict ?? NO_VERDICT;
+  }
+}

@@ -1,0 +1,259 @@
+// Turns overdue leases into log entries (ARCHITECTURE.md, lease rule 2): only after a quorum round
+// that began after the deadline, with at most 1000 leases per entry and a few entries in flight. An
+// overdue instance is either removed, or kept as unhealthy ("silent") by the expiry brake. Also
+// proposes the recovery of silent instances that send a heartbeat again. All state is discarded
+// when the leadership ends.
+import { assert } from '../../../shared/lib/assert.ts';
+import type { Revision } from '../../../shared/lib/ids.ts';
+import type { Expire, MarkMissedTtl, MissedTtlItem } from '../../registry/index.ts';
+import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
+import type { Environment } from '../runtime/environment.ts';
+import type { Applier } from '../state/applier.ts';
+import type { Proposals } from '../requests/proposals.ts';
+import type { QuorumRounds } from '../runtime/rounds.ts';
+import type { RaftHandle } from '../runtime/raft-handle.ts';
+import type { LeaseTime } from './lease-time.ts';
+import type { LeaseWheel } from './lease-wheel.ts';
+import type { HeartbeatRounds } from './heartbeat-rounds.ts';
+import type { ExpiryBrake } from './expiry-brake.ts';
+
+/** The lease state that exists while this node leads in one term. */
+export interface LeaseState {
+  readonly time: LeaseTime;
+  readonly slots: LeaseSlots;
+  readonly wheel: LeaseWheel;
+  readonly rounds: HeartbeatRounds;
+  readonly brake: ExpiryBrake;
+  /**
+   * Returns the lease slot of an instance. If a new leader has not yet granted that instance's
+   * lease, grants it first.
+   */
+  readonly find: (namespace: string, instanceId: string) => number | undefined;
+}
+
+interface Context extends Pick<Environment, 'clock' | 'registry'> {
+  readonly core: RaftHandle;
+  readonly applier: Applier;
+  readonly proposals: Proposals;
+  readonly rounds: QuorumRounds;
+}
+
+/** An overdue lease, and the start of the later round that confirmed the leadership. */
+interface OverdueLease {
+  readonly handle: LeaseHandle;
+  readonly roundBeganMs: number;
+  /**
+   * The last log index when the round began. An entry up to this index may be a registration that
+   * renews the lease, so the expiry waits until this index is applied.
+   */
+  readonly logEnd: number;
+}
+interface ProposedLease {
+  readonly handle: LeaseHandle;
+  readonly generation: Revision;
+}
+
+const MAX_ITEMS_PER_ENTRY = 1000;
+const MAX_ENTRIES_IN_FLIGHT = 4;
+
+/**
+ * Proposes expiries while this node leads in one term. Call `stop` when it steps down. Its queues
+ * hold leases, so the size of the lease table bounds them.
+ */
+export class LeaseExpirer {
+  readonly #node: Context;
+  readonly #leadership: LeaseState;
+  readonly #slots: LeaseSlots;
+  /** Overdue leases that wait for a quorum round. */
+  #unconfirmed: LeaseHandle[] = [];
+  /** Overdue leases whose quorum round has succeeded, waiting to be proposed. */
+  #confirmed: OverdueLease[] = [];
+  /** Silent instances that have sent a heartbeat again. */
+  #revived: LeaseHandle[] = [];
+  #roundInFlight = false;
+  #entriesInFlight = 0;
+  #stopped = false;
+
+  constructor(node: Context, leadership: LeaseState) {
+    this.#node = node;
+    this.#leadership = leadership;
+    this.#slots = leadership.slots;
+  }
+
+  /**
+   * Queues an overdue slot that has left the timing wheel. The slot is re-armed if its lease turns
+   * out to have been renewed.
+   */
+  addOverdue(slot: number): void {
+    this.#unconfirmed.push(this.#slots.handle(slot));
+  }
+
+  /**
+   * Proposes the recovery of a silent instance. Call once a quorum round has begun after its
+   * heartbeat.
+   */
+  revive(slot: number): void {
+    this.#slots.setPendingProposal(slot, true);
+    this.#revived.push(this.#slots.handle(slot));
+    // Deferred, so that all instances that recover in this iteration share one entry.
+    if (this.#revived.length === 1) this.#node.clock.defer(() => this.#propose());
+  }
+
+  /** Whether a tick may have work to do. */
+  get busy(): boolean {
+    return this.#unconfirmed.length > 0 || this.#confirmed.length > 0;
+  }
+
+  /** Proposes confirmed expiries and starts a quorum round for newly overdue leases. */
+  tick(): void {
+    if (this.#confirmed.length > 0) this.#propose();
+    if (this.#unconfirmed.length === 0 || this.#roundInFlight) return;
+    this.#roundInFlight = true;
+    // Deferred, so that heartbeats already in the socket buffers are read first (rule 5).
+    this.#node.clock.defer(() => this.#beginRound());
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#unconfirmed = [];
+    this.#confirmed = [];
+    this.#revived = [];
+  }
+
+  #beginRound(): void {
+    if (this.#stopped) return;
+    const roundBeganMs = this.#leadership.time.now();
+    const logEnd = this.#node.core.raftStatus?.lastIndex ?? 0;
+    const unconfirmed = this.#unconfirmed.filter(
+      (handle) => this.#overdue(handle, roundBeganMs) !== undefined,
+    );
+    this.#unconfirmed = [];
+    this.#roundInFlight = unconfirmed.length > 0;
+    if (!this.#roundInFlight) return;
+    this.#node.rounds.confirmLeadership((isConfirmed) => {
+      if (this.#stopped) return;
+      this.#roundInFlight = false;
+      if (isConfirmed) {
+        for (const handle of unconfirmed) this.#confirmed.push({ handle, roundBeganMs, logEnd });
+        this.#propose();
+      } else {
+        this.#unconfirmed = this.#unconfirmed.concat(unconfirmed);
+      }
+    });
+  }
+
+  /** Returns the slot if its deadline had passed by `byMs`. Re-arms a renewed lease. */
+  #overdue(handle: LeaseHandle, byMs: number): number | undefined {
+    const slot = this.#slots.resolve(handle);
+    if (slot === undefined || this.#slots.deadline(slot) <= byMs) return slot;
+    this.#leadership.wheel.arm(slot, this.#slots.deadline(slot));
+    return undefined;
+  }
+
+  #propose(): void {
+    while (this.#revived.length > 0 && this.#entriesInFlight < MAX_ENTRIES_IN_FLIGHT) {
+      const taken = this.#revived.slice(0, MAX_ITEMS_PER_ENTRY);
+      this.#revived = this.#revived.slice(MAX_ITEMS_PER_ENTRY);
+      const slots = taken.flatMap((handle) => this.#slots.resolve(handle) ?? []);
+      const items = slots.map((slot) => ({ ...this.#refTo(slot), removeAtMs: undefined }));
+      this.#proposeEntry({ kind: 'markMissedTtl', items }, slots);
+    }
+    while (this.#entriesInFlight < MAX_ENTRIES_IN_FLIGHT) {
+      const taken = this.#takeConfirmed();
+      if (taken.length === 0) return;
+      this.#expire(taken.flatMap((one) => this.#expirable(one) ?? []));
+    }
+  }
+
+  /**
+   * Takes up to one entry's worth of confirmed leases whose `logEnd` is applied. The list is
+   * ordered by round, so these leases are at its start.
+   */
+  #takeConfirmed(): readonly OverdueLease[] {
+    const { index } = this.#node.applier;
+    const next = this.#confirmed.slice(0, MAX_ITEMS_PER_ENTRY);
+    const taken = this.#node.registry.definitions.batchOf(
+      next.filter(({ logEnd }) => logEnd <= index),
+      ({ handle }) => {
+        const slot = this.#slots.resolve(handle);
+        return slot === undefined ? undefined : this.#slots.record(slot);
+      },
+    );
+    this.#confirmed = this.#confirmed.slice(taken.length);
+    return taken;
+  }
+
+  #expirable({ handle, roundBeganMs }: OverdueLease): number | undefined {
+    // A pause detected since the round began may have moved the deadline into the future.
+    const slot = this.#overdue(handle, Math.min(roundBeganMs, this.#leadership.time.now()));
+    if (slot === undefined || !this.#slots.hasPendingProposal(slot)) return slot;
+    // The instance's recovery is being proposed. Check it again after the outcome.
+    this.#unconfirmed.push(handle);
+    return undefined;
+  }
+
+  #expire(overdue: readonly number[]): void {
+    const expired: number[] = [];
+    const held: number[] = [];
+    const items: MissedTtlItem[] = [];
+    for (const slot of overdue) {
+      const removeAtMs = this.#leadership.brake.holdUntil(this.#slots.record(slot));
+      if (removeAtMs === undefined) {
+        expired.push(slot);
+      } else {
+        held.push(slot);
+        items.push({ ...this.#refTo(slot), removeAtMs });
+      }
+    }
+    this.#proposeEntry(
+      { kind: 'expire', items: expired.map((slot) => this.#refTo(slot)) },
+      expired,
+    );
+    this.#proposeEntry({ kind: 'markMissedTtl', items }, held);
+  }
+
+  #refTo(slot: number): Expire['items'][number] {
+    const { namespace, instanceId, generation } = this.#slots.record(slot);
+    return { namespace, instanceId, generation };
+  }
+
+  #proposeEntry(body: Expire | MarkMissedTtl, slots: readonly number[]): void {
+    if (slots.length === 0) return;
+    const proposed = slots.map((slot): ProposedLease => {
+      this.#slots.setPendingProposal(slot, true);
+      return { handle: this.#slots.handle(slot), generation: this.#slots.record(slot).generation };
+    });
+    this.#entriesInFlight++;
+    this.#node.proposals.propose(body, ({ kind }) => {
+      this.#finish(proposed, { isApplied: kind === 'applied', isExpiry: body.kind === 'expire' });
+    });
+  }
+
+  /**
+   * Called once the entry is applied and the leases are updated, or once it definitely will not be
+   * applied under this leadership. An unknown outcome means that the leadership has ended.
+   */
+  #finish(
+    proposed: readonly ProposedLease[],
+    { isApplied, isExpiry }: { readonly isApplied: boolean; readonly isExpiry: boolean },
+  ): void {
+    if (this.#stopped) return;
+    this.#entriesInFlight--;
+    for (const { handle, generation } of proposed) {
+      const slot = this.#slots.resolve(handle);
+      // Removed, or re-registered meanwhile and therefore skipped by the entry (guarantee G10).
+      if (slot === undefined || this.#slots.record(slot).generation !== generation) continue;
+      assert(
+        !(isApplied && isExpiry),
+        'an applied expiry removes every instance whose generation matches',
+      );
+      this.#slots.setPendingProposal(slot, false);
+      if (isApplied) continue;
+      if (isExpiry) this.#leadership.brake.undoExpiry(this.#slots.record(slot));
+      // If the lease was renewed meanwhile, the next check re-arms it.
+      this.#unconfirmed.push(handle);
+    }
+    this.#leadership.rounds.onProposalOutcome();
+    this.#propose();
+  }
+}

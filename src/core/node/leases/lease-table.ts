@@ -1,0 +1,327 @@
+// The lease table. Heartbeat times exist only in the leader's memory (rules 1 to 6 of
+// ARCHITECTURE.md, "Life of a heartbeat"). The log records only what happens to an instance whose
+// TTL has expired.
+import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import { isCopyId } from '../../../shared/model/copy-id.ts';
+import { type Change, type InstanceRecord, hasMissedTtl } from '../../registry/index.ts';
+import { CheckTimers } from './check-timers.ts';
+import { ExpiryBrake } from './expiry-brake.ts';
+import { HeartbeatRounds, type LeaseLimits } from './heartbeat-rounds.ts';
+import { LeaseExpirer, type LeaseState } from './lease-expirer.ts';
+import { LeaseSlots } from './lease-slots.ts';
+import { LeaseTime } from './lease-time.ts';
+import { LeaseWheel } from './lease-wheel.ts';
+import type { Beat, HeartbeatOutcome } from '../../ports/peer-protocol.ts';
+import type { HeldInstances } from '../../ports/registry-node.ts';
+import type { Environment } from '../runtime/environment.ts';
+import type { Applier } from '../state/applier.ts';
+import type { Proposals } from '../requests/proposals.ts';
+import type { RegistryTime } from '../runtime/registry-time.ts';
+import { ReconnectGrace } from './reconnect-grace.ts';
+import type { QuorumRounds } from '../runtime/rounds.ts';
+import type { RaftHandle } from '../runtime/raft-handle.ts';
+
+/** The state that is discarded when a leadership ends. */
+interface Leadership extends LeaseState {
+  readonly expirer: LeaseExpirer;
+  readonly checkTimers: CheckTimers;
+  readonly grace: ReconnectGrace;
+}
+
+interface Context
+  extends Pick<
+    Environment,
+    'clock' | 'registry' | 'log' | 'self' | 'slicer' | 'options' | 'quorumMs'
+  > {
+  readonly registryTime: RegistryTime;
+  readonly core: RaftHandle;
+  readonly applier: Applier;
+  readonly proposals: Proposals;
+  readonly rounds: QuorumRounds;
+}
+
+/** Tick interval while work is in flight. */
+const BUSY_TICK_MS = 100;
+
+/** Leases that a new leader grants in one step. */
+const LEASES_PER_STEP = 2048;
+
+const DEFAULT_LIMITS: LeaseLimits = { maxPendingBeats: 200_000 };
+
+export class Leases {
+  readonly #node: Context;
+  readonly #limits: LeaseLimits;
+  readonly #time: LeaseTime;
+  #current: Leadership | undefined;
+  /**
+   * True while a new leader is still granting leases to the existing instances. Nothing expires
+   * meanwhile, because the brake needs to count them all.
+   */
+  #isGranting = false;
+  /** True if this node was elected during its startup, while clients could not connect to it. */
+  #awaitsListeners = false;
+
+  constructor(node: Context, limits = DEFAULT_LIMITS) {
+    this.#node = node;
+    this.#limits = limits;
+    this.#time = new LeaseTime(node);
+  }
+
+  /**
+   * Called once this leader has applied its own no-op. Gives every lease a full TTL (rule 4), in
+   * steps if there are many. `nowMs` is monotonic time, and excludes any process pause that has not
+   * been reported yet.
+   */
+  onElected(nowMs: number): void {
+    this.stepDown();
+    const nowLeaseMs = this.#time.reportedUpTo(nowMs);
+    const leadership = this.#newLeadership(nowLeaseMs);
+    this.#current = leadership;
+    this.#isGranting = true;
+    this.#awaitsListeners = !this.#isListening;
+    if (this.#awaitsListeners) return;
+    const steps = this.#grantAll(leadership, nowLeaseMs);
+    if (steps.next().done !== true) void this.#node.slicer.run(steps);
+  }
+
+  get #isListening(): boolean {
+    return this.#node.options.isListening?.() ?? true;
+  }
+
+  /**
+   * Grants a lease to every existing instance, in steps. Instances that change or send a heartbeat
+   * meanwhile get their lease at the time of that change or heartbeat.
+   */
+  *#grantAll(leadership: Leadership, startMs: number): Steps<void> {
+    let fromMs = startMs;
+    let visited = 0;
+    for (const record of this.#node.registry.records()) {
+      grantOnce(leadership, record, fromMs);
+      if (++visited % LEASES_PER_STEP !== 0) continue;
+      yield LEASES_PER_STEP;
+      if (this.#current !== leadership) return;
+      fromMs = this.#time.now();
+    }
+    this.#isGranting = false;
+    this.#node.log.info({ event: 'leases_granted', leases: leadership.slots.size });
+  }
+
+  /**
+   * Fails pending calls with notLeader and drops unproposed expiries (rule 2). No-op on a follower.
+   */
+  stepDown(): void {
+    const ended = this.#current;
+    // Cleared first, so that callbacks see a node that no longer leads.
+    this.#current = undefined;
+    ended?.expirer.stop();
+    ended?.checkTimers.stop();
+    ended?.rounds.stop();
+  }
+
+  get leading(): boolean {
+    return this.#current !== undefined;
+  }
+
+  /** The number of leases; 0 on a node that does not lead. */
+  get size(): number {
+    return this.#current?.slots.size ?? 0;
+  }
+
+  /** The number of beats awaiting this leader's response. */
+  get waiting(): number {
+    return this.#current?.rounds.waiting ?? 0;
+  }
+
+  /**
+   * The instances whose removal the expiry brake is delaying; undefined if there are none or this
+   * node does not lead.
+   */
+  get held(): HeldInstances | undefined {
+    return this.#current?.brake.held;
+  }
+
+  /**
+   * Called right after each change is applied. On the leader, a new registration gets a full TTL.
+   */
+  applied(change: Change): void {
+    const { before, after } = change;
+    const current = this.#current;
+    if (current === undefined || isCopyId((after ?? before)?.instanceId ?? '')) return;
+    if (this.#isGranting && before !== undefined) grantOnce(current, before, this.#time.now());
+    current.brake.applied({ before, after });
+    current.checkTimers.applied(change);
+    if (before !== undefined && before.generation !== after?.generation) {
+      const slot = current.slots.find(before.namespace, before.instanceId);
+      if (slot !== undefined) current.grace.onEnded(slot);
+    }
+    if (after === undefined) {
+      if (before !== undefined) revoke(current, before);
+    } else if (before?.generation === after.generation) {
+      // A status change is not a heartbeat: update the record but keep the deadline.
+      const slot = current.slots.put(after);
+      if (hasMissedTtl(before) !== hasMissedTtl(after)) arm(current, slot, this.#time.now());
+    } else {
+      grant(current, after, this.#time.now());
+    }
+  }
+
+  /**
+   * Renews the lease for an unchanged registration that is to be acknowledged after a quorum round.
+   * Returns false if an expiry of this registration is already in the log (rule 3). The
+   * acknowledgement would then be wrong, so the caller must propose the registration instead.
+   */
+  renew(namespace: string, instanceId: string): boolean {
+    const slots = this.#current?.slots;
+    const slot = this.#current?.find(namespace, instanceId);
+    if (slots === undefined || slot === undefined) return true;
+    const areChecksRenewed = this.#current?.checkTimers.renew(namespace, instanceId) ?? true;
+    if (slots.hasPendingProposal(slot)) return false;
+    this.#current?.grace.onHeartbeat(slot, this.#time.now());
+    extend(slots, slot, this.#time.now());
+    slots.setLastHeartbeat(slot, this.#node.clock.unixNow());
+    return areChecksRenewed;
+  }
+
+  /** Like `renew`, for the TTL of one reported check. */
+  renewCheck(namespace: string, instanceId: string, check: string): boolean {
+    return this.#current?.checkTimers.renew(namespace, instanceId, check) ?? true;
+  }
+
+  /**
+   * Calls back exactly once, within `quorumMs` or at the first tick after that. Only failures are
+   * synchronous.
+   */
+  heartbeat(beats: readonly Beat[], done: (outcome: HeartbeatOutcome) => void): void {
+    if (this.#current === undefined) done(NOT_LEADING);
+    else this.#current.rounds.heartbeat(beats, done);
+  }
+
+  /**
+   * The Unix time in milliseconds of the last heartbeat that this leader received, or of the
+   * instance's last change if there was none since. undefined if this node has no such lease.
+   */
+  lastHeartbeat(namespace: string, instanceId: string): number | undefined {
+    const slot = this.#current?.find(namespace, instanceId);
+    return slot === undefined ? undefined : this.#current?.slots.lastHeartbeat(slot);
+  }
+
+  /**
+   * Advances the timing wheel. Call within `idleMs`, after pending input has been read (rule 5).
+   * `nowMs` is the monotonic time up to which all pauses have been reported. A later time would
+   * advance the wheel across a pause, and nothing would expire until lease time caught up
+   * (guarantee G8).
+   */
+  tick(nowMs: number): void {
+    const nowLeaseMs = this.#time.reportedUpTo(nowMs);
+    if (this.#current === undefined) return;
+    // Starts again, so that the leases that were granted meanwhile also get a full TTL.
+    if (this.#awaitsListeners && this.#isListening) return this.onElected(nowMs);
+    const { grace, wheel, rounds, expirer, brake, checkTimers } = this.#current;
+    if (this.#isGranting) return rounds.tick(nowMs);
+    wheel.advance(nowLeaseMs, (slot) => {
+      // Lazy re-arming: a heartbeat only updates the deadline, and the slot is moved when it comes
+      // due.
+      const deadlineMs = grace.deadline(slot, nowLeaseMs);
+      if (deadlineMs > nowLeaseMs) wheel.arm(slot, deadlineMs);
+      else expirer.addOverdue(slot);
+    });
+    expirer.tick();
+    checkTimers.tick(nowLeaseMs);
+    rounds.tick(nowMs);
+    brake.tick(nowMs);
+  }
+
+  /** How long `tick` will have nothing to do, in milliseconds, up to `maxMs`. */
+  idleMs(nowMs: number, maxMs: number): number {
+    if (this.#current === undefined) return maxMs;
+    const { rounds, expirer, wheel, checkTimers } = this.#current;
+    const nowLeaseMs = this.#time.at(nowMs);
+    const checksIdleMs = checkTimers.idleMs(nowLeaseMs, maxMs);
+    if (this.#isGranting || rounds.waiting > 0 || expirer.busy || checksIdleMs === undefined)
+      return Math.min(maxMs, BUSY_TICK_MS);
+    return wheel.idleMs(nowLeaseMs, checksIdleMs);
+  }
+
+  /** Records that the node sleeps until `untilMs` (monotonic) unless input arrives. */
+  sleepUntil(untilMs: number): void {
+    this.#time.sleepUntil(untilMs);
+  }
+
+  /**
+   * Reports a pause of this process. Every deadline moves by its length in O(1), unless the pause
+   * was short enough for clients to wait out. Call before the next tick.
+   */
+  pause(lengthMs: number, sleptMs = 0): void {
+    this.#time.pause(lengthMs, sleptMs);
+  }
+
+  #newLeadership(startMs: number): Leadership {
+    const capacity = Math.max(1024, this.#node.registry.instanceCount * 2);
+    const wheel = new LeaseWheel({ startMs, capacity });
+    const slots = new LeaseSlots(capacity, wheel);
+    const find: Leadership['find'] = (namespace, instanceId) => {
+      const record = this.#isGranting && this.#node.registry.get(namespace, instanceId);
+      if (record && !isCopyId(instanceId)) grantOnce(leadership, record, this.#time.now());
+      return slots.find(namespace, instanceId);
+    };
+    const grace = new ReconnectGrace(slots, startMs, this.#node.registry.revision);
+    const base = { time: this.#time, wheel, slots, find, grace };
+    const brake = new ExpiryBrake(this.#node);
+    const revive = (slot: number): void => expirer.revive(slot);
+    const rounds = new HeartbeatRounds(this.#node, { ...base, revive }, this.#limits);
+    const expirer = new LeaseExpirer(this.#node, { ...base, rounds, brake });
+    const checkTimers = new CheckTimers(this.#node, this.#time, startMs);
+    const leadership = { ...base, rounds, expirer, brake, checkTimers };
+    return leadership;
+  }
+}
+
+const NOT_LEADING: HeartbeatOutcome = {
+  kind: 'failed',
+  code: 'notLeader',
+  message: 'this node is not the leader; nothing was acknowledged',
+};
+
+/** Grants a lease to an instance registered before this leadership, unless it already has one. */
+function grantOnce(leadership: Leadership, record: InstanceRecord, fromMs: number): void {
+  if (leadership.slots.find(record.namespace, record.instanceId) !== undefined) return;
+  leadership.grace.onInherited(grant(leadership, record, fromMs));
+  leadership.checkTimers.grant(record, fromMs);
+  leadership.brake.applied({ before: undefined, after: record });
+}
+
+/**
+ * Gives a registration its full TTL, or an instance held by the expiry brake the time left until
+ * its removal. Returns the slot.
+ */
+function grant(leadership: Leadership, record: InstanceRecord, fromMs: number): number {
+  const { slots } = leadership;
+  const slot = slots.put(record);
+  slots.setPendingProposal(slot, false);
+  slots.setLastHeartbeat(slot, record.lastHeartbeatMs);
+  arm(leadership, slot, fromMs);
+  return slot;
+}
+
+/** Sets the lease's deadline and schedules it on the wheel. A lease without a TTL never expires. */
+function arm({ slots, wheel, brake }: Leadership, slot: number, fromMs: number): void {
+  const record = slots.record(slot);
+  if (hasMissedTtl(record)) slots.setDeadline(slot, fromMs + brake.holdLeftMs(record));
+  else extend(slots, slot, fromMs);
+  if (record.ttlMs > 0) wheel.arm(slot, slots.deadline(slot));
+  else wheel.disarm(slot);
+}
+
+function revoke(leadership: Leadership, record: InstanceRecord): void {
+  const slot = leadership.slots.find(record.namespace, record.instanceId);
+  if (slot === undefined) return;
+  leadership.wheel.disarm(slot);
+  leadership.slots.remove(slot);
+}
+
+/** Sets the deadline one TTL after `fromMs` (lease time). */
+function extend(slots: LeaseSlots, slot: number, fromMs: number): void {
+  const { ttlMs } = slots.record(slot);
+  const deadlineMs = ttlMs > 0 ? fromMs + ttlMs : Number.POSITIVE_INFINITY;
+  slots.setDeadline(slot, deadlineMs);
+}

@@ -1,0 +1,91 @@
+// Pure function that selects the autopilot's next membership change (docs/adr/0051). No change
+// lowers the failure tolerance: it either demotes or removes a member that does not respond, or adds
+// a voter that does.
+import type { NodeId } from '../../../shared/lib/ids.ts';
+import type { ClusterRecord, Member } from '../../ports/peer-protocol.ts';
+
+/**
+ * The leader's assessment of a member. `stable`: responsive and caught up for the stabilization
+ * time, and `starting` before that. A member that does not respond is `unreachable` at first, `down`
+ * after a few seconds, and `dead` after the dead-member timeout.
+ */
+export type MemberHealth = 'stable' | 'starting' | 'unreachable' | 'down' | 'dead';
+
+export interface Observation {
+  readonly intendedVoters: number;
+  readonly healthOf: (nodeId: NodeId) => MemberHealth;
+  /** Whether a node that requests to join needs this member's id or peer address. */
+  readonly isClaimed: (member: Member) => boolean;
+  /** Whether a member was recently removed for a node that is yet to be added. */
+  readonly expectsJoin: boolean;
+}
+
+export type AutopilotStep =
+  | { readonly kind: 'promote'; readonly nodeId: NodeId }
+  | { readonly kind: 'demote' | 'remove'; readonly nodeId: NodeId; readonly reason: string }
+  /** `learner` is ready, but `voter` is neither stable nor down. */
+  | { readonly kind: 'wait'; readonly learner: NodeId; readonly voter: NodeId };
+
+export function nextStep(
+  { members, pendingRejoins = [] }: ClusterRecord,
+  { intendedVoters, healthOf, isClaimed, expectsJoin }: Observation,
+): AutopilotStep | undefined {
+  const is =
+    (...healths: readonly MemberHealth[]) =>
+    (member: Member): boolean =>
+      healths.includes(healthOf(member.nodeId));
+  const voters = members.filter(({ learner }) => !learner);
+  // A member that lost its log is promoted by readmission.ts, and a replica never.
+  const learners = members.filter(
+    ({ learner, nodeId }) =>
+      learner && !pendingRejoins.some(({ member }) => member.nodeId === nodeId),
+  );
+  const candidates = learners.filter(({ replica }) => replica !== true);
+  const ready = candidates.find(is('stable'))?.nodeId;
+  const isEven = voters.length % 2 === 0;
+  const surplus = voters.length - intendedVoters;
+  const allRespond = voters.every(is('stable', 'starting'));
+  // From an even number of voters, a promotion leaves the quorum size unchanged. But a cluster that
+  // grows while a voter does not respond would keep the seat of a node that is being replaced.
+  if (ready !== undefined && isEven && (surplus < 0 || allRespond))
+    return { kind: 'promote', nodeId: ready };
+  const claimed = members.filter(is('dead')).find(isClaimed);
+  if (claimed !== undefined) return remove(claimed, 'a new node has its id or address');
+
+  const dead = voters.find(is('dead'));
+  const down = voters.filter(is('down', 'dead'));
+  const unseat = (reason: string): AutopilotStep | undefined => {
+    if (dead !== undefined) return remove(dead, reason);
+    return down[0] && { kind: 'demote', nodeId: down[0].nodeId, reason };
+  };
+  // From an odd number, a promotion enlarges the quorum, and the cluster might depend on the new
+  // voter. Vacating the seat first keeps the quorum size, whenever the learner fails.
+  if (ready !== undefined) {
+    const unstable = voters.find((voter) => !is('stable')(voter));
+    if (unstable === undefined) return { kind: 'promote', nodeId: ready };
+    return (
+      unseat(`${ready} replaces it`) ?? { kind: 'wait', learner: ready, voter: unstable.nodeId }
+    );
+  }
+  // Among an odd number, one voter fewer leaves the quorum size unchanged, so that would only
+  // discard a vote that may return.
+  const shrinksQuorum = down.length >= (isEven ? 1 : 2) && surplus >= (isEven ? 1 : 2);
+  if (shrinksQuorum || (surplus > 0 && dead !== undefined))
+    return unseat(`the cluster is meant to have ${intendedVoters} voters`);
+  // A vacancy that is about to be filled does not make another voter redundant.
+  const isFilling = expectsJoin || pendingRejoins.length > 0 || !candidates.every(is('dead'));
+  if (dead !== undefined && isEven && !isFilling)
+    return remove(dead, 'the other voters tolerate more failures');
+  // A learner that was announced has not started yet. While a voter does not respond, any other may
+  // still return to replace it.
+  const gone = learners
+    .filter(({ incarnation, replica }) => incarnation !== '' && (replica === true || allRespond))
+    .find(is('dead'));
+  return gone && remove(gone, 'it is dead and has no vote');
+}
+
+const remove = ({ nodeId }: Member, reason: string): AutopilotStep => ({
+  kind: 'remove',
+  nodeId,
+  reason,
+});

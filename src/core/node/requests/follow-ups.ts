@@ -1,0 +1,77 @@
+// Proposes the follow-up entries that finish the work on service definitions or stored nodes, one
+// at a time, so that other writes go between them.
+import { singleStep, type Steps } from '../../../shared/lib/time-slicing.ts';
+import type { CommandBody } from '../../registry/index.ts';
+import type { Component } from '../runtime/component.ts';
+import type { Environment } from '../runtime/environment.ts';
+import type { RaftHandle } from '../runtime/raft-handle.ts';
+import type { Proposals } from './proposals.ts';
+
+interface Context extends Pick<Environment, 'registry' | 'limits' | 'slicer'> {
+  readonly core: RaftHandle;
+  readonly proposals: Proposals;
+}
+
+interface Work {
+  isPending(): boolean;
+  /** Returns undefined if it has found nothing to propose. */
+  prepare(): Steps<CommandBody | undefined>;
+}
+
+export function definitionWork({ limits, registry }: Context): Work {
+  const memberLimit = (): number => limits.maxDefinitionMembers ?? registry.definitions.limit;
+  return {
+    isPending: () => registry.definitions.needsFollowUp(memberLimit()),
+    prepare: () => registry.definitions.prepareFollowUp(memberLimit()),
+  };
+}
+
+export const storedNodeWork = ({ registry }: Context): Work => ({
+  isPending: () => registry.agents.needsFollowUp(),
+  prepare: () => singleStep(() => registry.agents.nextFollowUp()),
+});
+
+export class FollowUps implements Component {
+  readonly #node: Context;
+  readonly #work: Work;
+  /** Identifies the entry that is being prepared or proposed. */
+  #active: object | undefined;
+
+  constructor(node: Context, work: Work) {
+    this.#node = node;
+    this.#work = work;
+  }
+
+  get busy(): boolean {
+    return this.#node.core.isReadyLeader && this.#work.isPending();
+  }
+
+  tick(): void {
+    if (this.#active !== undefined || !this.busy) return;
+    const { core, proposals, slicer } = this.#node;
+    const steps = this.#work.prepare();
+    this.#active = steps;
+    slicer.schedule((shouldYield) => {
+      if (this.#active !== steps) return false;
+      let step = steps.next();
+      while (step.done !== true && !shouldYield()) step = steps.next();
+      if (step.done !== true) return true;
+      const end = (): void => {
+        if (this.#active === steps) this.#active = undefined;
+      };
+      if (step.value === undefined) end();
+      else proposals.propose(step.value, end);
+      core.wake();
+      return false;
+    });
+  }
+
+  /** An earlier proposal may never get an outcome. */
+  onStepDown(): void {
+    this.#active = undefined;
+  }
+
+  stop(): void {
+    this.#active = undefined;
+  }
+}

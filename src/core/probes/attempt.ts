@@ -1,0 +1,104 @@
+// One probe in flight, from name resolution to its outcome. The first outcome wins; later events
+// are ignored.
+import { type Deferred, deferred } from '../../shared/lib/deferred.ts';
+import { isSelfConnection } from '../../shared/lib/self-connection.ts';
+import type { Clock } from '../ports/ports.ts';
+import type { ProbeOutcome } from '../ports/prober.ts';
+import { classifyError } from './failure-messages.ts';
+import type { Exchange, Redirect } from './exchange.ts';
+
+/**
+ * If the timeout fires more than this late, this process stalled and may have missed the response,
+ * so the probe is inconclusive.
+ */
+const LATE_MS = 100;
+
+/** With a redirect, the outcome is a failure that applies if the redirect is not followed. */
+export interface AttemptOutcome extends ProbeOutcome {
+  readonly redirect?: Redirect;
+}
+
+export class Attempt {
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+  readonly #dueMs: number;
+  readonly #cancelTimer: () => void;
+  readonly #outcome: Deferred<AttemptOutcome> = deferred();
+  #exchange: Exchange | undefined;
+  /** The TCP connection was established. */
+  #isReached = false;
+  #isDone = false;
+
+  constructor(clock: Clock, timeoutMs: number, startMs = clock.now()) {
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+    this.#dueMs = startMs + timeoutMs;
+    const leftMs = Math.max(0, Math.ceil(this.#dueMs - clock.now()));
+    this.#cancelTimer = clock.after(leftMs, () => this.#timeOut());
+  }
+
+  get outcome(): Promise<AttemptOutcome> {
+    return this.#outcome.promise;
+  }
+
+  /**
+   * Fails the probe without connecting, as for a denied address. It counts as `reached`, so that
+   * the failure is not mistaken for a network partition.
+   */
+  reject(output: string): void {
+    this.#end({ result: 'failed', output, reached: true });
+  }
+
+  begin(open: (leftMs: number) => Exchange): void {
+    if (this.#isDone) return;
+    try {
+      const exchange = open(Math.max(1, Math.round(this.#dueMs - this.#clock.now())));
+      this.#exchange = exchange;
+      exchange.socket.on('error', (error) => this.fail(error));
+      exchange.socket.once('connect', () => {
+        if (isSelfConnection(exchange.socket)) this.fail(selfConnectionError());
+        this.#isReached = true;
+      });
+      exchange.start({
+        responded: (passed, output) =>
+          this.#end({ result: passed ? 'passed' : 'failed', output, reached: true }),
+        warned: (output) => this.#end({ result: 'warning', output, reached: true }),
+        redirected: (redirect) =>
+          this.#end({ result: 'failed', output: String(redirect.status), reached: true, redirect }),
+        failed: (error) => this.fail(error),
+      });
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  fail(error: unknown): void {
+    const { message: output, isLocalFault, isReachable } = classifyError(error);
+    const reached = this.#isReached || isReachable;
+    this.#end({ result: isLocalFault ? 'unknown' : 'failed', output, reached });
+  }
+
+  #timeOut(): void {
+    const isLate = this.#clock.now() > this.#dueMs + LATE_MS;
+    const output = `timed out after ${this.#timeoutMs} ms`;
+    // Deferred, so that data that has already arrived is read first.
+    this.#clock.defer(() =>
+      this.#end({ result: isLate ? 'unknown' : 'failed', output, reached: this.#isReached }),
+    );
+  }
+
+  #end(outcome: AttemptOutcome): void {
+    if (this.#isDone) return;
+    this.#isDone = true;
+    this.#cancelTimer();
+    this.#exchange?.finish(Math.max(0, Math.round(this.#dueMs - this.#clock.now())));
+    this.#outcome.resolve(outcome);
+  }
+}
+
+/**
+ * A TCP connection to an unused local port can connect to itself, which means that nothing listens
+ * there.
+ */
+const selfConnectionError = (): Error =>
+  Object.assign(new Error('connected to itself'), { code: 'ECONNREFUSED' });

@@ -1,0 +1,56 @@
+// The header values, query string and body of a check often carry credentials. They are visible
+// only to principals that may register the service, and could therefore replace them anyway.
+import { coversName } from '../../../shared/model/name-pattern.ts';
+import { decodeInstance, encodeBody } from '../codec/instance-codec.ts';
+import type { Selector } from '../selector.ts';
+import type { HealthCheck, InstanceRecord } from '../types.ts';
+import type { Grant } from './grant.ts';
+import { canSee, type View, viewOf } from './view.ts';
+import { REDACTED, redactPath } from '../../../shared/model/redact-secrets.ts';
+
+/**
+ * Returns the services whose check credentials a principal may read, or undefined for all services
+ * (as without access control). With a selector, only the rules that overlap it count, so that more
+ * clients get the same `View.key` and share cached encodings.
+ */
+export function secretScope(grant: Grant | undefined, selector?: Selector): View | undefined {
+  if (grant === undefined) return undefined;
+  const { namespace = '*', services = [] } = selector ?? {};
+  return viewOf(
+    grant.rules.filter(
+      (rule) =>
+        rule.permissions.includes('register') &&
+        (namespace === '*' || coversName(rule.namespace, namespace)) &&
+        (services.length === 0 || services.some((name) => coversName(rule.service, name))),
+    ),
+  );
+}
+
+/**
+ * Redacts the record's check credentials unless `scope`, from `secretScope`, covers its service.
+ * For responses only.
+ */
+export function redact(record: InstanceRecord, scope: View | undefined): InstanceRecord {
+  const { health, namespace, serviceName } = record;
+  if (health === undefined || canSee(scope, namespace, serviceName)) return record;
+  const instance = decodeInstance(record.encoded);
+  if (!instance.checks.some(hasCredentials)) return record;
+  const body = encodeBody({ ...instance, checks: instance.checks.map(redactCheck) });
+  const registryFields = record.encoded.subarray(record.bodyLength);
+  const encoded = new Uint8Array(body.length + registryFields.length);
+  encoded.set(body);
+  encoded.set(registryFields, body.length);
+  return { ...record, encoded, encodedFrom: 0, bodyLength: body.length };
+}
+
+const hasCredentials = ({ target }: HealthCheck): boolean =>
+  target.kind === 'http' &&
+  (target.headers.size > 0 || target.path.includes('?') || target.body !== '');
+
+function redactCheck(check: HealthCheck): HealthCheck {
+  const { target } = check;
+  if (target.kind !== 'http') return check;
+  const headers = new Map(Array.from(target.headers.keys(), (name) => [name, REDACTED]));
+  const body = target.body && REDACTED;
+  return { ...check, target: { ...target, headers, body, path: redactPath(target.path) } };
+}

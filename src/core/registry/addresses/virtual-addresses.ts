@@ -1,0 +1,396 @@
+// Allocates a stable virtual address to each service (docs/adr/0024). The address is assigned on
+// the first registration and freed after a day of registry time without instances. Allocation runs
+// while commands are applied, so it is identical on all nodes. Requires command level 4.
+import { type Revision, revision } from '../../../shared/lib/ids.ts';
+import { type Ipv4Range, isWithin } from '../../../shared/lib/ipv4.ts';
+import type { Writable } from '../../../shared/lib/writable.ts';
+import { hasNamedPorts, type Ports, portsOf } from '../codec/body-scan.ts';
+import { type Catalog, findService } from '../catalog.ts';
+import {
+  addressKey,
+  loadRange,
+  loadVirtualService,
+  NO_NAMED_PORTS,
+  parseKey,
+  RANGE_KEY,
+  storeRange,
+  storeVirtualService,
+  type VirtualService,
+} from '../codec/record-codec.ts';
+import {
+  type RecordHash,
+  addRecord,
+  hashLoadedRecord,
+  type RecordTracker,
+  replaceRecord,
+  deleteRecord,
+} from '../record-tracker.ts';
+import {
+  cursorFrom,
+  insert,
+  firstItem,
+  remove,
+  type SortedList,
+  sortedList,
+} from '../sorted-list.ts';
+import { hashRecord } from '../state-hash.ts';
+import type { Change, InstanceRecord } from '../types.ts';
+import { addressAt, capacityOf } from './virtual-range.ts';
+import { recordCursor } from '../traversal.ts';
+import { STATUSES } from '../selector.ts';
+
+/** The command level that introduced virtual addresses. */
+const VIRTUAL_IP_LEVEL = 4;
+/** All nodes must apply the same limits, so changing any requires a new command level. */
+const RETENTION_MS = 24 * 60 * 60 * 1000;
+const FREED_PER_COMMAND = 64;
+const MAX_PORTS = 256;
+const SCANNED_PER_COMMAND = 500;
+
+/**
+ * An allocated address. It outlives its service by a day, so it is kept small: one object with the
+ * decoded fields. The stored form is encoded on demand.
+ */
+export interface Allocation extends RecordHash, Writable<VirtualService> {
+  readonly key: string;
+}
+
+export interface VirtualAddresses {
+  /** Undefined until a leader has set it at level 4 or above. */
+  range: (RecordHash & { readonly value: Ipv4Range }) | undefined;
+  readonly byService: Map<string, Allocation>;
+  readonly byAddress: Map<number, Allocation>;
+  /** Number of addresses per namespace. Namespaces with none have no entry. */
+  readonly perNamespace: Map<string, number>;
+  /** Allocations of services without instances, in the order in which they became empty. */
+  readonly vacant: Set<Allocation>;
+  /** Keys of services that have instances but no address. */
+  readonly waiting: SortedList<string>;
+  /** Number of allocated addresses within the current range. */
+  taken: number;
+  /** Process-local counter, incremented whenever an address is assigned, changed or freed. */
+  changes: number;
+}
+
+/** The part of the registry state that this module uses. */
+interface AddressState {
+  readonly addresses: VirtualAddresses;
+  readonly catalog: Catalog;
+  readonly tracker: RecordTracker;
+  readonly level: number;
+  readonly registryTimeMs: number;
+}
+
+export function emptyAddresses(): VirtualAddresses {
+  return {
+    range: undefined,
+    byService: new Map(),
+    byAddress: new Map(),
+    perNamespace: new Map(),
+    vacant: new Set(),
+    waiting: sortedList((key) => key),
+    taken: 0,
+    changes: 0,
+  };
+}
+
+/** Queues the existing services for an address after the command level has been raised. */
+export function queueServices(state: AddressState): void {
+  const { addresses, catalog, level } = state;
+  // If the queue is not empty, it was already built at an earlier level.
+  if (level < VIRTUAL_IP_LEVEL || addresses.waiting.size > 0) return;
+  let services = 0;
+  for (const namespace of catalog.namespaces.values()) services += namespace.services.size;
+  // Common case: every service has an address, so startup and snapshots skip the full scan.
+  if (services === addresses.byService.size - addresses.vacant.size) return;
+  // Iterate in sorted order, so that each insertion is an append.
+  const nextNamespace = cursorFrom(catalog.sortedNamespaces, undefined, false);
+  for (let found = nextNamespace(); found !== undefined; found = nextNamespace()) {
+    const next = cursorFrom(found.sortedServices, undefined, false);
+    for (let service = next(); service !== undefined; service = next()) {
+      const key = addressKey(found.name, service.name);
+      if (!addresses.byService.has(key)) insert(addresses.waiting, key);
+    }
+  }
+}
+
+/**
+ * Updates allocations after a command, which may have added a service's first instance or removed
+ * its last.
+ */
+export function updateAddresses(
+  state: AddressState,
+  changes: readonly Change[],
+  at: Revision,
+): void {
+  if (state.level < VIRTUAL_IP_LEVEL) return;
+  let last: InstanceRecord | undefined;
+  for (const { before, after } of changes) {
+    if (before !== undefined && before.serviceName !== after?.serviceName)
+      onRemoved(state, before, at);
+    // Skip everything but registrations and new copies. A new copy has its original's generation,
+    // so it is recognized by having no `before`.
+    if (after === undefined || (after.generation !== at && before !== undefined)) continue;
+    // In a batch, further instances of the same service can only contribute named ports.
+    if (!isOfSameService(last, after) || hasNamedPorts(after)) onRegistered(state, after);
+    last = after;
+  }
+}
+
+const isOfSameService = (one: InstanceRecord | undefined, other: InstanceRecord): boolean =>
+  one?.serviceName === other.serviceName && one.namespace === other.namespace;
+
+function onRemoved(state: AddressState, record: InstanceRecord, at: Revision): void {
+  const { addresses, registryTimeMs } = state;
+  const { namespace, serviceName } = record;
+  if (findService(state.catalog, namespace, serviceName) !== undefined) return;
+  const key = addressKey(namespace, serviceName);
+  const alloc = addresses.byService.get(key);
+  if (alloc === undefined) {
+    if (isWaiting(addresses, key)) remove(addresses.waiting, key);
+  } else if (!addresses.vacant.has(alloc)) {
+    updateAllocation(state, alloc, { emptyMs: registryTimeMs, emptyAt: at });
+    addresses.vacant.add(alloc);
+  }
+}
+
+function onRegistered(state: AddressState, record: InstanceRecord): void {
+  const { addresses } = state;
+  const key = addressKey(record.namespace, record.serviceName);
+  const alloc = addresses.byService.get(key);
+  if (alloc === undefined) {
+    if (isWaiting(addresses, key) || assignAddress(state, key, [portsOf(record)])) return;
+    insert(addresses.waiting, key);
+    return;
+  }
+  if (addresses.vacant.delete(alloc))
+    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION });
+  // Until now, the service had only instances without a port.
+  const port = alloc.port === 0 ? portsOf(record).port : 0;
+  if (port !== 0) updateAllocation(state, alloc, { port });
+  // Most instances have no named ports.
+  if (!hasNamedPorts(record)) return;
+  const { ports } = alloc;
+  const all = mergePorts(ports, portsOf(record));
+  if (all.size > ports.size) updateAllocation(state, alloc, { ports: all });
+}
+
+const NO_REVISION = revision(0);
+
+/** Adds new named ports. A known name keeps its first port number. */
+function mergePorts(
+  known: ReadonlyMap<string, number>,
+  { ports }: Ports,
+): ReadonlyMap<string, number> {
+  let all: Map<string, number> | undefined;
+  for (const [name, port] of ports) {
+    if (known.has(name) || (all ?? known).size >= MAX_PORTS) continue;
+    all ??= new Map(known);
+    all.set(name, port);
+  }
+  return all ?? known;
+}
+
+/** Assigns an address, or returns false if none is free. `instances` is ordered oldest first. */
+function assignAddress(state: AddressState, key: string, instances: readonly Ports[]): boolean {
+  const { addresses, tracker } = state;
+  const address = findFreeAddress(addresses, key);
+  const first = instances.find(({ port }) => port !== 0) ?? instances[0];
+  if (address === undefined || first === undefined) return false;
+  const ports = instances.reduce(mergePorts, NO_NAMED_PORTS);
+  const service = { address, port: first.port, ports, emptyMs: 0, emptyAt: NO_REVISION };
+  addAllocation(addresses, key, service, addRecord(tracker, key, storeVirtualService(service)));
+  return true;
+}
+
+/**
+ * Linear probing from a hash of the name. A service therefore usually gets its previous address
+ * back, and another service is unlikely to get it soon.
+ */
+function findFreeAddress(
+  { range, byAddress, taken }: VirtualAddresses,
+  key: string,
+): number | undefined {
+  if (range === undefined) return undefined;
+  const capacity = capacityOf(range.value);
+  if (taken >= capacity) return undefined;
+  let slot = (hashRecord(key, NO_BYTES).a >>> 0) % capacity;
+  while (byAddress.has(addressAt(range.value, slot))) slot = (slot + 1) % capacity;
+  return addressAt(range.value, slot);
+}
+
+const NO_BYTES = new Uint8Array(0);
+
+function addAllocation(
+  addresses: VirtualAddresses,
+  key: string,
+  { address, port, ports, emptyMs, emptyAt }: VirtualService,
+  { hashA, hashB }: RecordHash,
+): void {
+  const alloc = { key, address, port, ports, emptyMs, emptyAt, hashA, hashB };
+  addresses.byService.set(key, alloc);
+  addresses.byAddress.set(address, alloc);
+  countInNamespace(addresses, alloc, 1);
+  if (isInRange(addresses, address)) addresses.taken += 1;
+  addresses.changes += 1;
+}
+
+function countInNamespace(
+  { perNamespace }: VirtualAddresses,
+  { key }: Allocation,
+  by: 1 | -1,
+): void {
+  const { scope } = parseKey(key);
+  const count = (perNamespace.get(scope) ?? 0) + by;
+  if (count === 0) perNamespace.delete(scope);
+  else perNamespace.set(scope, count);
+}
+
+function updateAllocation(
+  state: AddressState,
+  alloc: Allocation,
+  fields: Partial<VirtualService>,
+): void {
+  const before = storeVirtualService(alloc);
+  Object.assign(alloc, fields);
+  replaceRecord(state.tracker, alloc.key, alloc, before, storeVirtualService(alloc));
+  state.addresses.changes += 1;
+}
+
+/**
+ * Frees the addresses of services that have been empty for a day, oldest first, about
+ * FREED_PER_COMMAND at a time. Services emptied by the same command are freed together, because
+ * their order is not stored.
+ */
+export function freeAddresses({ addresses, tracker, registryTimeMs }: AddressState): void {
+  let freed = 0;
+  let last = NO_REVISION;
+  for (const alloc of addresses.vacant) {
+    const { address, emptyMs, emptyAt } = alloc;
+    if (registryTimeMs - emptyMs < RETENTION_MS || (freed >= FREED_PER_COMMAND && emptyAt !== last))
+      return;
+    deleteRecord(tracker, alloc.key, alloc, storeVirtualService(alloc));
+    addresses.vacant.delete(alloc);
+    addresses.byService.delete(alloc.key);
+    addresses.byAddress.delete(address);
+    countInNamespace(addresses, alloc, -1);
+    if (isInRange(addresses, address)) addresses.taken -= 1;
+    addresses.changes += 1;
+    freed += 1;
+    last = emptyAt;
+  }
+}
+
+const isInRange = ({ range }: VirtualAddresses, address: number): boolean =>
+  range !== undefined && isWithin(range.value, address);
+
+function isWaiting({ waiting }: VirtualAddresses, key: string): boolean {
+  return cursorFrom(waiting, key, false)() === key;
+}
+
+/** Whether `allocate` would change anything. */
+export function needsAllocationCommand(
+  { addresses }: Pick<AddressState, 'addresses'>,
+  range: Ipv4Range,
+  nowMs: number,
+): boolean {
+  const { waiting, taken, vacant } = addresses;
+  if (!isSameRange(addresses.range?.value, range)) return true;
+  if (waiting.size > 0 && taken < capacityOf(range)) return true;
+  const [oldest] = vacant;
+  return oldest !== undefined && nowMs - oldest.emptyMs >= RETENTION_MS;
+}
+
+const isSameRange = (one: Ipv4Range | undefined, other: Ipv4Range): boolean =>
+  one?.first === other.first && one.bits === other.bits;
+
+/**
+ * Sets the range and assigns addresses to a bounded number of waiting services, in name order.
+ * Returns the number assigned.
+ */
+export function allocate(state: AddressState, range: Ipv4Range): number {
+  const { addresses } = state;
+  if (!isSameRange(addresses.range?.value, range)) setRange(state, range);
+  const { waiting } = addresses;
+  let assigned = 0;
+  for (let scanned = 0; scanned < SCANNED_PER_COMMAND; ) {
+    const key = firstItem(waiting);
+    if (key === undefined) break;
+    const instances = oldestFirst(state, key);
+    if (!assignAddress(state, key, instances.map(portsOf))) break;
+    remove(waiting, key);
+    scanned += instances.length;
+    assigned += 1;
+  }
+  return assigned;
+}
+
+/** The service's first SCANNED_PER_COMMAND instances by id, sorted by registration order. */
+function oldestFirst({ catalog }: AddressState, key: string): readonly InstanceRecord[] {
+  const { scope: namespace, name } = parseKey(key);
+  const entry = findService(catalog, namespace, name);
+  const next = recordCursor(
+    { namespace, name, entry, past: undefined },
+    STATUSES,
+    undefined,
+    undefined,
+  );
+  const records: InstanceRecord[] = [];
+  for (let record = next(); record !== undefined; record = next()) {
+    if (records.push(record) === SCANNED_PER_COMMAND) break;
+  }
+  return records.toSorted((one, other) => one.generation - other.generation);
+}
+
+/** Changes the range. Services keep addresses from the previous range. */
+function setRange({ addresses, tracker }: AddressState, value: Ipv4Range): void {
+  const { range } = addresses;
+  if (range === undefined) {
+    addresses.range = { value, ...addRecord(tracker, RANGE_KEY, storeRange(value)) };
+  } else {
+    replaceRecord(tracker, RANGE_KEY, range, storeRange(range.value), storeRange(value));
+    addresses.range = { ...range, value };
+  }
+  countTaken(addresses);
+}
+
+function countTaken(addresses: VirtualAddresses): void {
+  addresses.taken = 0;
+  for (const address of addresses.byAddress.keys()) {
+    if (isInRange(addresses, address)) addresses.taken += 1;
+  }
+}
+
+/** Yields every virtual address record, for the scrubber. */
+export function* addressRecords({ range, byService }: VirtualAddresses): Generator<{
+  readonly key: string;
+  readonly hash: RecordHash;
+  stored: Uint8Array;
+}> {
+  if (range !== undefined) {
+    yield { key: RANGE_KEY, hash: range, stored: storeRange(range.value) };
+  }
+  for (const alloc of byService.values()) {
+    yield { key: alloc.key, hash: alloc, stored: storeVirtualService(alloc) };
+  }
+}
+
+/** Loads records from a state store or snapshot, in any order. Call `finish` after the last one. */
+export function addressesLoader(addresses: VirtualAddresses, tracker: RecordTracker) {
+  return {
+    addRange(value: Uint8Array): void {
+      addresses.range = { value: loadRange(value), ...hashLoadedRecord(tracker, RANGE_KEY, value) };
+    },
+    add(key: string, value: Uint8Array): void {
+      const hash = hashLoadedRecord(tracker, key, value);
+      addAllocation(addresses, key, loadVirtualService(value), hash);
+    },
+    finish(state: AddressState): void {
+      const emptied = [...addresses.byService.values()].filter(({ emptyAt }) => emptyAt !== 0);
+      emptied.sort((one, other) => one.emptyAt - other.emptyAt);
+      for (const alloc of emptied) addresses.vacant.add(alloc);
+      countTaken(addresses);
+      queueServices(state);
+    },
+  };
+}

@@ -1,0 +1,359 @@
+// The in-memory catalogue. Instances are indexed by (namespace, id). Each service has one sorted
+// list per status, so a lookup by service and status reads only matching instances.
+import { defined } from '../../shared/lib/assert.ts';
+import { isCopyId, parseCopyId } from '../../shared/model/copy-id.ts';
+import { type Revision, revision } from '../../shared/lib/ids.ts';
+import { tagsOf } from './codec/body-scan.ts';
+import { agentOf } from './codec/origin-codec.ts';
+import { maintenanceKey } from './holder.ts';
+import type { RecordHash } from './record-tracker.ts';
+import { cursorFrom, insert, remove, type SortedList, sortedList } from './sorted-list.ts';
+import type { InstanceRecord, Status } from './types.ts';
+
+/** An instance's slot in the catalogue. Each change replaces its record. */
+export interface InstanceEntry extends RecordHash {
+  record: InstanceRecord;
+  /** A cache that only definitions/members.ts fills, and which each change of the record clears. */
+  member?: unknown;
+}
+
+/** A service with at least one instance. */
+export interface ServiceEntry {
+  readonly namespace: string;
+  readonly name: string;
+  /** The instances of each status, sorted by id. Lists are created on first use. */
+  readonly byStatus: Map<Status, SortedList<InstanceEntry>>;
+  /** Number of instances, in any status. */
+  total: number;
+  /** How many of them are copies. */
+  copies: number;
+  copyCost: number;
+  /** Revision of the last change that touched the service. */
+  revision: Revision;
+  /**
+   * Revision of the last removal of an instance. It is replicated as its own record, because it
+   * cannot be derived from the remaining instances.
+   */
+  lastRemoval: (RecordHash & { revision: Revision }) | undefined;
+  /** Counted in steps when the service is first listed (query.ts), then kept up to date. */
+  tags: TagCounts | undefined;
+}
+
+interface TagCounts {
+  /** How many instances carry each tag. */
+  readonly counts: Map<string, number>;
+  /** Instances with a higher id are not counted yet. */
+  lastId: string;
+}
+
+interface NamespaceEntry {
+  readonly name: string;
+  readonly instances: Map<string, InstanceEntry>;
+  readonly services: Map<string, ServiceEntry>;
+  readonly sortedServices: SortedList<ServiceEntry>;
+  /** The instances of each agent (agents.ts), sorted by id. */
+  readonly agents: Map<string, SortedList<InstanceEntry>>;
+  /** By the id of their original. The order differs between nodes. */
+  readonly copies: Map<string, Set<InstanceEntry>>;
+  copyCost: number;
+}
+
+export interface Catalog {
+  readonly namespaces: Map<string, NamespaceEntry>;
+  readonly sortedNamespaces: SortedList<NamespaceEntry>;
+  /**
+   * Instances in maintenance that have a generated id, by `maintenanceKey` (service, host and
+   * port), so that a restart with a new id inherits maintenance mode.
+   */
+  readonly inMaintenance: Map<string, Set<InstanceEntry>>;
+  /** The number of registered instances, excluding copies made by service definitions. */
+  instanceCount: number;
+  /** The `recordCost` of all copies. */
+  copyCost: number;
+}
+
+const idOf = (entry: InstanceEntry): string => entry.record.instanceId;
+const nameOf = (entry: { readonly name: string }): string => entry.name;
+
+export function emptyCatalog(): Catalog {
+  return {
+    namespaces: new Map(),
+    sortedNamespaces: sortedList<NamespaceEntry>(nameOf),
+    inMaintenance: new Map(),
+    instanceCount: 0,
+    copyCost: 0,
+  };
+}
+
+export function findInstance(
+  catalog: Catalog,
+  namespace: string,
+  instanceId: string,
+): InstanceEntry | undefined {
+  return catalog.namespaces.get(namespace)?.instances.get(instanceId);
+}
+
+export function findService(
+  catalog: Catalog,
+  namespace: string,
+  serviceName: string,
+): ServiceEntry | undefined {
+  return catalog.namespaces.get(namespace)?.services.get(serviceName);
+}
+
+export function countByStatus(service: ServiceEntry, status: Status): number {
+  return service.byStatus.get(status)?.size ?? 0;
+}
+
+/** Adds an entry, creating its namespace and service if needed. Returns the service. */
+export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntry {
+  const { namespace: name, instanceId } = entry.record;
+  let namespace = catalog.namespaces.get(name);
+  if (namespace === undefined) {
+    namespace = {
+      name,
+      instances: new Map(),
+      services: new Map(),
+      sortedServices: sortedList<ServiceEntry>(nameOf),
+      agents: new Map(),
+      copies: new Map(),
+      copyCost: 0,
+    };
+    catalog.namespaces.set(name, namespace);
+    insert(catalog.sortedNamespaces, namespace);
+  }
+  namespace.instances.set(instanceId, entry);
+  indexMaintenance(catalog, entry, entry.record);
+  moveToAgent(namespace, entry, '', agentOf(entry.record));
+  const service = addToService(namespace, entry);
+  if (isCopyId(instanceId)) indexCopy(catalog, namespace, entry, 1);
+  else catalog.instanceCount += 1;
+  return service;
+}
+
+/** Removes an entry, and its service and namespace if they become empty. */
+export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
+  const { record } = entry;
+  const namespace = defined(
+    catalog.namespaces.get(record.namespace),
+    'the namespace of a registered instance must exist',
+  );
+  namespace.instances.delete(record.instanceId);
+  if (isCopyId(record.instanceId)) indexCopy(catalog, namespace, entry, -1);
+  else catalog.instanceCount -= 1;
+  unindexMaintenance(catalog, entry);
+  moveToAgent(namespace, entry, agentOf(record), '');
+  removeFromService(namespace, entry);
+  if (namespace.instances.size === 0) {
+    catalog.namespaces.delete(namespace.name);
+    remove(catalog.sortedNamespaces, namespace.name);
+  }
+}
+
+/**
+ * Replaces the entry's record with one of the same namespace and id, and updates the indexes.
+ * Returns the entry's new service.
+ */
+export function replaceInstance(
+  catalog: Catalog,
+  entry: InstanceEntry,
+  record: InstanceRecord,
+): ServiceEntry {
+  const namespace = defined(
+    catalog.namespaces.get(record.namespace),
+    'the namespace of a registered instance must exist',
+  );
+  unindexMaintenance(catalog, entry);
+  indexMaintenance(catalog, entry, record);
+  if (entry.member !== undefined) entry.member = undefined;
+  if (isCopyId(record.instanceId))
+    addCopyCost(catalog, namespace, record, recordCost(record) - recordCost(entry.record));
+  moveToAgent(namespace, entry, agentOf(entry.record), agentOf(record));
+  const service = namespace.services.get(record.serviceName);
+  if (record.serviceName !== entry.record.serviceName || service === undefined) {
+    removeFromService(namespace, entry);
+    entry.record = record;
+    return addToService(namespace, entry);
+  }
+  countTags(service, entry.record, -1);
+  if (record.status === entry.record.status) {
+    entry.record = record;
+  } else {
+    removeFromList(service, entry);
+    entry.record = record;
+    addToList(service, entry);
+  }
+  countTags(service, record, 1);
+  return service;
+}
+
+/** What a record counts towards the limits of service definitions: 1 per KiB. */
+export const recordCost = ({ bodyLength }: InstanceRecord): number => 1 + (bodyLength >>> 10);
+
+const NO_COPIES: ReadonlySet<InstanceEntry> = new Set();
+
+export const copiesOf = (
+  catalog: Catalog,
+  namespace: string,
+  originalId: string,
+): ReadonlySet<InstanceEntry> =>
+  catalog.namespaces.get(namespace)?.copies.get(originalId) ?? NO_COPIES;
+
+function addCopyCost(
+  catalog: Catalog,
+  namespace: NamespaceEntry,
+  { serviceName }: InstanceRecord,
+  cost: number,
+): void {
+  defined(namespace.services.get(serviceName), 'a copy has a service').copyCost += cost;
+  catalog.copyCost += cost;
+  namespace.copyCost += cost;
+}
+
+function indexCopy(
+  catalog: Catalog,
+  namespace: NamespaceEntry,
+  entry: InstanceEntry,
+  difference: 1 | -1,
+): void {
+  const { instanceId, serviceName } = entry.record;
+  const originalId = parseCopyId(instanceId)?.originalId ?? '';
+  defined(namespace.services.get(serviceName), 'a copy has a service').copies += difference;
+  addCopyCost(catalog, namespace, entry.record, difference * recordCost(entry.record));
+  const copies = namespace.copies.get(originalId) ?? new Set();
+  if (difference > 0) namespace.copies.set(originalId, copies.add(entry));
+  else if (copies.delete(entry) && copies.size === 0) namespace.copies.delete(originalId);
+}
+
+/** Updates the index by agent. '' means no agent. */
+function moveToAgent(
+  { agents }: NamespaceEntry,
+  entry: InstanceEntry,
+  from: string,
+  to: string,
+): void {
+  if (from === to) return;
+  const old = agents.get(from);
+  if (old !== undefined) remove(old, idOf(entry));
+  if (old?.size === 0) agents.delete(from);
+  if (to === '') return;
+  const list = agents.get(to) ?? sortedList(idOf);
+  insert(list, entry);
+  agents.set(to, list);
+}
+
+function indexMaintenance(catalog: Catalog, entry: InstanceEntry, record: InstanceRecord): void {
+  const address = record.maintenance ? maintenanceKey(record, record.encoded) : '';
+  if (address === '') return;
+  const entries = catalog.inMaintenance.get(address) ?? new Set();
+  catalog.inMaintenance.set(address, entries.add(entry));
+}
+
+function unindexMaintenance(catalog: Catalog, entry: InstanceEntry): void {
+  const { record } = entry;
+  if (!record.maintenance) return;
+  const address = maintenanceKey(record, record.encoded);
+  const entries = catalog.inMaintenance.get(address);
+  entries?.delete(entry);
+  if (entries?.size === 0) catalog.inMaintenance.delete(address);
+}
+
+function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceEntry {
+  const name = entry.record.serviceName;
+  let service = namespace.services.get(name);
+  if (service === undefined) {
+    service = {
+      namespace: namespace.name,
+      name,
+      byStatus: new Map(),
+      total: 0,
+      copies: 0,
+      copyCost: 0,
+      revision: revision(0),
+      lastRemoval: undefined,
+      tags: undefined,
+    };
+    namespace.services.set(name, service);
+    insert(namespace.sortedServices, service);
+  }
+  service.total += 1;
+  addToList(service, entry);
+  countTags(service, entry.record, 1);
+  return service;
+}
+
+function removeFromService(namespace: NamespaceEntry, entry: InstanceEntry): void {
+  const service = defined(
+    namespace.services.get(entry.record.serviceName),
+    'the service of a registered instance must exist',
+  );
+  service.total -= 1;
+  removeFromList(service, entry);
+  countTags(service, entry.record, -1);
+  if (service.total === 0) {
+    namespace.services.delete(service.name);
+    remove(namespace.sortedServices, service.name);
+  }
+}
+
+function addToList(service: ServiceEntry, entry: InstanceEntry): void {
+  let list = service.byStatus.get(entry.record.status);
+  if (list === undefined) {
+    list = sortedList(idOf);
+    service.byStatus.set(entry.record.status, list);
+  }
+  insert(list, entry);
+}
+
+function removeFromList(service: ServiceEntry, entry: InstanceEntry): void {
+  const list = defined(
+    service.byStatus.get(entry.record.status),
+    'the status list of a registered instance must exist',
+  );
+  remove(list, entry.record.instanceId);
+}
+
+function countTags(service: ServiceEntry, record: InstanceRecord, difference: 1 | -1): void {
+  const { tags } = service;
+  if (tags === undefined || record.instanceId > tags.lastId) return;
+  addTags(tags.counts, record, difference);
+}
+
+/** Adds a record's tags to the counts, or subtracts them. */
+export function addTags(
+  counts: Map<string, number>,
+  record: InstanceRecord,
+  difference: 1 | -1,
+): void {
+  for (const label of tagsOf(record)) {
+    const count = (counts.get(label) ?? 0) + difference;
+    if (count === 0) counts.delete(label);
+    else counts.set(label, count);
+  }
+}
+
+/** Yields the instances of a service that have one of the statuses, by status and id. */
+export function* entriesOf(
+  service: ServiceEntry | undefined,
+  statuses: readonly Status[],
+): Generator<InstanceEntry> {
+  for (const status of statuses) {
+    const list = service?.byStatus.get(status);
+    if (list === undefined) continue;
+    const next = cursorFrom(list, undefined, false);
+    for (let entry = next(); entry !== undefined; entry = next()) yield entry;
+  }
+}
+
+/** Yields the instances of an agent in id order, optionally only those after `afterId`. */
+export function* instancesOfAgent(
+  catalog: Catalog,
+  namespace: string,
+  agent: string,
+  afterId?: string,
+): Generator<InstanceRecord> {
+  const list = catalog.namespaces.get(namespace)?.agents.get(agent);
+  if (list === undefined) return;
+  const next = cursorFrom(list, afterId, true);
+  for (let entry = next(); entry !== undefined; entry = next()) yield entry.record;
+}

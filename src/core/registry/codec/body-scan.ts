@@ -1,0 +1,147 @@
+// Reads individual fields from an instance's canonical bytes without a full decode. Selectors and
+// summaries use this, so the catalogue can keep each record only in encoded form.
+import protobuf from 'protobufjs/minimal.js';
+import { assert } from '../../../shared/lib/assert.ts';
+import { SUBSET_KEY } from '../../../shared/model/mirror-status.ts';
+import { readMapEntry } from './protobuf-fields.ts';
+import type { InstanceRecord } from '../types.ts';
+
+/**
+ * Called for each length-delimited field with its number and the byte range of its content. Return
+ * false to stop the scan.
+ */
+type Visit = (field: number, start: number, end: number) => boolean;
+
+/** Scans the client-supplied fields, which are all varints or length-delimited. */
+export function scanBody(
+  record: Pick<InstanceRecord, 'encoded' | 'bodyLength'>,
+  visit: Visit,
+): void {
+  const bytes = record.encoded;
+  let at = 0;
+  const varint = (): number => {
+    let value = 0;
+    let shift = 0;
+    for (;;) {
+      const byte = bytes[at];
+      assert(byte !== undefined && shift < 35, 'an instance body is canonical protobuf');
+      at += 1;
+      value |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return value >>> 0;
+      shift += 7;
+    }
+  };
+  while (at < record.bodyLength) {
+    const key = varint();
+    const content = varint();
+    if ((key & 7) === 0) continue;
+    assert((key & 7) === 2, 'an instance body holds varints and length-delimited fields');
+    const start = at;
+    at += content;
+    if (!visit(key >>> 3, start, at)) return;
+  }
+}
+
+/** METADATA, TAGS, PORT and PORTS are field numbers in rollcall.v1.Instance. */
+const METADATA = 7;
+const TAGS = 8;
+
+export function tagsOf(record: InstanceRecord): readonly string[] {
+  const tags: string[] = [];
+  scanBody(record, (field, start, end) => {
+    if (field === TAGS)
+      tags.push(protobuf.util.utf8.read(record.encoded, start, end).toWellFormed());
+    return field <= TAGS;
+  });
+  return tags;
+}
+
+type Body = Pick<InstanceRecord, 'encoded' | 'bodyLength'>;
+
+/**
+ * The bytes of a metadata entry after its key. `key` must be ASCII and shorter than 128 bytes, so
+ * that its length takes one byte.
+ */
+function findMetadata(record: Body, key: string): Uint8Array | undefined {
+  const { encoded } = record;
+  let found: Uint8Array | undefined;
+  scanBody(record, (field, start, end) => {
+    if (field === METADATA && encoded[start + 1] === key.length) {
+      let at = 0;
+      while (at < key.length && encoded[start + 2 + at] === key.charCodeAt(at)) at++;
+      if (at === key.length) found = encoded.subarray(start + 2 + at, end);
+    }
+    return found === undefined && field <= METADATA;
+  });
+  return found;
+}
+
+export const hasMetadataKey = (record: Body, key: string): boolean =>
+  findMetadata(record, key) !== undefined;
+
+/** The subset that a mirrored record has in its source, or ''. */
+export function remoteSubsetOf(record: Body): string {
+  const value = findMetadata(record, SUBSET_KEY);
+  return value?.length ? new protobuf.Reader(value).skip(1).string() : '';
+}
+
+export interface Ports {
+  readonly port: number;
+  /** Additional named ports. */
+  readonly ports: ReadonlyMap<string, number>;
+}
+
+const PORT = 5;
+const PORTS = 13;
+
+/** Hot path: runs for every registration. Relies on fields up to 15 having one-byte keys. */
+export function hasNamedPorts({ encoded, bodyLength }: InstanceRecord): boolean {
+  let at = 0;
+  while (at < bodyLength) {
+    const key = encoded[at++] ?? 0;
+    if (key >>> 3 >= PORTS) return key >>> 3 === PORTS;
+    let content = 0;
+    let byte = 0x80;
+    for (let shift = 0; byte >= 0x80; shift += 7) {
+      byte = encoded[at++] ?? 0;
+      content |= (byte & 0x7f) << shift;
+    }
+    if ((key & 7) === 2) at += content;
+  }
+  return false;
+}
+
+export function portsOf({ encoded, bodyLength }: InstanceRecord): Ports {
+  const reader = protobuf.Reader.create(encoded.subarray(0, bodyLength));
+  const ports = new Map<string, number>();
+  let port = 0;
+  while (reader.pos < reader.len) {
+    const key = reader.uint32();
+    if (key >>> 3 > PORTS) break;
+    if (key >>> 3 === PORT) port = reader.uint32();
+    else if (key >>> 3 === PORTS) readMapEntry(ports, reader, 0, () => reader.uint32());
+    else reader.skipType(key & 7);
+  }
+  return { port, ports };
+}
+
+/** UTF-8 bytes of a string, as encodeBody writes them. */
+export function utf8(text: string): Uint8Array {
+  const bytes = new Uint8Array(protobuf.util.utf8.length(text));
+  protobuf.util.utf8.write(text.toWellFormed(), bytes, 0);
+  return bytes;
+}
+
+/** Whether `bytes` from `start` to `end` equals `wanted`. */
+export function sameBytes(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  wanted: Uint8Array,
+): boolean {
+  if (end - start !== wanted.length) return false;
+  for (let index = 0; index < wanted.length; index++) {
+    if (bytes[start + index] !== wanted[index]) return false;
+  }
+  return true;
+}

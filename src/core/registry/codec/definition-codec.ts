@@ -1,0 +1,156 @@
+// Encodes service definitions as positional arrays: in commands, in results, and in the state store
+// under `f/<namespace>/<name>`, with their audit log under `h/definitions/<sequence>`.
+import {
+  added,
+  convert,
+  flag,
+  list,
+  maybe,
+  optional,
+  revisionField,
+  struct,
+  text,
+  uint,
+  versioned,
+} from '../../../shared/lib/codec.ts';
+import type { Revision } from '../../../shared/lib/ids.ts';
+import { pack } from '../../../shared/lib/positional.ts';
+import { compareBytewise } from '../byte-order.ts';
+import type { Definition, DefinitionStatus } from '../definitions/definition.ts';
+import { DEFAULT_SCALE } from '../definitions/weights.ts';
+import { selectAll, type Selector } from '../selector.ts';
+
+export const definitionKey = (namespace: string, name: string): string => `f/${namespace}/${name}`;
+
+const metadata = convert(
+  list(struct('metadata pair', { key: text, value: text })),
+  (map: Selector['metadata']) =>
+    Array.from(map, ([key, value]) => ({ key, value })).toSorted((left, right) =>
+      compareBytewise(left.key, right.key),
+    ),
+  (pairs) => new Map(pairs.map(({ key, value }) => [key, value])),
+);
+
+/** Its namespace is not stored: `definitionCodec` fills it in. */
+const selectorCodec = convert(
+  struct('selector', {
+    services: list(text),
+    tags: list(text),
+    metadata,
+    zone: text,
+    region: text,
+    version: text,
+  }),
+  (selector: Selector) => selector,
+  (fields) => ({ ...selectAll(''), ...fields }),
+);
+
+export const definitionCodec = convert(
+  struct<Definition>('definition', {
+    namespace: text,
+    name: text,
+    selector: maybe(selectorCodec),
+    ports: list(struct('port', { name: text, port: uint, targetPort: uint, targetName: text })),
+    split: list(struct('subset', { selector: selectorCodec, percent: uint })),
+    failover: list(text),
+    minHealthy: uint,
+    callPolicy: optional(
+      struct('call policy', {
+        protocol: text,
+        timeoutMs: uint,
+        maxAttempts: uint,
+        ejectionFailures: uint,
+        ejectionMs: uint,
+      }),
+    ),
+  }),
+  (definition: Definition) => definition,
+  (definition) => {
+    const { namespace, selector, split } = definition;
+    return {
+      ...definition,
+      selector: selector && { ...selector, namespace },
+      split: split.map((subset) => ({ ...subset, selector: { ...subset.selector, namespace } })),
+    };
+  },
+);
+
+/** The encoding is canonical: equal definitions give equal bytes. */
+export const encodeDefinition = (definition: Definition): Uint8Array =>
+  pack(definitionCodec.encode(definition));
+
+export const definitionStatusCodec = struct<DefinitionStatus>('definition status', {
+  healthy: uint,
+  total: uint,
+  copies: uint,
+  activeFailover: list(text),
+  splitHealthy: list(uint),
+  incomplete: flag,
+  updatedAtMs: uint,
+  updatedBy: text,
+});
+
+export interface StoredDefinition
+  extends Pick<DefinitionStatus, 'incomplete' | 'updatedAtMs' | 'updatedBy'> {
+  readonly definition: Definition;
+  readonly version: number;
+  /** The `max_definition_members` setting in the last put or follow-up entry. */
+  readonly memberLimit: number;
+  /** The total weight of one percent of the split. */
+  readonly scale: number;
+  /** A tombstone: it has no rules, and stays until the service's records are restored. */
+  readonly isDeleted: boolean;
+}
+
+export const { store: storeDefinition, load: loadDefinition } = versioned<StoredDefinition>(
+  'definition',
+  {
+    definition: definitionCodec,
+    version: uint,
+    incomplete: flag,
+    updatedAtMs: uint,
+    updatedBy: text,
+    memberLimit: uint,
+    scale: added(uint, DEFAULT_SCALE),
+    isDeleted: added(flag, false),
+  },
+);
+
+/** A put that changed a definition, or a delete that removed one. */
+export interface DefinitionChange {
+  readonly sequence: number;
+  /**
+   * The journal's next position when this change was made, which orders it among the instance
+   * changes.
+   */
+  readonly position: number;
+  /** The registry's revision after the change. */
+  readonly revision: Revision;
+  /** Unix time on the leader's clock. */
+  readonly atMs: number;
+  readonly actor: string;
+  readonly from: string;
+  /** The new definition for a put, or the removed one for a delete. */
+  readonly definition: Definition;
+  readonly version: number;
+  readonly isDeleted: boolean;
+}
+
+/** Zero-padded, so that keys sort by sequence. */
+export const definitionChangeKey = (sequence: number): string =>
+  `h/definitions/${String(sequence).padStart(12, '0')}`;
+
+export const { store: storeChange, load: loadChange } = versioned<DefinitionChange>(
+  'definition change',
+  {
+    sequence: uint,
+    position: uint,
+    revision: revisionField,
+    atMs: uint,
+    actor: text,
+    from: text,
+    definition: definitionCodec,
+    version: uint,
+    isDeleted: flag,
+  },
+);

@@ -1,0 +1,126 @@
+// The definition of a replicated command, and the steps that commands share when they are applied.
+import { assert } from '../../../shared/lib/assert.ts';
+import type { Variant } from '../../../shared/lib/codec.ts';
+import type { Revision } from '../../../shared/lib/ids.ts';
+import type { Grant } from '../access/grant.ts';
+import { updateFlags } from '../agents/agent-flags.ts';
+import { setHealth } from '../health/apply-health.ts';
+import { FOLLOW_UP_LEVEL, JOURNAL_LEVEL } from '../command-level.ts';
+import type { ApplyResult, CommandHeader, RegisterItem, RegistryLimits } from '../command.ts';
+import type { ApplyOutcome } from '../contract.ts';
+import { followChanges } from '../definitions/follow-changes.ts';
+import * as legacy from '../definitions/legacy/follow-changes.ts';
+import { RecordWriter } from '../definitions/record-writer.ts';
+import { appendToJournal } from '../journal/journal.ts';
+import type { RegistryState } from '../registry-state.ts';
+import { changedNodes, followNodes } from '../agents/stored-nodes.ts';
+import type { Change, RevisionChanges } from '../types.ts';
+import { updateAddresses } from '../addresses/virtual-addresses.ts';
+
+export interface CommandSpec<Body> {
+  /** The format in the log, the peer protocol and the fingerprint. */
+  readonly codec: Variant<Body>;
+  /** The minimum command level (command-level.ts) for appending the command to the log. */
+  readonly level: (body: Body) => number;
+  /** Approximate encoded size, for batching peer frames. */
+  readonly sizeBytes: (body: Body) => number;
+  /** The memory that a pending write holds, beyond a few hundred bytes of overhead. Default: 0. */
+  readonly pendingBytes?: (body: Body) => number;
+  /**
+   * Whether the command is rejected during a disk shortage, because it grows the state or can wait.
+   * The other commands remove something, and are accepted as long as any space is left.
+   */
+  readonly needsDiskSpace: boolean;
+  /**
+   * Returns the rejection, or undefined if the grant permits the command. `internal`: the cluster
+   * itself issues the command, so it needs no grant.
+   */
+  readonly authorize:
+    | 'internal'
+    | ((state: RegistryState, grant: Grant, body: Body) => ApplyResult | undefined);
+  /** Whether the API layer authorizes this command by other means than a grant. Default: false. */
+  readonly needsNoGrant?: (body: Body) => boolean;
+  /**
+   * Returns the result if the command is rejected or changes nothing, and never writes. Without it,
+   * `apply` decides.
+   */
+  readonly dryRun?: (
+    state: RegistryState,
+    body: Body,
+    limits: RegistryLimits,
+  ) => ApplyResult | undefined;
+  /** Runs if neither `authorize` nor `dryRun` gave a result. `at` is the next revision. */
+  readonly apply: (
+    state: RegistryState,
+    header: CommandHeader,
+    body: Body,
+    at: Revision,
+  ) => ApplyOutcome;
+  /**
+   * Whether a retry under another grant gets the first result (retries.ts). Every command that can
+   * have a request id needs it. `service` is what `targetService` returned. Default: false.
+   */
+  readonly canSeeResult?: (grant: Grant, body: Body, service: string | undefined) => boolean;
+  /** The service of an existing instance that the command names only by id. */
+  readonly targetService?: (state: RegistryState, body: Body) => string | undefined;
+  /** Blanks the fields that the receiving node added, which are not part of the fingerprint. */
+  readonly asSent?: (body: Body) => Body;
+  /** The registrations in the command. Each counts as a heartbeat. */
+  readonly registrations?: (body: Body) => readonly RegisterItem[];
+}
+
+export function updated({ revision }: RegistryState, count: number): ApplyResult {
+  return { kind: 'updated', revision, count };
+}
+
+/** Commits a command's own changes together with those that nodes and definitions derive from them. */
+export function commitWrite(
+  state: RegistryState,
+  header: CommandHeader,
+  own: readonly Change[],
+  at: Revision,
+): RevisionChanges {
+  assert(own.length > 0, 'a write must produce a change');
+  let changes = withNodeChanges(state, header, own, at);
+  if (state.definitions.count > 0) {
+    const writer = new RecordWriter(state, at, header.actor, changes);
+    (state.level < FOLLOW_UP_LEVEL ? legacy.followChanges : followChanges)(state, writer);
+    changes = writer.changes;
+  }
+  const group: RevisionChanges =
+    changes.length === own.length
+      ? { revision: at, changes }
+      : { revision: at, changes, isDerived: true };
+  return commit(state, header, group);
+}
+
+function withNodeChanges(
+  state: RegistryState,
+  header: CommandHeader,
+  own: readonly Change[],
+  at: Revision,
+): readonly Change[] {
+  const owners = changedNodes(own);
+  if (owners.length === 0) return own;
+  const healths = followNodes(state, owners, header.unixTimeMs, at);
+  return own.concat(
+    Array.from(healths, ([before, health]) => setHealth(state, header, { before, health, at })),
+  );
+}
+
+/**
+ * Finishes a revision after its instance records are written: updates the virtual addresses and the
+ * journal, and advances the revision.
+ */
+export function commit(
+  state: RegistryState,
+  header: CommandHeader,
+  group: RevisionChanges,
+): RevisionChanges {
+  const { revision, changes } = group;
+  updateAddresses(state, changes, revision);
+  updateFlags(state, changes);
+  if (state.level >= JOURNAL_LEVEL) appendToJournal(state, header, changes, revision);
+  state.revision = revision;
+  return group;
+}

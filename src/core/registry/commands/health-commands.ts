@@ -1,0 +1,169 @@
+// The commands that change the health of instances: check results, missed TTLs, and the maintenance
+// flag and stored node of an agent.
+import { assert } from '../../../shared/lib/assert.ts';
+import {
+  type Codec,
+  convert,
+  list,
+  literal,
+  maybe,
+  optional,
+  struct,
+  text,
+} from '../../../shared/lib/codec.ts';
+import type { Revision } from '../../../shared/lib/ids.ts';
+import { deniedResult, denyChange, isHidden } from '../access/authorize.ts';
+import { allowsAllOf } from '../access/grant.ts';
+import { setAgentMaintenance as setAgentFlag, checkAgentMaintenance } from '../agents/agents.ts';
+import { setHealth } from '../health/apply-health.ts';
+import {
+  checkResultLayout,
+  checkStatusField,
+  refLayout,
+  removalTimeField,
+} from '../codec/health-codec.ts';
+import { AGENT_EXPIRY_LEVEL, REPORTED_CHECKS_LEVEL, STORED_NODES_LEVEL } from '../command-level.ts';
+import type {
+  CommandHeader,
+  FollowNode,
+  MarkMissedTtl,
+  RecordChecks,
+  ReportCheck,
+  SetAgentMaintenance,
+} from '../command.ts';
+import type { ApplyOutcome } from '../contract.ts';
+import { findRecord, isFenced, staleGeneration } from '../dry-run.ts';
+import {
+  applyCheckResult,
+  checkResultChanges,
+  findReportedCheck,
+  type HealthChanges,
+  missedTtlChanges,
+} from '../health/health.ts';
+import type { RegistryState } from '../registry-state.ts';
+import { followNodes } from '../agents/stored-nodes.ts';
+import { type CommandSpec, commitWrite, updated } from './command-spec.ts';
+
+function commitHealth(
+  state: RegistryState,
+  header: CommandHeader,
+  healths: HealthChanges,
+  at: Revision,
+): ApplyOutcome {
+  // The flag of an agent without instances notifies no watcher.
+  if (healths.size === 0) return { result: updated(state, 0), group: undefined };
+  const changes = Array.from(healths, ([before, health]) =>
+    setHealth(state, header, { before, health, at }),
+  );
+  const group = commitWrite(state, header, changes, at);
+  return { result: updated(state, changes.length), group };
+}
+
+/** What the leader's batches of health changes have in common. */
+const healthBatch = <Body extends RecordChecks | MarkMissedTtl>(
+  changesOf: (state: RegistryState, body: Body) => HealthChanges,
+): Omit<CommandSpec<Body>, 'codec' | 'level'> => ({
+  sizeBytes: ({ items }) => items.length * 512,
+  needsDiskSpace: false,
+  authorize: 'internal',
+  dryRun: (state, body) => (changesOf(state, body).size > 0 ? undefined : updated(state, 0)),
+  apply: (state, header, body, at) => commitHealth(state, header, changesOf(state, body), at),
+});
+
+const checkResult = struct('check result', { ...refLayout, check: text, ...checkResultLayout });
+
+export const recordChecks: CommandSpec<RecordChecks> = {
+  ...healthBatch<RecordChecks>(checkResultChanges),
+  codec: [6, { items: list(checkResult) }],
+  level: ({ items }) => (items.some((one) => one.status === 'warning') ? REPORTED_CHECKS_LEVEL : 3),
+};
+
+export const markMissedTtl: CommandSpec<MarkMissedTtl> = {
+  ...healthBatch<MarkMissedTtl>(missedTtlChanges),
+  codec: [7, { items: list(struct('missed TTL', { ...refLayout, removeAtMs: removalTimeField })) }],
+  level: () => 3,
+};
+
+export const reportCheck: CommandSpec<ReportCheck> = {
+  codec: [
+    14,
+    {
+      ...refLayout,
+      check: text,
+      status: checkStatusField,
+      output: text,
+      updatesOutput: optional(literal(true)),
+    },
+  ],
+  level: ({ updatesOutput }) => (updatesOutput ? STORED_NODES_LEVEL : REPORTED_CHECKS_LEVEL),
+  sizeBytes: () => 1024,
+  needsDiskSpace: false,
+  authorize(state, grant, { namespace, instanceId }) {
+    const record = findRecord(state, namespace, instanceId);
+    return (
+      denyChange(state, grant, 'register', namespace, record) ??
+      (isHidden(grant, record) ? { kind: 'notFound', revision: state.revision } : undefined)
+    );
+  },
+  dryRun(state, body) {
+    const record = findRecord(state, body.namespace, body.instanceId);
+    if (record && isFenced(record, body.generation)) return staleGeneration(state, record);
+    const check = record && findReportedCheck(record, body.check);
+    if (check === undefined) return { kind: 'notFound', revision: state.revision };
+    const same =
+      check.result?.status === body.status &&
+      (!body.updatesOutput || check.result.output === body.output);
+    return same ? { kind: 'statusSet', revision: state.revision } : undefined;
+  },
+  apply(state, header, { namespace, instanceId, check, status, output }, at) {
+    const before = findRecord(state, namespace, instanceId);
+    assert(before?.health !== undefined, 'the check to report must exist');
+    const { unixTimeMs } = header;
+    const result = { status, output, sinceMs: unixTimeMs, checkedAtMs: unixTimeMs, nodeId: '' };
+    const health = applyCheckResult(before.health, check, result, state.registryTimeMs);
+    const { group } = commitHealth(state, header, new Map([[before, health]]), at);
+    return { result: { kind: 'statusSet', revision: at }, group };
+  },
+};
+
+/** One position holds the reason, nil to end maintenance mode, or true for `keepsFlag`. */
+const change: Codec<Pick<SetAgentMaintenance, 'reason' | 'keepsFlag'>> = {
+  encode: ({ reason, keepsFlag }) => keepsFlag ?? reason ?? null,
+  decode: (wire, what) =>
+    wire === true
+      ? { reason: undefined, keepsFlag: true }
+      : { reason: maybe(text).decode(wire, what) },
+};
+
+const agentFields = convert(
+  struct('setAgentMaintenance', { namespace: text, agent: text, change }),
+  (body: Omit<SetAgentMaintenance, 'kind'>) => ({ ...body, change: body }),
+  (fields) => ({ namespace: fields.namespace, agent: fields.agent, ...fields.change }),
+);
+
+export const setAgentMaintenance: CommandSpec<SetAgentMaintenance> = {
+  codec: [15, agentFields],
+  level: ({ keepsFlag }) => (keepsFlag ? AGENT_EXPIRY_LEVEL : REPORTED_CHECKS_LEVEL),
+  sizeBytes: () => 1024,
+  needsDiskSpace: true,
+  authorize(state, grant, { namespace, reason }) {
+    // An agent may own instances of any service, now or later.
+    const scope = { namespace, service: '*' };
+    const mayEnd = state.level >= AGENT_EXPIRY_LEVEL && allowsAllOf(grant, 'operate', scope);
+    if (allowsAllOf(grant, 'register', scope) || (mayEnd && reason === undefined)) return undefined;
+    return deniedResult(state, 'register', `${namespace}/*`);
+  },
+  dryRun: checkAgentMaintenance,
+  apply: (state, header, body, at) =>
+    commitHealth(state, header, setAgentFlag(state, body, header.unixTimeMs), at),
+};
+
+export const followNode: CommandSpec<FollowNode> = {
+  codec: [17, { namespace: text, agent: text }],
+  level: () => STORED_NODES_LEVEL,
+  sizeBytes: () => 512,
+  needsDiskSpace: false,
+  authorize: 'internal',
+  apply: (state, header, body, at) =>
+    commitHealth(state, header, followNodes(state, [body], header.unixTimeMs, at), at),
+};

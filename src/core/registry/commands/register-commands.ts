@@ -1,0 +1,294 @@
+// The commands that register instances.
+import { assert } from '../../../shared/lib/assert.ts';
+import { type Codec, list, literal, optional, revisionField } from '../../../shared/lib/codec.ts';
+import type { Revision } from '../../../shared/lib/ids.ts';
+import {
+  asBytes,
+  asFields,
+  asList,
+  asText,
+  asUint,
+  MalformedArrayError,
+} from '../../../shared/lib/positional.ts';
+import { deniedResult, firstDefined } from '../access/authorize.ts';
+import { allows, type Grant } from '../access/grant.ts';
+import { canSee } from '../access/view.ts';
+import { setHealth } from '../health/apply-health.ts';
+import { findInstance, type InstanceEntry } from '../catalog.ts';
+import { LIFECYCLE_NUMBER, lifecycleFromNumber } from '../codec/lifecycle.ts';
+import { FIRST_LEVEL, NEWEST_LEVEL, REPORTED_CHECKS_LEVEL } from '../command-level.ts';
+import type {
+  ApplyResult,
+  CommandHeader,
+  Register,
+  RegisterBatch,
+  RegisterItem,
+  RegistryLimits,
+  Replaced,
+} from '../command.ts';
+import type { ApplyOutcome } from '../contract.ts';
+import { findRecord, isUnchanged, staleGeneration } from '../dry-run.ts';
+import { afterHeartbeat, hasMissedTtl } from '../health/health.ts';
+import { findReplaced, holderOf } from '../holder.ts';
+import { inheritsMaintenance } from '../health/maintenance.ts';
+import { dropOverride, hasRetainedMaintenance } from '../health/overrides.ts';
+import { healthOfRegistration } from '../health/registered-health.ts';
+import { putRecord, type RegistryState } from '../registry-state.ts';
+import { deriveStatus } from '../health/status.ts';
+import type { Change } from '../types.ts';
+import { type CommandSpec, commitWrite } from './command-spec.ts';
+
+/** From this command level on, a registration result lists the instances that it replaced. */
+const REPORT_REPLACED_LEVEL = 2;
+
+/**
+ * The number of replaced instances that one result lists. It is small because the deduplication
+ * table retains up to 250,000 results.
+ */
+const MAX_REPLACED_REPORTED = 20;
+
+/** Hand-written, because it runs three times for each registration. The decoded body is a view. */
+const itemCodec: Codec<RegisterItem> = { encode: itemToArray, decode: itemFromArray };
+
+export const register: CommandSpec<Register> = {
+  codec: [1, { item: itemCodec, ifGeneration: revisionField, ifAbsent: optional(literal(true)) }],
+  level: ({ item, ifAbsent }) => Math.max(levelOfItem(item), ifAbsent ? 2 : FIRST_LEVEL),
+  sizeBytes: ({ item }) => 256 + item.body.length,
+  pendingBytes: ({ item }) => item.body.length,
+  needsDiskSpace: true,
+  authorize: (state, grant, { item }) => denyRegister(state, grant, item),
+  dryRun: checkRegister,
+  apply: (state, header, { item }, at) => registerAll(state, header, [item], at),
+  canSeeResult: ({ view }, { item }) => canSee(view, item.namespace, item.serviceName),
+  registrations: ({ item }) => [item],
+};
+
+export const registerBatch: CommandSpec<RegisterBatch> = {
+  codec: [2, { items: list(itemCodec) }],
+  level: ({ items }) => items.reduce((max, item) => Math.max(max, levelOfItem(item)), FIRST_LEVEL),
+  sizeBytes: ({ items }) => items.reduce((sum, item) => sum + 256 + item.body.length, 0),
+  pendingBytes: ({ items }) => items.reduce((sum, item) => sum + item.body.length, 0),
+  needsDiskSpace: true,
+  authorize: (state, grant, { items }) =>
+    firstDefined(items, (item) => denyRegister(state, grant, item)),
+  dryRun: checkBatch,
+  apply: (state, header, { items }, at) => registerAll(state, header, items, at),
+  canSeeResult: ({ view }, { items }) =>
+    items.every((item) => canSee(view, item.namespace, item.serviceName)),
+  registrations: ({ items }) => items,
+};
+
+function itemToArray(item: RegisterItem): readonly unknown[] {
+  const { namespace, serviceName, instanceId, ttlMs, body, checks, level } = item;
+  const fields = [
+    namespace,
+    serviceName,
+    instanceId,
+    LIFECYCLE_NUMBER[item.lifecycle],
+    ttlMs,
+    body,
+  ];
+  // Level 9 is encoded as `true`.
+  if (level !== undefined) return [...fields, checks ?? [], level === 9 || level];
+  return checks === undefined ? fields : [...fields, checks];
+}
+
+function itemFromArray(array: unknown): RegisterItem {
+  const fields = asFields(array, 6, 'register item', 8);
+  const item = {
+    namespace: asText(fields[0], 'namespace'),
+    serviceName: asText(fields[1], 'service name'),
+    instanceId: asText(fields[2], 'instance id'),
+    lifecycle: lifecycleFromNumber(fields[3]),
+    ttlMs: asUint(fields[4], 'ttl'),
+    body: asBytes(fields[5], 'instance body'),
+  };
+  if (fields.length === 6) return item;
+  const checks = asList(fields[6], 'check names');
+  const level = fields[7];
+  const isNumbered =
+    typeof level === 'number' && level >= REPORTED_CHECKS_LEVEL && level <= NEWEST_LEVEL;
+  if (checks.length === 0 && isNumbered) return { level, ...item };
+  if (checks.length === 0) throw new MalformedArrayError('check names: must not be empty');
+  const checked = { checks: checks.map((name) => asText(name, 'check name')), ...item };
+  if (fields.length === 7) return checked;
+  if (level === true || isNumbered) return { level: level === true ? 9 : level, ...checked };
+  throw new MalformedArrayError('register item: unknown level');
+}
+
+function levelOfItem({ checks, level }: RegisterItem): number {
+  return level ?? (checks === undefined ? FIRST_LEVEL : 3);
+}
+
+function denyRegister(
+  state: RegistryState,
+  grant: Grant,
+  { namespace, serviceName, instanceId }: RegisterItem,
+): ApplyResult | undefined {
+  const resource = `${namespace}/${serviceName}`;
+  if (!allows(grant, 'register', namespace, serviceName))
+    return deniedResult(state, 'register', resource);
+  // Reusing an id removes the existing instance from its service, so the grant must cover that
+  // service too.
+  const existing = findRecord(state, namespace, instanceId);
+  if (existing === undefined || allows(grant, 'register', namespace, existing.serviceName)) {
+    return undefined;
+  }
+  const isVisible = canSee(grant.view, namespace, existing.serviceName);
+  const subject = isVisible
+    ? `${namespace}/${existing.serviceName}, which has this`
+    : `${resource} under this`;
+  return deniedResult(state, 'register', `${subject} instance_id`);
+}
+
+function checkRegister(
+  state: RegistryState,
+  body: Register,
+  limits: RegistryLimits,
+): ApplyResult | undefined {
+  const { item, ifGeneration } = body;
+  const record = findRecord(state, item.namespace, item.instanceId);
+  if (ifGeneration !== 0 && record?.generation !== ifGeneration) {
+    return staleGeneration(state, record);
+  }
+  if (record !== undefined && isUnchanged(record, item)) {
+    if (hasMissedTtl(record)) return undefined;
+    return { kind: 'registered', revision: state.revision, generations: [record.generation] };
+  }
+  if (body.ifAbsent === true && record !== undefined) {
+    return { kind: 'taken', revision: state.revision, holder: holderOf(record) };
+  }
+  return checkCapacity(state, record === undefined ? 1 : 0, limits);
+}
+
+function checkBatch(
+  state: RegistryState,
+  body: RegisterBatch,
+  limits: RegistryLimits,
+): ApplyResult | undefined {
+  const hasCapacity = state.catalog.instanceCount + body.items.length <= limits.maxInstances;
+  const generations: Revision[] = [];
+  let added = 0;
+  for (const item of body.items) {
+    const record = findRecord(state, item.namespace, item.instanceId);
+    if (record !== undefined && isUnchanged(record, item) && !hasMissedTtl(record)) {
+      generations.push(record.generation);
+      continue;
+    }
+    // The batch is not a no-op. Keep counting new instances only if it could exceed the limit.
+    if (hasCapacity) return undefined;
+    if (record === undefined) added += 1;
+  }
+  if (generations.length === body.items.length) {
+    return { kind: 'registered', revision: state.revision, generations };
+  }
+  return checkCapacity(state, added, limits);
+}
+
+function checkCapacity(
+  state: RegistryState,
+  added: number,
+  { maxInstances: limit }: RegistryLimits,
+): ApplyResult | undefined {
+  if (added === 0 || state.catalog.instanceCount + added <= limit) return undefined;
+  return { kind: 'tooManyInstances', revision: state.revision, limit };
+}
+
+function registerAll(
+  state: RegistryState,
+  header: CommandHeader,
+  items: readonly RegisterItem[],
+  at: Revision,
+): ApplyOutcome {
+  const changes: Change[] = [];
+  for (const item of items) {
+    const change = registerOrHeartbeat(state, header, item, at);
+    if (change !== undefined) changes.push(change);
+  }
+  // The watch ring keeps the array, and a copy has no spare capacity.
+  const group = commitWrite(state, header, changes.slice(), at);
+  // Unchanged items keep their earlier generation.
+  const areAllNew = changes.length === items.length && changes.every(isRegistration);
+  const generations = items.map((item) => (areAllNew ? at : generationOf(state, item)));
+  const replaced = reportReplaced(state, changes);
+  return { result: { kind: 'registered', revision: at, generations, ...replaced }, group };
+}
+
+/**
+ * An unchanged registration counts as a heartbeat. It causes a change only if the instance had
+ * missed its TTL.
+ */
+function registerOrHeartbeat(
+  state: RegistryState,
+  header: CommandHeader,
+  item: RegisterItem,
+  at: Revision,
+): Change | undefined {
+  const entry = findInstance(state.catalog, item.namespace, item.instanceId);
+  if (entry === undefined || !isUnchanged(entry.record, item)) {
+    return createRegistration(state, header, { item, entry }, at);
+  }
+  const before = entry.record;
+  if (!hasMissedTtl(before)) return undefined;
+  return setHealth(state, header, { before, health: afterHeartbeat(before.health), at });
+}
+
+/**
+ * Creates a registration with the command's revision as its generation. It inherits the maintenance
+ * mode of the previous registration, even if that registration was removed.
+ */
+function createRegistration(
+  state: RegistryState,
+  header: CommandHeader,
+  { item, entry }: { readonly item: RegisterItem; readonly entry: InstanceEntry | undefined },
+  at: Revision,
+): Change {
+  const before = entry?.record;
+  const namespace = state.catalog.namespaces.get(item.namespace);
+  const hadMaintenance =
+    before?.maintenance ?? hasRetainedMaintenance(state, item.namespace, item.instanceId);
+  const isInherited = before === undefined && !hadMaintenance && inheritsMaintenance(state, item);
+  const maintenance = hadMaintenance || isInherited;
+  dropOverride(state, item.namespace, item.instanceId);
+  const { lifecycle } = item;
+  const health = healthOfRegistration(state, before, item, header.unixTimeMs);
+  const record = {
+    // Reuse the catalogue's strings, so that each record does not retain its own copy.
+    namespace: namespace?.name ?? item.namespace,
+    serviceName: namespace?.services.get(item.serviceName)?.name ?? item.serviceName,
+    instanceId: before?.instanceId ?? item.instanceId,
+    lifecycle,
+    maintenance,
+    health,
+    status: deriveStatus(lifecycle, maintenance, health),
+    ttlMs: item.ttlMs,
+    generation: at,
+    revision: at,
+    registeredAtMs: header.unixTimeMs,
+    lastHeartbeatMs: header.unixTimeMs,
+  };
+  const reason = isInherited ? 'maintenance_inherited' : '';
+  return putRecord(state, entry, record, { body: item.body }, { reason, actor: header.actor });
+}
+
+const isRegistration = ({ after }: Change): boolean =>
+  after !== undefined && after.generation === after.revision;
+
+/** Reports the instances whose ids the registration took over. */
+function reportReplaced(
+  state: RegistryState,
+  changes: readonly Change[],
+): { readonly replaced?: Replaced } {
+  if (state.level < REPORT_REPLACED_LEVEL) return {};
+  const replaced = findReplaced(changes);
+  if (replaced.length === 0) return {};
+  return {
+    replaced: { count: replaced.length, reported: replaced.slice(0, MAX_REPLACED_REPORTED) },
+  };
+}
+
+function generationOf(state: RegistryState, item: RegisterItem): Revision {
+  const record = findRecord(state, item.namespace, item.instanceId);
+  assert(record !== undefined, 'a registered instance is in the catalogue');
+  return record.generation;
+}

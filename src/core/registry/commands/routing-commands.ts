@@ -1,0 +1,113 @@
+// The commands for service definitions and virtual addresses.
+import {
+  flag,
+  inline,
+  list,
+  literal,
+  maybe,
+  struct,
+  optional,
+  refine,
+  revisionField,
+  text,
+  uint,
+} from '../../../shared/lib/codec.ts';
+import { revision } from '../../../shared/lib/ids.ts';
+import { denyDefinition } from '../access/authorize.ts';
+import { canSee } from '../access/view.ts';
+import { definitionCodec, encodeDefinition } from '../codec/definition-codec.ts';
+import { rangeLayout } from '../codec/record-codec.ts';
+import { CALL_POLICY_LEVEL, DEFINITIONS_LEVEL, FOLLOW_UP_LEVEL } from '../command-level.ts';
+import type { Allocate, DeleteDefinition, PutDefinition, ResolveDefinitions } from '../command.ts';
+import { applyDefinition, type DefinitionCommand } from '../definitions/apply-definition.ts';
+import { findDefined } from '../definitions/defined-services.ts';
+import { applyFollowUp } from '../definitions/follow-up.ts';
+import { RecordWriter } from '../definitions/record-writer.ts';
+import { allocate, needsAllocationCommand } from '../addresses/virtual-addresses.ts';
+import { type CommandSpec, commit, updated } from './command-spec.ts';
+
+/** Approximate encoded size of the command. */
+const putBytes = ({ definition, scan }: PutDefinition): number =>
+  scan.instanceIds.reduce((sum, id) => sum + id.length + 2, encodeDefinition(definition).length);
+
+const apply: CommandSpec<DefinitionCommand>['apply'] = (state, header, body, at) => {
+  const { result, changes } = applyDefinition(state, header, body, at);
+  if (changes.length === 0) return { result, group: undefined };
+  return { result, group: commit(state, header, { revision: at, changes, isDerived: true }) };
+};
+
+const scanLayout = { revision: revisionField, instanceIds: list(text) };
+const scan = inline('scan', scanLayout);
+
+export const putDefinition: CommandSpec<PutDefinition> = {
+  codec: [
+    12,
+    { definition: definitionCodec, ifVersion: uint, ifAbsent: flag, scan, memberLimit: uint },
+  ],
+  level: ({ definition }) => (definition.callPolicy ? CALL_POLICY_LEVEL : DEFINITIONS_LEVEL),
+  sizeBytes: putBytes,
+  pendingBytes: putBytes,
+  needsDiskSpace: true,
+  authorize: (state, grant, { definition }) => denyDefinition(state, grant, definition, definition),
+  apply,
+  canSeeResult: ({ view }, { definition }) => canSee(view, definition.namespace, definition.name),
+  asSent: (body) => ({ ...body, scan: { revision: revision(0), instanceIds: [] }, memberLimit: 0 }),
+};
+
+const ifVersion = optional(refine(uint, (version) => version > 0, 'must be omitted if 0'));
+
+export const deleteDefinition: CommandSpec<DeleteDefinition> = {
+  codec: [13, { namespace: text, name: text, ifVersion, withCallPolicy: optional(literal(true)) }],
+  level: ({ withCallPolicy }) => (withCallPolicy ? CALL_POLICY_LEVEL : DEFINITIONS_LEVEL),
+  sizeBytes: () => 256,
+  needsDiskSpace: false,
+  authorize(state, grant, body) {
+    const service = findDefined(state.definitions, body.namespace, body.name);
+    return denyDefinition(state, grant, body, service?.stored.definition);
+  },
+  apply,
+  canSeeResult: ({ view }, { namespace, name }) => canSee(view, namespace, name),
+};
+
+const services = list(
+  struct('service', {
+    namespace: text,
+    name: text,
+    version: uint,
+    scan: maybe(struct('scan', scanLayout)),
+  }),
+);
+
+export const resolveDefinitions: CommandSpec<ResolveDefinitions> = {
+  codec: [16, { memberLimit: uint, services }],
+  level: () => FOLLOW_UP_LEVEL,
+  sizeBytes: (body) =>
+    body.services.reduce((sum, one) => sum + 128 * (1 + (one.scan?.instanceIds.length ?? 0)), 0),
+  needsDiskSpace: false,
+  authorize: 'internal',
+  apply(state, header, body, at) {
+    const writer = new RecordWriter(state, at, header.actor, []);
+    applyFollowUp(state, writer, body);
+    const { changes } = writer;
+    const group =
+      changes.length === 0
+        ? undefined
+        : commit(state, header, { revision: at, changes, isDerived: true });
+    return { result: updated(state, changes.length), group };
+  },
+};
+
+export const allocateVirtualAddresses: CommandSpec<Allocate> = {
+  codec: [8, { range: inline('range', rangeLayout) }],
+  level: () => 4,
+  sizeBytes: () => 256,
+  needsDiskSpace: false,
+  authorize: 'internal',
+  dryRun: (state, { range }) =>
+    needsAllocationCommand(state, range, state.registryTimeMs) ? undefined : updated(state, 0),
+  // Address allocation is not reported to watchers.
+  apply: (state, _, { range }) => ({
+    result: updated(state, allocate(state, range)),
+    group: undefined,
+  }),
+};

@@ -1,0 +1,173 @@
+// Applies, previews and rejects the commands that put and delete service definitions.
+import type { Revision } from '../../../shared/lib/ids.ts';
+import { sameBytes } from '../codec/body-scan.ts';
+import { encodeDefinition, type StoredDefinition } from '../codec/definition-codec.ts';
+import { FOLLOW_UP_LEVEL, UNIQUE_VERSIONS_LEVEL } from '../command-level.ts';
+import type { ApplyResult, CommandHeader, DeleteDefinition, PutDefinition } from '../command.ts';
+import { nextPosition } from '../journal/journal.ts';
+import type { RegistryState } from '../registry-state.ts';
+import type { Change } from '../types.ts';
+import {
+  dependentsOf,
+  findDefined,
+  findStored,
+  maxDefinitions,
+  saveDefinition,
+} from './defined-services.ts';
+import { highestVersion, logChange } from './definition-log.ts';
+import { currentStatus, previewStatus } from './definition-status.ts';
+import {
+  type Scan,
+  type Definition,
+  type DefinitionStatus,
+  withEffectivePolicy,
+  withoutRules,
+} from './definition.ts';
+import * as legacy from './legacy/put.ts';
+import { DEFINITION_CHANGED, RecordWriter } from './record-writer.ts';
+import { Resolver } from './resolver.ts';
+import { DEFAULT_SCALE } from './weights.ts';
+
+export type DefinitionCommand = PutDefinition | DeleteDefinition;
+type Author = Pick<CommandHeader, 'actor' | 'unixTimeMs'>;
+type Rejection = Extract<ApplyResult, { readonly kind: 'definitionRejected' }>['why'];
+
+/** Returns the definition to store. */
+function checkPut(
+  state: RegistryState,
+  body: Omit<PutDefinition, 'kind' | 'scan'>,
+  author: Author,
+): StoredDefinition | Rejection {
+  const { definitions, level } = state;
+  const { ifVersion, memberLimit } = body;
+  const existing = findStored(definitions, body.definition.namespace, body.definition.name);
+  const definition = withEffectivePolicy(body.definition, existing?.definition);
+  const version = existing?.version ?? 0;
+  if (ifVersion !== 0 && ifVersion !== version) return 'version';
+  if (body.ifAbsent && existing !== undefined) return 'exists';
+  if (existing === undefined && definitions.count >= maxDefinitions(level)) return 'definitions';
+  if (existing !== undefined && isSame(existing.definition, definition))
+    return { ...existing, incomplete: false, memberLimit };
+  const previous =
+    existing === undefined && level >= UNIQUE_VERSIONS_LEVEL
+      ? highestVersion(definitions.log, definition.namespace, definition.name)
+      : version;
+  return {
+    definition,
+    version: previous + 1,
+    updatedAtMs: author.unixTimeMs,
+    updatedBy: author.actor,
+    incomplete: false,
+    memberLimit,
+    scale: existing?.scale ?? DEFAULT_SCALE,
+    isDeleted: false,
+  };
+}
+
+/** Returns a tombstone, which stays until the service has no copies and no derived weights. */
+function checkDelete(
+  state: RegistryState,
+  body: DeleteDefinition,
+  author: Author,
+): StoredDefinition | Rejection {
+  const existing = findStored(state.definitions, body.namespace, body.name);
+  const version = existing?.version ?? 0;
+  if ((body.ifVersion ?? version) !== version) return 'version';
+  // A client that does not know call policies deletes a definition when it removes the last rule.
+  if (existing?.definition.callPolicy && body.ifVersion !== undefined && !body.withCallPolicy) {
+    const put = { definition: withoutRules(body), ifVersion: version, ifAbsent: false };
+    return checkPut(state, { ...put, memberLimit: existing.memberLimit }, author);
+  }
+  return {
+    definition: withoutRules(body),
+    version,
+    updatedAtMs: 0,
+    updatedBy: '',
+    incomplete: false,
+    memberLimit: 0,
+    scale: DEFAULT_SCALE,
+    isDeleted: true,
+  };
+}
+
+function isSame(one: Definition, other: Definition): boolean {
+  const bytes = encodeDefinition(one);
+  return sameBytes(bytes, 0, bytes.length, encodeDefinition(other));
+}
+
+const rejected = (
+  { revision }: RegistryState,
+  why: Rejection,
+  existing?: StoredDefinition,
+): ApplyResult => ({ kind: 'definitionRejected', revision, why, version: existing?.version ?? 0 });
+
+/** The result that a put would have once it is complete. */
+export function previewPut(state: RegistryState, body: PutDefinition, author: Author): ApplyResult {
+  const existing = findStored(state.definitions, body.definition.namespace, body.definition.name);
+  const stored = checkPut(state, body, author);
+  if (typeof stored === 'string') return rejected(state, stored, existing);
+  const preview = state.level < FOLLOW_UP_LEVEL ? legacy.previewStatus : previewStatus;
+  const status = preview(state, stored, body.scan);
+  if (typeof status === 'string') return rejected(state, status, existing);
+  return { kind: 'definitionWritten', revision: state.revision, version: stored.version, status };
+}
+
+/** Returns the result and the changed instances. The revision is `at` only if there are any. */
+export function applyDefinition(
+  state: RegistryState,
+  header: CommandHeader,
+  body: DefinitionCommand,
+  at: Revision,
+): { readonly result: ApplyResult; readonly changes: readonly Change[] } {
+  const writer = new RecordWriter(state, at, header.actor, []);
+  const { changes } = writer;
+  const isPut = body.kind === 'putDefinition';
+  const { namespace, name } = isPut ? body.definition : body;
+  const existing = findStored(state.definitions, namespace, name);
+  const stored = isPut ? checkPut(state, body, header) : checkDelete(state, body, header);
+  if (typeof stored === 'string') return { result: rejected(state, stored, existing), changes };
+  const resolve = state.level < FOLLOW_UP_LEVEL ? legacy.resolveWrite : resolveWrite;
+  const status = resolve(
+    state,
+    writer,
+    stored,
+    isPut ? body.scan : { revision: at, instanceIds: [] },
+  );
+  if (typeof status === 'string') return { result: rejected(state, status, existing), changes };
+  // The virtual ports may have changed.
+  state.addresses.changes += 1;
+  const revision = changes.length > 0 ? at : state.revision;
+  const { version, isDeleted } = stored;
+  const definition = (isDeleted ? existing : stored)?.definition;
+  if (definition !== undefined && (isDeleted || version !== existing?.version)) {
+    const { actor, from, unixTimeMs: atMs } = header;
+    const position = nextPosition(state.journal);
+    const change = { position, revision, atMs, actor, from, definition, version, isDeleted };
+    logChange(state.definitions.log, state.tracker, change);
+  }
+  return { result: { kind: 'definitionWritten', revision, version, status }, changes };
+}
+
+/** The status is incomplete while work remains, which makes the API wait for it. */
+function resolveWrite(
+  state: RegistryState,
+  writer: RecordWriter,
+  stored: StoredDefinition,
+  scan: Scan,
+): DefinitionStatus {
+  const { namespace, name } = stored.definition;
+  if (stored.isDeleted && findDefined(state.definitions, namespace, name) === undefined)
+    return currentStatus(state, namespace, name);
+  const written = saveDefinition(state, stored);
+  state.definitions.queue.expedite(written);
+  const isDeferred = new Resolver(state, writer).run([
+    { service: written, reason: DEFINITION_CHANGED, scan },
+    // A split decides which of the service's instances other services fail over to.
+    ...dependentsOf(state.definitions, namespace, name).map((service) => ({
+      service,
+      reason: 'split',
+    })),
+  ]);
+  const status = currentStatus(state, namespace, name);
+  return isDeferred ? { ...status, incomplete: true } : status;
+}

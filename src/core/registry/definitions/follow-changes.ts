@@ -1,0 +1,242 @@
+// Updates the defined services after a command has changed registered instances. The records of the
+// changed instances come first, at a constant cost each. The resolver then does what the budget allows.
+import { defined } from '../../../shared/lib/assert.ts';
+import {
+  copiesOf,
+  entriesOf,
+  findInstance,
+  findService,
+  type InstanceEntry,
+  recordCost,
+} from '../catalog.ts';
+import type { RegistryState } from '../registry-state.ts';
+import { ownStatus, recordCondition } from '../health/status.ts';
+import type { Change, InstanceRecord } from '../types.ts';
+import {
+  byKey,
+  type DefinedNamespace,
+  type DefinedService,
+  findDefined,
+  freeCapacity,
+  indexesOf,
+  saveDefinition,
+} from './defined-services.ts';
+import { type Definition, selects, sharesOf, subsetOf } from './definition.ts';
+import {
+  isListedAs,
+  isServing,
+  type Listing,
+  listingOf,
+  type Member,
+  memberOf,
+  newMember,
+  subsetName,
+  unweightedListing,
+} from './members.ts';
+import { NO_LONGER_MATCHES, type RecordWriter } from './record-writer.ts';
+import { listedHealthy, Resolver } from './resolver.ts';
+import { lacksCopy } from './selection.ts';
+import { Exclusions } from './selector-index.ts';
+
+/**
+ * The cost of the copies that follow their originals in the revision of a batch. It does not apply
+ * to removals, or to the existing copies of the first instance. Changing it requires a new command
+ * level.
+ */
+const COPY_BUDGET = 1000;
+
+interface Update {
+  readonly state: RegistryState;
+  readonly writer: RecordWriter;
+  /** The services to resolve, and whether the command has changed a healthy instance of theirs. */
+  readonly affected: Map<DefinedService, boolean>;
+  /** The services that will scan for their matches anyway. */
+  readonly scanning: Exclusions<DefinedService>;
+  budget: number;
+}
+
+/** Adds the changes that follow from those that the writer already has. */
+export function followChanges(state: RegistryState, writer: RecordWriter): void {
+  const affected = new Map<DefinedService, boolean>();
+  const scanning = new Exclusions<DefinedService>(
+    (one) => one.stored.incomplete && affected.get(one) === true && listedHealthy(state, one) > 0,
+  );
+  const update: Update = { state, writer, affected, scanning, budget: COPY_BUDGET };
+  const outdated = new Set<DefinedNamespace>();
+  const dependents = new Set<readonly DefinedService[]>();
+  for (const change of writer.changes.slice()) {
+    const record = change.after ?? change.before;
+    const namespace = record && state.definitions.namespaces.get(record.namespace);
+    if (record === undefined || namespace === undefined) continue;
+    if (update.budget > 0 || change.after === undefined)
+      updateCopies(update, namespace, record, change);
+    else if (copiesOf(state.catalog, record.namespace, record.instanceId).size > 0)
+      outdated.add(namespace);
+    if (change.after !== undefined) publish(update, namespace, record, change);
+    for (const one of [change.before, change.after]) {
+      const own = one && namespace.services.get(one.serviceName);
+      if (own !== undefined) affect(update, own, change.before);
+      const services = one && indexesOf(namespace).dependents.get(one.serviceName);
+      if (services !== undefined) dependents.add(services);
+    }
+  }
+  resolveAffected(update, [...dependents].flat(), [...outdated]);
+}
+
+function resolveAffected(
+  update: Update,
+  dependents: readonly DefinedService[],
+  outdated: readonly DefinedNamespace[],
+): void {
+  const { state, writer, affected } = update;
+  for (const service of dependents) {
+    if (mayFailOver(state, service.stored.definition)) affect(update, service, undefined);
+  }
+  // Visiting each outdated copy could take far longer than visiting each service.
+  for (const service of outdated.flatMap(({ services }) => [...services.values()])) {
+    const { namespace, name } = service.stored.definition;
+    if (findService(state.catalog, namespace, name)?.copies) affect(update, service, undefined);
+  }
+  if (affected.size === 0) return;
+  const services = [...affected.keys()].toSorted(byKey);
+  new Resolver(state, writer).run(
+    services.map((service) => ({
+      service,
+      reason: 'split',
+      hasHealthyChange: affected.get(service) === true,
+    })),
+  );
+}
+
+function affect(
+  { affected }: Update,
+  service: DefinedService,
+  record: InstanceRecord | undefined,
+): void {
+  affected.set(service, record?.status === 'healthy' || affected.get(service) === true);
+}
+
+/** A quick test of the first instances, because thousands of services may have the same source. */
+function mayFailOver(state: RegistryState, definition: Definition): boolean {
+  const { namespace, name, minHealthy } = definition;
+  const shares = sharesOf(definition);
+  let serving = 0;
+  for (const entry of entriesOf(findService(state.catalog, namespace, name), ['healthy'])) {
+    const member = memberOf(state, definition, entry);
+    if (member.role === 'failover' || !member.hasPort || !isServing(member, shares)) break;
+    if (++serving === minHealthy) return false;
+  }
+  return true;
+}
+
+function updateCopies(
+  update: Update,
+  { services }: DefinedNamespace,
+  record: InstanceRecord,
+  { after, reason }: Change,
+): void {
+  const { state, writer } = update;
+  const copies = copiesOf(state.catalog, record.namespace, record.instanceId);
+  for (const copy of [...copies].toSorted(byService)) {
+    const service = defined(services.get(copy.record.serviceName), 'a copy has a definition');
+    affect(update, service, copy.record);
+    update.budget -= recordCost(record);
+    if (after === undefined) writer.remove(copy.record, reason);
+    else updateCopy(update, copy, memberOf(state, service.stored.definition, copy), reason);
+  }
+}
+
+const byService = (one: InstanceEntry, other: InstanceEntry): number =>
+  one.record.serviceName < other.record.serviceName ? -1 : 1;
+
+function updateCopy(
+  { state, writer }: Update,
+  copy: InstanceEntry,
+  member: Member,
+  reason: string,
+): void {
+  const { role, record, status, isOutdated } = member;
+  if (!isOutdated && status === copy.record.status) return;
+  if (role === 'selected' || staysInFailover(state, member)) {
+    const listing = provisionalListing(member, member.listing);
+    if (!isListedAs(member, listing)) writer.put(member, listing, reason);
+    return;
+  }
+  // The SDK keeps a failed instance as a last resort, and recognizes it by the reason.
+  const hasFailed =
+    status !== 'healthy' && recordCondition(record, record.encoded, status) !== 'maintenance';
+  writer.remove(copy.record, (hasFailed && reason) || NO_LONGER_MATCHES);
+}
+
+function staysInFailover({ definitions }: RegistryState, member: Member): boolean {
+  const { definition, record } = member;
+  if (!definition.failover.includes(record.serviceName) || !isServing(member, sharesOf(definition)))
+    return false;
+  const source = findDefined(definitions, record.namespace, record.serviceName)?.stored.definition;
+  return source === undefined || sharesOf(source)[subsetOf(source, record)] !== 0;
+}
+
+/** Until the service is resolved, a member keeps its weight, and a new one has the lowest. */
+function provisionalListing(member: Member, previous: Listing | undefined): Listing {
+  const { definition } = member;
+  if (definition.split.length === 0 || !isServing(member, sharesOf(definition)))
+    return unweightedListing(member);
+  const subset = subsetName(member);
+  return previous?.status === 'healthy' && previous.subset === subset
+    ? previous
+    : { status: 'healthy', weight: 1, subset };
+}
+
+/** Applies its service's split to a changed instance, and copies it where it is newly selected. */
+function publish(
+  update: Update,
+  namespace: DefinedNamespace,
+  record: InstanceRecord,
+  { before, reason }: Change,
+): void {
+  const { state, writer } = update;
+  const entry = defined(
+    findInstance(state.catalog, record.namespace, record.instanceId),
+    'a written instance exists',
+  );
+  const own = namespace.services.get(record.serviceName)?.stored.definition;
+  if (own !== undefined && own.split.length > 0) {
+    const member = memberOf(state, own, entry);
+    const previous = before?.serviceName === own.name ? listingOf(before) : undefined;
+    writer.put(member, provisionalListing(member, previous), reason);
+  }
+  const exclusions = update.budget > 0 ? undefined : update.scanning;
+  for (const service of indexesOf(namespace).selectors.candidates(record, exclusions))
+    offer(update, service, entry, reason);
+}
+
+function offer(
+  update: Update,
+  service: DefinedService,
+  entry: InstanceEntry,
+  reason: string,
+): void {
+  const { state, writer } = update;
+  const { stored } = service;
+  const { definition } = stored;
+  const { record } = entry;
+  const fits = update.budget > 0 && freeCapacity(state, definition, stored.memberLimit) > 0;
+  if (!fits && !rescues(state, service, record)) {
+    // The leader's scan confirms the match.
+    if (!stored.incomplete && lacksCopy(state.catalog, definition, entry))
+      saveDefinition(state, { ...stored, incomplete: true });
+    return affect(update, service, record);
+  }
+  if (!selects(definition, record) || !lacksCopy(state.catalog, definition, entry)) return;
+  const member = newMember(state, definition, entry);
+  writer.put(member, provisionalListing(member, undefined), reason);
+  update.budget -= recordCost(record);
+  affect(update, service, undefined);
+}
+
+/** Whether the service is empty, and the instance could get its traffic. */
+function rescues(state: RegistryState, service: DefinedService, record: InstanceRecord): boolean {
+  const { definition } = service.stored;
+  if (listedHealthy(state, service) > 0 || ownStatus(record) !== 'healthy') return false;
+  return sharesOf(definition)[subsetOf(definition, record)] !== 0;
+}

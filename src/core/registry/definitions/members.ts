@@ -1,0 +1,156 @@
+// The members of a defined service: its own instances and its copies. A member is computed from
+// replicated state alone, so whether it was cached cannot change the result of a command.
+import { defined } from '../../../shared/lib/assert.ts';
+import { parseCopyId } from '../../../shared/model/copy-id.ts';
+import { type Catalog, findInstance, findService, type InstanceEntry } from '../catalog.ts';
+import { portsOf, remoteSubsetOf, sameBytes } from '../codec/body-scan.ts';
+import { readCondition, readRouting, registeredWeightOf } from '../codec/routing-fields.ts';
+import { type RegistryState, storedCondition } from '../registry-state.ts';
+import { STATUSES } from '../selector.ts';
+import { cursorFrom } from '../sorted-list.ts';
+import { ownStatus } from '../health/status.ts';
+import type { InstanceRecord, Status } from '../types.ts';
+import { copyBody } from './copy-body.ts';
+import { type Definition, selects, subsetOf } from './definition.ts';
+
+/** How a service lists a member. Without a split, `weight` is 0 and `subset` is ''. */
+export interface Listing {
+  readonly status: Status;
+  readonly weight: number;
+  readonly subset: string;
+}
+
+export interface Member {
+  readonly definition: Definition;
+  /** The command level decides what a current copy contains. */
+  readonly level: number;
+  /** `own`: registered under the service's name. A copy that is not `selected` is `failover`. */
+  readonly role: 'own' | 'selected' | 'failover';
+  readonly original: InstanceEntry;
+  /** The original's record when the member was computed. */
+  readonly record: InstanceRecord;
+  /** What the service's clients see: the original or its copy. Undefined until it is written. */
+  readonly published: InstanceEntry | undefined;
+  readonly listing: Listing | undefined;
+  /** The copy is missing, or differs from its original. */
+  readonly isOutdated: boolean;
+  /** See `subsetOf`. */
+  readonly subset: number;
+  /** See `remoteSubsetOf`. */
+  readonly remoteSubset: string;
+  readonly registeredWeight: number;
+  /** The original's own status, regardless of any split. */
+  readonly status: Status;
+  readonly hasPort: boolean;
+}
+
+/** `published` is the original itself, its copy, or undefined for an instance that may get one. */
+export function newMember(
+  state: RegistryState,
+  definition: Definition,
+  original: InstanceEntry,
+  published?: InstanceEntry,
+): Member {
+  const { record } = original;
+  const isOwn = published === original;
+  const role = isOwn ? 'own' : selects(definition, record) ? 'selected' : 'failover';
+  const ports = role === 'selected' ? definition.ports : [];
+  return {
+    definition,
+    level: state.level,
+    role,
+    original,
+    record,
+    published,
+    listing: published && listingOf(published.record),
+    isOutdated: !isOwn && !(published && isCurrentCopy(state, published.record, record, ports)),
+    subset: subsetOf(definition, record),
+    remoteSubset: remoteSubsetOf(record),
+    registeredWeight: registeredWeightOf(record),
+    status: ownStatus(record),
+    hasPort: Boolean(ports[0]?.targetPort || ports[0]?.targetName || portsOf(record).port),
+  };
+}
+
+export function listingOf(record: InstanceRecord): Listing {
+  const { weight, subset } = readRouting(record);
+  return { status: record.status, weight, subset };
+}
+
+export const isCurrentCopy = (
+  state: RegistryState,
+  copy: InstanceRecord,
+  original: InstanceRecord,
+  ports: Definition['ports'],
+): boolean =>
+  copy.generation === original.generation &&
+  copy.lifecycle === original.lifecycle &&
+  copy.maintenance === original.maintenance &&
+  readCondition(copy) === storedCondition(state, original, original.encoded, copy.status) &&
+  sameBytes(copy.encoded, 0, copy.bodyLength, copyBody(original, copy.serviceName, ports));
+
+/** The member that an instance of the service is. */
+export function memberOf(
+  state: RegistryState,
+  definition: Definition,
+  entry: InstanceEntry,
+): Member {
+  const member = entry.member as Member | undefined;
+  const hasSameRules = member?.definition === definition && member.level === state.level;
+  if (hasSameRules && member.record === member.original.record) return member;
+  const fresh = newMember(
+    state,
+    definition,
+    member?.original ?? originalOf(state.catalog, entry),
+    entry,
+  );
+  entry.member = fresh;
+  return fresh;
+}
+
+function originalOf(catalog: Catalog, entry: InstanceEntry): InstanceEntry {
+  const { namespace, instanceId } = entry.record;
+  const copy = parseCopyId(instanceId);
+  if (copy === undefined) return entry;
+  return defined(findInstance(catalog, namespace, copy.originalId), 'a copy has an original');
+}
+
+/** Sorted by listed status and id, so the order is the same on all nodes. */
+export function membersOf(
+  state: RegistryState,
+  definition: Definition,
+  service = findService(state.catalog, definition.namespace, definition.name),
+): Member[] {
+  const members: Member[] = [];
+  for (const status of STATUSES) {
+    const list = service?.byStatus.get(status);
+    if (list === undefined) continue;
+    const next = cursorFrom(list, undefined, false);
+    for (let entry = next(); entry !== undefined; entry = next())
+      members.push(memberOf(state, definition, entry));
+  }
+  return members;
+}
+
+export const isServing = ({ status, subset }: Member, shares: readonly number[]): boolean =>
+  status === 'healthy' && shares[subset] !== 0;
+
+export const isListedAs = (
+  { listing, isOutdated }: Member,
+  { status, weight, subset }: Listing,
+): boolean =>
+  !isOutdated &&
+  listing?.status === status &&
+  listing.weight === weight &&
+  listing.subset === subset;
+
+/** The value of rollcall.v1.Instance.subset. */
+export const subsetName = ({ definition, subset }: Member): string =>
+  subset === definition.split.length ? 'rest' : String(subset + 1);
+
+/** The listing of a member that has no share of a split: it gets no traffic, or there is no split. */
+export function unweightedListing(member: Member): Listing {
+  const { definition, status, registeredWeight: weight } = member;
+  if (definition.split.length === 0) return { status, weight: 0, subset: '' };
+  return { status: status === 'healthy' ? 'starting' : status, weight, subset: subsetName(member) };
+}

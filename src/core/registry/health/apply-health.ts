@@ -1,0 +1,47 @@
+// Writes the changes to an instance's health: check results, reports and missed TTLs.
+import type { Revision } from '../../../shared/lib/ids.ts';
+import { findInstance } from '../catalog.ts';
+import type { CommandHeader } from '../command.ts';
+import { hasMissedTtl } from './health.ts';
+import { type Cause, putRecord, type RegistryState } from '../registry-state.ts';
+import { deriveStatus, ownStatus } from './status.ts';
+import type { Change, Health, InstanceRecord } from '../types.ts';
+
+/** Updates health. `lastHeartbeatMs` changes only if the instance has resumed heartbeats. */
+export function setHealth(
+  state: RegistryState,
+  header: CommandHeader,
+  {
+    before,
+    health,
+    at,
+  }: {
+    readonly before: InstanceRecord;
+    readonly health: Health | undefined;
+    readonly at: Revision;
+  },
+): Change {
+  const status = deriveStatus(before.lifecycle, before.maintenance, health);
+  const resumed = hasMissedTtl(before) && health?.removeAtMs === undefined;
+  const lastHeartbeatMs = resumed ? header.unixTimeMs : before.lastHeartbeatMs;
+  const changed = { ...before, health, status, revision: at, lastHeartbeatMs };
+  const reason = changeReason(before, changed);
+  return updateRecord(state, changed, { reason, actor: header.actor });
+}
+
+/**
+ * The reason for a change made by the cluster itself; '' if the status is unchanged. `silent` means
+ * that the instance missed its TTL, and `heard` that its heartbeats resumed.
+ */
+function changeReason(before: InstanceRecord, after: InstanceRecord): string {
+  if (hasMissedTtl(before) !== hasMissedTtl(after)) return hasMissedTtl(after) ? 'silent' : 'heard';
+  if (ownStatus(before) === after.status) return '';
+  return after.health?.failingSinceMs === undefined ? 'checks_passed' : 'checks_failed';
+}
+
+/** Stores a modified record. `record.encoded` still holds the bytes from before the change. */
+export function updateRecord(state: RegistryState, record: InstanceRecord, cause: Cause): Change {
+  const { encoded, bodyLength, namespace, instanceId } = record;
+  const entry = findInstance(state.catalog, namespace, instanceId);
+  return putRecord(state, entry, record, { body: encoded.subarray(0, bodyLength) }, cause);
+}

@@ -1,0 +1,122 @@
+// Computes an instance's health after a check result or a missed TTL. These functions do not
+// modify the state.
+import { findInstance } from '../catalog.ts';
+import type { RegistrationRef, MarkMissedTtl, RecordChecks } from '../command.ts';
+import type { RegistryState } from '../registry-state.ts';
+import type { CheckState, Health, InstanceRecord, RecordedResult } from '../types.ts';
+
+const EMPTY_HEALTH: Health = { removeAtMs: undefined, checks: [], failingSinceMs: undefined };
+
+/** Restarts the removal timers of an instance with failing checks. */
+export function restartRemovalTimer(health: Health, registryTimeMs: number): Health {
+  if (health.failingSinceMs === undefined) return health;
+  const checks = health.checks.map((check) => restartCheck(check, registryTimeMs));
+  return { ...health, checks, failingSinceMs: registryTimeMs };
+}
+
+/** Starts the check's own removal timer if the check fails, and stops it otherwise. */
+function restartCheck(check: CheckState, registryTimeMs: number): CheckState {
+  if (check.removal === undefined) return check;
+  const failingSinceMs = isFailing(check) ? registryTimeMs : undefined;
+  return { ...check, removal: { afterMs: check.removal.afterMs, failingSinceMs } };
+}
+
+const isFailing = ({ result }: CheckState): boolean => result?.status === 'unhealthy';
+
+/** Returns the health with other checks, or undefined if that leaves nothing to record. */
+export function withChecks(
+  health: Health | undefined,
+  checks: readonly CheckState[],
+  registryTimeMs: number,
+): Health | undefined {
+  const { removeAtMs, failingSinceMs = registryTimeMs } = health ?? EMPTY_HEALTH;
+  if (checks.length === 0 && removeAtMs === undefined) return undefined;
+  return {
+    removeAtMs,
+    checks,
+    failingSinceMs: checks.some(isFailing) ? failingSinceMs : undefined,
+  };
+}
+
+/**
+ * Whether an expiry for failed checks applies. If some checks have their own removal timeout, one
+ * of those must be failing.
+ */
+export function isRemovable({ health, maintenance }: InstanceRecord): boolean {
+  if (health?.failingSinceMs === undefined || maintenance) return false;
+  const timed = health.checks.filter(({ removal }) => removal !== undefined);
+  return timed.length === 0 || timed.some(isFailing);
+}
+
+/** The named check, if the client reports its status. */
+export const findReportedCheck = (record: InstanceRecord, name: string): CheckState | undefined =>
+  record.health?.checks.find((check) => check.name === name && check.ttlMs !== undefined);
+
+/** Whether the instance has missed its TTL but has not been removed yet. */
+export const hasMissedTtl = ({ health }: InstanceRecord): boolean =>
+  health?.removeAtMs !== undefined;
+
+/** Returns the health after a heartbeat. */
+export function afterHeartbeat(health: Health | undefined): Health | undefined {
+  if (health === undefined || health.checks.length === 0) return undefined;
+  return { ...health, removeAtMs: undefined };
+}
+
+/** Returns the referenced record if its generation is still current. */
+export function resolveRef(state: RegistryState, ref: RegistrationRef): InstanceRecord | undefined {
+  const record = findInstance(state.catalog, ref.namespace, ref.instanceId)?.record;
+  return record?.generation === ref.generation ? record : undefined;
+}
+
+/** The records that change, each with its new health. */
+export type HealthChanges = ReadonlyMap<InstanceRecord, Health | undefined>;
+
+export function missedTtlChanges(state: RegistryState, { items }: MarkMissedTtl): HealthChanges {
+  const last = new Map<InstanceRecord, number | undefined>();
+  for (const item of items) {
+    const record = resolveRef(state, item);
+    if (record !== undefined) last.set(record, item.removeAtMs);
+  }
+  const changes = new Map<InstanceRecord, Health | undefined>();
+  for (const [record, removeAtMs] of last) {
+    if (record.health?.removeAtMs === removeAtMs) continue;
+    const { health = EMPTY_HEALTH } = record;
+    changes.set(
+      record,
+      removeAtMs === undefined ? afterHeartbeat(health) : { ...health, removeAtMs },
+    );
+  }
+  return changes;
+}
+
+export function checkResultChanges(state: RegistryState, { items }: RecordChecks): HealthChanges {
+  const changes = new Map<InstanceRecord, Health>();
+  for (const item of items) {
+    const record = resolveRef(state, item);
+    const health = record && (changes.get(record) ?? record.health);
+    if (record === undefined || health === undefined) continue;
+    const next = applyCheckResult(health, item.check, item, state.registryTimeMs);
+    if (next !== health) changes.set(record, next);
+  }
+  return changes;
+}
+
+/** Returns the same object if the check does not exist or its result is unchanged. */
+export function applyCheckResult(
+  health: Health,
+  check: string,
+  item: RecordedResult,
+  registryTimeMs: number,
+): Health {
+  const { status, output, checkedAtMs, nodeId } = item;
+  const known = health.checks.find(({ name }) => name === check);
+  if (known === undefined) return health;
+  const { result } = known;
+  const sameStatus = result?.status === status;
+  if (sameStatus && result.output === output) return health;
+  const sinceMs = sameStatus ? result.sinceMs : item.sinceMs;
+  const updated = { ...known, result: { status, output, sinceMs, checkedAtMs, nodeId } };
+  const next = sameStatus ? updated : restartCheck(updated, registryTimeMs);
+  const checks = health.checks.map((one) => (one === known ? next : one));
+  return withChecks(health, checks, registryTimeMs) ?? health;
+}

@@ -1,0 +1,106 @@
+// Computes an instance's health after a registration, which decides the check results that it
+// keeps. These functions do not modify the state.
+import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { agentMaintenanceCheck } from '../agents/agents.ts';
+import { findService } from '../catalog.ts';
+import { sameBytes } from '../codec/body-scan.ts';
+import { decodeChecks, type EncodedCheck } from '../codec/instance-codec.ts';
+import { agentOf } from '../codec/origin-codec.ts';
+import { REPORTED_CHECKS_LEVEL } from '../command-level.ts';
+import type { RegisterItem } from '../command.ts';
+import { restartRemovalTimer, withChecks } from './health.ts';
+import type { RegistryState } from '../registry-state.ts';
+import { findNode, nodeCheck } from '../agents/stored-nodes.ts';
+import type { CheckState, Health, HealthCheck, InstanceRecord, RecordedResult } from '../types.ts';
+
+/** A registration counts as a heartbeat, and restarts the removal timers. */
+export function healthOfRegistration(
+  state: RegistryState,
+  before: InstanceRecord | undefined,
+  item: RegisterItem,
+  unixTimeMs: number,
+): Health | undefined {
+  if (item.checks === undefined && item.level === undefined) return undefined;
+  const checks = checkStates(state.level, before, item, unixTimeMs);
+  if (state.agentMaintenance.size > 0 || findService(state.catalog, item.namespace, NODE_SERVICE)) {
+    const agent = agentOf({ ttlMs: item.ttlMs, encoded: item.body, bodyLength: item.body.length });
+    const node = findNode(state, { namespace: item.namespace, agent });
+    if (node && item.serviceName !== NODE_SERVICE) checks.push(nodeCheck(node, unixTimeMs));
+    const flag = agentMaintenanceCheck(state, item.namespace, agent, unixTimeMs);
+    if (flag !== undefined) checks.push(flag);
+  }
+  const health = withChecks(undefined, checks, state.registryTimeMs);
+  return health && restartRemovalTimer(health, state.registryTimeMs);
+}
+
+function checkStates(
+  level: number,
+  before: InstanceRecord | undefined,
+  item: RegisterItem,
+  unixTimeMs: number,
+): CheckState[] {
+  if (item.checks === undefined) return [];
+  if (before?.health === undefined && (item.level ?? 0) < REPORTED_CHECKS_LEVEL) {
+    return item.checks.map((name) => ({ name, result: undefined }));
+  }
+  const now = decodeChecks(item.body);
+  const kept = before === undefined ? undefined : keptResults(level, before, now);
+  return now.checks.map(({ check }) => stateOf(check, kept?.get(check.name), unixTimeMs));
+}
+
+/** The results, by check name, that remain valid for the new registration. */
+function keptResults(
+  level: number,
+  before: InstanceRecord,
+  now: ReturnType<typeof decodeChecks>,
+): ReadonlyMap<string, RecordedResult | undefined> {
+  const old = decodeChecks(before.encoded.subarray(0, before.bodyLength));
+  const results = new Map(before.health?.checks.map(({ name, result }) => [name, result]));
+  const isSameAddress = old.host === now.host && old.port === now.port;
+  if (level < REPORTED_CHECKS_LEVEL) {
+    const areAllSame =
+      old.checks.length === now.checks.length &&
+      now.checks.every((check, at) => isSame(old.checks[at], check));
+    return isSameAddress && areAllSame ? results : new Map();
+  }
+  for (const one of now.checks) {
+    const previous = old.checks.find(({ check }) => check.name === one.check.name);
+    if (!keepsResult(previous, one, isSameAddress)) results.delete(one.check.name);
+  }
+  return results;
+}
+
+function keepsResult(
+  old: EncodedCheck | undefined,
+  now: EncodedCheck,
+  isSameAddress: boolean,
+): boolean {
+  const { initialStatus, target } = now.check;
+  if (old === undefined || old.check.initialStatus !== initialStatus) return false;
+  if (initialStatus !== undefined) return true;
+  if (target.kind === 'reported') return old.check.target.kind === 'reported';
+  return isSameAddress && isSame(old, now);
+}
+
+const isSame = (old: EncodedCheck | undefined, now: EncodedCheck): boolean =>
+  old !== undefined && sameBytes(old.bytes, 0, old.bytes.length, now.bytes);
+
+function stateOf(
+  { name, target, initialStatus: status, deregisterAfterMs: afterMs }: HealthCheck,
+  kept: RecordedResult | undefined,
+  unixTimeMs: number,
+): CheckState {
+  const initial = status && {
+    status,
+    output: '',
+    sinceMs: unixTimeMs,
+    checkedAtMs: unixTimeMs,
+    nodeId: '',
+  };
+  return {
+    name,
+    result: kept ?? initial,
+    ...(target.kind === 'reported' ? { ttlMs: target.ttlMs } : {}),
+    ...(afterMs === undefined ? {} : { removal: { afterMs, failingSinceMs: undefined } }),
+  };
+}

@@ -1,0 +1,105 @@
+// Public API of the replicated state machine. apply(command) returns a result and changes, and is
+// pure: no clock, I/O or randomness.
+export type * from './command.ts';
+export type * from './contract.ts';
+export { AGENT_BATCH } from './agents/agents.ts';
+export {
+  CHECK_STATUS_BY_NUMBER,
+  EMPTY_GRPC_TARGET,
+  EMPTY_HTTP_TARGET,
+} from '../../shared/model/instance/stored-check.ts';
+export {
+  summarizeBody,
+  AGENT_EXPIRY_LEVEL,
+  CALL_POLICY_LEVEL,
+  DEFINITIONS_LEVEL,
+  FOLLOW_UP_LEVEL,
+  FIRST_LEVEL,
+  GRANT_CHANGES_LEVEL,
+  QUIESCENCE_LEVEL,
+  NEWEST_LEVEL,
+  JOURNAL_LEVEL,
+  requireKnownLevel,
+  STORED_NODES_LEVEL,
+} from './command-level.ts';
+export {
+  commandBodyCodec,
+  decodeCommand,
+  encodeCommand,
+  fingerprintOf,
+} from './codec/command-codec.ts';
+export { registerItems, requiredLevel, specOf } from './commands/command-table.ts';
+export { isDnsRule, type Rule } from './access/access-rule.ts';
+export {
+  allows,
+  allowsAllOf,
+  dnsViewOf,
+  type Grant,
+  isDnsOnly,
+  mayRead,
+  isExpired,
+  type Credential,
+} from './access/grant.ts';
+export type { GrantChange } from './codec/grant-change-codec.ts';
+export {
+  ACCESS_CONTROL_ENABLED_KEY,
+  type GrantFields,
+  grantKey,
+  loadGrant,
+  storeGrant,
+} from './codec/grant-codec.ts';
+export { type DefinitionChange, encodeDefinition } from './codec/definition-codec.ts';
+export {
+  type Definition,
+  type DefinitionStatus,
+  type PortMap,
+  type Subset,
+  withEffectivePolicy,
+} from './definitions/definition.ts';
+export { maxDefinitions } from './definitions/defined-services.ts';
+export { MAX_MEMBERS_PER_DEFINITION } from './definitions/legacy/members.ts';
+export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
+export { ownStatus, recordCondition } from './health/status.ts';
+export { findReportedCheck, hasMissedTtl } from './health/health.ts';
+export { heartbeatInterval, sharedInterval } from './heartbeat-interval.ts';
+export {
+  type DecodedInstance,
+  decodeEndpoint,
+  decodeInstance,
+  decodeWithoutMetadata,
+  encodeBody,
+  type EndpointFields,
+  withLastHeartbeat,
+} from './codec/instance-codec.ts';
+export { withValidText } from './codec/valid-text.ts';
+export { BLOCK_CHANGES } from './journal/journal.ts';
+export { instanceBefore, type JournalEntry, loadBlockEntries } from './codec/journal-codec.ts';
+export { createRegistry, type Registry, registryDefaults } from './registry.ts';
+export { createRegistryLoader } from './registry-loader.ts';
+export { resultCodec } from './codec/result-codec.ts';
+export {
+  canonicalSelector,
+  selectAll,
+  matches,
+  type Selector,
+  STATUSES,
+} from './selector.ts';
+export { isInScope, UndoOverlay, type PinnedRevision, type PinScope } from './pinned-revision.ts';
+export {
+  type Hash64,
+  hashRecord,
+  stateHasher,
+  type StateHasher,
+  type MetaWithoutHash,
+} from './state-hash.ts';
+export { redact, secretScope } from './access/redaction.ts';
+export { type VisibleRegistry, visibleRegistry } from './access/visible-registry.ts';
+export {
+  type PresentedCredentials,
+  type Authentication,
+  resolveGrant,
+} from './access/authentication.ts';
+export type * from './types.ts';
+export { canSee, canSeeAllIn, canSeeAnyIn, type View } from './access/view.ts';
+export type { ServiceCount, ServiceCounts } from './service-counts.ts';
+export { noSuchInstance, noSuchInstanceAt, rejectionError } from './rejection-error.ts';

@@ -1,0 +1,249 @@
+// The facade of the state machine for the node and the APIs. Starts empty or from a stored state
+// (a snapshot or stored state).
+import { assert } from '../../shared/lib/assert.ts';
+import type { Revision } from '../../shared/lib/ids.ts';
+import { runSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { isCopyId } from '../../shared/model/copy-id.ts';
+import { grantTable } from './access/grants.ts';
+import type { View } from './access/view.ts';
+import { type AgentTable, agentTable } from './agents/agents.ts';
+import { applyCommand, raiseLevel, type StateMachine } from './apply.ts';
+import { findInstance, findService } from './catalog.ts';
+import type { ApplyResult, CommandBody, RegisterItem, RegistryLimits } from './command.ts';
+import { noopResult } from './commands/command-table.ts';
+import type {
+  WriteIdentity,
+  GrantTable,
+  JournalIndex,
+  ListPosition,
+  LoadedRegistry,
+  Names,
+  Page,
+  PageLimit,
+  StoredRegistry,
+  ServicePosition,
+  VirtualAddressTable,
+} from './contract.ts';
+import { type DefinitionTable, definitionTable } from './definitions/definition-table.ts';
+import { findRecord, isUnchanged } from './dry-run.ts';
+import { journalIndex } from './journal/journal-search.ts';
+import { markOpenBlockDirty } from './journal/journal.ts';
+import { namesIn, visibleNames } from './names.ts';
+import { type PinnedRevision, pinFromChanges } from './pinned-revision.ts';
+import { listInstances, listServices, onlyUnhealthy, type ServicePage } from './query.ts';
+import { takeDirtyRecords } from './record-tracker.ts';
+import { createRegistryLoader, emptyState, takeLoadedState } from './registry-loader.ts';
+import { currentHash, type RegistryState, metaWithoutHash } from './registry-state.ts';
+import { deduplicatedResult } from './retries.ts';
+import { scrubber } from './scrub.ts';
+import type { Selector } from './selector.ts';
+import { countServices, listEmptyServices, type ServiceCounts } from './service-counts.ts';
+import type { RevisionChanges, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
+import { virtualAddressTable } from './addresses/virtual-address-table.ts';
+
+/** Time-sliced queries at one revision, for catalogues of any size. */
+interface SteppedQueries {
+  list(selector: Selector, after: ListPosition | undefined, limit: PageLimit): Steps<Page>;
+  allUnhealthy(selector: Selector): Steps<boolean>;
+  services(
+    namespace: string,
+    after: ServicePosition | undefined,
+    limit: number,
+    view?: View,
+  ): Steps<ServicePage>;
+}
+
+/** The in-memory catalogue. Writes are implemented in apply.ts. */
+export interface Registry extends StateMachine {
+  /**
+   * Returns the result that `apply` would give if the command changes nothing, or undefined if it
+   * would write. Only for commands without a request_id. `grant` is as in CommandHeader.
+   */
+  resultIfUnchanged(body: CommandBody, grant?: Revision): ApplyResult | undefined;
+  /** Whether this exact registration exists, even if it has missed its TTL. */
+  isRegistered(item: RegisterItem): boolean;
+  /**
+   * Returns the result that `apply` would give to a retry, or undefined if the request_id is not in
+   * the deduplication table. Needs no log entry, because an applied command stays applied.
+   */
+  deduplicatedResult(request: WriteIdentity): ApplyResult | undefined;
+  /**
+   * Returns the records changed since the last call, each once with its latest value, and clears
+   * the dirty set.
+   */
+  takeDirty(): readonly StoredRecord[];
+  /** Number of dirty records. */
+  readonly dirtyCount: number;
+  meta(): RegistryMeta;
+  readonly revision: Revision;
+  /** The command level, starting at 1. */
+  readonly level: number;
+  /** The number of registered instances, excluding copies made by service definitions. */
+  readonly instanceCount: number;
+  /** Registry time of the last applied command. */
+  readonly registryTimeMs: number;
+  /** Number of instances of the service, in any status. */
+  countOf(namespace: string, serviceName: string): number;
+  /** Instance counts by status for up to `limit` services, including recently emptied ones. */
+  countServices(limit: number): Steps<ServiceCounts>;
+  /** The part of `countServices` that has no instances. */
+  emptyServices(
+    limit: number,
+    isWanted: (service: ServicePosition) => boolean,
+  ): Steps<ServiceCounts>;
+  /** Revision of the last change to the service; undefined if it has no instances. */
+  revisionOf(namespace: string, serviceName: string): Revision | undefined;
+  get(namespace: string, instanceId: string): InstanceRecord | undefined;
+  /** The names visible in `view`, or all names without one. */
+  names(view: View | undefined): Names;
+  /** All instance records except copies, unordered. Used to build the lease table at startup. */
+  records(): Iterable<InstanceRecord>;
+  /**
+   * Lists instances after the exclusive position `after`, sorted bytewise by (namespace,
+   * service_name, instance_id). To read an older revision, pass the later change groups from the
+   * ring buffer as `undo`, oldest first.
+   */
+  list(
+    selector: Selector,
+    after: ListPosition | undefined,
+    limit: PageLimit,
+    undo?: readonly RevisionChanges[],
+  ): Page;
+  /** Whether some records match the selector when health is ignored, but none is healthy. */
+  allUnhealthy(selector: Selector, undo?: readonly RevisionChanges[]): boolean;
+  services(
+    namespace: string,
+    after: ServicePosition | undefined,
+    limit: number,
+    undo?: readonly RevisionChanges[],
+    /** The client's visible scope. Default: everything. */
+    view?: View,
+  ): ServicePage;
+  /**
+   * Time-sliced versions of `list`, `allUnhealthy` and `services`, at a pinned revision. The
+   * catalogue may change between steps.
+   */
+  at(pinned: PinnedRevision): SteppedQueries;
+  readonly virtualIps: VirtualAddressTable;
+  readonly agents: AgentTable;
+  readonly grants: GrantTable;
+  readonly definitions: DefinitionTable;
+  readonly journal: JournalIndex;
+  /**
+   * Rehashes the next `count` records and returns how many were corrupt. Differences are folded
+   * into the state hash, so that nodes compare what is really in memory. Corruption stays visible
+   * in the hash until the process exits, even if the record is replaced, because it may have been
+   * served.
+   */
+  scrub(count: number): number;
+  /** Number of completed scrub passes. */
+  readonly scrubPasses: number;
+  /** Atomically replaces the whole state with a snapshot's and clears the dirty set. */
+  replace(loaded: LoadedRegistry): void;
+}
+
+/** The documented limits: 1,000,000 instances, and 250,000 deduplication entries for 10 minutes. */
+export const registryDefaults: RegistryLimits = {
+  maxInstances: 1_000_000,
+  maxRememberedAnswers: 250_000,
+  rememberAnswersMs: 600_000,
+};
+
+/**
+ * Creates a registry, empty or from a stored state. The node's own `limits` apply only to
+ * resultIfUnchanged and deduplicatedResult; apply uses the command's. Throws InvariantError if the
+ * stored state's records do not match the hash in its metadata.
+ */
+export function createRegistry(limits: RegistryLimits, contents?: StoredRegistry): Registry {
+  const state = contents === undefined ? emptyState() : takeLoadedState(loadContents(contents));
+  const scrub = scrubber(state);
+  const at = (pinned: PinnedRevision): SteppedQueries => steppedQueries(state, pinned);
+  return {
+    apply: (command) => applyCommand(state, command),
+    resultIfUnchanged: (body, grant) => noopResult(state, body, grant, limits),
+    isRegistered(item) {
+      const record = findRecord(state, item.namespace, item.instanceId);
+      return record !== undefined && isUnchanged(record, item);
+    },
+    deduplicatedResult: (request) => deduplicatedResult(state, request, limits),
+    takeDirty() {
+      markOpenBlockDirty(state);
+      return takeDirtyRecords(state.tracker);
+    },
+    get dirtyCount() {
+      return state.tracker.dirty.size;
+    },
+    raiseLevel: (level) => raiseLevel(state, level),
+    meta: () => ({ ...metaWithoutHash(state), hash: currentHash(state) }),
+    get revision() {
+      return state.revision;
+    },
+    get level() {
+      return state.level;
+    },
+    get instanceCount() {
+      return state.catalog.instanceCount;
+    },
+    get registryTimeMs() {
+      return state.registryTimeMs;
+    },
+    countOf: (namespace, name) => findService(state.catalog, namespace, name)?.total ?? 0,
+    countServices: (limit) => countServices(state, limit),
+    emptyServices: (limit, isWanted) => listEmptyServices(state, limit, isWanted),
+    revisionOf: (namespace, name) => findService(state.catalog, namespace, name)?.revision,
+    get: (namespace, instanceId) => findInstance(state.catalog, namespace, instanceId)?.record,
+    names: (view) =>
+      view === undefined ? namesIn(state.catalog) : visibleNames(state.catalog, view),
+    journal: journalIndex(state),
+    records: () => allRecords(state),
+    list: (selector, after, limit, undo) =>
+      runSteps(at(pinFromChanges(undo)).list(selector, after, limit)),
+    allUnhealthy: (selector, undo) => runSteps(at(pinFromChanges(undo)).allUnhealthy(selector)),
+    services: (namespace, after, limit, undo, view) =>
+      runSteps(at(pinFromChanges(undo)).services(namespace, after, limit, view)),
+    at,
+    virtualIps: virtualAddressTable(state),
+    agents: agentTable(state),
+    grants: grantTable(state),
+    definitions: definitionTable(state),
+    scrub: (count) => scrub.scrub(count),
+    get scrubPasses() {
+      return scrub.passes;
+    },
+    replace: (loaded) => {
+      const { corruption } = state.tracker;
+      const { addresses, grants } = state;
+      // Replace the fields in place, so that no closure retains the old state.
+      Object.assign(state, takeLoadedState(loaded));
+      // Corrupt bytes may already have been served, and a snapshot does not undo that.
+      state.tracker.corruption = corruption;
+      state.addresses.changes += addresses.changes + 1;
+      state.grants.changes += grants.changes + 1;
+      scrub.restart();
+    },
+  };
+}
+
+const steppedQueries = (state: RegistryState, pinned: PinnedRevision): SteppedQueries => ({
+  list: (selector, after, limit) => listInstances(state, pinned, selector, after, limit),
+  allUnhealthy: (selector) => onlyUnhealthy(state, pinned, selector),
+  services: (namespace, after, limit, view) =>
+    listServices(state, pinned, { namespace, services: [], view }, after, limit),
+});
+
+function* allRecords(state: RegistryState): Generator<InstanceRecord> {
+  for (const namespace of state.catalog.namespaces.values()) {
+    for (const { record } of namespace.instances.values()) {
+      if (!isCopyId(record.instanceId)) yield record;
+    }
+  }
+}
+
+function loadContents(contents: StoredRegistry): LoadedRegistry {
+  if (contents.loaded !== undefined) return contents.loaded;
+  const loader = createRegistryLoader();
+  for (const record of contents.records) loader.add([record]);
+  const loaded = loader.finish(contents.meta);
+  assert(loaded !== undefined, 'the records of a stored state must match its hash');
+  return loaded;
+}

@@ -1,0 +1,47 @@
+// The errors for rejected instance writes, which nodes and the test registry both return.
+import { formatAddress } from '../../shared/lib/address.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import type { ApplyResult } from './command.ts';
+
+/** A long retry delay, because capacity is freed only as fast as TTLs expire. */
+const TOO_MANY_INSTANCES_RETRY_MS = 10_000;
+
+/** The message suggests `explain`, which every API offers. */
+export const noSuchInstance = (): RegistryError =>
+  new RegistryError('notFound', 'no such instance: use explain to see what happened to it', {
+    condition: 'no_such_instance',
+  });
+
+export const noSuchInstanceAt = (revision: number | string): RegistryError =>
+  new RegistryError('notFound', `no such instance at revision ${revision}`);
+
+/** Throws for a result that is no such rejection. */
+export function rejectionError(result: ApplyResult): RegistryError {
+  if (result.kind === 'notFound') return noSuchInstance();
+  if (result.kind === 'generationNotCurrent') {
+    const [rest, condition] =
+      result.current === 0
+        ? ([': no such instance', 'no_such_instance'] as const)
+        : [` the current generation, which is ${result.current}`];
+    const details = { reason: 'generation', field: 'generation', condition } as const;
+    return new RegistryError('failedPrecondition', `generation: does not match${rest}`, details);
+  }
+  if (result.kind === 'taken') {
+    const { instanceId, serviceName, generation } = result.holder;
+    return new RegistryError(
+      'alreadyExists',
+      `instance_id: ${instanceId} is held by ${serviceName} at ${formatAddress(result.holder)}, generation ${generation}`,
+      { field: 'instance_id' },
+    );
+  }
+  if (result.kind === 'requestIdReused')
+    return invalidArgument('request_id', 'was used for another request');
+  if (result.kind === 'tooManyInstances') {
+    return new RegistryError(
+      'resourceExhausted',
+      `too many instances in the cluster, limit ${result.limit}`,
+      { condition: 'instance_limit', retryAfterMs: TOO_MANY_INSTANCES_RETRY_MS },
+    );
+  }
+  throw new Error(`unexpected result of a write: ${result.kind}`);
+}

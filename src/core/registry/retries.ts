@@ -1,0 +1,150 @@
+// Retried writes (guarantee G4). A write with a request_id is applied once, regardless of which
+// client retries it or with which token. A result never reveals a change that the client may not
+// see.
+import type { Revision } from '../../shared/lib/ids.ts';
+import { canSee, type View } from './access/view.ts';
+import {
+  deduplicationKey,
+  fingerprintKey,
+  type StoredDeduplicationEntry,
+} from './codec/record-codec.ts';
+import type { ApplyResult, CommandBody, RegistryLimits } from './command.ts';
+import { noopResult, specOf } from './commands/command-table.ts';
+import type { WriteIdentity } from './contract.ts';
+import { findResult, storeResult } from './deduplication.ts';
+import type { RegistryState } from './registry-state.ts';
+
+/**
+ * From this command level on, an applied write is also found by its fingerprint, and results
+ * returned to another principal are filtered to its visible scope.
+ */
+const FINGERPRINT_KEY_LEVEL = 7;
+
+/**
+ * Returns the first result for a retry, `requestIdReused` if the request differs, or undefined if
+ * the deduplication table has no entry for it.
+ */
+export function deduplicatedResult(
+  state: RegistryState,
+  request: WriteIdentity,
+  limits: RegistryLimits,
+): ApplyResult | undefined {
+  const { fingerprint, grant } = request;
+  for (const key of candidateKeys(state, request)) {
+    const first = findResult(state.dedup, limits, key, state.registryTimeMs);
+    if (first === undefined) continue;
+    const isSameGrant = first.grant === grant;
+    const isSameBody = first.fingerprint === fingerprint;
+    if (isSameBody && isSameGrant) return first.result;
+    // Do not reapply a write just because the client has switched to another token.
+    if (isSameBody && tookEffect(state, first.result))
+      return resultForOtherGrant(state, request, first, limits);
+    if (isSameGrant) return { kind: 'requestIdReused', revision: state.revision };
+  }
+  return undefined;
+}
+
+function candidateKeys(
+  { level, grants }: RegistryState,
+  { body: { kind }, requestId, fingerprint, grant }: WriteIdentity,
+): readonly string[] {
+  const keys = [deduplicationKey(kind, undefined, requestId)];
+  if (grant !== undefined) keys.push(deduplicationKey(kind, grant, requestId));
+  // Without access control, request ids cannot collide between principals.
+  const canCollide = level >= FINGERPRINT_KEY_LEVEL && grants.access !== undefined;
+  return canCollide ? [...keys, fingerprintKey(kind, fingerprint, requestId)] : keys;
+}
+
+/**
+ * Stores the first result of a write, whether applied or rejected. `serviceName` comes from
+ * `targetService`.
+ */
+export function storeFirstResult(
+  state: RegistryState,
+  { body: { kind }, requestId, fingerprint, grant }: WriteIdentity,
+  limits: RegistryLimits,
+  { result, serviceName }: { result: ApplyResult; serviceName: string | undefined },
+): void {
+  const { dedup, tracker, registryTimeMs } = state;
+  const entry = { fingerprint, grant, result, registryTimeMs, serviceName };
+  const put = (key: string): void => storeResult(dedup, tracker, limits, key, entry);
+  const sharedKey = deduplicationKey(kind, undefined, requestId);
+  if (findResult(dedup, limits, sharedKey, registryTimeMs) === undefined) return put(sharedKey);
+  // Another principal used this request id for a different or rejected write.
+  const hasFingerprintKeys = state.level >= FINGERPRINT_KEY_LEVEL;
+  if (grant !== undefined || !hasFingerprintKeys) put(deduplicationKey(kind, grant, requestId));
+  if (hasFingerprintKeys && tookEffect(state, result))
+    put(fingerprintKey(kind, fingerprint, requestId));
+}
+
+/**
+ * Returns the service of an existing instance that a write names only by id. It is needed later to
+ * check whether a retrying principal may see the result.
+ */
+export function targetService(
+  state: RegistryState,
+  body: CommandBody,
+  grant: Revision | undefined,
+): string | undefined {
+  if (grant === undefined || state.level < FINGERPRINT_KEY_LEVEL) return undefined;
+  return specOf(body).targetService?.(state, body);
+}
+
+function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
+  switch (result.kind) {
+    case 'registered':
+    case 'statusSet':
+      return true;
+    case 'definitionWritten':
+      return result.version > 0;
+    case 'deregistered':
+      return result.existed;
+    case 'granted':
+      return level >= FINGERPRINT_KEY_LEVEL;
+    case 'revoked':
+      return level >= FINGERPRINT_KEY_LEVEL && result.existed;
+    case 'expired':
+    case 'updated':
+    case 'taken':
+    case 'notFound':
+    case 'generationNotCurrent':
+    case 'requestIdReused':
+    case 'tooManyInstances':
+    case 'notGranted':
+    case 'definitionRejected':
+    case 'unknownCaller':
+    case 'denied':
+      return false;
+  }
+}
+
+/**
+ * The result for a retry under a different grant: the first result if that grant may see the
+ * change. Otherwise the result that a new request would get, or `requestIdReused` if a new request
+ * would write.
+ */
+function resultForOtherGrant(
+  state: RegistryState,
+  { body, grant: number }: WriteIdentity,
+  first: StoredDeduplicationEntry,
+  limits: RegistryLimits,
+): ApplyResult {
+  const { access, byNumber } = state.grants;
+  if (state.level < FINGERPRINT_KEY_LEVEL || access === undefined) return first.result;
+  const grant = number === undefined ? undefined : byNumber.get(number);
+  if (grant !== undefined && specOf(body).canSeeResult?.(grant, body, first.serviceName)) {
+    return withoutHidden(first.result, grant.view);
+  }
+  return (
+    noopResult(state, body, number, limits) ?? { kind: 'requestIdReused', revision: state.revision }
+  );
+}
+
+/** Removes the replaced instances that are outside the view. */
+function withoutHidden(result: ApplyResult, view: View | undefined): ApplyResult {
+  if (result.kind !== 'registered' || result.replaced === undefined) return result;
+  const { replaced, ...rest } = result;
+  const reported = replaced.reported.filter((one) => canSee(view, one.namespace, one.serviceName));
+  if (reported.length === replaced.reported.length) return result;
+  return reported.length === 0 ? rest : { ...rest, replaced: { count: reported.length, reported } };
+}

@@ -1,0 +1,80 @@
+// The query parameters that narrow a list: `filter`, `tag` and `node-meta`.
+import type { ConsulNode, ConsulService } from '../format/entry-types.ts';
+import { compileFilter, type Filter, type ItemTest } from '../format/filter/filter.ts';
+import type { Shape } from '../format/filter/shapes.ts';
+import { FilterError } from '../format/filter/syntax.ts';
+import { singleStep, type Slicer } from '../../../shared/lib/time-slicing.ts';
+import { badRequest } from './errors.ts';
+import type { Query } from './query.ts';
+
+const MAX_VALUES = 64;
+const MAX_CACHED_FILTERS = 64;
+
+const ACCEPT_ALL: Filter = () => () => singleStep(() => true);
+
+const toHttpError = (error: unknown): unknown =>
+  error instanceof FilterError ? badRequest(`filter: ${error.message}`) : error;
+
+/** Compiles `?filter=`, and keeps the recent filters because clients repeat their queries. */
+export class Filters {
+  readonly #shape: Shape;
+  readonly #slicer: Slicer;
+  readonly #recent = new Map<string, Filter>();
+
+  constructor(shape: Shape, slicer: Slicer) {
+    this.#slicer = slicer;
+    this.#shape = shape;
+  }
+
+  /** Rejects with 400 for an invalid filter. The evaluation throws 400 at its work limit. */
+  of(query: Query): Filter | Promise<Filter> {
+    const source = query.get('filter');
+    return source === '' ? ACCEPT_ALL : (this.#recent.get(source) ?? this.#compile(source));
+  }
+
+  async #compile(source: string): Promise<Filter> {
+    const compiled = await compileFilter(source, this.#shape, this.#slicer).catch(
+      (error: unknown) => {
+        throw toHttpError(error);
+      },
+    );
+    const filter: Filter = () => withHttpErrors(compiled());
+    if (this.#recent.size >= MAX_CACHED_FILTERS) this.#recent.clear();
+    this.#recent.set(source, filter);
+    return filter;
+  }
+}
+
+const withHttpErrors = (test: ItemTest): ItemTest =>
+  function* (item) {
+    try {
+      return yield* test(item);
+    } catch (error) {
+      throw toHttpError(error);
+    }
+  };
+
+export function valuesOf(query: Query, name: 'tag' | 'node-meta'): readonly string[] {
+  const values = query.all(name);
+  if (values.length <= MAX_VALUES) return values;
+  throw badRequest(`${name}: has ${values.length} values, limit ${MAX_VALUES}`);
+}
+
+/** The service must have every tag, in any case. */
+export function hasTags({ Tags: tags }: ConsulService, wanted: readonly string[]): boolean {
+  if (wanted.length === 0) return true;
+  const present = new Set(tags.map((tag) => tag.toLowerCase()));
+  return wanted.every((tag) => present.has(tag.toLowerCase()));
+}
+
+/** The `node-meta` pairs. As in Consul, the last value of a repeated key applies. */
+export const nodeMetaOf = (query: Query): readonly string[] => [
+  ...new Map(valuesOf(query, 'node-meta').map((pair) => [pair.split(':')[0], pair])).values(),
+];
+
+/** The node must have every `key:value` pair. */
+export const hasNodeMeta = ({ Meta: meta }: ConsulNode, pairs: readonly string[]): boolean =>
+  pairs.every((pair) => {
+    const [key = '', ...value] = pair.split(':');
+    return meta[key] === value.join(':');
+  });

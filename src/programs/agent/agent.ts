@@ -1,0 +1,273 @@
+// The host agent's loop. It applies each new configuration atomically, sends check results as they
+// change, and renews the services three times per TTL (ADR 0074).
+import {
+  ClientError,
+  type InstanceSpec,
+  register,
+  requireLevel,
+  runBounded,
+} from '../../client/index.ts';
+import { CHECK_KINDS } from '../../shared/model/instance/check-fields.ts';
+import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
+import { CheckRunner, type RunCheck } from './check-runner.ts';
+import type { AgentConfig } from './config-dir.ts';
+import { isOptional, requireStoredNodes, staleNodeAdvice } from './host-node.ts';
+import { configDirOf, type HostService, type LocalCheck } from './host-service.ts';
+import { deregister, ServiceSync, type SyncContext, type SyncScope } from './service-sync.ts';
+import {
+  eachInstance,
+  inheritedResult,
+  nodeMaintenanceOf,
+  type Predecessor,
+  readCopy,
+  readRecord,
+  statusName,
+} from './takeover.ts';
+
+export interface AgentOptions extends SyncContext {
+  readonly runCheck: RunCheck;
+  readonly configDir: string;
+  readonly ttlMs: number;
+}
+
+const CONCURRENCY = 16;
+const RETRY_MS = 1000;
+/** Every sixth renewal also repeats the passing results. */
+const RENEWALS_PER_FULL_SYNC = 6;
+
+async function forEach<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {
+  const failure = await runBounded([...items], CONCURRENCY, work);
+  if (failure !== undefined) throw failure;
+}
+
+export class Agent {
+  readonly #options: AgentOptions;
+  readonly #checks: CheckRunner;
+  #config: AgentConfig | undefined;
+  #pending: AgentConfig | undefined;
+  #services = new Map<string, ServiceSync>();
+  /** Services that are no longer configured, and not yet deregistered. */
+  readonly #leaving = new Map<string, ServiceSync>();
+  /** The namespaces whose node was logged as denied since the last reload. */
+  readonly #deniedNodes = new Set<string | undefined>();
+  #wake = new AbortController();
+  #renewals = 0;
+  #renewAtMs = 0;
+  #sweepAtMs = Number.POSITIVE_INFINITY;
+  /** The status of the last error that was logged; undefined while calls succeed. */
+  #problem: string | undefined;
+
+  constructor(options: AgentOptions) {
+    this.#options = options;
+    this.#checks = new CheckRunner(options.client.runtime, options.runCheck, (check, result) => {
+      const subject = `check ${check.definition.name} of ${check.owner || 'the host'}`;
+      const status = statusName(result.status).toLowerCase();
+      const text = `${subject} is ${status}${result.output && `: ${result.output}`}`;
+      options.log(result.status === 'healthy' ? 'info' : 'warn', 'check', text);
+      this.#wake.abort();
+    });
+  }
+
+  /** Takes effect once the registry has accepted all of its services. */
+  configure(config: AgentConfig): void {
+    this.#pending = config;
+    this.#wake.abort();
+  }
+
+  /**
+   * Runs until stopped, through outages of any length, and leaves the services registered. Rejects
+   * with ClientError if the registry rejects the first configuration.
+   */
+  async run(stop: AbortSignal): Promise<void> {
+    const { runtime } = this.#options.client;
+    stop.addEventListener('abort', () => this.#wake.abort());
+    try {
+      while (!stop.aborted) {
+        this.#wake = new AbortController();
+        const isSynced = await this.#iterate();
+        const pauseMs = Math.max(0, this.#renewAtMs - runtime.now());
+        await runtime.sleep(isSynced ? pauseMs : RETRY_MS, this.#wake.signal);
+      }
+    } finally {
+      this.#checks.replace([]);
+    }
+  }
+
+  deregisterAll(): Promise<void> {
+    for (const [key, one] of this.#services) this.#leaving.set(key, one);
+    return this.#removeLeaving();
+  }
+
+  /** Returns false if a retry may help. A step that fails does not prevent the renewals. */
+  async #iterate(): Promise<boolean> {
+    const { log } = this.#options;
+    const errors: ClientError[] = [];
+    const onError = (error: unknown): void => {
+      if (!(error instanceof ClientError)) throw error;
+      if (error.fate === 'final' && this.#config === undefined) throw error;
+      errors.push(error);
+    };
+    await this.#applyPending().catch(onError);
+    await this.#sync().catch(onError);
+    await this.#removeLeaving().catch(onError);
+    await this.#sweep().catch(onError);
+    const [error] = errors;
+    if (error?.status !== this.#problem) {
+      if (error === undefined) log('info', 'synced', 'the registry is up to date again');
+      else log('warn', 'sync-failed', `cannot update the registry, retrying: ${error.message}`);
+    }
+    this.#problem = error?.status;
+    return errors.every(({ fate }) => fate === 'final');
+  }
+
+  async #applyPending(): Promise<void> {
+    const config = this.#pending;
+    if (config === undefined) return;
+    try {
+      await this.#apply(config);
+    } catch (cause) {
+      if (!(cause instanceof ClientError) || cause.fate !== 'final') throw cause;
+      if (this.#config === undefined) throw cause;
+      this.#options.log('warn', 'reload-failed', `nothing was reloaded: ${cause.message}`);
+    }
+    if (this.#pending === config) this.#pending = undefined;
+  }
+
+  async #apply(config: AgentConfig): Promise<void> {
+    const { client, log } = this.#options;
+    const { services, nodes, address } = config;
+    // Waits, because a new cluster raises its level after its first election.
+    await requireLevel(client, { feature: 'the agent', level: CHECK_KINDS.reported.level });
+    try {
+      await requireStoredNodes(client);
+      await this.#replaceServices([...nodes, ...services]);
+    } catch (error) {
+      if (!isOptional(nodes, error)) throw error;
+      await this.#replaceServices(services);
+      const problem = "the host's name and metadata are not stored until the next reload";
+      const denied = error.status === 'UNIMPLEMENTED' ? [] : nodes;
+      const advice = denied.map(({ instance }) => `; ${staleNodeAdvice(instance)}`).join('');
+      log('warn', 'node-not-stored', `${problem}: ${error.message}${advice}`);
+    }
+    this.#deniedNodes.clear();
+    if (this.#config === undefined) this.#scheduleSweep();
+    this.#config = config;
+    this.#renewAtMs = 0;
+    const count = `${services.length} service${services.length === 1 ? '' : 's'}`;
+    log('info', 'registered', `registered ${count} of ${address}`);
+  }
+
+  async #replaceServices(services: readonly HostService[]): Promise<void> {
+    const { client, newRequestId, log } = this.#options;
+    const records = new Map<string, Predecessor | undefined>();
+    const onError = (cause: unknown): never => {
+      if (!(cause instanceof ClientError) || cause.fate !== 'final') throw cause;
+      const { fate, status } = cause;
+      throw new ClientError(describeRejection(cause, services), { fate, status, cause });
+    };
+    await forEach(services, async ({ key, instance }) => {
+      records.set(key, (await readRecord(client, instance)) ?? (await readCopy(client, instance)));
+    }).catch(onError);
+    const planned = services.map((service) => {
+      const before = records.get(service.key);
+      const resultOf = (check: LocalCheck) => inheritedResult(service, check, before);
+      const sync = new ServiceSync(this.#options, this.#checks, service);
+      const checks = service.checks.map((check) => [check, resultOf(check)] as const);
+      return { sync, checks, instance: sync.prepare(before, resultOf) };
+    });
+    if (planned.length > 0) {
+      const instances = planned.map(({ instance }) => instance);
+      const { generations } = await register(client, instances, newRequestId()).catch(onError);
+      for (const [at, { sync }] of planned.entries()) sync.generation = generations[at] ?? '0';
+    }
+    if ([...records.values()].some((one) => one && nodeMaintenanceOf(one) !== undefined)) {
+      const fix = 'to end it, run `consul maint -disable` on this host against Rollcall';
+      log('warn', 'node-maintenance', `took over Consul's node maintenance: ${fix}`);
+    }
+    for (const [key, one] of this.#services) this.#leaving.set(key, one);
+    this.#services = new Map(planned.map(({ sync }) => [sync.service.key, sync]));
+    for (const key of this.#services.keys()) this.#leaving.delete(key);
+    this.#checks.replace(planned.flatMap(({ checks }) => checks));
+  }
+
+  async #sync(): Promise<void> {
+    const { client, ttlMs } = this.#options;
+    const nowMs = client.runtime.now();
+    let scope: SyncScope = 'changes';
+    if (nowMs >= this.#renewAtMs) {
+      const ttls = this.#config?.services.map((service) => service.ttlMs) ?? [];
+      this.#renewAtMs = nowMs + Math.min(ttlMs, ...ttls) / 3;
+      scope = ++this.#renewals % RENEWALS_PER_FULL_SYNC === 0 ? 'all' : 'renewal';
+    }
+    if (this.#problem !== undefined) {
+      // The outage may have been a restore.
+      scope = 'all';
+      this.#scheduleSweep();
+    }
+    await forEach(this.#services.values(), async (one) => {
+      if (await one.sync(scope).catch(this.#tolerateDeniedNode(one.service.instance)))
+        this.#scheduleSweep();
+    });
+  }
+
+  /** The services do not depend on the permission for the host's node. Rethrows other errors. */
+  #tolerateDeniedNode(instance: InstanceSpec): (error: unknown) => false {
+    return (error) => {
+      const isDenied = error instanceof ClientError && error.status === 'PERMISSION_DENIED';
+      if (!isDenied || instance.service_name !== NODE_SERVICE) throw error;
+      if (this.#deniedNodes.has(instance.namespace)) return false;
+      this.#deniedNodes.add(instance.namespace);
+      const problem = `cannot update the host's node: ${error.message}`;
+      this.#options.log('warn', 'node-not-stored', `${problem}; ${staleNodeAdvice(instance)}`);
+      return false;
+    };
+  }
+
+  #removeLeaving(): Promise<void> {
+    return forEach(this.#leaving.values(), async ({ service, generation }) => {
+      await deregister(this.#options, service.instance, generation).catch(
+        this.#tolerateDeniedNode(service.instance),
+      );
+      this.#leaving.delete(service.key);
+    });
+  }
+
+  #scheduleSweep(): void {
+    const { client, ttlMs } = this.#options;
+    this.#sweepAtMs = client.runtime.now() + (2 + client.runtime.random()) * ttlMs;
+  }
+
+  /**
+   * Deregisters the services whose files were removed while the agent was stopped, or since the
+   * backup. They have expired by now, so only unhealthy instances have to be listed.
+   */
+  async #sweep(): Promise<void> {
+    const { client, configDir } = this.#options;
+    if (client.runtime.now() < this.#sweepAtMs) return;
+    this.#sweepAtMs = Number.POSITIVE_INFINITY;
+    const marker = JSON.stringify(configDir);
+    for await (const one of eachInstance(client, { namespace: '*', statuses: ['UNHEALTHY'] })) {
+      const { origin, namespace, instance_id: id } = one;
+      const isOwn = origin?.agent === this.#config?.address && configDirOf(one) === marker;
+      if (isOwn && !this.#services.has(`${namespace}/${id}`)) {
+        await deregister(this.#options, one, one.generation).catch(this.#tolerateDeniedNode(one));
+      }
+      // The list may be long.
+      if (client.runtime.now() >= this.#renewAtMs) await this.#sync();
+    }
+  }
+}
+
+/** Names the file of the service that the registry rejected. */
+function describeRejection(error: ClientError, services: readonly HostService[]): string {
+  const [path, position = 0] = /^instance(?:s\[(\d+)\]|\b)/.exec(error.field ?? '') ?? [];
+  const service = path
+    ? services[Number(position)]
+    : services.find(
+        ({ instance: one }) => error.resource === `${one.namespace}/${one.service_name}`,
+      );
+  if (service === undefined) return error.message;
+  const problem = error.message.replace(/instances\[\d+\]/, 'instance');
+  const note = error.field?.endsWith('.checks') ? ', including the one that the agent adds' : '';
+  return `${service.file}: ${service.instance.instance_id}: ${problem}${note}`;
+}

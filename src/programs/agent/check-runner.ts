@@ -1,0 +1,87 @@
+// Runs the host's checks on their intervals, and applies their thresholds.
+import { isDeepStrictEqual } from 'node:util';
+import type { ClientRuntime } from '../../client/index.ts';
+import type { ProbeOutcome } from '../../core/ports/prober.ts';
+import type { CheckStatus } from '../../core/registry/index.ts';
+import type { LocalCheck } from './host-service.ts';
+
+export type CheckOutcome = Pick<ProbeOutcome, 'result' | 'output'>;
+/** Never rejects. */
+export type RunCheck = (check: LocalCheck, stop: AbortSignal) => Promise<CheckOutcome>;
+
+export interface CheckResult {
+  readonly status: CheckStatus;
+  readonly output: string;
+}
+
+interface Running {
+  readonly check: LocalCheck;
+  readonly stop: AbortController;
+  result: CheckResult | undefined;
+}
+
+const STATUSES = { passed: 'healthy', warning: 'warning', failed: 'unhealthy' } as const;
+/** The interval until a check has a result, as on the nodes. */
+const STARTING_INTERVAL_MS = 1000;
+/** Starting a command blocks the event loop for a few milliseconds, so checks start in groups. */
+const GROUP_SIZE = 10;
+const GROUP_DELAY_MS = 50;
+
+const keyOf = ({ owner, definition }: LocalCheck): string => `${owner} ${definition.name}`;
+
+export class CheckRunner {
+  readonly #runtime: ClientRuntime;
+  readonly #run: RunCheck;
+  readonly #onChange: (check: LocalCheck, result: CheckResult) => void;
+  readonly #running = new Map<string, Running>();
+
+  constructor(
+    runtime: ClientRuntime,
+    run: RunCheck,
+    onChange: (check: LocalCheck, result: CheckResult) => void,
+  ) {
+    this.#runtime = runtime;
+    this.#run = run;
+    this.#onChange = onChange;
+  }
+
+  /** Runs exactly these checks. An unchanged one continues, and another starts with its result. */
+  replace(checks: readonly (readonly [LocalCheck, CheckResult | undefined])[]): void {
+    const wanted = new Map(checks.map((entry) => [keyOf(entry[0]), entry]));
+    for (const [key, { check, stop }] of this.#running) {
+      if (isDeepStrictEqual(check, wanted.get(key)?.[0])) wanted.delete(key);
+      else if (this.#running.delete(key)) stop.abort();
+    }
+    for (const [at, [check, result]] of [...wanted.values()].entries()) {
+      const running = { check, result, stop: new AbortController() };
+      this.#running.set(keyOf(check), running);
+      void this.#repeat(running, Math.floor(at / GROUP_SIZE) * GROUP_DELAY_MS);
+    }
+  }
+
+  /** Undefined until the check has a result. */
+  resultOf(check: LocalCheck): CheckResult | undefined {
+    return this.#running.get(keyOf(check))?.result;
+  }
+
+  async #repeat(running: Running, delayMs: number): Promise<void> {
+    const { check, stop } = running;
+    const { intervalMs, failuresToUnhealthy, successesToHealthy } = check.definition;
+    let [failures, successes] = [0, 0];
+    await this.#runtime.sleep(delayMs, stop.signal);
+    while (!stop.signal.aborted) {
+      const startMs = this.#runtime.now();
+      const { result, output } = await this.#run(check, stop.signal);
+      if (result !== 'unknown' && !stop.signal.aborted) {
+        [failures, successes] = result === 'failed' ? [failures + 1, 0] : [0, successes + 1];
+        if (failures >= failuresToUnhealthy || successes >= successesToHealthy) {
+          const before = running.result?.status;
+          running.result = { status: STATUSES[result], output };
+          if (running.result.status !== before) this.#onChange(check, running.result);
+        }
+      }
+      const pauseMs = running.result ? intervalMs : Math.min(intervalMs, STARTING_INTERVAL_MS);
+      await this.#runtime.sleep(Math.max(0, startMs + pauseMs - this.#runtime.now()), stop.signal);
+    }
+  }
+}

@@ -1,0 +1,54 @@
+// One run of a command check. As in Nagios and Consul, exit code 0 passes and 1 is a warning.
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { CheckOutcome } from '../../agent/check-runner.ts';
+import { maskTokens } from '../../../shared/model/token-text.ts';
+import type { CliContext } from '../context.ts';
+import { spawnError } from '../run/process-host.ts';
+import { signalGroup } from '../watch/handler-process.ts';
+
+/** Further output is read and discarded. */
+const MAX_OUTPUT_BYTES = 4096;
+
+/** Never rejects. No process of the command's group outlives the run. */
+export async function runCommandCheck(
+  [file = '', ...args]: readonly string[],
+  timeoutMs: number,
+  environment: CliContext['environment'],
+  stop: AbortSignal,
+): Promise<CheckOutcome> {
+  const env = { ...environment, ROLLCALL_TOKEN: undefined };
+  let child: ChildProcess;
+  try {
+    child = spawn(file, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true, env });
+    if (child.pid === undefined) throw await new Promise((resolve) => child.once('error', resolve));
+  } catch (error) {
+    return { result: 'failed', output: spawnError(file, error as NodeJS.ErrnoException).message };
+  }
+  const streams = [child.stdout, child.stderr];
+  const captured = Buffer.alloc(MAX_OUTPUT_BYTES);
+  let length = 0;
+  for (const stream of streams) {
+    stream?.on('data', (chunk: Buffer) => (length += chunk.copy(captured, length)));
+  }
+  const kill = (): void => signalGroup(child, 'SIGKILL');
+  child.on('error', () => undefined).once('exit', kill);
+  stop.addEventListener('abort', kill);
+  let timer: NodeJS.Timeout | undefined;
+  await new Promise((resolve) => {
+    child.once('close', resolve);
+    // Deferred, so that an exit during a pause of this process is seen first.
+    timer = setTimeout(() => setImmediate(resolve), timeoutMs);
+  });
+  clearTimeout(timer);
+  stop.removeEventListener('abort', kill);
+  for (const stream of streams) stream?.destroy();
+  const { exitCode: code, signalCode: signal } = child;
+  if (code === null && signal === null) {
+    kill();
+    return { result: 'failed', output: `timed out after ${timeoutMs} ms` };
+  }
+  const text = maskTokens(captured.toString('utf8', 0, length).trim());
+  if (code === 0) return { result: 'passed', output: text };
+  const output = text || (code === null ? `ended by ${signal}` : `exit code ${code}`);
+  return { result: code === 1 ? 'warning' : 'failed', output };
+}

@@ -1,0 +1,69 @@
+// `rollcall agent`: registers the services in a directory of files, and runs their checks locally.
+import { setFlagsFromString } from 'node:v8';
+import { type Command, InvalidArgumentError } from 'commander';
+import { DEFAULT_TTL_MS } from '../../../shared/model/instance/defaults.ts';
+import { cleanHost } from '../../../shared/model/values/host.ts';
+import type { AgentFlags } from '../agent/run-agent.ts';
+import type { CliContext } from '../context.ts';
+import { addClientOptions, durationArg, normalizeName } from '../options/client-options.ts';
+import { addOutputOptions, withOutputFormat } from '../options/output-option.ts';
+
+export function addOnlyAgent(program: Command, context: CliContext): void {
+  // The agent allocates in short bursts, for which V8 would grow its heap by 30 MB.
+  setFlagsFromString('--optimize-for-size');
+  addAgent(program, withOutputFormat(program, context));
+  addOutputOptions(program);
+}
+
+export function addAgent(program: Command, context: CliContext): void {
+  const command = program
+    .command('agent')
+    .summary("register a host's services from files, and run their checks on the host")
+    .description(
+      "Register the services in a directory of Rollcall's instance files or a Consul agent's " +
+        'files (JSON, YAML or HCL), and run their checks on this host.\n' +
+        'SIGHUP reloads the files. The services stay registered when the agent stops, and leave ' +
+        'rotation unless it returns within the TTL.',
+    )
+    .requiredOption('--config-dir <dir>', 'directory of the files', normalizeName)
+    .option(
+      '--host <host>',
+      "this host's address (default: advertise_addr, or the address on the route to the registry)",
+      hostArg,
+    )
+    .option(
+      '--node-name <name>',
+      "this host's name (default: node_name, its stored name, or the host name)",
+      normalizeName,
+    )
+    .option(
+      '--node-meta <key=value>',
+      "this host's metadata, added to node_meta; may be repeated",
+      metaArg,
+    )
+    .option('--enable-command-checks', 'allow the checks in the files to run commands')
+    .option(
+      '--ttl-ms <n>',
+      'time until the services of a dead host leave rotation',
+      durationArg('milliseconds', 500, 86_400_000),
+      DEFAULT_TTL_MS,
+    )
+    .option('--deregister-on-exit', 'deregister the services on SIGINT or SIGTERM')
+    .option('--dry-run', 'validate the files and list their services; connect to nothing');
+  addClientOptions(command, { namespace: true }).action(async (flags: AgentFlags) => {
+    const { runAgent } = await import('../agent/run-agent.ts');
+    await runAgent(flags, context);
+  });
+}
+
+function metaArg(text: string, earlier: AgentFlags['nodeMeta']): AgentFlags['nodeMeta'] {
+  const [, key, value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
+  if (key === undefined) throw new InvalidArgumentError('Use key=value.');
+  return { ...earlier, [key]: value };
+}
+
+function hostArg(text: string): string {
+  const clean = cleanHost(text);
+  if (clean.kind === 'invalid') throw new InvalidArgumentError(clean.problem);
+  return clean.host;
+}

@@ -1,0 +1,327 @@
+// `rollcall define`, `split`, `failover`, `policy`, `definitions` and `undefine`: manage service
+// definitions.
+import type { Command } from 'commander';
+import {
+  ClientError,
+  fetchAllPages,
+  type RegistryClient,
+  updateDefinition,
+  type UpdateResult,
+} from '../../../client/index.ts';
+import { ConfigError } from '../../../shared/config/config-error.ts';
+import { printable } from '../../../shared/lib/printable.ts';
+import type { Definition__Output } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
+import type { CliContext } from '../context.ts';
+import { timeText } from '../history-pages.ts';
+import {
+  addClientOptions,
+  type ClientFlags,
+  choiceArg,
+  collect,
+  durationArg,
+  integerArg,
+  newRequestId,
+  normalizeName,
+  normalizeNames,
+  withClient,
+} from '../options/client-options.ts';
+import {
+  failoverServices,
+  flagUpdate,
+  type MemberFlags,
+  membersFromFlags,
+  type PolicyFlags,
+  policyFromFlags,
+  subsetsOf,
+  updatesFromFile,
+  type UserUpdate,
+  withUserPath,
+} from '../options/definition-input.ts';
+import {
+  consistencyOption,
+  type ReadFlags,
+  readOptions,
+  withReadClient,
+} from '../options/read-options.ts';
+import { definitionDetails, definitionTable, qualifiedName } from '../output/definition-text.ts';
+import { definitionWarnings } from '../output/definition-warnings.ts';
+import { jsonLine } from '../output/json-output.ts';
+import { POLICY_LIMITS, PROTOCOLS } from '../../../shared/model/call-policy.ts';
+
+interface WriteFlags extends ClientFlags {
+  readonly dryRun?: true;
+}
+
+interface RuleFlags extends WriteFlags {
+  readonly off?: true;
+  readonly minHealthy?: number;
+}
+
+const addWriteOptions = (command: Command): Command =>
+  addClientOptions(command.option('--dry-run', 'show the result without changing anything'), {
+    namespace: true,
+  });
+
+export function addDefine(program: Command, context: CliContext): void {
+  const command = program
+    .command('define')
+    .summary('define a service by label selector, or from Kubernetes Service manifests')
+    .description(
+      'Define the members and ports of a service. Flags and Kubernetes Service manifests change ' +
+        'only what they state, and keep the split, failover and call policy. A Definition in a file replaces ' +
+        'the whole definition.',
+    )
+    .argument('[name]', 'service name', normalizeName)
+    .option('--select <key=value>', 'select instances by metadata; may be repeated', collect)
+    .option('--from <service>', 'select only from this service; may be repeated', normalizeNames)
+    .option(
+      '--port <[name=]port[:target]>',
+      'virtual port, and the number or name of the instance port; may be repeated',
+      collect,
+    )
+    .option(
+      '--file <file>',
+      'YAML or JSON file with Definitions or Service manifests; - reads standard input',
+    );
+  addWriteOptions(command).action((name: string | undefined, flags: WriteFlags & MemberFlags) =>
+    applyUpdates(defineUpdates(name, flags, context), flags, context),
+  );
+}
+
+function defineUpdates(
+  name: string | undefined,
+  flags: WriteFlags & MemberFlags,
+  context: CliContext,
+): readonly UserUpdate[] {
+  const { file, namespace = '' } = flags;
+  const flag = (['select', 'from', 'port'] as const).find((one) => flags[one] !== undefined);
+  if (file !== undefined) {
+    if (name === undefined && flag === undefined) return updatesFromFile(file, namespace, context);
+    throw new ConfigError(`${name ?? `--${flag}`}: cannot be combined with --file`);
+  }
+  if (name !== undefined && flag !== undefined) {
+    return [flagUpdate(name, namespace, membersFromFlags(flags))];
+  }
+  throw new ConfigError(
+    'specify --file, or a name with --select, --from or --port, for example: rollcall define payment --select app=payment',
+  );
+}
+
+export function addSplit(program: Command, context: CliContext): void {
+  const command = program
+    .command('split')
+    .summary("split a service's traffic by version")
+    .description(
+      'Give versions of a service a fixed percentage of its traffic, and the other instances the ' +
+        'rest. Replaces the previous split.',
+    )
+    .argument('<name>', 'service name', normalizeName)
+    .argument('[version=percent...]', 'a version and its percentage, such as v2=10')
+    .option('--off', 'remove the split');
+  addWriteOptions(command).action((name: string, shares: readonly string[], flags: RuleFlags) => {
+    if (flags.off === true ? shares.length > 0 : shares.length === 0) {
+      throw new ConfigError(
+        'specify either percentages or --off, for example: rollcall split payment v2=10',
+      );
+    }
+    const split = subsetsOf(shares);
+    const update = flagUpdate(name, flags.namespace ?? '', (stored) => ({ ...stored, split }));
+    return applyUpdates([update], flags, context);
+  });
+}
+
+export function addFailover(program: Command, context: CliContext): void {
+  const command = program
+    .command('failover')
+    .summary('fail over to other services when too few instances are healthy')
+    .description(
+      'While a service has too few healthy instances, add those of other services, in the given ' +
+        'order. Replaces the previous list.',
+    )
+    .argument('<name>', 'service name', normalizeName)
+    .argument('[services...]', 'failover services in the same namespace', normalizeNames)
+    .option(
+      '--min-healthy <n>',
+      'fail over below this many healthy instances (default: the current value, or 1)',
+      integerArg(1, 1000),
+    )
+    .option('--off', 'remove the failover');
+  addWriteOptions(command).action((name: string, services: readonly string[], flags: RuleFlags) => {
+    const { off = false, minHealthy, namespace = '' } = flags;
+    if (off ? services.length > 0 || minHealthy !== undefined : services.length === 0) {
+      throw new ConfigError(
+        'specify either failover services or --off, for example: rollcall failover payment payment-west',
+      );
+    }
+    const failover = failoverServices(services, namespace);
+    const update = flagUpdate(name, namespace, (stored) => ({
+      ...stored,
+      failover,
+      min_healthy: off ? 0 : (minHealthy ?? stored.min_healthy ?? 0),
+    }));
+    return applyUpdates([update], flags, context);
+  });
+}
+
+export function addPolicy(program: Command, context: CliContext): void {
+  const command = program
+    .command('policy')
+    .summary("set a service's protocol, timeout, retries and outlier ejection")
+    .description(
+      'Set how xDS clients, the SDK and the proxy call a service. Changes only the given ' +
+        "settings; 0 restores the client's default. Envoy needs xds bootstrap --call-policy.",
+    )
+    .argument('<name>', 'service name', normalizeName)
+    .option(
+      '--protocol <name>',
+      'protocol of the main port: http (HTTP/1.1), http2, grpc, or auto to unset it',
+      choiceArg([...PROTOCOLS, 'auto']),
+    )
+    .option(
+      '--call-timeout-ms <n>',
+      'time limit of a call, including retries and streaming',
+      durationArg('milliseconds', 0, POLICY_LIMITS.timeout_ms),
+    )
+    .option(
+      '--max-attempts <n>',
+      'attempts of a call, including the first; 1 disables retries',
+      integerArg(0, POLICY_LIMITS.max_attempts),
+    )
+    .option(
+      '--ejection-failures <n>',
+      'stop calling an instance after this many failures',
+      integerArg(0, POLICY_LIMITS.ejection_failures),
+    )
+    .option(
+      '--ejection-ms <n>',
+      'duration of the first ejection (default: 10s)',
+      durationArg('milliseconds', 0, POLICY_LIMITS.ejection_ms),
+    )
+    .option('--off', 'remove the call policy');
+  addWriteOptions(command).action((name: string, flags: WriteFlags & PolicyFlags) =>
+    applyUpdates([flagUpdate(name, flags.namespace ?? '', policyFromFlags(flags))], flags, context),
+  );
+}
+
+export function addUndefine(program: Command, context: CliContext): void {
+  const command = program
+    .command('undefine')
+    .summary("remove a service's definition: its selector, ports, split, failover and policy")
+    .argument('<name>', 'service name', normalizeName);
+  addWriteOptions(command).action((name: string, flags: WriteFlags) =>
+    applyUpdates([flagUpdate(name, flags.namespace ?? '', () => ({}))], flags, context),
+  );
+}
+
+export function addDefinitions(program: Command, context: CliContext): void {
+  const command = program
+    .command('definitions')
+    .summary('list service definitions, or show one')
+    .argument('[name]', 'service name', normalizeName)
+    .addOption(consistencyOption());
+  addClientOptions(command, { namespace: 'all' }).action(
+    (name: string | undefined, flags: ReadFlags) =>
+      withReadClient(flags, context, async (client) => {
+        const scope = { namespace: flags.namespace ?? '', read: readOptions(flags) };
+        if (name !== undefined) {
+          if (scope.namespace === '*') throw new ConfigError('-A: cannot be combined with a name');
+          const response = await client.definitions.get({ ...scope, name });
+          const { definition } = response;
+          if (flags.json === true || definition === null) return context.print(jsonLine(response));
+          return context.print(definitionDetails(definition, lastChange(definition)));
+        }
+        const { pages, last } = await fetchAllPages((page_token) =>
+          client.definitions.list({ ...scope, page_token }),
+        );
+        const definitions = pages.flatMap((page) => page.definitions);
+        context.print(
+          flags.json === true
+            ? jsonLine({ ...last, definitions })
+            : definitionTable(definitions, scope.namespace === '*'),
+        );
+      }),
+  );
+}
+
+function lastChange({ version, status }: Definition__Output): string {
+  const author = status?.updated_by ? ` by ${status.updated_by}` : '';
+  return `version ${version} of ${timeText(status?.updated_at_ms ?? '0')}${author}`;
+}
+
+async function applyUpdates(
+  updates: readonly UserUpdate[],
+  flags: WriteFlags,
+  context: CliContext,
+): Promise<void> {
+  const dryRun = flags.dryRun === true;
+  await withClient(flags, context, 'write', async (client) => {
+    // Definitions are written one at a time, so validate all of them first.
+    if (!dryRun && updates.length > 1) {
+      for (const update of updates) await sendUpdate(client, update, true, context);
+    }
+    for (const update of updates) {
+      const result = await sendUpdate(client, update, dryRun, context);
+      context.print(
+        flags.json === true ? jsonLine(result.response) : resultText(update, result, dryRun),
+      );
+      for (const warning of await warningsOf(client, update, result)) {
+        context.warn(printable(`rollcall: warning: ${qualifiedName(update)}: ${warning}`));
+      }
+    }
+  });
+}
+
+async function sendUpdate(
+  client: RegistryClient,
+  update: UserUpdate,
+  dryRun: boolean,
+  context: CliContext,
+): Promise<UpdateResult> {
+  try {
+    const options = { dryRun, newRequestId: () => newRequestId(context) };
+    return await updateDefinition(client, update, options);
+  } catch (error) {
+    if (!(error instanceof ClientError) || error.unreachable) throw error;
+    const { fate, status, reason } = error;
+    const field = error.field?.replace(/^definition\./, '');
+    const message = withUserPath(error.message, update) + permissionHint(error, update);
+    throw new ClientError(message, { fate, status, details: { reason, field }, cause: error });
+  }
+}
+
+/** A selector that names no services needs the permission to read the whole namespace. */
+function permissionHint({ permission, resource }: ClientError, { source }: UserUpdate): string {
+  if (permission !== 'read' || !resource?.endsWith('/*')) return '';
+  const inFile = source === '' ? '' : ', or with selector.services in a Definition';
+  return `: limit the selector to services that you may read with rollcall define NAME --from SERVICE${inFile}`;
+}
+
+function resultText(
+  update: UserUpdate,
+  { outcome, response }: UpdateResult,
+  dryRun: boolean,
+): string {
+  const name = printable(qualifiedName(update));
+  if (outcome === 'absent') return `${name}: has no definition`;
+  const state = dryRun ? `${outcome} (dry run)` : outcome;
+  if (outcome === 'removed' || response.definition === null) return `${name}: definition ${state}`;
+  return definitionDetails(response.definition, state);
+}
+
+async function warningsOf(
+  client: RegistryClient,
+  { fileVersion = '0', source }: UserUpdate,
+  { outcome, before, response: { definition } }: UpdateResult,
+): Promise<readonly string[]> {
+  if (definition === null || outcome === 'removed') return [];
+  const isOutdated =
+    outcome === 'updated' && fileVersion !== '0' && fileVersion !== before?.version;
+  const losesPolicy = source !== '' && before?.call_policy && !definition.call_policy;
+  return [
+    ...(losesPolicy ? ['the file has no call_policy, and removes the stored one'] : []),
+    ...(isOutdated
+      ? [`the file has version ${fileVersion}, and replaces version ${before?.version}`]
+      : []),
+    ...(await definitionWarnings(client, definition)),
+  ];
+}

@@ -1,0 +1,77 @@
+// `rollcall init`: writes the files of a secure production cluster.
+import { join, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { DEFAULT_CLUSTER } from '../../../shared/config/address-lists.ts';
+import { ConfigError } from '../../../shared/config/config-error.ts';
+import { expandPath } from '../../../shared/config/path-settings.ts';
+import { isWildcard } from '../../../shared/lib/address.ts';
+import { printable, shellWord } from '../../../shared/lib/printable.ts';
+import type { CliContext } from '../context.ts';
+import { CERTS_DIRECTORY, endpointsOf, SETTINGS_FILE } from '../init/host-files.ts';
+import { ClusterDirectory } from '../init/cluster-directory.ts';
+import { normalizeName, normalizeNames } from '../options/client-options.ts';
+import { checkedCluster, parseHosts } from './certs.ts';
+
+interface Flags {
+  readonly dir: string;
+  readonly clusterId?: string;
+  readonly add?: true;
+}
+
+const MIN_NODES = 3;
+const MAX_NODES = 7;
+
+export function addInit(program: Command, context: CliContext): void {
+  program
+    .command('init')
+    .summary('write the files of a production cluster')
+    .description(
+      'Write a directory for each host, with its configuration, certificates and systemd unit, ' +
+        "and the operator's client settings. Existing files are never overwritten.",
+    )
+    .argument('<hosts...>', 'IP addresses or names of the hosts, usually 3 or 5', normalizeNames)
+    .option('--dir <dir>', 'output directory', normalizeName, 'rollcall-cluster')
+    .option('--cluster-id <name>', `name of the cluster (default: ${DEFAULT_CLUSTER})`)
+    .option('--add', 'write the directories of hosts that join the cluster in --dir')
+    .action((hosts: readonly string[], flags: Flags) => init(hosts, flags, context));
+}
+
+function checkedHosts(texts: readonly string[], { add }: Flags): readonly string[] {
+  const hosts = parseHosts('hosts', texts);
+  for (const [at, host] of hosts.entries()) {
+    if (hosts.indexOf(host) < at)
+      throw new ConfigError(`hosts: ${host} is listed twice: each node needs its own host`);
+    if (isWildcard(host) || [CERTS_DIRECTORY, SETTINGS_FILE].includes(host))
+      throw new ConfigError(`hosts: instead of ${host}, use the IP address of the host`);
+  }
+  if (add === true || (hosts.length >= MIN_NODES && hosts.length <= MAX_NODES)) return hosts;
+  throw new ConfigError(
+    `hosts: a new cluster needs ${MIN_NODES} to ${MAX_NODES}, not ${hosts.length}; use --add to extend a cluster`,
+  );
+}
+
+async function init(texts: readonly string[], flags: Flags, context: CliContext): Promise<void> {
+  const hosts = checkedHosts(texts, flags);
+  const cluster = checkedCluster(flags);
+  if (flags.add === true && cluster !== undefined)
+    throw new ConfigError('--cluster-id: omit it with --add, which uses the cluster in --dir');
+  const path = resolve(expandPath('--dir', flags.dir, context.environment['HOME']));
+  const directory = new ClusterDirectory(path, context);
+  const nodes = await (flags.add === true
+    ? directory.add(hosts)
+    : directory.create(cluster ?? DEFAULT_CLUSTER, hosts));
+  const settings = shellWord(join(path, SETTINGS_FILE));
+  const lines = [
+    ...nodes.map(({ id, host }) => `Wrote ${join(path, host)} for node ${id}.`),
+    'Next, copy each directory to /etc/rollcall on its host, and run there as root: sh /etc/rollcall/install.sh',
+    ...(flags.add === true
+      ? [
+          `Then add ${endpointsOf(nodes).join(',')} to the endpoints in ${settings} and of your clients, in place of any node that is gone.`,
+        ]
+      : [
+          `Then enable access control: . ${settings} && ${context.command} token bootstrap --out "$ROLLCALL_TOKEN"`,
+          `Keep ${path} secret: it has the key of the CA.`,
+        ]),
+  ];
+  context.print(lines.map(printable).join('\n'));
+}

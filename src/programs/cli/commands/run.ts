@@ -1,0 +1,147 @@
+// `rollcall run`: keeps a program registered while it runs, and drains it before stopping it.
+import { constants } from 'node:os';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { advertisedHost, type RegistryClient, type InstanceSpec } from '../../../client/index.ts';
+import { ConfigError } from '../../../shared/config/config-error.ts';
+import {
+  addClientOptions,
+  type ClientFlags,
+  durationArg,
+  withClient,
+} from '../options/client-options.ts';
+import { type CliContext, CommandFailed } from '../context.ts';
+import { withDefaultTtl } from '../options/instance-input.ts';
+import {
+  addInstanceOptions,
+  readInstances,
+  type InstanceSourceFlags,
+} from '../options/instance-options.ts';
+import { ServiceLifecycle } from '../run/service.ts';
+import { Supervisor } from '../run/supervisor.ts';
+
+const EXAMPLE = 'rollcall run --service payment --port 8080 -- node server.js';
+
+interface RunFlags extends ClientFlags, InstanceSourceFlags {
+  readonly ifAbsent?: true;
+  readonly drainMs: number;
+  readonly minDrain: number;
+  readonly portWait?: number;
+  readonly stopSignal?: NodeJS.Signals;
+  readonly killAfter?: number;
+}
+
+/**
+ * Default of --drain-ms. Container engines send SIGKILL 10 s after SIGTERM, and the program needs
+ * part of that time to shut down. A disconnected watcher delays the drain for 5 s.
+ */
+const DRAIN_MS = 7000;
+const MAX_TIMEOUT_MS = 3_600_000;
+/** Signals that suspend or resume a process, and so are invalid for --stop-signal. */
+const JOB_CONTROL = new Set(['SIGSTOP', 'SIGTSTP', 'SIGTTIN', 'SIGTTOU', 'SIGCONT']);
+
+export function addRun(rootCommand: Command, context: CliContext): void {
+  const duration = durationArg('milliseconds', 0, MAX_TIMEOUT_MS);
+  const command = rootCommand
+    .command('run')
+    .summary('run a program and keep it registered while it runs')
+    .usage('[options] -- <program> [arguments...]')
+    .description(
+      'Start a program and register it once it accepts connections, or immediately if --check ' +
+        'is set.\n' +
+        'On SIGTERM, SIGINT or SIGQUIT, deregister the instance, wait for it to drain, ' +
+        'then forward the signal. A second signal is forwarded immediately. Exits with the ' +
+        "program's exit code.",
+    )
+    .argument('[program...]', 'program to run, followed by its arguments');
+  addInstanceOptions(
+    command,
+    'IP address or host name (default: the local address used to reach the registry)',
+  )
+    .option('--if-absent', 'exit if the id is already in use, instead of taking it over')
+    .addOption(
+      new Option(
+        '--drain-ms <n>',
+        'maximum time to wait for watchers to stop using the instance; 0 disables draining',
+      )
+        .argParser(duration)
+        .default(DRAIN_MS),
+    )
+    .option(
+      '--port-wait <time>',
+      'make the instance healthy after this long even if its port refuses connections (default: never)',
+      duration,
+    )
+    .option(
+      '--min-drain <time>',
+      'keep the program running at least this long after deregistering, for clients that poll',
+      duration,
+      0,
+    )
+    .option(
+      '--stop-signal <signal>',
+      'signal that stops the program, such as SIGQUIT (default: the signal received)',
+      signalName,
+    )
+    .option(
+      '--kill-after <time>',
+      'send SIGKILL if the program is still running this long after the stop signal',
+      duration,
+    );
+  addClientOptions(command, { namespace: true }).action(
+    (args: readonly string[], flags: RunFlags) => run(args, flags, context),
+  );
+}
+
+/** Accepts a name with or without SIG, in any case, or a number. */
+function signalName(text: string): NodeJS.Signals {
+  const wanted = text.trim().toUpperCase();
+  const [name] =
+    Object.entries(constants.signals).find(([fullName, number]) =>
+      [fullName, fullName.slice(3), String(number)].includes(wanted),
+    ) ?? [];
+  if (name !== undefined && !JOB_CONTROL.has(name)) return name as NodeJS.Signals;
+  throw new InvalidArgumentError('It must be a signal that stops a program, such as SIGTERM.');
+}
+
+async function run(args: readonly string[], flags: RunFlags, context: CliContext): Promise<void> {
+  if ((args[0] ?? '') === '') {
+    throw new ConfigError(`no program to run: put it after --, as in ${EXAMPLE}`);
+  }
+  if (flags.json === true) {
+    throw new ConfigError('--json: not supported by run, because the program uses standard output');
+  }
+  if (flags.file === '-') {
+    throw new ConfigError('--file: run cannot read standard input, because the program uses it');
+  }
+  // Standard output belongs to the program, so a closed pipe must not stop this process.
+  context.ignoreClosedOutput();
+  const log = (line: string): void => context.warn(`rollcall: ${line}`);
+  const { file, host } = flags;
+  const instancesFor = (ownHost: string): readonly InstanceSpec[] =>
+    readInstances((file ?? host) ? flags : { ...flags, host: ownHost }, context).map(
+      withDefaultTtl,
+    );
+  // Validate the instances before starting anything.
+  const initial = instancesFor('localhost');
+  const work = async (client: RegistryClient): Promise<number> => {
+    // Default to the local address used to reach the registry, so that the registry's other clients
+    // can reach this host too.
+    const instances = async (): Promise<readonly InstanceSpec[]> =>
+      (file ?? host) ? initial : instancesFor(await advertisedHost('::', client));
+    const ifAbsent = flags.ifAbsent === true;
+    const service = new ServiceLifecycle({
+      client,
+      instances,
+      ifAbsent,
+      portWaitMs: flags.portWait,
+      context,
+      log,
+    });
+    const { drainMs, minDrain: minDrainMs, stopSignal, killAfter: killAfterMs } = flags;
+    const options = { drainMs, minDrainMs, stopSignal, killAfterMs };
+    return new Supervisor(service, options, context, log).run(args);
+  };
+  const exitCode = await withClient(flags, context, 'write', work, log);
+  // No message: the program reports its own errors.
+  if (exitCode !== 0) throw new CommandFailed('', exitCode);
+}

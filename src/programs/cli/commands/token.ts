@@ -1,0 +1,408 @@
+// `rollcall token …`: manages access tokens and other grants.
+import type { Command } from 'commander';
+import { ConfigError } from '../../../shared/config/config-error.ts';
+import {
+  allGrants,
+  ClientError,
+  type RegistryClient,
+  requireLevel,
+} from '../../../client/index.ts';
+import type { Grant__Output } from '../../../shared/schema/gen/rollcall/v1/Grant.ts';
+import type { GrantResponse__Output } from '../../../shared/schema/gen/rollcall/v1/GrantResponse.ts';
+import { withSecretFile } from '../../../core/storage/data-dir/access-proof.ts';
+import { parseExpiry } from '../../../shared/input/expiry.ts';
+import { parseAddressRange } from '../../../shared/lib/address-range.ts';
+import { unquote } from '../../../shared/lib/unquote.ts';
+import { expiresSoon, utcMinute } from '../../../shared/model/grant-expiry.ts';
+import { nearestWord } from '../../../shared/lib/nearest-word.ts';
+import {
+  addClientOptions,
+  type ClientFlags,
+  normalizeName,
+  normalizeNames,
+  newRequestId,
+  collect,
+  withClient,
+} from '../options/client-options.ts';
+import {
+  grantsBeforeWrite,
+  visibleGrants,
+  warnIfNoAdminLeft,
+  warnOfAnonymousAdmins,
+} from '../admin-grants.ts';
+import { type CliContext, CommandFailed } from '../context.ts';
+import { EXIT } from '../../../shared/lib/exit-codes.ts';
+import { adoptionFields, adoptOption } from '../options/adopted-secret.ts';
+import { shellGlobError } from '../options/shell-glob.ts';
+import { jsonLine } from '../output/json-output.ts';
+import { formatTable } from '../output/table.ts';
+import { printable } from '../../../shared/lib/printable.ts';
+import { durationText } from '../../../shared/lib/time-text.ts';
+import { openSecretFile } from '../secret-file.ts';
+import { addTokenHistory } from './token-history.ts';
+
+interface SecretFlags extends ClientFlags {
+  readonly out?: string;
+}
+
+interface BootstrapFlags extends SecretFlags {
+  readonly dataDir?: string;
+}
+
+interface PermissionFlags extends SecretFlags {
+  readonly allow?: readonly string[];
+  readonly expires?: string;
+}
+
+interface CreateFlags extends PermissionFlags {
+  readonly name: string;
+  readonly like?: string;
+  readonly adopt?: string;
+  readonly certificate?: true;
+  readonly network?: readonly string[];
+}
+
+const ALLOW_HELP =
+  'PERMISSIONS:NAMESPACE/SERVICE, such as register,deregister:payments/*. Permissions are ' +
+  'read, register, deregister, operate, all, backup (snapshot save only) and, for a network, ' +
+  'dns (DNS queries only); ' +
+  'read:* covers all namespaces; may be repeated';
+const EXPIRES_HELP = 'lifetime (90d) or expiry date (2027-06-30) (default: never expires)';
+const OUT_HELP = 'write the token to a new file that only you can read';
+
+export function addToken(program: Command, context: CliContext): void {
+  const token = program
+    .command('token')
+    .summary('manage access tokens')
+    .description(
+      'Manage access tokens. Access control is off until `token bootstrap` creates the admin token.',
+    );
+  addBootstrap(token, context);
+  const create = token
+    .command('create')
+    .summary('grant access to a token, client certificate or network')
+    // Accepted for consistency with `change` and `revoke`.
+    .argument('[name]', 'same as --name', normalizeName)
+    .option(
+      '--name <name>',
+      'name of the principal, recorded with each change it makes',
+      normalizeName,
+    )
+    .option('--allow <rules>', ALLOW_HELP, collect)
+    .option('--like <name>', 'copy the permissions of this grant', normalizeName)
+    .option('--expires <time>', EXPIRES_HELP)
+    .addOption(adoptOption())
+    .option(
+      '--certificate',
+      'grant access to the client certificate with this name instead of creating a token',
+    )
+    .option(
+      '--network <range>',
+      'grant access to clients in this range (10.0.0.0/8, or any), including DNS clients',
+      collect,
+    )
+    .option('--out <file>', OUT_HELP);
+  addClientOptions(create, { namespace: false })
+    .allowExcessArguments()
+    .action((nameArg: string | undefined, flags: CreateFlags) => {
+      rejectExtraArgs(create.args.slice(flags.name === undefined ? 1 : 0), create.args);
+      return createGrant({ ...flags, name: grantName(nameArg, flags) }, context);
+    });
+  const change = token
+    .command('change')
+    .summary('change the permissions or expiry of a grant, effective immediately')
+    .argument('<name>', 'grant name', normalizeName)
+    .option('--allow <rules>', `replaces all current rules: ${ALLOW_HELP}`, collect)
+    .option('--expires <time>', 'new lifetime from now (90d) or expiry date (2027-06-30)');
+  addClientOptions(change, { namespace: false })
+    .allowExcessArguments()
+    .action((name: string, flags: PermissionFlags) => {
+      rejectExtraArgs(change.args.slice(1), change.args);
+      return changeGrant(name, flags, context);
+    });
+  const list = token.command('list').summary('list grants and their permissions');
+  addClientOptions(list, { namespace: false }).action((flags: ClientFlags) =>
+    listGrants(flags, context),
+  );
+  addTokenHistory(token, context);
+  addRevoke(token, context);
+}
+
+function addBootstrap(token: Command, context: CliContext): void {
+  const bootstrap = token
+    .command('bootstrap')
+    .summary('enable access control and create the admin token')
+    .description(
+      'Create the admin token, named bootstrap, which has all permissions. From then on, ' +
+        "unauthenticated requests are rejected. Run this command on a node's host, or anywhere " +
+        'with the operator.env of rollcall init.',
+    )
+    .option(
+      '--data-dir <dir>',
+      'data directory of a node running on this host; use it to replace a lost token',
+    )
+    .option('--out <file>', OUT_HELP);
+  addClientOptions(bootstrap, { namespace: false }).action((flags: BootstrapFlags) =>
+    bootstrapToken(flags, context),
+  );
+}
+
+function addRevoke(token: Command, context: CliContext): void {
+  const revoke = token
+    .command('revoke')
+    .summary('revoke grants and close their open streams')
+    .argument('<name...>', 'one or more grant names', normalizeNames);
+  addClientOptions(revoke, { namespace: false }).action(
+    (names: readonly string[], flags: ClientFlags) => revokeAll(names, flags, context),
+  );
+}
+
+const isNetwork = (arg: string): boolean => parseAddressRange(arg) !== undefined;
+
+/** Rejects extra arguments, which are usually option values or a name containing spaces. */
+function rejectExtraArgs(extra: readonly string[], args: readonly string[]): void {
+  const value = extra.find((arg) => isNetwork(arg) || arg.includes(':'));
+  if (value === undefined && args.length < 2) return;
+  const option = value !== undefined && isNetwork(value) ? '--network' : '--allow';
+  const problem =
+    value === undefined
+      ? `name: "${args.join(' ')}" contains spaces: use ${args.join('-')}`
+      : `${option}: repeat the flag for each value: ${option} ${value}`;
+  throw shellGlobError(args) ?? new ConfigError(problem);
+}
+
+function grantName(nameArg: string | undefined, { name = nameArg }: Partial<CreateFlags>): string {
+  if (name === undefined) throw new ConfigError('--name: required, as in --name payment');
+  if (nameArg === undefined || nameArg === name) return name;
+  throw new ConfigError(`--name: conflicts with the name argument: ${nameArg}`);
+}
+
+async function bootstrapToken(flags: BootstrapFlags, context: CliContext): Promise<void> {
+  const retryKeys = retryFields(context);
+  const { dataDir } = flags;
+  // Do not load a token: ROLLCALL_TOKEN may name a token file that was lost, or the file that --out
+  // is about to write.
+  await createAndPrint({ ...flags, anonymous: true }, context, async (client) => {
+    warnOfAnonymousAdmins(await grantsBeforeWrite(client), context);
+    if (dataDir === undefined) {
+      const response = await client.access.bootstrap(retryKeys);
+      return {
+        result: response,
+        message:
+          'access control is on: clients without a token get only the permissions of their certificate or network',
+      };
+    }
+    // The node compares this value, sent as `proof`, with the file in its data directory.
+    const fileSecret = context.randomHex(FILE_SECRET_BYTES);
+    const result = await withSecretFile(dataDir, fileSecret, () =>
+      client.access.bootstrap({ ...retryKeys, proof: fileSecret }),
+    );
+    return {
+      result,
+      message: 'access control is on, and any earlier bootstrap token is now invalid',
+    };
+  });
+}
+
+/** Idempotency fields, so that every retry returns the same token. */
+const retryFields = (context: CliContext) => ({
+  request_id: newRequestId(context),
+  secret: context.randomHex(SECRET_BYTES),
+});
+
+interface CreatedGrant {
+  readonly result: GrantResponse__Output;
+  /** The success message for the user. */
+  readonly message: string;
+}
+
+/** Prints only the token to stdout, so that `> file` captures it. Other messages go to stderr. */
+async function createAndPrint(
+  flags: SecretFlags,
+  context: CliContext,
+  send: (client: RegistryClient) => Promise<CreatedGrant>,
+): Promise<void> {
+  const { out, json = false } = flags;
+  const file = out === undefined ? undefined : openSecretFile('--out', out);
+  try {
+    const { result, message } = await withClient(flags, context, 'write', send);
+    const { token } = result;
+    if (token !== '') file?.write(`${token}\n`);
+    if (json) context.print(jsonLine(file === undefined ? result : { ...result, token: '' }));
+    else if (token !== '' && file === undefined) context.print(token);
+    const where = out === undefined ? 'shown only once' : `in ${out}`;
+    if (!json)
+      context.warn(printable(token === '' ? message : `${message}; the token is ${where}`));
+  } finally {
+    file?.close();
+  }
+}
+
+/** Length of the random value that proves write access to a node's data directory. */
+const FILE_SECRET_BYTES = 32;
+const SECRET_BYTES = 32;
+
+async function createGrant(flags: CreateFlags, context: CliContext): Promise<void> {
+  const { name, like, certificate, network = [] } = flags;
+  if (certificate === true && network.length > 0) {
+    throw new ConfigError('--network: cannot be combined with --certificate: create two grants');
+  }
+  const credential =
+    certificate === true ? 'CERTIFICATE' : network.length > 0 ? ('NETWORK' as const) : 'TOKEN';
+  if (credential !== 'TOKEN' && flags.out !== undefined) {
+    throw new ConfigError(`--out: there is no token to write with --${credential.toLowerCase()}`);
+  }
+  if ((flags.allow === undefined) === (like === undefined)) {
+    const problem =
+      like === undefined ? 'required, as in read:*' : 'cannot be combined with --like';
+    throw new ConfigError(`--allow: ${problem}`);
+  }
+  const expiry = expiryFields(flags, context);
+  const adopted = adoptionFields(flags.adopt, context);
+  await createAndPrint(flags, context, async (client) => {
+    if (adopted !== undefined) await requireLevel(client, { feature: '--adopt', level: 12 });
+    const allow = like === undefined ? [...(flags.allow ?? [])] : await fetchRules(client, like);
+    const networks = network
+      .flatMap((text) => unquote(text).split(','))
+      .filter((text) => text !== '');
+    const request = { name, allow, proof: credential, networks, ...expiry } as const;
+    const result = await client.access.create({ ...request, ...adopted, ...retryFields(context) });
+    warnOfAnonymousAdmins(result.grant === null ? [] : [result.grant], context);
+    return { result, message: describeGrant(result.grant) };
+  });
+}
+
+async function fetchRules(client: RegistryClient, name: string): Promise<string[]> {
+  const { grants } = await allGrants(client);
+  const found = grants.find((grant) => grant.name === name);
+  if (found !== undefined) return found.allow;
+  throw new CommandFailed(`--like: ${notFoundText(name, grants)}`, EXIT.failed);
+}
+
+function notFoundText(name: string, grants: readonly Grant__Output[]): string {
+  const match = nearestWord(
+    name,
+    grants.map((grant) => grant.name),
+  );
+  return printable(
+    `there is no grant named ${name}${match === undefined ? '' : `: did you mean ${match}?`}`,
+  );
+}
+
+const describeGrant = (grant: Grant__Output | null): string =>
+  grant === null
+    ? 'done'
+    : `the grant ${grant.name} allows ${grant.allow.join(' ')}${expiryText(grant)}`;
+
+const expiryText = ({ expires_at_ms: expiry }: Grant__Output): string =>
+  expiry === '0' ? '' : ` until ${timeText(expiry)}`;
+
+const timeText = (unixMs: string): string => (unixMs === '0' ? '-' : utcMinute(Number(unixMs)));
+
+function expiryFields({ expires }: PermissionFlags, context: CliContext): object {
+  if (expires === undefined) return {};
+  const lifetime = parseExpiry(expires, context.runtime.unixNow());
+  if (typeof lifetime === 'string') {
+    throw new ConfigError(`--expires: "${unquote(expires)}" ${lifetime}`);
+  }
+  return { expires_in_ms: lifetime.expiresInMs, expires_at_ms: lifetime.expiresAtMs };
+}
+
+async function changeGrant(
+  name: string,
+  flags: PermissionFlags,
+  context: CliContext,
+): Promise<void> {
+  const expiry = expiryFields(flags, context);
+  if (flags.allow === undefined && flags.expires === undefined) {
+    throw new ConfigError('--allow: required unless --expires is set');
+  }
+  await withClient(flags, context, 'write', async (client) => {
+    const allow = [...(flags.allow ?? [])];
+    const request = { name, allow, ...expiry, request_id: newRequestId(context) };
+    const result = await client.access.change(request).catch(async (error: unknown) => {
+      if (!(error instanceof ClientError) || error.status !== 'NOT_FOUND') throw error;
+      const { grants } = await allGrants(client);
+      throw new CommandFailed(notFoundText(name, grants), EXIT.failed);
+    });
+    warnOfAnonymousAdmins(result.grant === null ? [] : [result.grant], context);
+    const message = printable(describeGrant(result.grant));
+    context.print(flags.json === true ? jsonLine(result) : message);
+  });
+}
+
+async function listGrants(flags: ClientFlags, context: CliContext): Promise<void> {
+  await withClient(flags, context, 'idempotent', async (client) => {
+    const result = await allGrants(client);
+    if (flags.json === true) return context.print(jsonLine(result));
+    if (result.grants.length > 0)
+      context.print(grantTable(result.grants, context.runtime.unixNow()));
+    const isAccessControlOn = result.closed;
+    if (!isAccessControlOn) {
+      context.warn(`access control is off: enable it with ${context.command} token bootstrap`);
+    }
+  });
+}
+
+function expiryNote(grant: Grant__Output, nowMs: number): string {
+  const lifetime = {
+    createdAtMs: Number(grant.created_at_ms),
+    expiresAtMs: Number(grant.expires_at_ms),
+  };
+  if (lifetime.expiresAtMs !== 0 && lifetime.expiresAtMs <= nowMs) return ', expired';
+  return expiresSoon(lifetime, nowMs) ? `, in ${durationText(lifetime.expiresAtMs - nowMs)}` : '';
+}
+
+const grantTable = (grants: readonly Grant__Output[], nowMs: number): string =>
+  formatTable(
+    ['name', 'credential', 'permissions', 'created', 'created by', 'expires'],
+    grants.map((grant) => [
+      grant.name,
+      grant.networks.length > 0 ? grant.networks.join(',') : grant.proof.toLowerCase(),
+      grant.allow.join(' '),
+      timeText(grant.created_at_ms),
+      grant.created_by === '' ? '-' : grant.created_by,
+      timeText(grant.expires_at_ms) + expiryNote(grant, nowMs),
+    ]),
+  );
+
+/** Returns undefined for an invalid name, so that the remaining names are still revoked. */
+async function revokeOne(
+  client: RegistryClient,
+  request: Parameters<RegistryClient['access']['revoke']>[0],
+): Promise<Awaited<ReturnType<RegistryClient['access']['revoke']>> | undefined> {
+  try {
+    return await client.access.revoke(request);
+  } catch (error) {
+    if (error instanceof ClientError && error.status === 'INVALID_ARGUMENT') return undefined;
+    throw error;
+  }
+}
+
+async function revokeAll(
+  names: readonly string[],
+  flags: ClientFlags,
+  context: CliContext,
+): Promise<void> {
+  await withClient(flags, context, 'write', async (client) => {
+    // List the grants first: a client that revokes its own token cannot do so afterwards.
+    const before = await grantsBeforeWrite(client);
+    const unknown: string[] = [];
+    for (const name of names) {
+      const result = await revokeOne(client, { name, request_id: newRequestId(context) });
+      if (result?.existed !== true) unknown.push(name);
+      if (result === undefined) continue;
+      if (flags.json === true) context.print(jsonLine(result));
+      else if (result.existed) context.print(`revoked ${name}`);
+    }
+    warnIfNoAdminLeft(before, names, context);
+    if (unknown.length === 0) return;
+    // Fail on unknown names, so that a typo does not leave a leaked token valid unnoticed. Listing
+    // fails if the client has revoked its own token.
+    const grants = await visibleGrants(client);
+    throw new CommandFailed(
+      unknown.map((name) => notFoundText(name, grants)).join('; '),
+      EXIT.failed,
+    );
+  });
+}

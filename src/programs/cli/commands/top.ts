@@ -1,0 +1,140 @@
+// `rollcall top`: a live view of services and instances. Without a terminal, it prints the table
+// once.
+import { startsSnapshot } from '../../../shared/model/watch-reducer.ts';
+import { fetchEmptyServices } from '../empty-services.ts';
+import type { Command } from 'commander';
+import { type RegistryClient, watch } from '../../../client/index.ts';
+import { addClientOptions } from '../options/client-options.ts';
+import type { CliContext } from '../context.ts';
+import { jsonLine } from '../output/json-output.ts';
+import {
+  consistencyOption,
+  type ReadFlags,
+  readOptions,
+  withReadClient,
+} from '../options/read-options.ts';
+import { STALE_AFTER_MS } from '../../../shared/model/freshness.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { printable } from '../../../shared/lib/printable.ts';
+import { formatTable } from '../output/table.ts';
+import { InstanceTracker } from '../top/instance-tracker.ts';
+import { pageSize, renderFrame, applyKey, INITIAL_STATE, type TopState } from '../top/render.ts';
+import { SERVICE_HEADINGS, serviceCells } from '../top/service-table.ts';
+import type { Screen } from '../top/screen.ts';
+
+/** Minimum interval between redraws. */
+const MIN_REDRAW_MS = 100;
+
+export function addTop(program: Command, context: CliContext): void {
+  const command = program
+    .command('top')
+    .summary('show a live view of services and instances')
+    .description(
+      'Show a live view of the services and instances in a namespace. Keys: q quit, / filter, ' +
+        's sort, i show instances.\n' +
+        'If the output is piped, or with --json, print the services once.',
+    )
+    .addOption(consistencyOption());
+  addClientOptions(command, { namespace: 'all' }).action((flags: ReadFlags) => top(flags, context));
+}
+
+async function top(flags: ReadFlags, context: CliContext): Promise<void> {
+  const tracker = new InstanceTracker();
+  const end = new AbortController();
+  const display = displayOptions(flags, context);
+  let screen: Screen | undefined;
+  /** Warnings deferred until the full-screen view closes. */
+  const deferred: string[] = [];
+  let [state, isScheduled, statusText, isLive] = [INITIAL_STATE, false, '', true];
+  const draw = (): void => {
+    if (isScheduled || screen === undefined) return;
+    isScheduled = true;
+    void context.runtime.sleep(MIN_REDRAW_MS).then(() => {
+      isScheduled = false;
+      if (screen === undefined || end.signal.aborted) return;
+      const { columns, rows } = screen;
+      screen.draw(renderFrame(tracker, state, { columns, rows, ...display, statusText, isLive }));
+    });
+  };
+  const update = (next: TopState | undefined): void => {
+    if (next === undefined) return end.abort();
+    state = next;
+    draw();
+  };
+  const showOutage = (reason: string): void => {
+    [statusText, isLive] = [`not live: ${reason}`, false];
+    draw();
+  };
+  const printsOnce = flags.json === true || !context.isTerminal;
+  try {
+    await withReadClient(
+      flags,
+      context,
+      async (client) => {
+        const messages = watch(client, {
+          selector: { namespace: flags.namespace ?? '' },
+          resumeToken: '',
+          consistency: readOptions(flags).consistency,
+          signal: AbortSignal.any([context.interruption(), end.signal]),
+          onAuthFailure: showOutage,
+          onStale: showOutage,
+          onReconnect: (reason, endpoint) => showOutage(`${reason}; trying ${endpoint}`),
+        });
+        for await (const message of messages) {
+          if (startsSnapshot(message)) await rememberEmpty(client, tracker, flags);
+          tracker.apply(message, context.runtime.unixNow());
+          if (message.age_ms <= STALE_AFTER_MS)
+            [statusText, isLive] = [`revision ${message.revision}`, true];
+          if (printsOnce && tracker.isComplete) return printOnce(tracker, flags, context);
+          if (!printsOnce) {
+            screen ??= context.openScreen({
+              key: (name, text) =>
+                update(applyKey(state, name, text, pageSize(screen ?? { rows: 0 }))),
+              resized: draw,
+            });
+            // No keyboard input is available, so print the table once, as for a pipe.
+            if (screen === undefined && tracker.isComplete) {
+              return printOnce(tracker, flags, context);
+            }
+          }
+          draw();
+        }
+      },
+      (line) => {
+        if (screen === undefined) context.warn(printable(line));
+        else deferred.push(printable(line));
+      },
+    );
+  } finally {
+    screen?.close();
+    for (const line of deferred) context.warn(line);
+  }
+}
+
+async function rememberEmpty(
+  client: RegistryClient,
+  tracker: InstanceTracker,
+  flags: ReadFlags,
+): Promise<void> {
+  const { services } = await fetchEmptyServices(client, flags.namespace, readOptions(flags));
+  for (const service of services) tracker.remember(service);
+}
+
+const displayOptions = ({ namespace }: ReadFlags, { environment }: CliContext) => ({
+  namespace: namespace || DEFAULT_NAMESPACE,
+  hasColour: (environment['NO_COLOR'] ?? '') === '',
+});
+
+function printOnce(tracker: InstanceTracker, flags: ReadFlags, context: CliContext): void {
+  const services = tracker.services(tracker.instances.values());
+  const down = tracker.emptyServices();
+  context.print(
+    flags.json === true
+      ? jsonLine({
+          revision: tracker.revision,
+          services,
+          ...(down.length > 0 && { empty_services: down }),
+        })
+      : formatTable(SERVICE_HEADINGS, [...down, ...services].map(serviceCells)),
+  );
+}

@@ -1,0 +1,137 @@
+// `rollcall xds bootstrap`: prints the configuration of an xDS client. It contacts no node.
+import { isIP } from 'node:net';
+import { resolve } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { parseAddress } from '../../../shared/config/address.ts';
+import { ConfigError } from '../../../shared/config/config-error.ts';
+import { type Address, formatAddress } from '../../../shared/lib/address.ts';
+import { defined } from '../../../shared/lib/assert.ts';
+import { cleanPath, unquote } from '../../../shared/lib/unquote.ts';
+import { parseXdsDnsName, parseXdsName } from '../../../shared/model/xds-name.ts';
+import type { TlsFile } from '../../../shared/net/tls/tls-files.ts';
+import { openTls } from '../../../shared/config/open-tls.ts';
+import { isInlinePem } from '../../../shared/lib/pem.ts';
+import type { CliContext } from '../context.ts';
+import {
+  addClientOptions,
+  type ClientFlags,
+  endpointsOf,
+  loadToken,
+  normalizeName,
+  tlsPathsOf,
+} from '../options/client-options.ts';
+import { envoyBootstrap, type EnvoyRoute } from '../xds/envoy-bootstrap.ts';
+import { grpcBootstrap, type XdsConnection } from '../xds/grpc-bootstrap.ts';
+
+interface BootstrapFlags extends ClientFlags {
+  readonly envoy?: true;
+  readonly route?: readonly EnvoyRoute[];
+  readonly serverUri?: string;
+  readonly nodeId?: string;
+  readonly zone?: string;
+  readonly callPolicy?: true;
+}
+
+export function addXds(program: Command, context: CliContext): void {
+  const command = program
+    .command('xds')
+    .summary('configure gRPC programs and Envoy to discover services over xDS')
+    .command('bootstrap')
+    .summary('print the bootstrap file of a gRPC client or of Envoy')
+    .description(
+      'Prints the bootstrap file of an xDS client. A gRPC program reads it from the file named by ' +
+        'GRPC_XDS_BOOTSTRAP, and dials xds:///SERVICE. The output includes the access token.',
+    )
+    .option('--envoy', "print Envoy's configuration instead")
+    .option(
+      '--route <[ip:]port=service>',
+      'with --envoy: proxy HTTP and gRPC on this port to a service; repeatable (default: receive all services as clusters)',
+      addRoute,
+    )
+    .option(
+      '--call-policy',
+      "with --route: apply each service's call policy; needs nodes newer than 0.3.0",
+    )
+    .option('--zone <zone>', "the client's zone, whose instances it prefers", normalizeName)
+    .addOption(
+      new Option('--server-uri <target>', 'gRPC target of the cluster (default: first endpoint)')
+        .argParser(normalizeName)
+        .conflicts('envoy'),
+    )
+    .option(
+      '--node-id <id>',
+      "the client's name in the nodes' logs (default: random)",
+      normalizeName,
+    );
+  addClientOptions(command, { namespace: false }).action((flags: BootstrapFlags) => {
+    context.print(JSON.stringify(bootstrapOf(flags, context), undefined, 2));
+  });
+}
+
+function bootstrapOf(flags: BootstrapFlags, context: CliContext): object {
+  const { route: routes = [], serverUri } = flags;
+  if (flags.namespace !== undefined) {
+    throw new ConfigError('--namespace: has no effect here: name a service as SERVICE.NAMESPACE');
+  }
+  if (routes.length > 0 && flags.envoy !== true) throw new ConfigError('--route: requires --envoy');
+  if (flags.callPolicy && routes.length === 0)
+    throw new ConfigError('--call-policy: requires --route; other clients need no flag');
+  if (serverUri?.includes(',') === true && !/^ipv[46]:/.test(serverUri)) {
+    throw new ConfigError(
+      '--server-uri: a list needs a scheme, as in ipv4:10.0.0.1:7400,10.0.0.2:7400',
+    );
+  }
+  const endpoints = endpointsOf(flags, context);
+  const connection = connectionOf(flags, context);
+  if (flags.envoy === true) {
+    const addresses = endpoints.map((one) => defined(parseAddress(one), 'a validated endpoint'));
+    return envoyBootstrap(addresses, routes, connection, flags.callPolicy === true);
+  }
+  const first = defined(endpoints[0], 'an endpoint');
+  if (serverUri === undefined && endpoints.length > 1) {
+    context.warn(
+      `A gRPC client takes one xDS server, so this file names only ${first}. For failover, pass a DNS name that resolves to all nodes as --endpoints.`,
+    );
+  }
+  return grpcBootstrap(serverUri ?? first, connection);
+}
+
+function connectionOf(flags: BootstrapFlags, context: CliContext): XdsConnection {
+  const paths = tlsPathsOf(flags, context);
+  const tls = paths && {
+    ca: pathOf(paths.ca),
+    keyPair: paths.keyPair && { cert: pathOf(paths.keyPair.cert), key: pathOf(paths.keyPair.key) },
+  };
+  // Clients report invalid files poorly, so they are validated here.
+  if (paths !== undefined) openTls(paths);
+  const nodeId = flags.nodeId ?? `client-${context.randomHex(4)}`;
+  return { nodeId, zone: flags.zone, tls, token: loadToken(flags, context)?.current };
+}
+
+function pathOf({ sourceName, from }: TlsFile): string {
+  if (!isInlinePem(from)) return resolve(cleanPath(from));
+  throw new ConfigError(`${sourceName}: xDS clients need a file: pass a path instead of PEM text`);
+}
+
+function addRoute(text: string, previous: readonly EnvoyRoute[] = []): readonly EnvoyRoute[] {
+  const [address = '', service = '', extra] = unquote(text).toLowerCase().split('=').map(unquote);
+  const listen = parseListen(address);
+  if (
+    listen === undefined ||
+    extra !== undefined ||
+    (parseXdsName(service) ?? parseXdsDnsName(service)) === undefined
+  ) {
+    throw new InvalidArgumentError('Use PORT=SERVICE or IP:PORT=SERVICE, as in 8080=payment.');
+  }
+  if (previous.some((route) => formatAddress(route.listen) === formatAddress(listen))) {
+    throw new InvalidArgumentError('Another --route has this address.');
+  }
+  return [...previous, { listen, service }];
+}
+
+/** A port alone means loopback. */
+function parseListen(text: string): Address | undefined {
+  const address = parseAddress(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text);
+  if (address?.host === 'localhost') return parseListen(String(address.port));
+  return address && address.port !== 0 && isIP(address.host) !== 0 ? address : undefined;
+}

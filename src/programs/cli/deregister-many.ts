@@ -1,0 +1,177 @@
+// `rollcall deregister` with several ids or a file: one call and one outcome for each instance.
+import { instanceAddress } from '../../shared/lib/address.ts';
+import type { RegistryClient } from '../../client/index.ts';
+import { ConfigError } from '../../shared/config/config-error.ts';
+import { defaultLimits } from '../../shared/config/limits.ts';
+import { readConsulFile } from '../../integrations/consul/format/definition-file.ts';
+import {
+  type InstanceReference,
+  readInstanceReferences,
+} from '../../shared/input/instance-references.ts';
+import { parseCopyId } from '../../shared/model/copy-id.ts';
+import { inputName } from '../../shared/lib/input-name.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { printable } from '../../shared/lib/printable.ts';
+import type { DeregisterRequest } from '../../shared/schema/gen/rollcall/v1/DeregisterRequest.ts';
+import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
+import {
+  batchFailure,
+  changeAll,
+  drainAll,
+  hasFailed,
+  keyOf,
+  type Outcome,
+  outcomeOf,
+  type Target,
+} from './batch.ts';
+import type { CliContext } from './context.ts';
+import { listAllInstances } from './list-instances.ts';
+import { type ClientFlags, newRequestId, withClient } from './options/client-options.ts';
+import { type DrainFlags, pendingText } from './options/drain-option.ts';
+import { inNamespace, parseFile } from './options/instance-input.ts';
+import { warnOfIgnoredNamespace } from './options/namespace-warning.ts';
+import { referenceOf } from './options/qualified-id.ts';
+import { shellGlobError } from './options/shell-glob.ts';
+import { explainAbsence, explainEmptyList } from './output/empty-list-hint.ts';
+import { jsonLine } from './output/json-output.ts';
+
+export interface DeregisterFlags extends ClientFlags, DrainFlags {
+  readonly generation?: string;
+  readonly reason?: string;
+}
+
+export async function deregisterMany(
+  ids: readonly string[],
+  flags: DeregisterFlags,
+  context: CliContext,
+): Promise<void> {
+  const references = readReferences(ids, flags, context);
+  // The outcomes report the errors of the writes, so any other error is that of a read.
+  const results = await withClient(flags, context, 'idempotent', async (client) => {
+    const { targets, others } = await resolve(client, references);
+    const outcomes = [...(await deregisterAll(client, targets, flags, context)), ...others];
+    if (flags.json !== true && !outcomes.some(({ outcome }) => outcome === 'unknown')) {
+      for (const hint of await absenceHints(client, outcomes)) context.warn(hint);
+    }
+    return outcomes;
+  });
+  if (flags.json === true) context.print(jsonLine({ results }));
+  else context.print(results.map((one) => printable(describe(one, flags))).join('\n'));
+  const failure = batchFailure(results);
+  if (failure !== undefined) throw failure;
+}
+
+/** Each hint costs a call, and the first few show a wrong namespace. */
+const MAX_HINTS = 5;
+
+async function absenceHints(
+  client: RegistryClient,
+  outcomes: readonly Outcome[],
+): Promise<ReadonlySet<string>> {
+  const absent = outcomes.filter(({ outcome }) => outcome === 'not_registered').slice(0, MAX_HINTS);
+  const hints = absent.map(async (one) => {
+    if (one.instance_id !== '') return explainAbsence(client, one);
+    // Without an id, the detail is "SERVICE at ADDRESS".
+    const [service] = one.detail.split(' ');
+    return printable(
+      await explainEmptyList(client, { namespace: one.namespace, service, read: {} }),
+    );
+  });
+  return new Set((await Promise.all(hints)).filter((hint) => hint !== ''));
+}
+
+function readReferences(
+  ids: readonly string[],
+  { file, namespace, generation }: DeregisterFlags,
+  context: CliContext,
+): readonly InstanceReference[] {
+  if (generation !== undefined) {
+    throw new ConfigError(
+      '--generation: requires a single id, without --file or a namespace in it',
+    );
+  }
+  if (file === undefined) {
+    const globError = shellGlobError(ids);
+    if (globError !== undefined) throw globError;
+    return ids.map((id) => referenceOf(id, namespace));
+  }
+  if (ids.length > 0) throw new ConfigError(`${ids[0]}: cannot be combined with --file`);
+  const references = parseFile(file, context, (text) =>
+    readInstanceReferences(text, (consulFile) => readConsulFile(consulFile, defaultLimits)),
+  ).map((one) => inNamespace(file, namespace, one));
+  if (references.length === 0)
+    throw new ConfigError(`--file: ${inputName(file)} contains no instances`);
+  if (references.some((one) => !one.namespace)) warnOfIgnoredNamespace(context);
+  return references;
+}
+
+/**
+ * A definition without an id stands for the instances with its service, host and port, because
+ * `register` generated their ids. `others` are the references that need no call.
+ */
+async function resolve(
+  client: RegistryClient,
+  references: readonly Instance[],
+): Promise<{ readonly targets: readonly Target[]; readonly others: readonly Outcome[] }> {
+  const targets = new Map<string, Target>();
+  const others: Outcome[] = [];
+  const lists = new Map<string, Awaited<ReturnType<typeof listAllInstances>>>();
+  for (const reference of references) {
+    const { instance_id: id = '', service_name: service = '', host = '', port = 0 } = reference;
+    const target = { namespace: reference.namespace || DEFAULT_NAMESPACE, instance_id: id };
+    const { namespace } = target;
+    if (parseCopyId(id) !== undefined) {
+      others.push(outcomeOf(target, 'skipped', 'a copy is removed with its original'));
+    } else if (id !== '' || service === '') {
+      targets.set(keyOf(target), target);
+    } else {
+      const key = `${namespace}/${service}`;
+      const list =
+        lists.get(key) ?? (await listAllInstances(client, { namespace, services: [service] }));
+      lists.set(key, list);
+      const found = list.filter((one) => one.host === host && one.port === port && !one.copy_of);
+      for (const one of found) targets.set(keyOf(one), one);
+      const address = `${service} at ${instanceAddress({ host, port })}`;
+      if (found.length === 0) others.push(outcomeOf(target, 'not_registered', address));
+    }
+  }
+  return { targets: [...targets.values()], others };
+}
+
+/** Removes all instances before it waits for any drain, so that they share one timeout. */
+async function deregisterAll(
+  client: RegistryClient,
+  targets: readonly Target[],
+  { reason = '', drainMs }: DeregisterFlags,
+  context: CliContext,
+): Promise<readonly Outcome[]> {
+  const requestIds = new Map(targets.map((one) => [keyOf(one), newRequestId(context)]));
+  const requestOf = (target: Target): DeregisterRequest => ({
+    namespace: target.namespace,
+    instance_id: target.instance_id,
+    reason,
+    request_id: requestIds.get(keyOf(target)) ?? '',
+  });
+  const outcomes = await changeAll(targets, async (target) =>
+    (await client.deregister(requestOf(target))).existed ? 'deregistered' : 'not_registered',
+  );
+  if (drainMs === undefined) return outcomes;
+  const drained = await drainAll(
+    client,
+    outcomes.filter((one) => !hasFailed(one)),
+    client.runtime.now() + drainMs,
+    (target, drain, call) => client.deregister({ ...requestOf(target), drain }, call),
+  );
+  return [...drained, ...outcomes.filter(hasFailed)];
+}
+
+function describe(result: Outcome, { drainMs }: DeregisterFlags): string {
+  const { instance_id: id, outcome, detail, watchers_pending: pending } = result;
+  if (id === '' && outcome === 'not_registered') {
+    return `${result.namespace}/${detail}: not registered`;
+  }
+  const text = outcome === 'unknown' ? 'outcome unknown' : outcome.replace('_', ' ');
+  if (detail !== '') return `${keyOf(result)}: ${text}: ${detail}`;
+  const drain = drainMs === undefined ? '' : `; ${pendingText(pending ?? undefined)}`;
+  return `${keyOf(result)}: ${text}${drain}`;
+}

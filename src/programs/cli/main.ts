@@ -1,0 +1,16 @@
+#!/usr/bin/env node
+// The program's entry point. Only the modules in this directory access the process's environment
+// and arguments; lower layers get them injected.
+import { processContext } from './process-context.ts';
+import { softwareVersion } from '../../shared/lib/software-version.ts';
+
+// By default SIGUSR1 opens Node's inspector, which runs any code for any local user, and SIGUSR2
+// terminates the process. Log rotation scripts send both. `rollcall run` adds listeners that
+// forward them to its program.
+for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => undefined);
+
+const { runProgram } = await import('./program.ts');
+void runProgram(process.argv.slice(2), processContext(), softwareVersion()).then((code) => {
+  // Flush stdout and exit without waiting for in-flight work, such as a closing stream.
+  process.stdout.write('', () => process.exit(code));
+});

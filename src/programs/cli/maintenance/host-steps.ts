@@ -1,0 +1,194 @@
+// The calls that start and end the maintenance of a machine (ADR 0055).
+import { type CallContext, ClientError, type RegistryClient } from '../../../client/index.ts';
+import type { Drain } from '../../../shared/schema/gen/rollcall/v1/Drain.ts';
+import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
+import type { SetStatusResponse__Output } from '../../../shared/schema/gen/rollcall/v1/SetStatusResponse.ts';
+import {
+  changeAll,
+  drainAll,
+  hasFailed,
+  keyOf,
+  type Outcome,
+  outcomeOf,
+  type Target,
+} from '../batch.ts';
+import type { CliContext } from '../context.ts';
+import { listAllInstances } from '../list-instances.ts';
+import { newRequestId } from '../options/client-options.ts';
+import { isOriginal, type Machine } from './machine.ts';
+import { addressKey, HOST_REASON, type Ownership, readOwnership } from './ownership.ts';
+
+export interface HostJob {
+  readonly client: RegistryClient;
+  readonly context: CliContext;
+  readonly machine: Machine;
+  /** One namespace, or `*`. */
+  readonly namespace: string;
+  readonly reason: string;
+}
+
+export interface HostResult {
+  readonly outcomes: readonly Outcome[];
+  /** All registered instances that the client can see, on any machine and in any namespace. */
+  readonly registered: readonly Instance__Output[];
+  /** Why the command must fail although no change did, or ''. */
+  readonly problem: string;
+}
+
+/** Bounds the passes over instances that keep registering. */
+const MAX_PASSES = 20;
+
+const isInScope = ({ namespace }: HostJob, one: Target): boolean =>
+  namespace === '*' || one.namespace === namespace;
+
+const isNotFound = (error: unknown): boolean =>
+  error instanceof ClientError && error.status === 'NOT_FOUND';
+
+/** Resolves with `outcome` once the call is applied, or with `not_registered`. */
+async function outcomeAfter(call: Promise<unknown>, outcome: string): Promise<string> {
+  try {
+    await call;
+    return outcome;
+  } catch (error) {
+    if (isNotFound(error)) return 'not_registered';
+    throw error;
+  }
+}
+
+async function listRegistered({ client, machine }: HostJob): Promise<readonly Instance__Output[]> {
+  const registered = (await listAllInstances(client, { namespace: '*' })).filter(isOriginal);
+  await machine.resolve(registered);
+  return registered;
+}
+
+/** Repeats until a list shows no instance on the machine that has not been drained. */
+export async function startMaintenance(job: HostJob, drainMs: number): Promise<HostResult> {
+  const { client, machine } = job;
+  const outcomes = new Map<string, Outcome>();
+  let registered = await listRegistered(job);
+  const untilMs = client.runtime.now() + drainMs;
+  const result = (problem = ''): HostResult => ({
+    outcomes: [...outcomes.values()],
+    registered,
+    problem,
+  });
+  for (let pass = 0; pass < MAX_PASSES; pass++) {
+    const remaining = registered.filter(
+      (one) =>
+        isInScope(job, one) &&
+        machine.includes(one) &&
+        (!one.maintenance || outcomes.get(keyOf(one))?.watchers_pending !== 0),
+    );
+    if (remaining.length === 0) return result();
+    const drained = await drainInstances(job, remaining, untilMs);
+    for (const one of drained) outcomes.set(keyOf(one), one);
+    if (drained.some(hasFailed)) return result();
+    const pending = drained.filter(
+      (one) => one.outcome !== 'not_registered' && one.watchers_pending !== 0,
+    );
+    if (pending.length > 0) {
+      return result(
+        `watchers may still use ${pending.length} of its instances. An unreachable node counts as a watcher: check rollcall status, and repeat the command to keep waiting`,
+      );
+    }
+    try {
+      registered = await listRegistered(job);
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      return result(`the check for new instances failed: ${error.message}`);
+    }
+  }
+  return result('new instances keep registering: stop what starts them, and repeat the command');
+}
+
+/** Takes all instances out of rotation before it waits for any, so that the drains overlap. */
+async function drainInstances(
+  { client, context, reason }: HostJob,
+  instances: readonly Instance__Output[],
+  untilMs: number,
+): Promise<readonly Outcome[]> {
+  const requestIds = new Map(instances.map((one) => [keyOf(one), newRequestId(context)]));
+  const send = (
+    target: Target,
+    drain: Drain | null = null,
+    call?: CallContext,
+  ): Promise<SetStatusResponse__Output> =>
+    client.setStatus(
+      {
+        namespace: target.namespace,
+        instance_id: target.instance_id,
+        maintenance: 'ON',
+        reason: reason === '' ? HOST_REASON : `${HOST_REASON}: ${reason}`,
+        request_id: requestIds.get(keyOf(target)) ?? '',
+        drain,
+      },
+      call,
+    );
+  const outcomes = await changeAll(instances, (one) =>
+    outcomeAfter(send(one), one.maintenance ? 'already_on' : 'on'),
+  );
+  if (outcomes.some(hasFailed)) return outcomes;
+  const removed = outcomes.filter(({ outcome }) => outcome === 'not_registered');
+  const present = outcomes.filter((one) => !removed.includes(one));
+  return [...(await drainAll(client, present, untilMs, send)), ...removed];
+}
+
+const KEPT_BECAUSE = {
+  host: 'set for another host',
+  separate: 'set separately',
+  unknown: 'the audit log does not show what set it',
+} as const;
+
+/**
+ * Also ends the maintenance of instances that are not registered now, as after a reboot: they would
+ * otherwise return in maintenance mode.
+ */
+export async function endMaintenance(job: HostJob, force: boolean): Promise<HostResult> {
+  const { client, context, machine, reason } = job;
+  const registered = await listRegistered(job);
+  const live = new Map(registered.map((one) => [keyOf(one), one]));
+  const known = new Map(await readOwnership(client, job.namespace));
+  for (const [key, instance] of live) {
+    if (known.has(key) || !isInScope(job, instance)) continue;
+    known.set(key, { instance, owner: instance.maintenance ? { kind: 'unknown' } : undefined });
+  }
+  const inMaintenance = [...known.values()].filter(({ owner }) => owner !== undefined);
+  await machine.resolve(
+    inMaintenance.flatMap(({ instance, owner }) =>
+      owner?.kind === 'host' ? [instance, owner.location] : instance,
+    ),
+  );
+  const isOwn = ({ instance, owner }: Ownership): boolean =>
+    (owner?.kind === 'host' && machine.includes(owner.location)) ||
+    (force && machine.includes(instance));
+  const kept = inMaintenance.filter(
+    (one) => !isOwn(one) && machine.includes(one.instance) && live.has(keyOf(one.instance)),
+  );
+  // Ending the maintenance of a generated id ends that of the others at its address.
+  const sharesAddress = ({ instance }: Ownership): boolean =>
+    kept.some((one) => addressKey(one.instance) === addressKey(instance));
+  const own = inMaintenance.filter(isOwn);
+  const ended = await changeAll(
+    own.filter((one) => !sharesAddress(one)).map(({ instance }) => instance),
+    ({ namespace, instance_id }) => {
+      const request = { namespace, instance_id, reason, request_id: newRequestId(context) };
+      return outcomeAfter(client.setStatus({ ...request, maintenance: 'OFF' }), 'off');
+    },
+  );
+  const outcomes = [
+    // The others were removed, and their maintenance had already ended.
+    ...ended.filter(({ outcome }) => outcome !== 'not_registered'),
+    ...kept.map(({ instance, owner }) =>
+      outcomeOf(instance, 'kept', KEPT_BECAUSE[owner?.kind ?? 'unknown']),
+    ),
+    ...own
+      .filter((one) => sharesAddress(one) && live.has(keyOf(one.instance)))
+      .map(({ instance }) =>
+        outcomeOf(instance, 'kept', 'shares its address with a kept instance'),
+      ),
+  ];
+  const problem = kept.some(({ owner }) => owner?.kind === 'unknown')
+    ? 'the audit log does not show what set some of them: end those by id, or all with --force'
+    : '';
+  return { outcomes, registered, problem };
+}

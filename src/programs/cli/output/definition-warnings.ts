@@ -1,0 +1,159 @@
+// Finds the parts of a service definition that have no effect yet, or that overload instances.
+import { ClientError, type RegistryClient } from '../../../client/index.ts';
+import { DATACENTER_KEY } from '../../../shared/model/mirror-status.ts';
+import { selectorText, splitShares } from '../../../shared/model/rule-text.ts';
+import type { Definition__Output as Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
+import type { Instance__Output as Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
+import type { Selector } from '../../../shared/schema/gen/rollcall/v1/Selector.ts';
+import { similarServiceHint } from './empty-list-hint.ts';
+
+/** Resolves with true if no instance matches both the selector and `isWanted`. */
+type MatchesNone = (selector: Selector, isWanted?: (one: Instance) => boolean) => Promise<boolean>;
+
+/** Bounds the search in a large service. */
+const MAX_PAGES = 10;
+
+/** Returns 'unknown' if the search fails or is cut short: a warning must not fail the command. */
+async function findInstance(
+  client: RegistryClient,
+  selector: Selector,
+  isWanted: (one: Instance) => boolean,
+): Promise<Instance | 'none' | 'unknown'> {
+  try {
+    for (let pages = 0, token = ''; pages < MAX_PAGES; pages++) {
+      const page = await client.listInstances({ selector, page_token: token });
+      const found = page.instances.find(isWanted);
+      token = page.next_page_token;
+      if (found !== undefined || token === '') return found ?? 'none';
+    }
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error;
+  }
+  return 'unknown';
+}
+
+export async function definitionWarnings(
+  client: RegistryClient,
+  definition: Definition,
+): Promise<readonly string[]> {
+  const { namespace } = definition;
+  const matchesNone: MatchesNone = async (selector, isWanted = () => true) =>
+    (await findInstance(client, { ...selector, namespace }, isWanted)) === 'none';
+  const found = await Promise.all([
+    emptyServiceWarning(client, definition),
+    selectorWarning(definition, matchesNone),
+    targetWarning(client, definition),
+    ...splitWarnings(client, definition, matchesNone),
+    ...definition.failover.map((service) => failoverWarning(client, namespace, service)),
+  ]);
+  return [...found, ...overloadWarnings(definition)].filter((warning) => warning !== '');
+}
+
+/** An instance that gets this many times the mean traffic of its service is reported. */
+const OVERLOAD_FACTOR = 5;
+
+/** A subset keeps its percentage while it shrinks, as it does during a rolling replacement. */
+export function overloadWarnings({ split, status }: Definition): readonly string[] {
+  const { healthy = 0, split_healthy: sizes = [] } = status ?? {};
+  const serving = splitShares(split, sizes)
+    .map(({ subset, percent }, at) => ({ subset, percent, size: sizes[at] ?? 0 }))
+    .filter(({ size }) => size > 0);
+  const total = serving.reduce((sum, { percent }) => sum + percent, 0);
+  return serving
+    .filter(({ percent, size }) => percent / total >= (OVERLOAD_FACTOR * size) / healthy)
+    .map(
+      ({ subset, percent, size }) =>
+        `the subset ${subset} has ${size} of ${healthy} healthy instances, but gets ${Math.round((100 * percent) / total)}% of the traffic: change the split or add instances`,
+    );
+}
+
+async function emptyServiceWarning(
+  client: RegistryClient,
+  { namespace, name, selector, status }: Definition,
+): Promise<string> {
+  if (selector !== null || status?.total !== 0) return '';
+  const hint = await similarServiceHint(client, namespace, name);
+  return `has no selector, and no instances are registered under its name${hint && `. ${hint}`}`;
+}
+
+const isOriginal = (instance: Instance): boolean => instance.copy_of === '';
+
+async function failoverWarning(
+  client: RegistryClient,
+  namespace: string,
+  service: string,
+): Promise<string> {
+  const find = (scope: string) =>
+    findInstance(client, { namespace: scope, services: [service] }, isOriginal);
+  if ((await find(namespace)) !== 'none') return '';
+  const elsewhere = await find('*');
+  return typeof elsewhere === 'string'
+    ? `no instance is registered under the failover service ${service} (copies do not count)`
+    : `the failover service ${service} is in namespace ${elsewhere.namespace}, but failover uses only namespace ${namespace}`;
+}
+
+async function selectorWarning(
+  { name, selector, ports }: Definition,
+  matchesNone: MatchesNone,
+): Promise<string> {
+  if (selector === null) return '';
+  const isSelectable = (one: Instance): boolean =>
+    isOriginal(one) && (selector.services.length > 0 || !(DATACENTER_KEY in one.metadata));
+  if (await matchesNone(selector, isSelectable)) {
+    const hint =
+      'version' in selector.metadata
+        ? ': labels match metadata, so register with --meta version=…, not only --service-version'
+        : '';
+    return `no instance matches the selector ${selectorText(selector)}${hint}`;
+  }
+  const portName = ports[0]?.target_name ?? '';
+  const hasPort = (one: Instance): boolean =>
+    isSelectable(one) && (one.service_name === name || Object.hasOwn(one.ports, portName));
+  if (portName === '' || !(await matchesNone(selector, hasPort))) return '';
+  return `no selected instance has a port named ${portName}: register them with --named-port ${portName}=PORT`;
+}
+
+/** Warns of an instance that ignores the target port, because port maps apply only to copies. */
+async function targetWarning(
+  client: RegistryClient,
+  { namespace, name, ports }: Definition,
+): Promise<string> {
+  const target = ports[0]?.target_port ?? 0;
+  if (target === 0) return '';
+  const hasOtherPort = (one: Instance): boolean => isOriginal(one) && one.port !== target;
+  const found = await findInstance(client, { namespace, services: [name] }, hasOtherPort);
+  if (typeof found === 'string') return '';
+  return `${found.instance_id} is registered under this name, so it keeps its port ${found.port} instead of ${target}`;
+}
+
+/** Points out an instance that has the version only in its metadata, which a split does not read. */
+async function versionHint(
+  client: RegistryClient,
+  service: Selector,
+  version = '',
+): Promise<string> {
+  if (version === '') return '';
+  const selector = { ...service, metadata: { version } };
+  const found = await findInstance(client, selector, (one) => one.version !== version);
+  if (typeof found === 'string') return '';
+  return `: ${found.instance_id} has ${version} only as metadata.version, so register it with the field version`;
+}
+
+const splitWarnings = (
+  client: RegistryClient,
+  { namespace, name, split, status }: Definition,
+  matchesNone: MatchesNone,
+): readonly Promise<string>[] =>
+  split.map(async ({ selector, percent }, at) => {
+    const subset = selectorText(selector);
+    const hint = (): Promise<string> =>
+      versionHint(client, { namespace, services: [name] }, selector?.version);
+    if (percent > 0) {
+      if (status?.split_healthy[at] !== 0) return '';
+      return `no healthy instance matches ${subset}, so its ${percent}% goes to the others${await hint()}`;
+    }
+    // The status never counts a subset with 0% as healthy, so search for its instances instead.
+    if (await matchesNone({ ...selector, services: [name] }))
+      return `no instance matches ${subset}${await hint()}`;
+    return status?.healthy === 0 ? `${subset} has 0%, and no other instance is healthy` : '';
+  });

@@ -1,0 +1,102 @@
+// The CliContext of the real process: environment, standard streams, signals and randomness.
+import { randomBytes } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
+import { createReadStream, fstatSync, readFileSync, writeFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { fileErrorText } from '../../shared/lib/unquote.ts';
+import { maskTokens } from '../../shared/model/token-text.ts';
+import { decodeText } from '../../shared/input/decode-text.ts';
+import { expandHome } from '../../shared/input/home-path.ts';
+import type { CliContext } from './context.ts';
+import { launchCommand } from './launch-command.ts';
+import { EXIT } from '../../shared/lib/exit-codes.ts';
+import { processHost } from './run/process-host.ts';
+import { onOutputClosed } from './output/closed-pipe.ts';
+import { systemRuntime } from '../server/system-clock.ts';
+import { openScreen } from './top/screen.ts';
+
+const SIGNAL_NUMBERS = { SIGINT: 2, SIGTERM: 15 } as const;
+/** npm forwards signals, so one Ctrl-C arrives twice. Repeats within this window are ignored. */
+const REPEAT_WINDOW_MS = 500;
+
+export function processContext(): CliContext {
+  let interruption: AbortSignal | undefined;
+  let ignoresClosedOutput = false;
+  // A closed pipe, as in `rollcall services | head -1`, is not a failure.
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (!ignoresClosedOutput) process.exit(error.code === 'EPIPE' ? EXIT.done : EXIT.failed);
+  });
+  // Errors on stderr cannot be reported anywhere.
+  process.stderr.on('error', () => undefined);
+  return {
+    environment: process.env,
+    runtime: systemRuntime,
+    isTerminal: process.stdout.isTTY,
+    command: launchCommand(process.argv[1] ?? 'rollcall', process.env['PATH']),
+    host: processHost,
+    openScreen,
+    print: (text) => process.stdout.write(`${text}\n`),
+    writeBytes,
+    streamBytes: (path) => (path === '-' ? process.stdin : createReadStream(path)),
+    warn: (text) => process.stderr.write(`${maskTokens(text)}\n`),
+    readText: (path) => decodeText(readBytes(path)),
+    prompt,
+    lookupHost: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
+    randomHex: (bytes) => randomBytes(bytes).toString('hex'),
+    outputClosed: onOutputClosed,
+    ignoreClosedOutput: () => {
+      ignoresClosedOutput = true;
+    },
+    onHangup: (listener) => void process.on('SIGHUP', listener),
+    interruption() {
+      interruption ??= listenForSignals();
+      return interruption;
+    },
+  };
+}
+
+async function writeBytes(bytes: Uint8Array): Promise<void> {
+  // On a file, process.stdout ignores a short write, so a full disk could go unnoticed.
+  if (fstatSync(1).isFile()) return writeFileSync(1, bytes);
+  return new Promise((resolve, reject) => {
+    process.stdout.write(bytes, (error) => (error ? reject(error) : resolve()));
+  });
+}
+
+function readBytes(path: string): Buffer {
+  try {
+    return readFileSync(path === '-' ? 0 : expandHome(path, process.env['HOME']));
+  } catch (error) {
+    const problem = fileErrorText(error);
+    throw problem === undefined ? error : new Error(problem, { cause: error });
+  }
+}
+
+async function prompt(question: string): Promise<string> {
+  const lines = createInterface({ input: process.stdin, output: process.stderr });
+  try {
+    return await new Promise<string>((resolve) => {
+      lines.once('close', () => resolve(''));
+      lines.question(question, resolve);
+    });
+  } finally {
+    lines.close();
+  }
+}
+
+function listenForSignals(): AbortSignal {
+  const controller = new AbortController();
+  let firstAt: number | undefined;
+  for (const [signal, number] of Object.entries(SIGNAL_NUMBERS)) {
+    process.on(signal, () => {
+      const now = performance.now();
+      if (firstAt === undefined) {
+        firstAt = now;
+        controller.abort();
+      } else if (now - firstAt > REPEAT_WINDOW_MS) {
+        process.exit(128 + number);
+      }
+    });
+  }
+  return controller.signal;
+}

@@ -1,0 +1,241 @@
+// Manages the registration of a running program: registers it once it accepts connections, and
+// deregisters it before it stops.
+import { instanceAddress } from '../../../shared/lib/address.ts';
+import {
+  ClientError,
+  Registrar,
+  type RegistrarEvent,
+  type RegistryClient,
+  type InstanceSpec,
+} from '../../../client/index.ts';
+import { newRequestId } from '../options/client-options.ts';
+import type { CliContext } from '../context.ts';
+import { pendingText } from '../options/drain-option.ts';
+import { printable } from '../../../shared/lib/printable.ts';
+import type { PortState } from './program-host.ts';
+
+export interface ServiceOptions {
+  readonly client: RegistryClient;
+  /** Rejects with a ClientError while the registry is unavailable. */
+  readonly instances: () => Promise<readonly InstanceSpec[]>;
+  readonly ifAbsent: boolean;
+  /** The time after which a closed port no longer keeps an instance `starting`. Default: never. */
+  readonly portWaitMs: number | undefined;
+  readonly context: CliContext;
+  /** Logs a message from this command, as opposed to the program. */
+  readonly log: (line: string) => void;
+}
+
+export interface DeregisterOptions {
+  /** Maximum time to wait for watchers to stop using the instance, in milliseconds. Default 0. */
+  readonly drainMs?: number;
+  /**
+   * Minimum time to wait after deregistering, for clients that poll, in milliseconds. Default 0.
+   */
+  readonly minDrainMs?: number;
+  /**
+   * Cancels the wait for the drain. If absent, the call is the final attempt to deregister, so a
+   * failure is logged.
+   */
+  readonly cancel?: AbortSignal;
+  /** Reported to watchers. */
+  readonly reason?: string;
+}
+
+/**
+ * How long to wait for the program to accept connections. It is then registered anyway: as
+ * `starting` if its port is closed, and otherwise as serving, since other hosts may reach the port.
+ */
+const PORT_WAIT_MS = 30_000;
+const POLL_MS = 100;
+const RETRY_MS = 1000;
+/** Deregistration timeout, sufficient for a healthy registry. */
+const DEREGISTER_TIMEOUT_MS = 2000;
+
+export class ServiceLifecycle {
+  readonly #options: ServiceOptions;
+  readonly #registrar: Registrar;
+  readonly #stop = new AbortController();
+  #running: Promise<void> = Promise.resolve();
+  #mayBeRegistered = false;
+  #drainMs = 0;
+
+  constructor(options: ServiceOptions) {
+    this.#options = options;
+    const { client, ifAbsent, context } = options;
+    this.#registrar = new Registrar({
+      client,
+      ifAbsent,
+      newRequestId: () => newRequestId(context),
+      report: (event) => this.#report(event),
+    });
+  }
+
+  /**
+   * Registers and sends heartbeats until `deregister`. Calls `onRejected` if the registry
+   * permanently rejects the registration.
+   */
+  start(onRejected: (error: ClientError) => void): void {
+    this.#running = this.#keepRegistered().catch((error: unknown) => {
+      if (!(error instanceof ClientError)) throw error;
+      onRejected(error);
+    });
+  }
+
+  /** Deregisters any instances that may be registered, and logs the outcome. */
+  async deregister({
+    drainMs = 0,
+    minDrainMs = 0,
+    cancel,
+    reason = '',
+  }: DeregisterOptions): Promise<void> {
+    const { log, context } = this.#options;
+    this.#stop.abort();
+    await this.#running;
+    if (!this.#mayBeRegistered) return;
+    const done = new AbortController();
+    const signal = cancel === undefined ? done.signal : AbortSignal.any([cancel, done.signal]);
+    // Bound the wait, because the registry may become unavailable during the drain.
+    void context.runtime.sleep(DEREGISTER_TIMEOUT_MS + drainMs, signal).then(() => done.abort());
+    this.#drainMs = drainMs;
+    let minDrain: Promise<void> | undefined;
+    const onDeregistered = (): void => {
+      if (minDrainMs > 0) minDrain = context.runtime.sleep(minDrainMs, cancel);
+    };
+    try {
+      const wait = drainMs > 0 ? { drainMs } : {};
+      const common = { reason, signal, timeoutMs: DEREGISTER_TIMEOUT_MS, onDeregistered };
+      await this.#registrar.deregister({ ...common, ...wait });
+      this.#mayBeRegistered = false;
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      // Log only the final attempt. Any other is repeated when the program has exited.
+      if (cancel === undefined) log(`not deregistered, it will expire by TTL: ${error.message}`);
+    } finally {
+      done.abort();
+    }
+    await minDrain;
+  }
+
+  async #keepRegistered(): Promise<void> {
+    const { log } = this.#options;
+    const stop = this.#stop.signal;
+    const instances = await this.#instances();
+    const {
+      context: { runtime },
+      portWaitMs = Infinity,
+    } = this.#options;
+    const startMs = runtime.now();
+    const closed: InstanceSpec[] = [];
+    for (const instance of instances) {
+      const state = await this.#waitForPort(instance, startMs + Math.min(PORT_WAIT_MS, portWaitMs));
+      if (state === 'open') continue;
+      const isStarting = state === 'closed' && portWaitMs > PORT_WAIT_MS && wouldServe(instance);
+      if (isStarting) closed.push(instance);
+      log(
+        `${describe(instance)} is not accepting connections; ${isStarting ? 'it stays starting until it does: limit the wait with --port-wait' : 'registering it anyway'}`,
+      );
+    }
+    if (stop.aborted) return;
+    this.#mayBeRegistered = true;
+    const initial = instances.map(
+      (one): InstanceSpec => (closed.includes(one) ? { ...one, lifecycle: 'STARTING' } : one),
+    );
+    const registered = await this.#registrar.register(initial, stop);
+    if (registered === undefined) return;
+    log(`registered ${instances.map(describe).join(', ')}`);
+    await Promise.all([
+      this.#registrar.renew(stop),
+      ...closed.map((one) => this.#serveOnceOpen(one, startMs + portWaitMs)),
+    ]);
+  }
+
+  async #serveOnceOpen(instance: InstanceSpec, untilMs: number): Promise<void> {
+    const {
+      context: { runtime },
+      log,
+    } = this.#options;
+    const stop = this.#stop.signal;
+    let state: PortState = 'closed';
+    while (state === 'closed' && runtime.now() < untilMs) {
+      state = await this.#waitForPort(instance, Math.min(untilMs, runtime.now() + PORT_WAIT_MS));
+    }
+    if (stop.aborted) return;
+    await this.#registrar.setLifecycle(instance, 'SERVING', stop);
+    log(`${describe(instance)} is serving`);
+  }
+
+  /** Returns no instances if stopped before the local address could be determined. */
+  async #instances(): Promise<readonly InstanceSpec[]> {
+    const { instances, context } = this.#options;
+    const stop = this.#stop.signal;
+    for (let attempt = 0; !stop.aborted; attempt++) {
+      try {
+        return await instances();
+      } catch (error) {
+        if (!(error instanceof ClientError)) throw error;
+        if (attempt === 0) this.#report({ kind: 'outage', error, registered: false });
+        await context.runtime.sleep(RETRY_MS, stop);
+      }
+    }
+    return [];
+  }
+
+  /**
+   * Waits until the instance accepts connections, and returns the port's last state. Returns `open`
+   * when stopped, and if the instance has health checks, which are more accurate.
+   */
+  async #waitForPort(
+    { host = '', port = 0, checks = [] }: InstanceSpec,
+    untilMs: number,
+  ): Promise<PortState> {
+    const { context } = this.#options;
+    const stop = this.#stop.signal;
+    while (checks.length === 0 && !stop.aborted) {
+      const state = await context.host.probePort(host, port);
+      if (state === 'open' || context.runtime.now() >= untilMs) return state;
+      await context.runtime.sleep(POLL_MS, stop);
+    }
+    return 'open';
+  }
+
+  #report(event: RegistrarEvent): void {
+    const { log } = this.#options;
+    switch (event.kind) {
+      case 'outage':
+        return log(
+          `${event.registered ? 'heartbeat failed, retrying' : 'not registered yet, retrying'}: ${event.error.message}`,
+        );
+      case 'outageOver':
+        return log('heartbeats resumed');
+      case 'registeredAgain':
+        return log(`registered ${describe(event.instance)} again`);
+      case 'takenOver':
+        return log(`${idOf(event)} was taken over by another client`);
+      case 'deregistered': {
+        const done = event.existed
+          ? `deregistered ${idOf(event)}`
+          : `${idOf(event)} was already removed`;
+        if (this.#drainMs === 0) return log(done);
+        const { watchersPending: pending } = event;
+        const advice =
+          (pending ?? 0) > 0
+            ? ` after ${this.#drainMs} ms, so stopping the program may abort requests: raise --drain-ms`
+            : '';
+        return log(`${done}; ${pendingText(pending)}${advice}`);
+      }
+    }
+  }
+}
+
+/** False for an instance without a port, or one that is registered out of rotation. */
+const wouldServe = ({ port, lifecycle, status }: InstanceSpec): boolean =>
+  Boolean(port) && ![lifecycle, status].some((one) => one === 'STARTING' || one === 'DRAINING');
+
+const idOf = ({ instance }: { readonly instance: InstanceSpec }): string =>
+  printable(instance.instance_id);
+
+function describe(instance: InstanceSpec): string {
+  const { instance_id: id, host = '', port = 0 } = instance;
+  return printable(`${id} at ${instanceAddress({ host, port })}`);
+}

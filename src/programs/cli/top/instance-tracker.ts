@@ -1,0 +1,130 @@
+// The model behind `top`: instances and recent events, built from a watch stream.
+import { type Category, categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
+import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
+import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
+import type { ServiceName__Output } from '../../../shared/schema/gen/rollcall/v1/ServiceName.ts';
+import type { WatchResponse__Output } from '../../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
+
+export interface ServiceRow {
+  readonly namespace: string;
+  readonly service_name: string;
+  /** This count and the next three are by API status, in which maintenance is not a status. */
+  readonly healthy: number;
+  readonly starting: number;
+  readonly draining: number;
+  readonly unhealthy: number;
+  /** The counts by displayed state. */
+  readonly states: Readonly<Record<Category, number>>;
+  readonly versions: readonly string[];
+  readonly zones: readonly string[];
+}
+
+/** A change after the initial state. */
+export interface Event {
+  readonly atMs: number;
+  /** `service/instance_id`. */
+  readonly name: string;
+  /** The status change and its reason, such as `healthy > gone (ttl_expired)`. */
+  readonly description: string;
+}
+
+const MAX_EVENTS = 50;
+const keyOf = ({ namespace, instance_id }: Instance__Output): string =>
+  `${namespace}/${instance_id}`;
+
+export function countStates(instances: readonly Instance__Output[]): Record<Category, number> {
+  const counts = { healthy: 0, starting: 0, draining: 0, maintenance: 0, failing: 0 };
+  for (const instance of instances) counts[categoryOf(instance)]++;
+  return counts;
+}
+
+export class InstanceTracker {
+  readonly instances = new Map<string, Instance__Output>();
+  /** Newest first. */
+  events: readonly Event[] = [];
+  revision = '0';
+  /** The services that a node reported as empty, and those that have changed since. */
+  readonly #mayBeDown = new Map<string, ServiceName__Output>();
+  readonly #watch = new WatchReducer();
+
+  /** True once the initial state has been fully received. */
+  get isComplete(): boolean {
+    return this.#watch.isComplete;
+  }
+
+  apply(message: WatchResponse__Output, nowMs: number): void {
+    this.revision = message.revision;
+    this.#watch.apply(message, {
+      onSnapshotStart: () => {
+        for (const one of this.instances.values()) this.remember(one);
+        this.instances.clear();
+      },
+      onChange: (instance, { kind, reason }) => {
+        const key = keyOf(instance);
+        const before = this.instances.get(key);
+        // When an instance moves to another service, its removal from the old one may arrive last.
+        if (kind === 'REMOVE' && before?.service_name !== instance.service_name) return;
+        if (before !== undefined) this.remember(before);
+        if (kind === 'REMOVE') this.instances.delete(key);
+        else this.instances.set(key, instance);
+        if (!this.isComplete) return;
+        const from = before === undefined ? 'new' : conditionLabel(before);
+        const to = kind === 'REMOVE' ? 'gone' : conditionLabel(instance);
+        const why = reason === '' ? '' : ` (${reason})`;
+        const name = `${instance.service_name}/${instance.instance_id}`;
+        const description = from === to ? `${to}${why}` : `${from} > ${to}${why}`;
+        this.events = [{ atMs: nowMs, name, description }, ...this.events].slice(0, MAX_EVENTS);
+      },
+    });
+  }
+
+  /** Keeps the service listed, as down, while it has no instance. */
+  remember({ namespace, service_name }: ServiceName__Output): void {
+    this.#mayBeDown.set(`${namespace}/${service_name}`, { namespace, service_name });
+  }
+
+  emptyServices(): readonly ServiceRow[] {
+    if (!this.isComplete) return [];
+    const empty = new Map(this.#mayBeDown);
+    for (const one of this.instances.values()) empty.delete(`${one.namespace}/${one.service_name}`);
+    return [...empty.values()].flatMap((service) => summarize([], service));
+  }
+
+  /** Summarizes the instances per service, sorted by name. */
+  services(instances: Iterable<Instance__Output>): readonly ServiceRow[] {
+    const found = new Map<string, Instance__Output[]>();
+    for (const instance of instances) {
+      const key = `${instance.service_name}/${instance.namespace}`;
+      const others = found.get(key);
+      if (others === undefined) found.set(key, [instance]);
+      else others.push(instance);
+    }
+    const names = [...found.keys()].toSorted();
+    return names.flatMap((name) => summarize(found.get(name) ?? []));
+  }
+}
+
+function summarize(
+  instances: readonly Instance__Output[],
+  service: ServiceName__Output | undefined = instances[0],
+): readonly ServiceRow[] {
+  if (service === undefined) return [];
+  const { namespace, service_name } = service;
+  const count = (status: Instance__Output['status']): number =>
+    instances.filter((one) => one.status === status).length;
+  const distinct = (read: (instance: Instance__Output) => string): readonly string[] =>
+    [...new Set(instances.map(read))].filter(Boolean).toSorted();
+  return [
+    {
+      namespace,
+      service_name,
+      healthy: count('HEALTHY'),
+      starting: count('STARTING'),
+      draining: count('DRAINING'),
+      unhealthy: count('UNHEALTHY'),
+      states: countStates(instances),
+      versions: distinct(({ version }) => version),
+      zones: distinct(({ zone }) => zone),
+    },
+  ];
+}

@@ -1,0 +1,246 @@
+// The console's copy of the registry, updated from the watch stream. A removed instance stays for a
+// while, marked as gone with its reason, so that rows do not vanish while being read.
+import { instanceAddress } from '../../../shared/lib/address.ts';
+import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
+import { displayStatus, STATUSES } from './display-status.ts';
+import { type Counts, type Entry, type Group, zeroCounts } from './group.ts';
+import { HostIndex } from './hosts.ts';
+import type { Instance, WatchMessage } from './messages.ts';
+import { sortByText } from './natural-order.ts';
+
+export interface Service extends Group {
+  readonly namespace: string;
+}
+
+export type ServiceName = Pick<Instance, 'namespace' | 'service_name'>;
+
+/** A change received from the stream. */
+export interface CatalogueEvent {
+  readonly id: number;
+  readonly atMs: number;
+  readonly instance: Instance;
+  /** Undefined if the instance was not registered before. */
+  readonly before: Instance | undefined;
+  readonly isGone: boolean;
+  readonly reason: string;
+  readonly actor: string;
+}
+
+const KEEP_REMOVED_MS = 60_000;
+const MAX_EVENTS = 200;
+
+const keyOf = (namespace: string, name: string): string => `${namespace}/${name}`;
+export const totalOf = (counts: Counts): number =>
+  Object.values(counts).reduce((sum, count) => sum + count, 0);
+
+export function sumCounts(groups: readonly Group[]): Counts {
+  const sums = zeroCounts();
+  for (const { counts } of groups) for (const status of STATUSES) sums[status] += counts[status];
+  return sums;
+}
+
+export class Catalogue {
+  readonly counts = zeroCounts();
+  /** Newest first. */
+  readonly events: CatalogueEvent[] = [];
+  readonly hosts = new HostIndex((host) => this.#sortedEntries.delete(host));
+  #services = new Map<string, Service>();
+  /**
+   * Each instance's service, by instance key. An instance ID is unique in its namespace, and the
+   * instance can move to another service.
+   */
+  readonly #serviceByKey = new Map<string, Service>();
+  #sortedServices: readonly Service[] | undefined;
+  readonly #sortedEntries = new WeakMap<Group, readonly Entry[]>();
+  /** While a snapshot is arriving, the known instances that it has not listed yet. */
+  #unlisted: Set<string> | undefined;
+  /** Revision of the first snapshot. */
+  #firstRevision: number | undefined;
+  /** The keys of the services that stay listed without instances. */
+  #empty: ReadonlySet<string> = new Set();
+  #eventCount = 0;
+  readonly #watch = new WatchReducer();
+
+  /** True once the first snapshot is complete. */
+  get isLoaded(): boolean {
+    return this.#firstRevision !== undefined;
+  }
+
+  /** Revision of the first snapshot. Later changes are in `events`. */
+  get firstRevision(): number {
+    return this.#firstRevision ?? 0;
+  }
+
+  apply(message: WatchMessage, nowMs: number): void {
+    this.#watch.apply(message, {
+      onSnapshotStart: () => (this.#unlisted = new Set(this.#serviceByKey.keys())),
+      onChange: (instance, { kind, reason, actor }) => {
+        const key = keyOf(instance.namespace, instance.instance_id);
+        this.#unlisted?.delete(key);
+        if (kind === 'put') this.#put(key, instance, { reason, actor }, nowMs);
+        else this.#remove(key, instance.service_name, { reason, actor }, nowMs);
+      },
+      onSnapshotEnd: () => {
+        for (const key of this.#unlisted ?? []) this.#remove(key, undefined, UNKNOWN_CAUSE, nowMs);
+        this.#unlisted = undefined;
+        this.#firstRevision ??= Number(message.revision);
+      },
+    });
+  }
+
+  /** Sets the services that are down because they have no instance. */
+  setEmpty(services: readonly ServiceName[]): void {
+    this.#empty = new Set(services.map((one) => this.#serviceOf(one).key));
+    for (const service of this.#services.values()) this.#dropIfUnused(service);
+  }
+
+  /** Sorted by name. */
+  services(): readonly Service[] {
+    this.#sortedServices ??= sortByText(
+      this.#services.values(),
+      ({ name, namespace }) => `${name} ${namespace}`,
+    );
+    return this.#sortedServices;
+  }
+
+  /** The services of one namespace, or of all if it is ''. Sorted by name. */
+  servicesIn(namespace: string): readonly Service[] {
+    return this.services().filter((service) => namespace === '' || service.namespace === namespace);
+  }
+
+  /** The namespaces that have a service, sorted. */
+  namespaces(): readonly string[] {
+    return [...new Set(this.services().map(({ namespace }) => namespace))].toSorted();
+  }
+
+  service(namespace: string, name: string): Service | undefined {
+    return this.#services.get(keyOf(namespace, name));
+  }
+
+  /** Sorted by ID. Includes recently removed instances. */
+  entries(service: Group): readonly Entry[] {
+    let sorted = this.#sortedEntries.get(service);
+    if (sorted === undefined) {
+      sorted = sortByText(service.entries.values(), ({ instance }) => instance.instance_id);
+      this.#sortedEntries.set(service, sorted);
+    }
+    return sorted;
+  }
+
+  instance(namespace: string, id: string): Entry | undefined {
+    const key = keyOf(namespace, id);
+    return this.#serviceByKey.get(key)?.entries.get(key);
+  }
+
+  /** Drops instances that were removed at least KEEP_REMOVED_MS ago. True if there were any. */
+  purgeRemoved(nowMs: number): boolean {
+    let found = false;
+    for (const service of this.#services.values()) {
+      if (service.entries.size === totalOf(service.counts)) continue;
+      for (const { key, gone, changedAtMs } of service.entries.values()) {
+        if (gone === undefined || nowMs - changedAtMs < KEEP_REMOVED_MS) continue;
+        this.#drop(service, key);
+        found = true;
+      }
+    }
+    return found;
+  }
+
+  #put(key: string, instance: Instance, cause: Cause, nowMs: number): void {
+    const previous = this.#serviceByKey.get(key);
+    const before = previous?.entries.get(key);
+    const service = this.#serviceOf(instance);
+    if (before !== undefined && previous !== undefined) {
+      if (before.instance.revision === instance.revision && before.gone === undefined) return;
+      if (before.gone === undefined) this.#count(previous, before.instance, -1);
+      if (previous !== service) this.#drop(previous, key);
+    }
+    const isLive = this.#unlisted === undefined || this.isLoaded;
+    const changedAtMs = isLive ? nowMs : 0;
+    const searchText = searchTextOf(instance);
+    this.#store(service, { key, instance, searchText, changedAtMs, gone: undefined });
+    this.#serviceByKey.set(key, service);
+    this.#count(service, instance, 1);
+    const last = before?.gone === undefined ? before?.instance : undefined;
+    if (isLive) this.#addEvent({ atMs: nowMs, instance, before: last, isGone: false, ...cause });
+  }
+
+  #remove(key: string, serviceName: string | undefined, cause: Cause, nowMs: number): void {
+    const service = this.#serviceByKey.get(key);
+    const before = service?.entries.get(key);
+    if (service === undefined || before === undefined || before.gone !== undefined) return;
+    // The instance moved to another service, and that change arrived first.
+    if (serviceName !== undefined && serviceName !== service.name) return;
+    const { instance } = before;
+    this.#count(service, instance, -1);
+    this.#store(service, { ...before, changedAtMs: nowMs, gone: { reason: cause.reason } });
+    this.#addEvent({ atMs: nowMs, instance, before: instance, isGone: true, ...cause });
+  }
+
+  #store(service: Service, entry: Entry): void {
+    this.hosts.remove(service.entries.get(entry.key));
+    this.hosts.add(entry);
+    service.entries.set(entry.key, entry);
+    service.changedAtMs = entry.changedAtMs;
+    this.#sortedEntries.delete(service);
+  }
+
+  #drop(service: Service, key: string): void {
+    this.hosts.remove(service.entries.get(key));
+    service.entries.delete(key);
+    this.#serviceByKey.delete(key);
+    this.#sortedEntries.delete(service);
+    this.#dropIfUnused(service);
+  }
+
+  #dropIfUnused(service: Service): void {
+    if (service.entries.size > 0 || this.#empty.has(service.key)) return;
+    this.#services.delete(service.key);
+    this.#sortedServices = undefined;
+  }
+
+  #serviceOf({ namespace, service_name: name }: ServiceName): Service {
+    const key = keyOf(namespace, name);
+    let service = this.#services.get(key);
+    if (service === undefined) {
+      service = { key, namespace, name, entries: new Map(), counts: zeroCounts(), changedAtMs: 0 };
+      this.#services.set(key, service);
+      this.#sortedServices = undefined;
+    }
+    return service;
+  }
+
+  #count({ counts }: Service, instance: Instance, delta: number): void {
+    const status = displayStatus(instance);
+    counts[status] += delta;
+    this.counts[status] += delta;
+  }
+
+  #addEvent(event: Omit<CatalogueEvent, 'id'>): void {
+    this.#eventCount++;
+    this.events.unshift({ id: this.#eventCount, ...event });
+    this.events.length = Math.min(this.events.length, MAX_EVENTS);
+  }
+}
+
+type Cause = Pick<CatalogueEvent, 'reason' | 'actor'>;
+/**
+ * For removals inferred from a snapshot after a disconnect. Their cause is available only from the
+ * change history API.
+ */
+const UNKNOWN_CAUSE: Cause = { reason: '', actor: '' };
+
+const searchTextOf = (instance: Instance): string =>
+  [
+    instance.service_name,
+    instance.instance_id,
+    instanceAddress(instance),
+    instance.namespace,
+    instance.version,
+    instance.zone,
+    instance.region,
+    ...instance.tags,
+    ...Object.entries(instance.metadata).map(([name, value]) => `${name}=${value}`),
+  ]
+    .join('\n')
+    .toLowerCase();

@@ -1,0 +1,97 @@
+// Sort orders of the console's tables. An order is a column name, with a leading `-` if reversed.
+import { instanceAddress } from '../../../shared/lib/address.ts';
+import { type Entry, type Group, isDown } from './group.ts';
+import { displayStatus, type DisplayStatus } from './display-status.ts';
+import { compareKeys, naturalKey } from './natural-order.ts';
+
+/** Reads the value by which a column sorts. The first column is the default order. */
+export type SortColumns<Row> = Readonly<Record<string, (row: Row) => string | number>>;
+
+export interface Order {
+  readonly column: string;
+  readonly isReversed: boolean;
+}
+
+/** An unknown or empty order selects the default. */
+export function parseOrder<Row>(sort: string, columns: SortColumns<Row>): Order {
+  const column = sort.replace(/^-/, '');
+  if (Object.hasOwn(columns, column)) return { column, isReversed: column !== sort };
+  return { column: Object.keys(columns)[0] ?? '', isReversed: false };
+}
+
+/** The order after a click on a column's heading. */
+export const nextOrder = ({ column, isReversed }: Order, clicked: string): string =>
+  clicked === column && !isReversed ? `-${clicked}` : clicked;
+
+/** A stable sort. Rows with an empty value come last in both directions. */
+export function sortRows<Row>(
+  rows: readonly Row[],
+  sort: string,
+  columns: SortColumns<Row>,
+): readonly Row[] {
+  const { column, isReversed } = parseOrder(sort, columns);
+  const sign = isReversed ? -1 : 1;
+  // Most columns have few distinct values, so only those are sorted.
+  const byKey = new Map<string | number, Row[]>();
+  for (const row of rows) {
+    const value = columns[column]?.(row) ?? '';
+    const key = typeof value === 'string' ? naturalKey(value) : value;
+    const equal = byKey.get(key);
+    if (equal === undefined) byKey.set(key, [row]);
+    else equal.push(row);
+  }
+  return [...byKey.keys()]
+    .toSorted((a, b) => Number(a === '') - Number(b === '') || sign * compareKeys(a, b))
+    .flatMap((key) => byKey.get(key) ?? []);
+}
+
+const STATUS_RANKS: Readonly<Record<DisplayStatus, number>> = {
+  unhealthy: 0,
+  maintenance: 1,
+  draining: 2,
+  starting: 3,
+  healthy: 4,
+};
+
+export const INSTANCE_COLUMNS: SortColumns<Entry> = {
+  state: ({ instance }) => STATUS_RANKS[displayStatus(instance)],
+  id: ({ instance }) => instance.instance_id,
+  service: ({ instance }) => instance.service_name,
+  address: ({ instance }) => instanceAddress(instance),
+  version: ({ instance }) => instance.version,
+  zone: ({ instance }) => instance.zone,
+  registered: ({ instance }) => Number(instance.registered_at_ms),
+};
+
+/** No healthy instance first, then by share of failing instances, then any other without traffic. */
+function healthRank(group: Group): number {
+  if (isDown(group)) return -1;
+  const { healthy, unhealthy, starting, draining, maintenance } = group.counts;
+  const others = starting + draining + maintenance;
+  if (healthy === 0 && unhealthy + others > 0) return unhealthy > 0 ? 0 : 1;
+  if (unhealthy > 0) return 3 - unhealthy / (healthy + unhealthy + others);
+  return others > 0 ? 4 : 5;
+}
+
+/** Sorts a group by the lowest value among its registered instances. */
+const lowest =
+  (read: (entry: Entry) => string) =>
+  ({ entries }: Group): string => {
+    let found = '';
+    for (const entry of entries.values()) {
+      const value = entry.gone === undefined ? read(entry) : '';
+      if (value === '' || value === found) continue;
+      if (found === '' || naturalKey(value) < naturalKey(found)) found = value;
+    }
+    return found;
+  };
+
+export const GROUP_COLUMNS: SortColumns<Group> = {
+  health: healthRank,
+  name: ({ name }) => name,
+  namespace: lowest(({ instance }) => instance.namespace),
+  service: lowest(({ instance }) => instance.service_name),
+  version: lowest(({ instance }) => instance.version),
+  zone: lowest(({ instance }) => instance.zone),
+  tags: lowest(({ instance }) => instance.tags[0] ?? ''),
+};

@@ -1,0 +1,121 @@
+// Small shared components: status badges, timestamps and counts.
+import { conditionLabel } from '../../../shared/model/condition.ts';
+import type { VNode } from 'preact';
+import { type Entry, type Group, isDown } from '../model/group.ts';
+import { type DisplayStatus, STATUSES, badgeVariant, LABELS } from '../model/display-status.ts';
+import type { Instance } from '../model/messages.ts';
+import { formatExactTime, formatDuration, formatTime } from '../model/format.ts';
+
+export function StatusBadge({ entry: { instance, gone } }: { readonly entry: Entry }): VNode {
+  if (gone !== undefined) return <Badge variant="gone">gone</Badge>;
+  return <Badge variant={badgeVariant(instance)}>{conditionLabel(instance)}</Badge>;
+}
+
+export const Badge = ({
+  variant,
+  children,
+}: {
+  readonly variant: DisplayStatus | 'gone' | 'warning';
+  readonly children: string;
+}): VNode => (
+  <span class={`mark ${variant}`}>
+    <i />
+    {children}
+  </span>
+);
+
+/** `ms` is Unix time in milliseconds, as in the API. */
+export function Timestamp({ ms }: { readonly ms: number | string }): VNode {
+  const atMs = Number(ms);
+  if (atMs === 0) return <span class="muted">unknown</span>;
+  return (
+    <time dateTime={new Date(atMs).toISOString()} title={formatExactTime(atMs)}>
+      {formatTime(atMs, Date.now())}
+    </time>
+  );
+}
+
+export function Ago({ ms }: { readonly ms: number | string }): VNode {
+  const atMs = Number(ms);
+  if (atMs === 0) return <span class="muted">unknown</span>;
+  return (
+    <time dateTime={new Date(atMs).toISOString()} title={formatExactTime(atMs)}>
+      {`${formatDuration(Date.now() - atMs)} ago`}
+    </time>
+  );
+}
+
+/** Instance counts by status, as a bar and as text. */
+export function HealthBar({
+  group,
+  note,
+}: {
+  readonly group: Group;
+  readonly note?: string;
+}): VNode {
+  if (isDown(group)) return <Badge variant="unhealthy">down, no instances</Badge>;
+  const { counts } = group;
+  const present = STATUSES.filter((status) => counts[status] > 0);
+  // Failures come first, so that a narrow column does not cut them off.
+  const worstFirst = present.toReversed();
+  const label = (status: DisplayStatus): string =>
+    `${counts[status].toLocaleString('en')} ${LABELS[status]}`;
+  return (
+    <span class="health two-lines" title={worstFirst.map(label).join(', ')}>
+      <span class="bar" aria-hidden="true">
+        {present.map((status) => (
+          <i key={status} class={status} style={{ flexGrow: counts[status] }} />
+        ))}
+      </span>
+      {present.length === 0 ? <span class="muted">gone</span> : undefined}
+      {worstFirst.map((status) => (
+        <span key={status} class={`count ${status}`}>
+          {label(status)}
+        </span>
+      ))}
+      {note ? <span class="count muted">{note}</span> : undefined}
+    </span>
+  );
+}
+
+export type Breakdown = readonly (readonly [value: string, count: number])[];
+
+/** Counts registered instances by value, most common first. */
+export function countBy(group: Group, read: (instance: Instance) => readonly string[]): Breakdown {
+  const counts = new Map<string, number>();
+  for (const { instance, gone } of group.entries.values()) {
+    if (gone !== undefined) continue;
+    for (const value of read(instance)) {
+      if (value !== '') counts.set(value, (counts.get(value) ?? 0) + 1);
+    }
+  }
+  return [...counts].toSorted((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1));
+}
+
+/** A table cell with up to two values, one per line, or else their number. */
+export function BreakdownCell({
+  breakdown,
+  plural,
+}: {
+  readonly breakdown: Breakdown;
+  readonly plural: string;
+}): VNode {
+  const values = breakdown.map(([value]) => value).toSorted();
+  const lines = values.length > 2 ? [`${values.length} ${plural}`] : values;
+  return (
+    <td title={values.join('\n')}>
+      {lines.map((line) => (
+        <span key={line} class="line">
+          {line}
+        </span>
+      ))}
+    </td>
+  );
+}
+
+/** A table cell whose text may take two lines. The tooltip has the complete text. */
+export const TextCell = ({ text }: { readonly text: string }): VNode => (
+  <td title={text}>
+    <span class="two-lines">{text}</span>
+  </td>
+);

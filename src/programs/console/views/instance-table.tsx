@@ -1,0 +1,137 @@
+// The sortable table of the instances of a service or a host, with a status filter. An instance
+// that gets no traffic is followed by a row with the reason.
+import { instanceAddress } from '../../../shared/lib/address.ts';
+import type { VNode } from 'preact';
+import { useMemo } from 'preact/hooks';
+import type { Session } from '../api-client/session.ts';
+import type { Entry, Group } from '../model/group.ts';
+import { reasonLabel } from '../model/changes.ts';
+import { type Route, writeRoute } from '../model/route.ts';
+import { findEntries } from '../model/search.ts';
+import { sharedPrefixes } from '../../../shared/lib/shared-prefix.ts';
+import { INSTANCE_COLUMNS, parseOrder, sortRows } from '../model/sorting.ts';
+import { StatusBadge, TextCell, Timestamp } from './badges.tsx';
+import { Filter } from './filter.tsx';
+import { CopyOf, InstanceLink, Link, Namespace, toService } from './link.tsx';
+import { replaceRoute } from './replace-route.ts';
+import { VirtualTable } from './virtual-table.tsx';
+
+interface InstanceTableProps {
+  readonly session: Session;
+  readonly route: Extract<Route, { readonly view: 'service' | 'host' }>;
+  readonly group: Group;
+  /** Why an instance gets no traffic, by instance ID. */
+  readonly reasons?: ReadonlyMap<string, string>;
+}
+
+interface InstanceRow {
+  readonly entry: Entry;
+  /** Set in the row that follows the instance's own. */
+  readonly note?: string;
+}
+
+export function InstanceTable({ session, route, group, reasons }: InstanceTableProps): VNode {
+  const { catalogue, version } = session;
+  const { status, sort } = route;
+  const isHost = route.view === 'host';
+  const rows = useMemo(() => {
+    const entries = findEntries(catalogue.entries(group), [], status);
+    return withNotes(sortRows(entries, sort, INSTANCE_COLUMNS), reasons);
+  }, [version, group, status, sort, reasons]);
+  const headings = [
+    ['Instance', 'id'],
+    ['State', 'state'],
+    ['Address', 'address'],
+    ['Version', 'version'],
+    isHost ? (['Service', 'service'] as const) : (['Zone', 'zone'] as const),
+    ['Registered', 'registered'],
+  ] as const;
+  return (
+    <>
+      <div class="toolbar">
+        <Filter
+          counts={group.counts}
+          selected={status}
+          onSelect={(next) => replaceRoute({ ...route, status: next })}
+        />
+      </div>
+      <VirtualTable
+        name="instances"
+        label={`Instances ${isHost ? 'on' : 'of'} ${group.name}`}
+        sorting={{
+          headings,
+          order: parseOrder(sort, INSTANCE_COLUMNS),
+          onSort: (next) => replaceRoute({ ...route, sort: next }),
+        }}
+        rows={rows}
+        query={writeRoute(route)}
+        keyOf={({ entry, note }) => (note === undefined ? entry.key : `${entry.key} note`)}
+        changedAtMsOf={({ entry }) => entry.changedAtMs}
+        classOf={({ entry, note }) => (note === undefined ? (entry.gone ? 'gone' : '') : 'note')}
+      >
+        {(rendered) => {
+          const ids = new Set(rendered.map(({ entry }) => entry.instance.instance_id));
+          const prefixes = sharedPrefixes([...ids]);
+          return ({ entry, note }) =>
+            note === undefined ? (
+              cellsOf(entry, prefixes, isHost)
+            ) : (
+              <td colSpan={headings.length} title={note}>
+                <span class="two-lines">{note}</span>
+              </td>
+            );
+        }}
+      </VirtualTable>
+    </>
+  );
+}
+
+function withNotes(
+  entries: readonly Entry[],
+  reasons: InstanceTableProps['reasons'],
+): readonly InstanceRow[] {
+  const rows: InstanceRow[] = [];
+  for (const entry of entries) {
+    const { instance, gone } = entry;
+    const reason = instance.status === 'healthy' ? undefined : reasons?.get(instance.instance_id);
+    const note = gone === undefined ? reason : reasonLabel(gone.reason);
+    rows.push({ entry });
+    if (note) rows.push({ entry, note });
+  }
+  return rows;
+}
+
+function cellsOf(entry: Entry, prefixes: ReadonlyMap<string, number>, isHost: boolean): VNode {
+  const { instance } = entry;
+  const { namespace, service_name: service } = instance;
+  return (
+    <>
+      <td>
+        <InstanceLink instance={instance} prefixes={prefixes} />
+      </td>
+      <td>
+        <span class="two-lines">
+          <StatusBadge entry={entry} />
+          <CopyOf instance={instance} />
+        </span>
+      </td>
+      <TextCell text={instanceAddress(instance)} />
+      <TextCell text={instance.version} />
+      {isHost ? (
+        <td>
+          <span class="two-lines">
+            <Link to={toService(namespace, service)}>{service}</Link>
+            <Namespace name={namespace} />
+          </span>
+        </td>
+      ) : (
+        <TextCell text={instance.zone} />
+      )}
+      <td>
+        <span class="two-lines">
+          <Timestamp ms={instance.registered_at_ms} />
+        </span>
+      </td>
+    </>
+  );
+}

@@ -1,0 +1,109 @@
+// The service view: how to call it, its instances, why some get no traffic, and its history.
+import { splitSentence } from '../../../shared/model/rule-text.ts';
+import type { VNode } from 'preact';
+import { useMemo } from 'preact/hooks';
+import type { Session } from '../api-client/session.ts';
+import { type Service, totalOf } from '../model/catalogue.ts';
+import type { Explanation } from '../model/messages.ts';
+import type { Route } from '../model/route.ts';
+import { type Breakdown, countBy } from './badges.tsx';
+import { DefinitionFacts, useDefinition } from './definition.tsx';
+import { HistoryList } from './history.tsx';
+import { HowToCall } from './how-to-call.tsx';
+import { InstanceTable } from './instance-table.tsx';
+import { Link, Namespace, toList } from './link.tsx';
+import { useResponse } from './use-response.ts';
+
+interface ServiceViewProps {
+  readonly session: Session;
+  readonly route: Extract<Route, { readonly view: 'service' }>;
+}
+
+export function ServiceView({ session, route }: ServiceViewProps): VNode {
+  const { catalogue } = session;
+  const { namespace, name } = route;
+  const service = catalogue.service(namespace, name);
+  const target = `${encodeURIComponent(name)}/explain?namespace=${encodeURIComponent(namespace)}`;
+  // Reasons contain relative times and check output, which change without a watch event.
+  const hasReasons = service !== undefined && service.counts.healthy < totalOf(service.counts);
+  const refreshKey = `${service?.changedAtMs} ${hasReasons ? session.pollCount : ''}`;
+  const explanation = useResponse<Explanation>(session, `services/${target}`, refreshKey);
+  const definition = useDefinition(session, namespace, name);
+  // The definition's facts show the split.
+  const split = definition ? splitSentence(definition.split, definition.status.split_healthy) : '';
+  const reasons = useMemo(
+    () =>
+      new Map(
+        explanation.value?.reasons.map((one) => [one.instance_id, withoutName(one.sentence)]),
+      ),
+    [explanation.value],
+  );
+  return (
+    <div class="split detail">
+      <section class="fill">
+        <div class="title">
+          <p class="path">
+            <Link to={toList('services')}>Services</Link> /
+          </p>
+          <h1>
+            {name}
+            <Namespace name={namespace} />
+          </h1>
+          <p class="muted">{explanation.value?.summary.replace(split, '')}</p>
+        </div>
+        {definition && <DefinitionFacts definition={definition} />}
+        {service === undefined || service.entries.size === 0 ? (
+          <NoInstances session={session} />
+        ) : (
+          <>
+            <HowToCall key={service.key} session={session} service={service} />
+            <Breakdowns service={service} />
+            <InstanceTable session={session} route={route} group={service} reasons={reasons} />
+          </>
+        )}
+      </section>
+      <aside>
+        <h2>History</h2>
+        <HistoryList session={session} scope={{ namespace, service_name: name }} />
+      </aside>
+    </div>
+  );
+}
+
+const NoInstances = ({ session }: { readonly session: Session }): VNode => (
+  <p class="empty">
+    {session.catalogue.isLoaded ? 'No instances are registered for this service.' : 'Loading'}
+  </p>
+);
+
+/** Strips a prefix such as `payment-3 gets no traffic: `, since the row already shows the ID. */
+const withoutName = (reason: string): string => reason.replace(/^\S+ gets no traffic: /, '');
+
+const Breakdowns = ({ service }: { readonly service: Service }): VNode => (
+  <dl class="breakdowns">
+    <BreakdownBar name="Versions" breakdown={countBy(service, ({ version }) => [version])} />
+    <BreakdownBar name="Zones" breakdown={countBy(service, ({ zone }) => [zone])} />
+  </dl>
+);
+
+interface BreakdownProps {
+  readonly name: string;
+  readonly breakdown: Breakdown;
+}
+
+const MAX_VALUES = 6;
+
+function BreakdownBar({ name, breakdown }: BreakdownProps): VNode | undefined {
+  if (breakdown.length === 0) return undefined;
+  return (
+    <div>
+      <dt>{name}</dt>
+      {breakdown.slice(0, MAX_VALUES).map(([value, count]) => (
+        <dd key={value}>
+          <b>{value}</b> × {count}
+        </dd>
+      ))}
+      {breakdown.length > MAX_VALUES ? <dd>{breakdown.length - MAX_VALUES} more</dd> : undefined}
+    </div>
+  );
+}

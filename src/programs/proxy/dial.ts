@@ -1,0 +1,94 @@
+// Connects to an instance. Nothing has been sent yet, so an instance that refuses the connection
+// or does not accept it in time is skipped without the client noticing.
+import type { Socket } from 'node:net';
+import type { ServiceCaller, Picked } from '../../client/index.ts';
+import { errorCode, toError } from '../../shared/lib/errors.ts';
+import type { ListenAddress } from './events.ts';
+import { loopError } from './own-addresses.ts';
+import { UpstreamSocket } from './upstream-socket.ts';
+
+export interface DialResult {
+  readonly socket: Socket;
+  /** The load balancer's handle for the instance. Dispose of it when the connection closes. */
+  readonly picked: Picked;
+}
+
+/**
+ * How many further instances to try after the first fails to connect. It bounds the attempts for
+ * one client when all instances of a service are down.
+ */
+export const MAX_OTHER_INSTANCES = 7;
+/** TCP keepalive detects vanished hosts: ten probes, one a second, after a minute of silence. */
+export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 } as const;
+/** Resource errors of this process or host, which say nothing about the instance. */
+const LOCAL_ERRORS = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM']);
+
+/**
+ * `key` is the affinity key. Rejects with a NoInstanceError if the service has no usable instance,
+ * and with the last connection error if every attempt fails.
+ */
+export async function dial(
+  balancer: ServiceCaller,
+  connectMs: number,
+  key?: string,
+): Promise<DialResult> {
+  // `tries` tracks the instances tried so far. `first` picks one, and waits for the instance list
+  // if it is not loaded yet.
+  const attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
+  let picked = attempts.recordAttempt(await balancer.first(undefined, key));
+  for (;;) {
+    const options = { allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE };
+    const socket = new UpstreamSocket(options);
+    const failure = await connectTo(socket, picked, connectMs);
+    if (failure === undefined) {
+      picked.answered();
+      return { socket, picked };
+    }
+    reportConnectError(picked, failure);
+    // `false`: nothing was sent, so this retry does not use the retry budget.
+    const next = attempts.another(false);
+    if (next === undefined) throw failure;
+    picked = next;
+  }
+}
+
+/**
+ * Reports a failed connection attempt to the load balancer. A local error is not counted against
+ * the instance.
+ */
+export function reportConnectError(picked: Picked, error: Error): void {
+  if (LOCAL_ERRORS.has(errorCode(error))) picked.cancel();
+  else picked.fail(error);
+  picked[Symbol.dispose]();
+}
+
+/** Resolves with undefined once connected, or with the error that destroyed the socket. */
+export function connectTo(
+  socket: Socket,
+  { host, port }: ListenAddress,
+  timeoutMs: number,
+): Promise<Error | undefined> {
+  return new Promise((resolve) => {
+    // After a pause of this process, timers fire before pending 'connect' events. So check the
+    // socket only after the event loop has polled for I/O.
+    const timer = setTimeout(() => {
+      setImmediate(() => {
+        if (!socket.connecting) return;
+        const error = new Error(`${host}:${port} did not accept a connection in ${timeoutMs} ms`);
+        socket.destroy(Object.assign(error, { code: 'ETIMEDOUT' }));
+      });
+    }, timeoutMs);
+    const settle = (error?: Error): void => {
+      clearTimeout(timer);
+      resolve(error);
+    };
+    socket.on('error', settle).once('connect', settle);
+    try {
+      const loop = loopError({ host, port });
+      if (loop === undefined) socket.connect({ host, port });
+      else socket.destroy(loop);
+    } catch (error) {
+      socket.destroy(toError(error));
+    }
+  });
+}

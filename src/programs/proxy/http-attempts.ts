@@ -1,0 +1,141 @@
+// The attempts of one request: picks an instance, obtains a connection, and retries where allowed.
+import type { ServiceCaller, Picked } from '../../client/index.ts';
+import type { Affinity } from './affinity.ts';
+import { connectTo, MAX_OTHER_INSTANCES, reportConnectError } from './dial.ts';
+import type { Pool, PoolClient } from './http-pool.ts';
+import { Upstream } from './http-upstream.ts';
+import type { Route } from './route.ts';
+
+export interface AttemptsParts {
+  readonly route: Route;
+  readonly pool: Pool;
+  /** How long one instance may take to accept a connection. */
+  readonly connectMs: number;
+  readonly affinity: Affinity | undefined;
+}
+
+export class Attempts {
+  /** The connection of the current attempt. Undefined while connecting and after `release`. */
+  upstream: Upstream | undefined;
+  /**
+   * The instance of the current attempt. A drain of that instance waits for `finish` or `cancel`.
+   */
+  picked: Picked | undefined;
+  /** Set when no instance accepted a connection. */
+  failure: { readonly error: unknown } | undefined;
+  readonly #parts: AttemptsParts;
+  readonly #client: PoolClient;
+  readonly #isRetryable: boolean;
+  readonly #notify: () => void;
+  readonly #attempts: ReturnType<ServiceCaller['tries']>;
+  #connecting: Upstream | undefined;
+  #isCancelled = false;
+
+  /**
+   * Starts the first attempt. `notify` is called when an attempt connects or fails, and on activity
+   * of its connection, never synchronously.
+   */
+  constructor(
+    parts: AttemptsParts,
+    client: PoolClient,
+    key: string | undefined,
+    isRetryable: boolean,
+    notify: () => void,
+  ) {
+    this.#parts = parts;
+    this.#client = client;
+    this.#isRetryable = isRetryable;
+    this.#notify = notify;
+    const { balancer } = parts.route;
+    this.#attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
+    const picked = balancer.picker.pick(undefined, key);
+    if (picked === undefined) this.#notifyAfter(this.#waitForInstance(balancer, key));
+    else this.#begin(this.#attempts.recordAttempt(picked));
+  }
+
+  /** Retries on a new connection to the same instance, which is not counted as having failed. */
+  reconnect(): void {
+    this.release(false);
+    this.#parts.route.retries += 1;
+    if (this.picked !== undefined) this.#notifyAfter(this.#connect(this.picked));
+  }
+
+  /** Retries on another instance. Returns false if there is none or the retry budget is spent. */
+  retry(): boolean {
+    // `true`: the request was sent, so the retry uses the retry budget.
+    const next = this.#attempts.another(true);
+    if (next === undefined) return false;
+    this.release(false);
+    this.#failOver(next);
+    return true;
+  }
+
+  /** Returns the connection to the pool, or closes it. */
+  release(isReusable: boolean): void {
+    const { upstream, picked } = this;
+    this.upstream = undefined;
+    if (upstream === undefined) return;
+    if (isReusable && picked !== undefined) this.#parts.pool.release(picked.instance, upstream);
+    else upstream.destroy();
+  }
+
+  /** Ends the attempt. The load balancer records the outcome already reported through `picked`. */
+  finish(): void {
+    this.picked?.[Symbol.dispose]();
+    this.picked = undefined;
+  }
+
+  /** Cancels the attempt on behalf of the client, without counting an instance failure. */
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#connecting?.socket.destroy(new Error('the request was cancelled'));
+    this.release(false);
+    this.picked?.cancel();
+    this.picked = undefined;
+  }
+
+  async #waitForInstance(balancer: ServiceCaller, key: string | undefined): Promise<void> {
+    const picked = await balancer.first(undefined, key);
+    if (this.#isCancelled) picked.cancel();
+    else this.#begin(this.#attempts.recordAttempt(picked));
+  }
+
+  #failOver(next: Picked): void {
+    this.finish();
+    this.#parts.route.retries += 1;
+    this.#begin(next);
+  }
+
+  #begin(picked: Picked): void {
+    this.picked = picked;
+    const pooled = this.#parts.pool.take(picked.instance, this.#client, this.#isRetryable);
+    if (pooled === undefined) this.#notifyAfter(this.#connect(picked));
+    else this.#use(pooled);
+  }
+
+  async #connect(picked: Picked): Promise<void> {
+    const upstream = new Upstream();
+    this.#connecting = upstream;
+    const failure = await connectTo(upstream.socket, picked, this.#parts.connectMs);
+    this.#connecting = undefined;
+    if (this.#isCancelled) return upstream.destroy();
+    if (failure === undefined) return this.#use(upstream);
+    reportConnectError(picked, failure);
+    const next = this.#attempts.another(false);
+    if (next === undefined) throw failure;
+    this.#failOver(next);
+  }
+
+  #use(upstream: Upstream): void {
+    this.upstream = upstream;
+    upstream.lastClient = this.#client.socket;
+    upstream.onActivity = this.#notify;
+  }
+
+  #notifyAfter(step: Promise<void>): void {
+    step.then(this.#notify, (error: unknown) => {
+      this.failure = { error };
+      this.#notify();
+    });
+  }
+}

@@ -1,0 +1,358 @@
+// One request and its response: relays both between a client and an instance, with backpressure.
+import type { Socket } from 'node:net';
+import { isUnavailable, NoInstanceError } from '../../client/index.ts';
+import { messageOf } from '../../shared/lib/errors.ts';
+import { type Session, sessionOf } from './affinity.ts';
+import { Attempts, type AttemptsParts } from './http-attempts.ts';
+import type { Message, MessageParser } from './http-parser.ts';
+import type { PoolClient } from './http-pool.ts';
+import { parseRejection, type RequestHead } from './http-request.ts';
+import { errorResponse, responseHead } from './http-response.ts';
+import type { Upstream } from './http-upstream.ts';
+import { MessageWriter } from './http-writer.ts';
+import { afterWrites, splice } from './splice.ts';
+
+/** The client connection, as an exchange sees it. */
+export interface Downstream extends PoolClient {
+  readonly address: string;
+  readonly parser: MessageParser;
+  /** The proxy is shutting down, so the connection closes after this response. */
+  readonly isDraining: boolean;
+  /** Calls `Exchange.advance`, and acts on its result. */
+  readonly advance: () => void;
+  /** Stops reading HTTP from the socket. */
+  detach(): void;
+}
+
+/** What the client connection does next. */
+export type Progress = 'pending' | 'keep-alive' | 'close' | 'reset' | 'tunnel';
+
+type Phase = 'awaiting-response' | 'relaying' | 'responded' | 'switching' | 'broken';
+
+/** A request with a larger body is not kept for retries. */
+const MAX_RETAINED_BYTES = 65_536;
+/**
+ * A client's FIN can be a half-close or a cancellation. The proxy cannot tell which, so it leaves
+ * the decision to the instance. The FIN is forwarded no sooner than this long after the request
+ * began, because many servers cancel a request as soon as they receive a FIN.
+ */
+const HALF_CLOSE_DELAY_MS = 1000;
+/** Once a FIN has been forwarded, the exchange ends if the instance sends nothing for this long. */
+const HALF_CLOSED_IDLE_MS = 60_000;
+
+export class Exchange {
+  readonly #client: Downstream;
+  readonly #request: Message;
+  readonly #head: RequestHead;
+  readonly #parts: AttemptsParts;
+  readonly #session: Session;
+  readonly #attempts: Attempts;
+  readonly #startedAtMs = performance.now();
+  #phase: Phase = 'awaiting-response';
+  /** The connection that `#requestWriter` writes to. */
+  #sentOn: Upstream | undefined;
+  #requestWriter: MessageWriter | undefined;
+  #responseWriter: MessageWriter | undefined;
+  /** The instance has sent a 1xx response. */
+  #hasInterim = false;
+  #sentContinue = false;
+  #keepAlive = false;
+  #allowsReuse = false;
+  /** The socket whose pending writes the exchange is waiting for. */
+  #flushing: Socket | undefined;
+  #halfCloseTimer: NodeJS.Timeout | undefined;
+  #callTimer: NodeJS.Timeout | undefined;
+
+  constructor(client: Downstream, request: Message, head: RequestHead, parts: AttemptsParts) {
+    this.#client = client;
+    this.#request = request;
+    this.#head = head;
+    this.#parts = parts;
+    this.#session = sessionOf(parts.affinity, parts.route.balancer, client.address, request.fields);
+    const isRetryable = this.#isRetryable && (request.isComplete || !head.isChunked);
+    this.#attempts = new Attempts(parts, client, this.#session.key, isRetryable, client.advance);
+  }
+
+  /** True while the client must not send more of the body. */
+  get isBackpressured(): boolean {
+    const { upstream } = this.#attempts;
+    if (upstream !== undefined) return upstream.socket.writableNeedDrain;
+    return this.#phase === 'awaiting-response' && this.#request.bodyBytes > MAX_RETAINED_BYTES;
+  }
+
+  /**
+   * Advances the state machine as far as possible. Called after each event on either connection.
+   */
+  advance(): Progress {
+    const attempts = this.#attempts;
+    const { parser } = this.#client;
+    if (!this.#request.isComplete && parser.error !== undefined) {
+      const { status, reason } = parseRejection(parser.error);
+      this.cancel();
+      if (this.#phase === 'awaiting-response') this.#respond(status, reason);
+      return this.#phase === 'responded' ? 'close' : 'reset';
+    }
+    if (attempts.upstream !== undefined && attempts.upstream === this.#sentOn) {
+      this.#receive(attempts.upstream);
+    }
+    if (attempts.upstream !== undefined) this.#send(attempts.upstream);
+    if (attempts.failure !== undefined && this.#phase === 'awaiting-response') {
+      this.#respondWithFailure(attempts.failure.error);
+    }
+    this.#updateCallTimer();
+    switch (this.#phase) {
+      case 'awaiting-response':
+      case 'relaying':
+        return 'pending';
+      case 'responded':
+        return this.#finish();
+      case 'switching':
+        return this.#switchProtocols();
+      case 'broken':
+        return 'reset';
+    }
+  }
+
+  /** Releases everything that the exchange still holds. */
+  cancel(): void {
+    clearTimeout(this.#callTimer);
+    clearTimeout(this.#halfCloseTimer);
+    this.#attempts.cancel();
+  }
+
+  /**
+   * Handles the inactivity timeout. Returns false if the response has begun, so that no error
+   * response is possible.
+   */
+  timeOut(limit = '--inactivity-ms'): boolean {
+    if (this.#phase !== 'awaiting-response') return false;
+    const waitsForInstance =
+      this.#request.isComplete || this.isBackpressured || this.#isBodyWithheld;
+    if (waitsForInstance) {
+      const error = new Error(`the instance did not respond within ${limit}`);
+      this.#attempts.picked?.fail(error);
+      this.#attempts.finish();
+      this.#parts.route.recordFailure(error);
+      this.#respond(504, error.message);
+    } else this.#respond(408, `the request body stalled for longer than ${limit}`);
+    this.cancel();
+    return true;
+  }
+
+  /** The call's timeout runs until the response is complete or the connection becomes a tunnel. */
+  #updateCallTimer(): void {
+    if (this.#phase !== 'awaiting-response' && this.#phase !== 'relaying')
+      return clearTimeout(this.#callTimer);
+    const { timeoutMs } = this.#parts.route.balancer;
+    if (timeoutMs === 0) return;
+    this.#callTimer ??= setTimeout(() => {
+      if (!this.timeOut(`the call timeout of ${timeoutMs} ms`)) this.#phase = 'broken';
+      this.#client.advance();
+    }, timeoutMs);
+  }
+
+  get #isRetryable(): boolean {
+    if (this.#parts.route.balancer.maxAttempts === 1) return false;
+    const bytes = Math.max(this.#head.contentLength, this.#request.bodyBytes);
+    return this.#head.isIdempotent && !this.#hasInterim && bytes <= MAX_RETAINED_BYTES;
+  }
+
+  /** The client is still waiting for 100 (Continue), so it may never send the body. */
+  get #isBodyWithheld(): boolean {
+    const { isComplete, bodyBytes } = this.#request;
+    return this.#head.expectsContinue && !isComplete && !this.#sentContinue && bodyBytes === 0;
+  }
+
+  get #mayKeepAlive(): boolean {
+    // After a declined upgrade, the bytes that follow may already belong to the other protocol.
+    const mustClose = this.#client.isDraining || this.#head.mayTunnel || this.#isBodyWithheld;
+    return this.#request.keepAlive && !mustClose;
+  }
+
+  #send(upstream: Upstream): void {
+    const request = this.#request;
+    if (upstream !== this.#sentOn) {
+      const { text, isChunked } = this.#head;
+      this.#sentOn = upstream;
+      this.#requestWriter = new MessageWriter(upstream.socket, request, text, isChunked);
+      upstream.parser.requestMethod = request.method;
+      clearTimeout(this.#halfCloseTimer);
+      this.#halfCloseTimer = undefined;
+    }
+    if (upstream.socket.writable) {
+      this.#requestWriter?.write(this.#phase === 'awaiting-response' && this.#isRetryable);
+    }
+    const { socket, parser } = this.#client;
+    if (socket.readableEnded && parser.messages.length === 1) this.#forwardHalfClose(upstream);
+  }
+
+  #forwardHalfClose({ socket }: Upstream): void {
+    const elapsedMs = performance.now() - this.#startedAtMs;
+    const delayMs = this.#request.isComplete ? Math.max(0, HALF_CLOSE_DELAY_MS - elapsedMs) : 0;
+    this.#halfCloseTimer ??= setTimeout(() => {
+      socket.end().on('timeout', () => {
+        // A paused socket is waiting for a slow client, not for the instance.
+        if (socket.isPaused()) socket.setTimeout(HALF_CLOSED_IDLE_MS);
+        else socket.destroy();
+      });
+      socket.setTimeout(HALF_CLOSED_IDLE_MS);
+    }, delayMs);
+  }
+
+  #receive(upstream: Upstream): void {
+    const { messages, error } = upstream.parser;
+    while (this.#phase === 'awaiting-response' && upstream === this.#attempts.upstream) {
+      const response = messages.shift();
+      if (response === undefined) break;
+      // Nothing has been sent to the client yet, so an error in the first read can still be a 502.
+      if (error !== undefined && !response.isComplete) break;
+      this.#receiveHead(upstream, response);
+    }
+    if (upstream !== this.#attempts.upstream) return;
+    if (this.#phase === 'relaying') {
+      this.#responseWriter?.write(false);
+      if (this.#responseWriter?.isComplete === true) this.#phase = 'responded';
+    }
+    if (this.#phase === 'awaiting-response' || this.#phase === 'relaying') {
+      if (error !== undefined) return this.#fail(upstream, invalidResponse(error.reason));
+      if (upstream.isClosed) return this.#fail(upstream, upstream.error ?? hangUp());
+    }
+    const isBlocked =
+      this.#phase === 'switching' ||
+      (this.#phase !== 'responded' && this.#client.socket.writableNeedDrain);
+    if (isBlocked) upstream.socket.pause();
+    else if (upstream.socket.isPaused()) upstream.socket.resume();
+  }
+
+  #receiveHead(upstream: Upstream, response: Message): void {
+    const { status, isUpgrade } = response;
+    const request = this.#request;
+    const attempts = this.#attempts;
+    if (isUpgrade && !this.#head.mayTunnel) {
+      return this.#fail(upstream, invalidResponse('101 without an upgrade request'));
+    }
+    // If the instance responds with `Connection: close` during an upload, close the client
+    // connection too, so that the client stops sending.
+    const keepAlive = this.#mayKeepAlive && (request.isComplete || response.keepAlive);
+    const head = responseHead(response, request, keepAlive, this.#session.responseLines);
+    if (head.kind === 'invalid') return this.#fail(upstream, invalidResponse(head.reason));
+    const { socket } = this.#client;
+    if (status < 200 && !isUpgrade) {
+      this.#hasInterim = true;
+      this.#sentContinue ||= status === 100;
+      if (request.version === '1.1') socket.write(head.text, 'latin1');
+      return;
+    }
+    // Some servers send 408 when they close an idle connection, so on a pooled connection it is not
+    // a response to this request.
+    if (status === 408 && upstream.idleSinceMs !== undefined && this.#isRetryable) {
+      return attempts.reconnect();
+    }
+    if (status >= 500) attempts.picked?.fail();
+    else attempts.picked?.answered();
+    if (isUnavailable(status) && this.#isRetryable && attempts.retry()) return;
+    this.#parts.route.requests += 1;
+    this.#parts.route.recordSuccess();
+    this.#keepAlive = head.keepAlive;
+    // After an early response, the instance may not have read the rest of the body.
+    const isSent = this.#requestWriter?.isComplete === true;
+    // If a connection authenticated by NTLM or Negotiate were reused, the next client would get
+    // this client's identity.
+    const isAuthenticated = this.#head.authenticatesConnection && status !== 401;
+    this.#allowsReuse = head.allowsReuse && this.#head.allowsReuse && isSent && !isAuthenticated;
+    this.#responseWriter = new MessageWriter(socket, response, head.text, head.isChunked);
+    this.#phase = isUpgrade ? 'switching' : 'relaying';
+    if (isUpgrade) this.#responseWriter.write(false);
+  }
+
+  /** Handles a connection that failed before the response was complete. */
+  #fail(upstream: Upstream, error: Error): void {
+    const attempts = this.#attempts;
+    if (upstream.socket.writableEnded) {
+      // The instance treated the client's FIN as a cancellation.
+      this.#phase = this.#phase === 'relaying' ? 'broken' : 'responded';
+      this.#keepAlive = false;
+      return this.cancel();
+    }
+    const mayRetry = this.#phase === 'awaiting-response' && this.#isRetryable;
+    // The instance may have closed a pooled connection as idle just as the request was sent.
+    const isStale = upstream.idleSinceMs !== undefined && upstream.isClosed;
+    if (mayRetry && isStale) return attempts.reconnect();
+    attempts.picked?.fail(error);
+    if (mayRetry && attempts.retry()) return;
+    attempts.release(false);
+    if (this.#phase === 'awaiting-response') this.#respondWithFailure(error);
+    else this.#phase = 'broken';
+  }
+
+  #respondWithFailure(error: unknown): void {
+    this.#parts.route.recordFailure(error);
+    const reason = messageOf(error);
+    this.#keepAlive = this.#mayKeepAlive && this.#request.isComplete;
+    this.#respond(error instanceof NoInstanceError ? 503 : 502, reason);
+  }
+
+  #respond(status: number, reason: string): void {
+    const text = errorResponse(status, reason, this.#request, this.#keepAlive);
+    this.#client.socket.write(text, 'latin1');
+    this.#phase = 'responded';
+  }
+
+  /**
+   * After the response: waits for the rest of the request, and for the client's socket to flush.
+   */
+  #finish(): Progress {
+    const { socket } = this.#client;
+    const { upstream } = this.#attempts;
+    const request = this.#request;
+    if (upstream !== undefined) {
+      const isAbandoned = !request.isComplete && (socket.readableEnded || this.#isBodyWithheld);
+      const isUploading = !request.isComplete || upstream.socket.writableLength > 0;
+      const isIntact = !upstream.isClosed && upstream.parser.isIdle;
+      if (isUploading && !isAbandoned && isIntact) {
+        // The instance responded early and may still want the body.
+        if (!request.isComplete && !this.#keepAlive) socket.end();
+        if (request.isComplete) this.#awaitFlush(upstream.socket);
+        return 'pending';
+      }
+      clearTimeout(this.#halfCloseTimer);
+      const isInSync = isIntact && !upstream.parser.hasIrregularFraming;
+      this.#attempts.release(this.#allowsReuse && isInSync && upstream.socket.writable);
+    }
+    request.body.length = 0;
+    if (socket.writableLength > 0) {
+      this.#awaitFlush(socket);
+      return 'pending';
+    }
+    this.#attempts.finish();
+    if (!this.#keepAlive) return 'close';
+    if (request.isComplete) return 'keep-alive';
+    return socket.readableEnded || this.#client.isDraining ? 'close' : 'pending';
+  }
+
+  #awaitFlush(socket: Socket): void {
+    if (this.#flushing === socket) return;
+    this.#flushing = socket;
+    afterWrites(socket, this.#client.advance);
+  }
+
+  #switchProtocols(): Progress {
+    const { upstream, picked } = this.#attempts;
+    if (upstream === undefined || upstream.socket.destroyed) return 'reset';
+    const { socket, parser } = this.#client;
+    // The new protocol starts after the body of the request.
+    if (!this.#request.isComplete) return socket.readableEnded ? 'reset' : 'pending';
+    clearTimeout(this.#halfCloseTimer);
+    this.#client.detach();
+    const instance = upstream.detach().once('close', () => picked?.[Symbol.dispose]());
+    if (instance.writable) instance.write(parser.remainder ?? '');
+    socket.write(upstream.parser.remainder ?? '');
+    splice(socket, instance);
+    return 'tunnel';
+  }
+}
+
+const hangUp = (): Error => new Error('socket hang up');
+
+const invalidResponse = (reason: string): Error =>
+  new Error(`invalid response from the instance: ${reason}`);

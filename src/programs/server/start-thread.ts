@@ -1,0 +1,35 @@
+// Starts a worker thread of the node.
+import { join } from 'node:path';
+import { type Transferable, Worker } from 'node:worker_threads';
+import { bundleDirectory } from '../../shared/lib/bundle-directory.ts';
+
+export interface Thread<Out, In> {
+  postMessage(message: Out, transfer?: readonly Transferable[]): void;
+  onMessage(listener: (message: In) => void): void;
+  /** Called once when the thread exits, with the error if it failed. */
+  onEnd(listener: (error: Error | undefined) => void): void;
+}
+
+/** The threads' objects are short-lived, and the default would take 32 MB for each thread. */
+const resourceLimits = { maxYoungGenerationSizeMb: 6 };
+
+/** `file` is the name of an entry point that rolldown.config.ts builds into dist/cli/server. */
+export function startThread<Out, In>(file: string, workerData: unknown): Thread<Out, In> {
+  const worker = new Worker(join(bundleDirectory(), 'server', file), {
+    workerData,
+    resourceLimits,
+  });
+  // The node stops its threads, and they must not keep the process alive.
+  worker.unref();
+  return {
+    postMessage: (message, transfer = []) => worker.postMessage(message, transfer),
+    onMessage: (listener) => void worker.on('message', listener),
+    onEnd(listener) {
+      let failure: Error | undefined;
+      worker.on('error', (error: Error) => {
+        failure = error;
+      });
+      worker.once('exit', () => listener(failure));
+    },
+  };
+}

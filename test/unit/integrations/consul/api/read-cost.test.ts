@@ -1,0 +1,77 @@
+// A small record does not expand into a large response, and a small result needs no scan.
+import { expect, test } from 'vitest';
+import { EntryIndex } from '../../../../../src/integrations/consul/api/entry-index.ts';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
+import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
+import { selectAll } from '../../../../../src/core/registry/index.ts';
+import { disposeAfterAll } from '../../../../support/hooks.ts';
+import { newestLevel } from '../../../api/grpc/server-fixture.ts';
+import { startHttpFixture } from '../../../api/http/http-fixture.ts';
+import { startConsulFixture } from './consul-fixture.ts';
+import { put } from './read-fixture.ts';
+
+const consul = disposeAfterAll(await startConsulFixture());
+const { node } = consul.env;
+await newestLevel(node);
+
+test.for([
+  [7000, 1],
+  [65, 1],
+  [32, 1024],
+] as const)(
+  '%i equal tags of %i bytes are rejected, and listed once if stored',
+  async ([length, bytes]) => {
+    const tags = ['t'.repeat(bytes)];
+    const reply = await consul.send('PUT', '/v1/agent/service/register', {
+      Name: 'a',
+      Tags: Array.from({ length }, () => tags[0]),
+    });
+    expect([reply.status, reply.text]).toEqual([400, expect.stringMatching(/^Tags: .*limit/)]);
+    const details = JSON.stringify({ tags: Array.from({ length }, () => 0) });
+    const fields = {
+      host: 'h',
+      port: 1,
+      tags,
+      permanent: true,
+      origin: { source: 'consul', agent: 'x', details },
+    };
+    await using http = await startHttpFixture({ env: consul.env });
+    const native = await http.send('POST', '/v1/register', {
+      ...fields,
+      service_name: 'a',
+      instance_id: 'a:x',
+    });
+    expect([native.status, native.text]).toEqual([400, expect.stringContaining('repeated')]);
+    await put(consul, { ...fields, serviceName: 'a', instanceId: 'a:x', ttlMs: 0 });
+    expect((await consul.fetch('/v1/health/service/a')).json).toMatchObject([
+      { Service: { ID: 'a', Tags: tags } },
+    ]);
+  },
+);
+
+test('the index finds the instances of a node or state at a pinned revision, without a scan', async () => {
+  const namespace = 'large';
+  await put(
+    consul,
+    ...Array.from({ length: 1000 }, (_, at) => ({
+      namespace,
+      instanceId: `i${at}`,
+      host: `h${at >> 1}`,
+    })),
+  );
+  const index = new EntryIndex(node, selectAll(namespace), () => undefined);
+  const pin = () =>
+    defined(node.watches.pin(node.registry.revision, { namespace, services: [] }), 'a pin');
+  const find = (term: string, pinned = pin()) =>
+    runSteps(index.find(term, pinned))?.map(({ instanceId, status }) => `${instanceId} ${status}`);
+  expect(find('critical')).toEqual([]);
+  const before = pin();
+  await put(consul, { namespace, instanceId: 'i2', host: 'moved', lifecycle: 'draining' });
+  expect([...index.find('h1', pin())].length).toBeLessThan(2);
+  expect(find('h1', before)).toEqual(['i2 healthy', 'i3 healthy']);
+  expect([find('h1'), find('moved'), find('critical')]).toEqual([
+    ['i3 healthy'],
+    ['i2 draining'],
+    ['i2 draining'],
+  ]);
+});

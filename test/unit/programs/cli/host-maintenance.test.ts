@@ -1,0 +1,172 @@
+// `rollcall maintenance on|off --host` against a real node.
+import { expect, test } from 'vitest';
+import { watch } from '../../../../src/client/index.ts';
+import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
+import { clientFor } from '../../../support/client-for.ts';
+import { startTokenFixture } from '../../../support/token-fixture.ts';
+import { newestLevel, startFixture } from '../../api/grpc/server-fixture.ts';
+import { runAt } from './live-cli.ts';
+
+const hosts = {
+  'web-3.example': ['127.0.0.3'],
+  pool: ['127.0.0.3', '127.0.0.4'],
+  slow: 'EAI_AGAIN',
+};
+
+async function setup() {
+  const env = await startFixture();
+  await newestLevel(env.node);
+  const client = clientFor([env.address]);
+  const cli = (line: string) => runAt(env.address, line, { hosts });
+  return {
+    cli,
+    client,
+    put: (id: string, host = '127.0.0.3', more = '') =>
+      cli(`register --service pay --id ${id} --host ${host} --port 80 --permanent ${more}`),
+    async inMaintenance(): Promise<readonly string[]> {
+      const instances: Instance__Output[] = JSON.parse(
+        (await cli('instances -A --json')).out,
+      ).instances;
+      return instances.filter((one) => one.maintenance).map((one) => one.instance_id);
+    },
+    /** Opens a watch that holds drains until the next message is requested. */
+    async watcher(signal: AbortSignal) {
+      const messages = watch(client, { selector: {}, resumeToken: '', acknowledges: true, signal });
+      await messages.next();
+      return messages;
+    },
+    async [Symbol.asyncDispose]() {
+      client.close();
+      await env[Symbol.asyncDispose]();
+    },
+  };
+}
+
+test('on covers every namespace and spelling of the machine, and no other machine', async () => {
+  await using env = await setup();
+  await env.put('address', '127.0.0.3', '-n prod');
+  await env.put('mapped', '::ffff:7f00:3');
+  await env.put('named', 'web-3.example');
+  await env.put('west:a', '127.0.0.3', '--meta rollcall.mirror=west');
+  await env.put('other', '127.0.0.4');
+  await env.put('pooled', 'pool');
+  await env.put('short', 'web-3');
+  await env.cli('define front -n prod --from pay');
+  const { exitCode, out, err } = await env.cli('maintenance on --host WEB-3.example.');
+  expect([exitCode, out.split('\n').at(-1)]).toEqual([
+    0,
+    'web-3.example: drained 4 instances; safe to reboot',
+  ]);
+  expect(await env.inMaintenance()).toEqual([
+    'mapped',
+    'named',
+    'west:a',
+    'address@front',
+    'address',
+  ]);
+  for (const text of ['add --host pool', 'add --host web-3', 'mirror west'])
+    expect(err).toContain(text);
+  await env.cli('maintenance off --host 127.0.0.3');
+  expect(await env.inMaintenance()).toEqual([]);
+
+  expect(await env.cli('maintenance on --host pol')).toMatchObject({
+    exitCode: 1,
+    err: expect.stringContaining('no instance is registered on pol (Did you mean pool?)'),
+  });
+  expect((await env.cli('maintenance on --host pol --ignore-not-found')).exitCode).toBe(0);
+});
+
+test('on includes the instances of an agent at the address of the machine', async () => {
+  await using env = await setup();
+  const instance = {
+    service_name: 'pay',
+    instance_id: 'container',
+    host: '127.0.0.9',
+    port: 80,
+    permanent: true,
+  };
+  await env.client.register({
+    instance: { ...instance, origin: { source: 'consul', agent: '127.0.0.3' } },
+  });
+  expect((await env.cli('maintenance on --host web-3.example')).exitCode).toBe(0);
+  expect(await env.inMaintenance()).toEqual(['container']);
+});
+
+test('on does not report a machine as safe while DNS does not respond', async () => {
+  await using env = await setup();
+  await env.put('address');
+  await env.put('named', 'slow');
+  expect(await env.cli('maintenance on --host 127.0.0.3')).toMatchObject({
+    exitCode: 1,
+    err: expect.stringContaining('is not safe to reboot: DNS did not respond for 1 host name'),
+  });
+  expect((await env.cli('maintenance on --host 127.0.0.3 --no-resolve')).exitCode).toBe(0);
+});
+
+test('on waits for watchers, and also drains an instance that registers meanwhile', async () => {
+  await using env = await setup();
+  await env.put('early');
+  const stop = new AbortController();
+  const messages = await env.watcher(stop.signal);
+  const draining = env.cli('maintenance on --host 127.0.0.3 -o json');
+  while (!(await messages.next()).value?.changes.some(({ instance }) => instance?.maintenance));
+  await env.put('late');
+  const acknowledging = (async () => {
+    while ((await messages.next()).done !== true);
+  })();
+  expect(JSON.parse((await draining).out)).toMatchObject({
+    complete: true,
+    results: [
+      { instance_id: 'early', outcome: 'on', watchers_pending: 0 },
+      { instance_id: 'late', outcome: 'on', watchers_pending: 0 },
+    ],
+  });
+  stop.abort();
+  await acknowledging;
+});
+
+test('on fails if a watcher is pending at the timeout', async () => {
+  await using env = await setup();
+  await env.put('a');
+  const messages = await env.watcher(new AbortController().signal);
+  const { exitCode, out, err } = await env.cli('maintenance on --host 127.0.0.3 --drain-ms 1s');
+  await messages.return();
+  expect([exitCode, out]).toEqual([
+    1,
+    'default/a: maintenance is on; 1 watcher may still be using it',
+  ]);
+  expect(err).toContain('127.0.0.3 is not safe to reboot');
+});
+
+test('off follows restarts and removals, and keeps maintenance that was set separately', async () => {
+  await using env = await setup();
+  await env.put('broken', '127.0.0.3', '--port 81');
+  for (const id of ['absent', 'moved', 'old-0000aaaa']) await env.put(id);
+  await env.cli('maintenance on broken');
+  await env.cli('maintenance on --host 127.0.0.3 --reason kernel');
+  await env.cli('deregister absent old-0000aaaa');
+  await env.put('new-0000bbbb');
+  await env.put('moved', '127.0.0.4');
+  expect(await env.inMaintenance()).toEqual(['broken', 'moved', 'new-0000bbbb']);
+
+  const { exitCode, out } = await env.cli('maintenance off --host 127.0.0.3');
+  expect(exitCode).toBe(0);
+  expect(out).toContain('default/broken: maintenance stays on: set separately');
+  await env.put('absent');
+  expect(await env.inMaintenance()).toEqual(['broken']);
+  await env.cli('maintenance off --host 127.0.0.3 --force');
+  expect(await env.inMaintenance()).toEqual([]);
+});
+
+test('a token that cannot see every instance in scope changes nothing', async () => {
+  await using env = await startTokenFixture();
+  await env.put('a', 80);
+  const cli = (line: string) =>
+    runAt(env.address, `maintenance on --host 127.0.0.1 --token-file ${env.file} ${line}`);
+  const denied = { exitCode: 1, out: '', err: expect.stringContaining('nothing was changed') };
+  await env.issue('service', 'operate:default/pay,backup:*');
+  expect(await cli('-n default')).toEqual(denied);
+  await env.issue('team', 'operate:def*/*');
+  expect(await cli('')).toEqual(denied);
+  expect((await cli('-n default')).out).toContain('drained 1 instance in namespace default only');
+});

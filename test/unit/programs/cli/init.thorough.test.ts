@@ -1,0 +1,47 @@
+// `rollcall init`: its files are valid, private and never overwritten.
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { run } from '../../../support/cli-run.ts';
+import { tempDirForEach } from '../../../support/hooks.ts';
+import { runAt } from './live-cli.ts';
+
+const dir = tempDirForEach('init');
+const init = (line: string) => run(['init', ...line.split(' '), '--dir', dir]);
+const read = (path: string): string => readFileSync(join(dir, path), 'utf8');
+
+test('names, IPv4 and IPv6 addresses give valid files, without the key of the CA', async () => {
+  expect((await init('A.example.test, 10.0.0.2,[fd00::3] --cluster-id 123')).exitCode).toBe(0);
+  for (const host of ['a.example.test', '10.0.0.2', 'fd00::3']) {
+    const files = { 'node.yaml': read(`${host}/rollcall.yaml`) };
+    expect(await runAt('', 'validate node.yaml', { files })).toMatchObject({
+      exitCode: 0,
+    });
+    const keys = readdirSync(join(dir, host)).filter((file) => file.endsWith('.key'));
+    expect(keys.map((key) => statSync(join(dir, host, key)).mode & 0o777)).toEqual([0o600]);
+  }
+});
+
+test('a second run changes nothing, and an added node gets an unused id', async () => {
+  await init('a b c');
+  const before = read('a/n1.key') + read('certs/ca.key');
+  for (const line of ['a b c', 'd e f', '--add d a']) expect((await init(line)).exitCode).toBe(1);
+  rmSync(join(dir, 'c'), { recursive: true });
+  await init('--add d');
+  expect(read('d/rollcall.yaml')).toMatch(/node_id: n4[^]*join: a:7400,b:7400\n/);
+  expect(read('d/rollcall.yaml')).not.toContain('initial_members');
+  expect(read('a/n1.key') + read('certs/ca.key')).toBe(before);
+});
+
+test.for([
+  ['a b', 'needs 3 to 7'],
+  ['a b A', 'listed twice'],
+  ['a b c:7400', 'port'],
+  ['a b ../c', 'hosts: '],
+  ['a b 0.0.0.0', 'hosts: '],
+  ['a b certs', 'use the IP address'],
+  ['--add a', 'has no cluster'],
+] as const)('%s is rejected before anything is written', async ([line, problem]) => {
+  expect((await init(line)).err).toContain(problem);
+  expect(readdirSync(dir)).toEqual([]);
+});

@@ -1,0 +1,28 @@
+// Tilde expansion for paths that the shell left unexpanded.
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { expandHome } from '../../../../src/shared/input/home-path.ts';
+import { tempDirForEach } from '../../../support/hooks.ts';
+
+describe('a path that begins with ~', () => {
+  const cwd = process.cwd();
+  const folder = tempDirForEach('tilde');
+  beforeEach(() => {
+    process.chdir(folder);
+  });
+  afterEach(() => {
+    process.chdir(cwd);
+  });
+
+  test('resolves to the home directory', () => {
+    expect(expandHome('~/n1', '/home/ops')).toBe('/home/ops/n1');
+  });
+
+  test('is used literally if it exists, with or without a home directory', () => {
+    mkdirSync(join(folder, '~', 'n1'), { recursive: true });
+    expect(expandHome('~/n1', '/home/ops')).toBe('./~/n1');
+    expect(expandHome('~/n1', undefined)).toBe('./~/n1');
+    expect(expandHome('~/n2', '/home/ops')).toBe('/home/ops/n2');
+  });
+});

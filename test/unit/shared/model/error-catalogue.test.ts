@@ -1,0 +1,73 @@
+// The details of errors from current and released nodes, and their reference page.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Metadata, status } from '@grpc/grpc-js';
+import { expect, test } from 'vitest';
+import { missingPermission } from '../../../../src/api/auth/access-error.ts';
+import { toCallFailure } from '../../../../src/api/grpc/status.ts';
+import { clientErrorFrom } from '../../../../src/client/core/client-error.ts';
+import {
+  type ErrorReason,
+  SPECIFIC_REASONS,
+  STATUS_CODES,
+  statusOf,
+} from '../../../../src/shared/model/error-catalogue.ts';
+import { invalidArgument } from '../../../../src/shared/model/registry-error.ts';
+import { requestError } from '../../../../src/core/node/runtime/request-error.ts';
+import { repositoryRoot } from '../../../support/repository-root.ts';
+
+const receive = (code: number, details: string, metadata = new Metadata()) =>
+  clientErrorFrom(
+    Object.assign(new Error(details), {
+      code: status[status[code] as keyof typeof status],
+      details,
+      metadata,
+    }),
+    'a:1',
+  );
+
+const denial = { condition: 'missing_permission', permission: 'read', resource: 'shop/*' };
+
+test.for([
+  [denial, missingPermission('ci', 'read', 'shop/*')],
+  [{ field: 'instances[3].port' }, invalidArgument('instances[3].port', 'is 0')],
+  [{ reason: 'no_quorum', fate: 'retry' }, requestError({ code: 'noQuorum', message: '' })],
+  [
+    { condition: 'disk_space' },
+    requestError({ code: 'resourceExhausted', message: '', exhausted: 'diskSpace' }),
+  ],
+] as const)('the SDK reports %o whatever the wording', ([expected, error]) => {
+  const { code, fields = [] } = toCallFailure(error);
+  const metadata = new Metadata();
+  for (const { name, value } of fields) metadata.set(name, Buffer.from(value, 'base64'));
+  expect(receive(code, 'Reworded', metadata)).toMatchObject(expected);
+});
+
+test.for([
+  ['resource_exhausted: instances of the cluster, limit 5', 8, { condition: 'instance_limit' }],
+  ['resource_exhausted: too many instances in the cluster', 8, { condition: 'instance_limit' }],
+  ['permission_denied: ci has no right to read shop/*', 7, denial],
+  ['permission_denied: ci has no permission to read shop/*', 7, denial],
+  ['not_found: no such instance', 5, { condition: 'no_such_instance' }],
+  ['not_found: no such instance at revision 4', 5, { condition: undefined }],
+  ['not_found: no such check: the instance has no check', 5, { condition: 'no_such_check' }],
+  ['generation: is not the current one', 9, { reason: 'generation', field: 'generation' }],
+  ['failed_precondition: version: does not match', 9, { condition: 'version_mismatch' }],
+  ['failed_precondition: at_revision: 9 is a future revision', 9, { field: 'at_revision' }],
+  ['already_exists: instance_id: a is held by pay', 6, { field: 'instance_id' }],
+  ['instance.checks[0].name: is empty', 3, { field: 'instance.checks[0].name' }],
+  ['Connection dropped', 14, { reason: undefined, fate: 'unknown' }],
+] as const)('the SDK recognizes the released text "%s"', ([text, code, expected]) => {
+  expect(receive(code, text)).toMatchObject(expected);
+});
+
+test('every reason has the standard gRPC code, and a row in the reference', () => {
+  const page = readFileSync(join(repositoryRoot(), 'docs/reference/errors.md'), 'utf8');
+  for (const reason of Object.keys({ ...STATUS_CODES, ...SPECIFIC_REASONS }) as ErrorReason[]) {
+    const { grpc, http } = STATUS_CODES[statusOf(reason)];
+    expect(status[grpc]).toBe(statusOf(reason).toUpperCase());
+    // These statuses always have a specific reason.
+    if (reason === 'aborted' || reason === 'unavailable') continue;
+    expect(page).toContain(`| \`${reason}\` | ${grpc} | ${http} |`);
+  }
+});

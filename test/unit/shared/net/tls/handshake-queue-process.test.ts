@@ -1,0 +1,62 @@
+// Which handshakes a listener starts when connections have queued up.
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { connect as connectPlain } from 'node:net';
+import { Duplex } from 'node:stream';
+import { connect, createServer } from 'node:tls';
+import { expect, onTestFinished, test } from 'vitest';
+import { createAcceptor } from '../../../../../src/shared/net/tls/acceptor.ts';
+import { listenLocally } from '../../../../support/free-ports.ts';
+import { until } from '../../../../support/poll.ts';
+
+const clientHello = (servername: string): Promise<Buffer> =>
+  new Promise((resolve) => {
+    const socket = new Duplex({ read: () => undefined, write: resolve });
+    connect({ socket, servername });
+  });
+
+/** `started` has the server name of each handshake, in order. */
+async function listen(): Promise<{ port: number; started: readonly string[] }> {
+  const started: string[] = [];
+  const server = createServer({ SNICallback: (name) => started.push(name) });
+  const acceptor = createAcceptor(server, {
+    onPlaintext: (socket) => socket.destroy(),
+    verify: () => undefined,
+    onRejected: () => undefined,
+    timeoutMs: 60_000,
+  });
+  onTestFinished(async () => {
+    acceptor.closeAll();
+    await once(server.close(), 'close');
+  });
+  return { port: await listenLocally(server), started };
+}
+
+function send(port: number, hello: Buffer): void {
+  const socket = connectPlain(port, '127.0.0.1').on('error', () => undefined);
+  socket.resume().write(hello);
+}
+
+test('clients that have given up cost no handshake', async () => {
+  const { port, started } = await listen();
+  const [gone, live] = await Promise.all([clientHello('gone'), clientHello('live')]);
+  const giveUp = `for (let n = 0; n < 10; n++) {
+    const socket = net.connect(${port}, '127.0.0.1');
+    socket.end('${gone.toString('hex')}', 'hex', () => socket.destroy());
+  }`;
+  // The listener accepts nothing until the other process has exited.
+  execFileSync(process.execPath, ['-e', giveUp]);
+  send(port, live);
+  await until('the live client', () => started.includes('live'));
+  // The end of the last connection may be read after its handshake has started.
+  expect(started.filter((name) => name === 'gone').length).toBeLessThanOrEqual(1);
+});
+
+test('the newest clients of a burst go first, and all get their turn', async () => {
+  const { port, started } = await listen();
+  const names = Array.from({ length: 40 }, (_, at) => `client${at}`);
+  for (const hello of await Promise.all(names.map(clientHello))) send(port, hello);
+  await until('all handshakes', () => started.length === names.length);
+  expect(started.toSorted()).toEqual(names.toSorted());
+  expect(started.indexOf('client39')).toBeLessThan(started.indexOf('client5'));
+});

@@ -1,0 +1,106 @@
+// The .proto files are found from every location of the code, and their field numbers are stable.
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
+import { protoDirectory, publicProtos } from '../../../../src/shared/schema/protos.ts';
+import { serviceNames } from '../../../../src/shared/schema/service-names.ts';
+import { rawService } from '../../../support/raw-service.ts';
+
+interface Descriptor {
+  readonly type: { readonly field: readonly { readonly name: string; readonly number: number }[] };
+}
+const numbersOf = (message: string): Record<string, number> => {
+  const descriptor = publicProtos()[`rollcall.v1.${message}`] as unknown as Descriptor;
+  return Object.fromEntries(descriptor.type.field.map(({ name, number }) => [name, number]));
+};
+
+describe('the proto folder', () => {
+  test('is found above the source', () => {
+    expect(protoDirectory()).toBe(join(import.meta.dirname, '../../../../proto'));
+  });
+
+  test('provides typed clients for both services', () => {
+    expect(clientConstructors().Registry.service.Watch.path).toBe('/rollcall.v1.Registry/Watch');
+    expect(clientConstructors().Cluster.service.Status.path).toBe('/rollcall.v1.Cluster/Status');
+  });
+
+  test('defines every API method with its streaming mode', () => {
+    const kinds = Object.entries(rawService(serviceNames.registry)).map(
+      ([name, { requestStream, responseStream }]) =>
+        `${requestStream ? 'stream ' : ''}${name}${responseStream ? ' stream' : ''}`,
+    );
+    expect(kinds).toEqual([
+      'Register',
+      'RegisterBatch',
+      'Deregister',
+      'Heartbeat',
+      'stream HeartbeatStream stream',
+      'SetStatus',
+      'ReportCheck',
+      'GetInstance',
+      'ListInstances',
+      'ListServices',
+      'stream Watch stream',
+      'Explain',
+      'History',
+      'ListAgentMaintenance',
+      'EndAgentMaintenance',
+      'ListEmptyServices',
+    ]);
+    expect(Object.keys(rawService(serviceNames.health))).toEqual(['Check', 'List', 'Watch']);
+  });
+
+  test('keeps the field numbers that external clients depend on', () => {
+    expect(numbersOf('Instance')).toEqual({
+      namespace: 1,
+      service_name: 2,
+      instance_id: 3,
+      host: 4,
+      port: 5,
+      status: 6,
+      metadata: 7,
+      tags: 8,
+      version: 9,
+      region: 10,
+      zone: 11,
+      weight: 12,
+      ports: 13,
+      checks: 14,
+      ttl_ms: 15,
+      generation: 16,
+      revision: 17,
+      registered_at_ms: 18,
+      last_heartbeat_ms: 19,
+      deregister_after_ms: 20,
+      maintenance: 21,
+      lifecycle: 22,
+      copy_of: 23,
+      condition: 27,
+      subset: 28,
+      registered_weight: 24,
+      permanent: 25,
+      origin: 26,
+    });
+    expect(numbersOf('WatchResponse')).toEqual({
+      revision: 1,
+      resume_token: 2,
+      reset: 3,
+      more: 4,
+      changes: 5,
+      age_ms: 6,
+      membership_index: 7,
+      call_policies: 8,
+    });
+    expect(numbersOf('Selector')).toEqual({
+      namespace: 1,
+      services: 2,
+      healthy_only: 3,
+      tags: 4,
+      metadata: 5,
+      zone: 6,
+      region: 7,
+      version: 8,
+      statuses: 9,
+    });
+  });
+});
