@@ -15,7 +15,7 @@ const http = disposeAfterAll(await startHttpFixture());
 test('loads under 64 KB, compressed, and under 80 KB with the plotting library', async () => {
   const files = await readConsoleFiles();
   expect([...files.keys()], 'npm run build makes it').toContain(
-    'programs/console/programs/console/main.js',
+    'programs/console/main.js',
   );
   const sizeOf = (name: string): number =>
     gzipSync(files.get(name)?.body ?? '', { level: 9 }).length;
