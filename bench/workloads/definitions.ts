@@ -1,8 +1,8 @@
 // The cost of service definitions: registration with 1000 of them as a ratio to a cluster without,
 // and the longest event-loop stall of the commands that change the most records.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { NEWEST_LEVEL } from '../../src/shared/model/command-levels.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
-import { NEWEST_LEVEL } from '../../src/core/registry/index.ts';
 import type { Definition } from '../../src/shared/schema/gen/rollcall/v1/Definition.ts';
 import {
   clusterClient,

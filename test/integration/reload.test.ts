@@ -2,6 +2,7 @@
 // type declarations, with unusual Unicode in every string.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../src/shared/model/command-levels.ts';
 import { assert } from '../../src/shared/lib/assert.ts';
 import { logIndex } from '../../src/shared/lib/ids.ts';
 import { DEFAULT_VIRTUAL_RANGE } from '../../src/shared/lib/ipv4.ts';
@@ -18,7 +19,6 @@ import {
   decodeCommand,
   decodeInstance,
   encodeCommand,
-  NEWEST_LEVEL,
   type Registry,
   registryDefaults,
   type Selector,

@@ -6,7 +6,7 @@ import {
   NEWEST_LEVEL,
   PORT_SHARES_LEVEL,
   QUIESCENCE_LEVEL,
-} from '../../src/core/registry/command-level.ts';
+} from '../../src/shared/model/command-levels.ts';
 import { drawCampaignPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
 

@@ -1,13 +1,9 @@
 // Handlers for the maintenance flags of agents.
+import { AGENT_EXPIRY_LEVEL } from '../../shared/model/command-levels.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
-import {
-  AGENT_BATCH,
-  AGENT_EXPIRY_LEVEL,
-  canSeeAllIn,
-  type SetAgentMaintenance,
-} from '../../core/registry/index.ts';
+import { AGENT_BATCH, canSeeAllIn, type SetAgentMaintenance } from '../../core/registry/index.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { checkAgent } from '../../shared/model/instance/instance-rules.ts';

@@ -1,16 +1,18 @@
 // Handlers for service definitions.
+import {
+  CALL_POLICY_LEVEL,
+  DEFINITIONS_LEVEL,
+  FOLLOW_UP_LEVEL,
+} from '../../shared/model/command-levels.ts';
 import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
 import { mapInSteps } from '../../shared/lib/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
 import {
   type ApplyResult,
-  CALL_POLICY_LEVEL,
   canSee,
-  DEFINITIONS_LEVEL,
   type DefinitionStatus,
   type DeleteDefinition,
-  FOLLOW_UP_LEVEL,
   maxDefinitions,
   MAX_MEMBERS_PER_DEFINITION,
   type PutDefinition,

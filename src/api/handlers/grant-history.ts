@@ -1,11 +1,8 @@
 // The paginated audit log of grant changes, newest first. Requires operator permission.
+import { GRANT_CHANGES_LEVEL } from '../../shared/model/command-levels.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
-import {
-  GRANT_CHANGES_LEVEL,
-  type GrantChange,
-  type GrantFields,
-} from '../../core/registry/index.ts';
+import { type GrantChange, type GrantFields } from '../../core/registry/index.ts';
 import { ruleText } from '../../shared/input/access-rules.ts';
 import { authorizeOperator } from '../auth/cluster-access.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';

@@ -1,6 +1,7 @@
 // Handlers that create, change and revoke grants. Tokens are generated here and appear only in the
 // response; the Raft log stores their digests.
 import { timingSafeEqual } from 'node:crypto';
+import { ADOPTION_LEVEL } from '../../shared/model/command-levels.ts';
 import { ruleText } from '../../shared/input/access-rules.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
@@ -90,9 +91,6 @@ export async function createGrant(
     await checkAdoption(context, fields.name, credential.digest, caller);
   return create(context, { ...fields, purpose: 'create' }, { ...input, credential }, caller);
 }
-
-/** Nodes below this command level reject a token that is a UUID. */
-const ADOPTION_LEVEL = 12;
 
 /** A grant of the same name is left to the state machine, which recognizes a retry. */
 async function checkAdoption(

@@ -1,4 +1,5 @@
 // The paginated audit log of changes to instances and service definitions, newest first.
+import { JOURNAL_LEVEL } from '../../shared/model/command-levels.ts';
 import { definitionChangeText } from '../../core/explain/definition-text.ts';
 import { describeDiff } from '../../core/explain/difference.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
@@ -10,7 +11,6 @@ import {
   type DefinitionChange,
   type JournalQuery,
   type Registry,
-  JOURNAL_LEVEL,
   type PastChange,
   redact,
   secretScope,

@@ -1,5 +1,6 @@
 // An in-memory registry: the cluster's state machine plus leases, watches and drains, on a manual
 // clock. It has no log, quorum or disk.
+import { NEWEST_LEVEL } from '../../shared/model/command-levels.ts';
 import {
   rejectionError,
   type ApplyResult,
@@ -9,7 +10,6 @@ import {
   fingerprintOf,
   type InstanceRecord,
   matches,
-  NEWEST_LEVEL,
   registryDefaults,
 } from '../../core/registry/index.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';

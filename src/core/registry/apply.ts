@@ -1,8 +1,8 @@
 // Applies commands to the state, with the semantics documented in registry.proto. Rejections and
 // no-ops are decided first, without writing. A command that changes instances increments the
 // revision, and its changes form one atomic group.
+import { FOLLOW_UP_LEVEL } from '../../shared/model/command-levels.ts';
 import { queueAll } from './definitions/defined-services.ts';
-import { FOLLOW_UP_LEVEL } from './command-level.ts';
 import { nextRevision } from '../../shared/lib/ids.ts';
 import { sweepFlags } from './agents/agent-flags.ts';
 import type { Command, CommandBody, CommandHeader } from './command.ts';

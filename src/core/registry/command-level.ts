@@ -1,71 +1,20 @@
 // Command levels version the set of commands and their semantics, because a state machine cannot
 // skip a command that it does not understand. A log entry raises the cluster's level once every
-// member supports the new level. The level never decreases. See "Command levels" in
-// docs/reference/compatibility.md.
+// member supports the new level. The level never decreases. The levels are listed in
+// shared/model/command-levels.ts.
+import {
+  FIRST_LEVEL,
+  NEWEST_LEVEL,
+  REPORTED_CHECKS_LEVEL,
+  STORED_NODES_LEVEL,
+} from '../../shared/model/command-levels.ts';
 import { UnknownFormatError } from '../../shared/lib/unknown-format.ts';
-import { NODE_SERVICE, STORED_NODES_LEVEL } from '../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
 import type { RegisterItem } from './command.ts';
 import type { InstanceBody } from './types.ts';
 import { camelCase } from '../../shared/lib/camel-case.ts';
 import { INSTANCE_FIELDS } from '../../shared/model/instance/instance-fields.ts';
 import { levelOfCheck } from '../../shared/model/instance/stored-check.ts';
-
-/** The level of a new cluster, and of versions that predate levels. */
-export const FIRST_LEVEL = 1;
-/** The highest level that this version supports. */
-export const NEWEST_LEVEL = 19;
-/** From this level on, commands carry the client's address and changes are journaled. */
-export const JOURNAL_LEVEL = 5;
-
-/** From this level on, every member supports leader quiescence. */
-export const QUIESCENCE_LEVEL = 7;
-
-/** From this level on, grant changes are recorded in an audit log. */
-export const GRANT_CHANGES_LEVEL = 8;
-
-/** From this level on, an access rule can have the `dns` permission. */
-export const DNS_RULE_LEVEL = 10;
-
-/** From this level on, service definitions exist. */
-export const DEFINITIONS_LEVEL = 11;
-
-/**
- * From this level on, there are permanent instances, origins, reported checks and warnings, and
- * each check keeps its own result on re-registration.
- */
-export const REPORTED_CHECKS_LEVEL = 12;
-
-/** From this level on, an access rule can have the `backup` permission. */
-export const BACKUP_RULE_LEVEL = 13;
-
-/** From this level on, every member can load a record with text that starts with U+FEFF. */
-export const EXACT_TEXT_LEVEL = 14;
-
-/**
- * From this level on, the maintenance flag of an agent without instances expires, a command can
- * leave the flag as it is, and the `operate` permission can end it.
- */
-export const AGENT_EXPIRY_LEVEL = 14;
-
-/** From this level on, a definition never reuses a version of a deleted one with its name. */
-export const UNIQUE_VERSIONS_LEVEL = 14;
-
-/** From this level on, an instance record states its condition. */
-export const CONDITION_LEVEL = 15;
-
-/** From this level on, an entry limits its work on definitions, and follow-up entries do the rest. */
-export const FOLLOW_UP_LEVEL = 16;
-
-/** From this level on, a service definition can have a call policy. */
-export const CALL_POLICY_LEVEL = 17;
-
-export { STORED_NODES_LEVEL };
-
-/** From this level on, an instance without a port does not reduce the share of its subset. */
-export const PORT_SHARES_LEVEL = 19;
-
-/** From this level on, grants exist and a command carries the grant that requested it. */
-export const GRANTS_LEVEL = 6;
 
 /** The part of a RegisterItem that describes its body. */
 export function summarizeBody(body: InstanceBody): Pick<RegisterItem, 'checks' | 'level'> {

@@ -8,20 +8,7 @@ export {
   EMPTY_GRPC_TARGET,
   EMPTY_HTTP_TARGET,
 } from '../../shared/model/instance/stored-check.ts';
-export {
-  summarizeBody,
-  AGENT_EXPIRY_LEVEL,
-  CALL_POLICY_LEVEL,
-  DEFINITIONS_LEVEL,
-  FOLLOW_UP_LEVEL,
-  FIRST_LEVEL,
-  GRANT_CHANGES_LEVEL,
-  QUIESCENCE_LEVEL,
-  NEWEST_LEVEL,
-  JOURNAL_LEVEL,
-  requireKnownLevel,
-  STORED_NODES_LEVEL,
-} from './command-level.ts';
+export { summarizeBody, requireKnownLevel } from './command-level.ts';
 export {
   commandBodyCodec,
   decodeCommand,

@@ -1,12 +1,12 @@
 // Builds the registry state from stored records incrementally, so that loading a million records
 // does not block the event loop. Used both at startup and to install a snapshot.
+import { FIRST_LEVEL, FOLLOW_UP_LEVEL } from '../../shared/model/command-levels.ts';
 import { linkMembers } from './definitions/legacy/members.ts';
 import { assert } from '../../shared/lib/assert.ts';
 import { revision } from '../../shared/lib/ids.ts';
 import { loadFlag } from './agents/agent-flags.ts';
 import { deduplicationLoader, emptyDeduplicationTable } from './deduplication.ts';
 import { addInstance, emptyCatalog, findService, type InstanceEntry } from './catalog.ts';
-import { FIRST_LEVEL, FOLLOW_UP_LEVEL } from './command-level.ts';
 import type { LoadedRegistry, RegistryLoader } from './contract.ts';
 import { emptyGrants, loadAccessRecord } from './access/grants.ts';
 import { emptyDefinitions, loadDefinedService, queueAll } from './definitions/defined-services.ts';

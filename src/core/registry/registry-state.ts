@@ -1,4 +1,5 @@
 // The state machine's data, and the writes that keep the catalogue, records and hash consistent.
+import { CONDITION_LEVEL, FIRST_LEVEL } from '../../shared/model/command-levels.ts';
 import { assert } from '../../shared/lib/assert.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import {
@@ -11,7 +12,6 @@ import {
   replaceInstance,
   type ServiceEntry,
 } from './catalog.ts';
-import { CONDITION_LEVEL, FIRST_LEVEL } from './command-level.ts';
 import type { DeduplicationTable } from './deduplication.ts';
 import type { Grants } from './access/grants.ts';
 import { type Journal, openBlockHash } from './journal/journal.ts';

@@ -1,6 +1,7 @@
 // Retried writes (guarantee G4). A write with a request_id is applied once, regardless of which
 // client retries it or with which token. A result never reveals a change that the client may not
 // see.
+import { FINGERPRINT_KEY_LEVEL } from '../../shared/model/command-levels.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { canSee, type View } from './access/view.ts';
 import {
@@ -13,12 +14,6 @@ import { noopResult, specOf } from './commands/command-table.ts';
 import type { WriteIdentity } from './contract.ts';
 import { findResult, storeResult } from './deduplication.ts';
 import type { RegistryState } from './registry-state.ts';
-
-/**
- * From this command level on, an applied write is also found by its fingerprint, and results
- * returned to another principal are filtered to its visible scope.
- */
-const FINGERPRINT_KEY_LEVEL = 7;
 
 /**
  * Returns the first result for a retry, `requestIdReused` if the request differs, or undefined if

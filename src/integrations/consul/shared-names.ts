@@ -2,6 +2,7 @@
 // other services, and the id of a mirror's lease (docs/adr/0063).
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import { REPORTED_CHECKS_LEVEL } from '../../shared/model/command-levels.ts';
 import { identityOf } from '../../shared/model/consul/details.ts';
 import { nodeOf } from './format/entries.ts';
 import type { ConsulNode } from './format/entry-types.ts';
@@ -35,9 +36,9 @@ interface NodeView {
 
 const NODE_ID_PREFIX = nodeRecordId('');
 
-/** Only an item of level 12 or higher can have an origin. */
+/** Only an item of that level can have an origin. */
 const mayUseSharedName = (item: RegisterItem): boolean =>
-  (item.level ?? 0) >= 12 || isLeaseId(item) || isNodeId(item);
+  (item.level ?? 0) >= REPORTED_CHECKS_LEVEL || isLeaseId(item) || isNodeId(item);
 
 const isNodeId = ({ instanceId }: RegisterItem): boolean =>
   instanceId === NODE_SERVICE || instanceId.startsWith(NODE_ID_PREFIX);

@@ -1,6 +1,7 @@
 // The host's name, metadata and own checks, as a stored node (ADR 0075). The agent keeps it
 // registered like a service.
 import { hostname } from 'node:os';
+import { STORED_NODES_LEVEL } from '../../shared/model/command-levels.ts';
 import {
   ClientError,
   type InstanceSpec,
@@ -9,7 +10,7 @@ import {
 } from '../../client/index.ts';
 import type { Details, TextMap } from '../../shared/model/consul/details.ts';
 import { nodeRegistration } from '../../integrations/consul/format/stored-node.ts';
-import { NODE_SERVICE, STORED_NODES_LEVEL } from '../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
 import { type ConsulFile, withChecks } from './consul-files.ts';
 import type { DefinedService, HostService } from './host-service.ts';
 

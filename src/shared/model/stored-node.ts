@@ -15,9 +15,3 @@ export const NODE_CHECK = '_node';
 /** The instance_id of the agent's stored node. */
 export const nodeRecordId = (agent: string): string =>
   agent === SHARED_AGENT ? NODE_SERVICE : `${NODE_SERVICE}:${agent}`;
-
-/**
- * From this command level on, the instances of an agent follow its stored node, and a report can
- * update only the output of a check.
- */
-export const STORED_NODES_LEVEL = 18;

@@ -2,6 +2,7 @@
 // watchers received. The reference model in test/unit/core/registry runs alongside, to catch bugs
 // that affect all nodes equally (G2, G4, G10, G22).
 import { isDeepStrictEqual } from 'node:util';
+import { FIRST_LEVEL, JOURNAL_LEVEL } from '../../../src/shared/model/command-levels.ts';
 import { entryCommand, entryLevel } from '../../../src/core/ports/entry-content.ts';
 import type { LogEntry } from '../../../src/core/raft/index.ts';
 import {
@@ -10,8 +11,6 @@ import {
   type Command,
   createRegistry,
   decodeCommand,
-  FIRST_LEVEL,
-  JOURNAL_LEVEL,
 } from '../../../src/core/registry/index.ts';
 import { differences } from '../../support/checkers/definition-checker.ts';
 import type { ChangeRecord, Violation } from '../../support/checkers/history.ts';

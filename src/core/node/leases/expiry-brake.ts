@@ -4,6 +4,7 @@
 // "silent"): they stay registered as unhealthy for a while, and their next heartbeat makes them
 // healthy again. Each removal time is stored in the instance's record, so a new leader continues
 // the schedule.
+import { SILENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { HeldInstances } from '../../ports/registry-node.ts';
 import { type Change, type InstanceRecord, hasMissedTtl } from '../../registry/index.ts';
 import { RecentCounts } from './recent-counts.ts';
@@ -30,8 +31,6 @@ const SERVICE_MIN = 4;
  */
 const REMOVE_ALL_MS = 100_000;
 const MAX_STEP_MS = 1000;
-/** The first command level that supports silent instances. */
-const SILENCE_LEVEL = 3;
 /** Log interval while the brake is engaged. */
 const LOG_INTERVAL_MS = 10_000;
 const MAX_SERVICES_REPORTED = 10;

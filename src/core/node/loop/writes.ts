@@ -1,11 +1,11 @@
 // The write path: waiting for the outcome, forwarding to the leader, and the leader's checks before
 // proposing. request-tracker.ts handles retries and timeouts.
+import { JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type NodeId, type Revision, revision } from '../../../shared/lib/ids.ts';
 import {
   type ApplyResult,
   type CommandBody,
   fingerprintOf,
-  JOURNAL_LEVEL,
   registerItems,
   specOf,
 } from '../../registry/index.ts';

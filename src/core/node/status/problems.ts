@@ -1,5 +1,5 @@
 // Describes why this node is unhealthy, for Status and for requests that time out.
-import { FOLLOW_UP_LEVEL } from '../../registry/index.ts';
+import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { certificateProblems } from './certificate-expiry.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Environment } from '../runtime/environment.ts';

@@ -1,6 +1,7 @@
 // Allocates a stable virtual address to each service (docs/adr/0024). The address is assigned on
 // the first registration and freed after a day of registry time without instances. Allocation runs
 // while commands are applied, so it is identical on all nodes. Requires command level 4.
+import { VIRTUAL_IP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import { type Ipv4Range, isWithin } from '../../../shared/lib/ipv4.ts';
 import type { Writable } from '../../../shared/lib/writable.ts';
@@ -39,8 +40,6 @@ import { addressAt, capacityOf } from './virtual-range.ts';
 import { recordCursor } from '../traversal.ts';
 import { STATUSES } from '../selector.ts';
 
-/** The command level that introduced virtual addresses. */
-const VIRTUAL_IP_LEVEL = 4;
 /** All nodes must apply the same limits, so changing any requires a new command level. */
 const RETENTION_MS = 24 * 60 * 60 * 1000;
 const FREED_PER_COMMAND = 64;

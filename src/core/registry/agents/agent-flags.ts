@@ -1,5 +1,6 @@
 // The stored maintenance flags of agents. From command level 14, the flag of an agent without
 // instances expires, so that it does not affect the next machine that gets the agent's address.
+import { AGENT_EXPIRY_LEVEL } from '../../../shared/model/command-levels.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import {
   agentKey,
@@ -8,7 +9,6 @@ import {
   type StoredAgentFlag,
   storeAgentMaintenance,
 } from '../codec/record-codec.ts';
-import { AGENT_EXPIRY_LEVEL } from '../command-level.ts';
 import { RETENTION_MS } from '../health/overrides.ts';
 import { addRecord, deleteRecord, hashLoadedRecord } from '../record-tracker.ts';
 import type { RegistryState } from '../registry-state.ts';

@@ -1,12 +1,12 @@
 // Agents, the hosts that own instances (rollcall.v1.Origin), and their maintenance flags. While an
 // agent's flag is set, each of its instances has the additional failing check AGENT_MAINTENANCE,
 // including instances that register later.
+import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
 import { AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
 import { findFlag, storeFlag } from './agent-flags.ts';
 import { instancesOfAgent } from '../catalog.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';
-import { STORED_NODES_LEVEL } from '../command-level.ts';
 import type { ApplyResult, FollowNode, SetAgentMaintenance } from '../command.ts';
 import { type HealthChanges, withChecks } from '../health/health.ts';
 import type { RegistryState } from '../registry-state.ts';

@@ -1,12 +1,12 @@
 // Keeps the check NODE_CHECK of each instance in step with its agent's stored node. The check names
 // the node's revision, so any change of a node is also a change of the services on it.
+import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
 import { NODE_CHECK, NODE_SERVICE, nodeRecordId } from '../../../shared/model/stored-node.ts';
 import { findInstance, instancesOfAgent } from '../catalog.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';
-import { STORED_NODES_LEVEL } from '../command-level.ts';
 import type { FollowNode } from '../command.ts';
 import { type HealthChanges, withChecks } from '../health/health.ts';
 import type { RegistryState } from '../registry-state.ts';

@@ -1,6 +1,11 @@
 // Encodes commands as positional arrays for the Raft log and the peer protocol. Each array starts
 // with the required command level (command-level.ts), because a state machine cannot skip a command
 // that it does not understand.
+import {
+  EXACT_TEXT_LEVEL,
+  JOURNAL_LEVEL,
+  NEWEST_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { assert, InvariantError } from '../../../shared/lib/assert.ts';
 import type { ArrayCodec } from '../../../shared/lib/codec.ts';
 import { revision } from '../../../shared/lib/ids.ts';
@@ -16,12 +21,7 @@ import {
   asText,
   asUint,
 } from '../../../shared/lib/positional.ts';
-import {
-  EXACT_TEXT_LEVEL,
-  JOURNAL_LEVEL,
-  NEWEST_LEVEL,
-  requireKnownLevel,
-} from '../command-level.ts';
+import { requireKnownLevel } from '../command-level.ts';
 import type { Command, CommandBody } from '../command.ts';
 import { bodyCodec, levelOfCommand, registerItems, specOf } from '../commands/command-table.ts';
 import { hashRecord, hashText } from '../state-hash.ts';

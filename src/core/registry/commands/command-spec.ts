@@ -1,11 +1,11 @@
 // The definition of a replicated command, and the steps that commands share when they are applied.
+import { FOLLOW_UP_LEVEL, JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import type { Variant } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import type { Grant } from '../access/grant.ts';
 import { updateFlags } from '../agents/agent-flags.ts';
 import { setHealth } from '../health/apply-health.ts';
-import { FOLLOW_UP_LEVEL, JOURNAL_LEVEL } from '../command-level.ts';
 import type { ApplyResult, CommandHeader, RegisterItem, RegistryLimits } from '../command.ts';
 import type { ApplyOutcome } from '../contract.ts';
 import { followChanges } from '../definitions/follow-changes.ts';

@@ -1,7 +1,7 @@
 // All replicated commands by kind. Each module exports only definitions, named after their kind.
+import { FIRST_LEVEL, GRANTS_LEVEL, JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
 import { union } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { FIRST_LEVEL, GRANTS_LEVEL, JOURNAL_LEVEL } from '../command-level.ts';
 import type {
   ApplyResult,
   Command,

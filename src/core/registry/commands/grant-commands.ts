@@ -1,5 +1,12 @@
 // The commands that create, change and revoke grants. Each command that changes a grant gets its
 // own revision, with no instance changes.
+import {
+  BACKUP_RULE_LEVEL,
+  DNS_RULE_LEVEL,
+  GRANTS_LEVEL,
+  GRANT_CHANGES_LEVEL,
+  REPORTED_CHECKS_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { type Codec, convert, enumeration, list, text, uint } from '../../../shared/lib/codec.ts';
 import { asList } from '../../../shared/lib/positional.ts';
 import { ALL_SERVICES, isDnsRule, type Rule } from '../access/access-rule.ts';
@@ -9,13 +16,6 @@ import { allowsAllOf, apiViewOf, type Grant, isExpired } from '../access/grant.t
 import { dropGrant, enableAccessControl, putGrant } from '../access/grants.ts';
 import type { GrantChange } from '../codec/grant-change-codec.ts';
 import { credentialCodec, rulesCodec } from '../codec/grant-codec.ts';
-import {
-  BACKUP_RULE_LEVEL,
-  DNS_RULE_LEVEL,
-  GRANT_CHANGES_LEVEL,
-  GRANTS_LEVEL,
-  REPORTED_CHECKS_LEVEL,
-} from '../command-level.ts';
 import type {
   ApplyResult,
   ChangeGrant,

@@ -1,5 +1,12 @@
 // The commands that change the health of instances: check results, missed TTLs, and the maintenance
 // flag and stored node of an agent.
+import {
+  AGENT_EXPIRY_LEVEL,
+  CHECK_RESULTS_LEVEL,
+  REPORTED_CHECKS_LEVEL,
+  SILENCE_LEVEL,
+  STORED_NODES_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
   type Codec,
@@ -22,7 +29,6 @@ import {
   refLayout,
   removalTimeField,
 } from '../codec/health-codec.ts';
-import { AGENT_EXPIRY_LEVEL, REPORTED_CHECKS_LEVEL, STORED_NODES_LEVEL } from '../command-level.ts';
 import type {
   CommandHeader,
   FollowNode,
@@ -75,13 +81,14 @@ const checkResult = struct('check result', { ...refLayout, check: text, ...check
 export const recordChecks: CommandSpec<RecordChecks> = {
   ...healthBatch<RecordChecks>(checkResultChanges),
   codec: [6, { items: list(checkResult) }],
-  level: ({ items }) => (items.some((one) => one.status === 'warning') ? REPORTED_CHECKS_LEVEL : 3),
+  level: ({ items }) =>
+    items.some((one) => one.status === 'warning') ? REPORTED_CHECKS_LEVEL : CHECK_RESULTS_LEVEL,
 };
 
 export const markMissedTtl: CommandSpec<MarkMissedTtl> = {
   ...healthBatch<MarkMissedTtl>(missedTtlChanges),
   codec: [7, { items: list(struct('missed TTL', { ...refLayout, removeAtMs: removalTimeField })) }],
-  level: () => 3,
+  level: () => SILENCE_LEVEL,
 };
 
 export const reportCheck: CommandSpec<ReportCheck> = {

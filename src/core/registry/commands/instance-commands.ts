@@ -1,4 +1,9 @@
 // The commands that remove registered instances or set their status.
+import {
+  FIRST_LEVEL,
+  PERSISTENT_OVERRIDES_LEVEL,
+  SILENCE_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
   indexed,
@@ -17,7 +22,6 @@ import { canSee, canSeeAllIn } from '../access/view.ts';
 import { updateRecord } from '../health/apply-health.ts';
 import { refLayout } from '../codec/health-codec.ts';
 import { lifecycleField } from '../codec/lifecycle.ts';
-import { FIRST_LEVEL } from '../command-level.ts';
 import type {
   ApplyResult,
   CommandHeader,
@@ -40,12 +44,6 @@ import { type Cause, type RegistryState, removeRecord } from '../registry-state.
 import { deriveStatus } from '../health/status.ts';
 import type { Change, InstanceRecord } from '../types.ts';
 import { type CommandSpec, commitWrite } from './command-spec.ts';
-
-/**
- * From this command level on (command-level.ts), maintenance mode survives the removal of an
- * instance.
- */
-const PERSISTENT_OVERRIDES_LEVEL = 2;
 
 /** What the commands that name one instance by its id have in common. */
 const byId = {
@@ -87,7 +85,7 @@ const expireItem = struct<RegistrationRef>('expire item', refLayout);
 
 export const expire: CommandSpec<Expire> = {
   codec: [5, { items: list(expireItem), reason: optional(literal('checks_failed')) }],
-  level: ({ reason }) => (reason === undefined ? FIRST_LEVEL : 3),
+  level: ({ reason }) => (reason === undefined ? FIRST_LEVEL : SILENCE_LEVEL),
   sizeBytes: ({ items }) => items.length * 512,
   needsDiskSpace: false,
   authorize: 'internal',

@@ -1,4 +1,12 @@
 // The commands that register instances.
+import {
+  CHECK_OPTIONS_LEVEL,
+  CHECK_RESULTS_LEVEL,
+  FIRST_LEVEL,
+  NEWEST_LEVEL,
+  REPORTED_CHECKS_LEVEL,
+  REPORT_REPLACED_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import { type Codec, list, literal, optional, revisionField } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
@@ -16,7 +24,6 @@ import { canSee } from '../access/view.ts';
 import { setHealth } from '../health/apply-health.ts';
 import { findInstance, type InstanceEntry } from '../catalog.ts';
 import { LIFECYCLE_NUMBER, lifecycleFromNumber } from '../codec/lifecycle.ts';
-import { FIRST_LEVEL, NEWEST_LEVEL, REPORTED_CHECKS_LEVEL } from '../command-level.ts';
 import type {
   ApplyResult,
   CommandHeader,
@@ -38,9 +45,6 @@ import { deriveStatus } from '../health/status.ts';
 import type { Change } from '../types.ts';
 import { type CommandSpec, commitWrite } from './command-spec.ts';
 
-/** From this command level on, a registration result lists the instances that it replaced. */
-const REPORT_REPLACED_LEVEL = 2;
-
 /**
  * The number of replaced instances that one result lists. It is small because the deduplication
  * table retains up to 250,000 results.
@@ -52,7 +56,8 @@ const itemCodec: Codec<RegisterItem> = { encode: itemToArray, decode: itemFromAr
 
 export const register: CommandSpec<Register> = {
   codec: [1, { item: itemCodec, ifGeneration: revisionField, ifAbsent: optional(literal(true)) }],
-  level: ({ item, ifAbsent }) => Math.max(levelOfItem(item), ifAbsent ? 2 : FIRST_LEVEL),
+  level: ({ item, ifAbsent }) =>
+    Math.max(levelOfItem(item), ifAbsent ? REPORT_REPLACED_LEVEL : FIRST_LEVEL),
   sizeBytes: ({ item }) => 256 + item.body.length,
   pendingBytes: ({ item }) => item.body.length,
   needsDiskSpace: true,
@@ -89,7 +94,7 @@ function itemToArray(item: RegisterItem): readonly unknown[] {
     body,
   ];
   // Level 9 is encoded as `true`.
-  if (level !== undefined) return [...fields, checks ?? [], level === 9 || level];
+  if (level !== undefined) return [...fields, checks ?? [], level === CHECK_OPTIONS_LEVEL || level];
   return checks === undefined ? fields : [...fields, checks];
 }
 
@@ -112,12 +117,13 @@ function itemFromArray(array: unknown): RegisterItem {
   if (checks.length === 0) throw new MalformedArrayError('check names: must not be empty');
   const checked = { checks: checks.map((name) => asText(name, 'check name')), ...item };
   if (fields.length === 7) return checked;
-  if (level === true || isNumbered) return { level: level === true ? 9 : level, ...checked };
+  if (level === true || isNumbered)
+    return { level: level === true ? CHECK_OPTIONS_LEVEL : level, ...checked };
   throw new MalformedArrayError('register item: unknown level');
 }
 
 function levelOfItem({ checks, level }: RegisterItem): number {
-  return level ?? (checks === undefined ? FIRST_LEVEL : 3);
+  return level ?? (checks === undefined ? FIRST_LEVEL : CHECK_RESULTS_LEVEL);
 }
 
 function denyRegister(

@@ -1,5 +1,11 @@
 // The commands for service definitions and virtual addresses.
 import {
+  CALL_POLICY_LEVEL,
+  DEFINITIONS_LEVEL,
+  FOLLOW_UP_LEVEL,
+  VIRTUAL_IP_LEVEL,
+} from '../../../shared/model/command-levels.ts';
+import {
   flag,
   inline,
   list,
@@ -17,7 +23,6 @@ import { denyDefinition } from '../access/authorize.ts';
 import { canSee } from '../access/view.ts';
 import { definitionCodec, encodeDefinition } from '../codec/definition-codec.ts';
 import { rangeLayout } from '../codec/record-codec.ts';
-import { CALL_POLICY_LEVEL, DEFINITIONS_LEVEL, FOLLOW_UP_LEVEL } from '../command-level.ts';
 import type { Allocate, DeleteDefinition, PutDefinition, ResolveDefinitions } from '../command.ts';
 import { applyDefinition, type DefinitionCommand } from '../definitions/apply-definition.ts';
 import { findDefined } from '../definitions/defined-services.ts';
@@ -99,7 +104,7 @@ export const resolveDefinitions: CommandSpec<ResolveDefinitions> = {
 
 export const allocateVirtualAddresses: CommandSpec<Allocate> = {
   codec: [8, { range: inline('range', rangeLayout) }],
-  level: () => 4,
+  level: () => VIRTUAL_IP_LEVEL,
   sizeBytes: () => 256,
   needsDiskSpace: false,
   authorize: 'internal',

@@ -1,8 +1,8 @@
 // Applies, previews and rejects the commands that put and delete service definitions.
+import { FOLLOW_UP_LEVEL, UNIQUE_VERSIONS_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { sameBytes } from '../codec/body-scan.ts';
 import { encodeDefinition, type StoredDefinition } from '../codec/definition-codec.ts';
-import { FOLLOW_UP_LEVEL, UNIQUE_VERSIONS_LEVEL } from '../command-level.ts';
 import type { ApplyResult, CommandHeader, DeleteDefinition, PutDefinition } from '../command.ts';
 import { nextPosition } from '../journal/journal.ts';
 import type { RegistryState } from '../registry-state.ts';

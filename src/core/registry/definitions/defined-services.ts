@@ -1,4 +1,5 @@
 // The stored definitions. The indexes are derived from them, and rebuilt when the state is loaded.
+import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import {
   definitionKey,
@@ -6,7 +7,6 @@ import {
   type StoredDefinition,
   storeDefinition,
 } from '../codec/definition-codec.ts';
-import { FOLLOW_UP_LEVEL } from '../command-level.ts';
 import {
   addRecord,
   deleteRecord,

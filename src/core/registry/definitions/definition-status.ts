@@ -1,8 +1,8 @@
 // Summarizes the result of a service definition: as it is now, or as a put would leave it.
+import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { countByStatus, findService } from '../catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import { hasRouting } from '../codec/routing-fields.ts';
-import { FOLLOW_UP_LEVEL } from '../command-level.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { findStored, freeCapacity } from './defined-services.ts';
 import type { Scan, DefinitionStatus } from './definition.ts';

@@ -1,10 +1,10 @@
 // Read access to the service definitions, for the node and the APIs.
+import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import { mayDefine } from '../access/authorize.ts';
 import { copiesOf, findInstance, findService, recordCost } from '../catalog.ts';
 import type { DefinitionChange } from '../codec/definition-codec.ts';
-import { FOLLOW_UP_LEVEL } from '../command-level.ts';
 import type { ApplyResult, CommandHeader, PutDefinition, ResolveDefinitions } from '../command.ts';
 import { checkAccess } from '../commands/command-table.ts';
 import type { RegistryState } from '../registry-state.ts';

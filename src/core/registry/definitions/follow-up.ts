@@ -1,6 +1,6 @@
 // Follow-up entries, with which the leader continues the work that earlier entries have deferred.
+import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
-import { FOLLOW_UP_LEVEL } from '../command-level.ts';
 import type { ResolveDefinitions } from '../command.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { findDefined, freeCapacity, saveDefinition } from './defined-services.ts';

@@ -1,7 +1,7 @@
 // Compares a service's records with what its definition requires, and lists the writes. Read-only.
+import { PORT_SHARES_LEVEL } from '../../../shared/model/command-levels.ts';
 import { groupBy } from '../../../shared/lib/group-by.ts';
 import { recordCost } from '../catalog.ts';
-import { PORT_SHARES_LEVEL } from '../command-level.ts';
 import type { FailoverSources, Source } from './failover-sources.ts';
 import {
   isListedAs,

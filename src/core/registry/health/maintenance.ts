@@ -1,6 +1,7 @@
 // For an instance with a generated id, maintenance mode is tracked by address, because a restart
 // gives the program a new id. The address is the `maintenanceKey`: namespace, service, host and
 // port. Instances with a fixed id are tracked by id alone (overrides.ts).
+import { BY_ADDRESS_LEVEL } from '../../../shared/model/command-levels.ts';
 import { compareBytewise } from '../byte-order.ts';
 import { findInstance } from '../catalog.ts';
 import type { RegisterItem, SetStatus } from '../command.ts';
@@ -9,8 +10,6 @@ import { addressOfOverride, hasOverrideAt } from './overrides.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { InstanceRecord } from '../types.ts';
 
-/** From this command level on, maintenance mode is tracked by address. */
-const BY_ADDRESS_LEVEL = 9;
 /**
  * Maximum number of other instances that one command takes out of maintenance mode. Changing it
  * requires a new command level.

@@ -1,12 +1,12 @@
 // Computes an instance's health after a registration, which decides the check results that it
 // keeps. These functions do not modify the state.
+import { REPORTED_CHECKS_LEVEL } from '../../../shared/model/command-levels.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import { agentMaintenanceCheck } from '../agents/agents.ts';
 import { findService } from '../catalog.ts';
 import { sameBytes } from '../codec/body-scan.ts';
 import { decodeChecks, type EncodedCheck } from '../codec/instance-codec.ts';
 import { agentOf } from '../codec/origin-codec.ts';
-import { REPORTED_CHECKS_LEVEL } from '../command-level.ts';
 import type { RegisterItem } from '../command.ts';
 import { restartRemovalTimer, withChecks } from './health.ts';
 import type { RegistryState } from '../registry-state.ts';

@@ -3,18 +3,13 @@
 // the new one.
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
 import { errorCode, messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
 import { type BackupPart, type BackupFileInfo, decodeBackup } from '../../ports/backup-stream.ts';
 import { SnapshotFormatError, type StreamHeader } from '../../ports/snapshot-stream.ts';
-import {
-  FIRST_LEVEL,
-  NEWEST_LEVEL,
-  requireKnownLevel,
-  stateHasher,
-  type StoredRecord,
-} from '../../registry/index.ts';
+import { requireKnownLevel, stateHasher, type StoredRecord } from '../../registry/index.ts';
 import { diskFiles } from '../wal/wal-files.ts';
 import { TrialLoad } from './trial-load.ts';
 

@@ -4,6 +4,7 @@
 // it is an ordinary single-node cluster with a compacted log.
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
+import { FIRST_LEVEL } from '../../../shared/model/command-levels.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { logIndex, nodeId, type Revision, term } from '../../../shared/lib/ids.ts';
 import { SnapshotMismatch } from '../../../shared/lib/errors.ts';
@@ -14,12 +15,7 @@ import {
   withLevel,
 } from '../../ports/cluster-record.ts';
 import type { SnapshotHeader } from '../../ports/ports.ts';
-import {
-  FIRST_LEVEL,
-  stateHasher,
-  type RegistryMeta,
-  type StoredRecord,
-} from '../../registry/index.ts';
+import { stateHasher, type RegistryMeta, type StoredRecord } from '../../registry/index.ts';
 import { checkLocked, isIntact } from './data-check.ts';
 import { NEW_EPOCH_DIR as STAGING } from '../data-dir/epoch-directory.ts';
 import { DataDirError, DiskError } from '../errors.ts';

@@ -1,6 +1,7 @@
 // Stores Consul's nodes in Rollcall, and binds the node of each agent to its address. Unlike copies,
 // the nodes outlive the mirror. They get no checks, because stopping a host's Consul agent must not
 // take the applications that have moved out of rotation.
+import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
 import { instanceMessage } from '../format/instance-message.ts';
 import {
@@ -13,7 +14,7 @@ import { nodeRegistration } from '../format/stored-node.ts';
 import { groupBy } from '../../../shared/lib/group-by.ts';
 import { canonicalIp } from '../../../shared/model/endpoint.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { nodeRecordId, STORED_NODES_LEVEL } from '../../../shared/model/stored-node.ts';
+import { nodeRecordId } from '../../../shared/model/stored-node.ts';
 import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { isConflict } from '../../mirror/lease.ts';
 import { RemovalGuard } from '../../mirror/removal-guard.ts';

@@ -1,4 +1,5 @@
 // `rollcall snapshot …`: saves, inspects and restores backups of the registry.
+import { NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
 import { expandPath } from '../../../shared/config/path-settings.ts';
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
@@ -8,7 +9,6 @@ import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { inputName } from '../../../shared/lib/input-name.ts';
 import { fileErrorText } from '../../../shared/lib/unquote.ts';
 import { plural } from '../../../shared/lib/plural.ts';
-import { NEWEST_LEVEL } from '../../../core/registry/command-level.ts';
 import type { BackupSummary, ExistingFile } from '../../../core/storage/offline/backup-file.ts';
 import { accessJson, accessReport } from '../output/access-report.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';

@@ -1,5 +1,6 @@
 // `rollcall token …`: manages access tokens and other grants.
 import type { Command } from 'commander';
+import { ADOPTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import {
   allGrants,
@@ -260,7 +261,8 @@ async function createGrant(flags: CreateFlags, context: CliContext): Promise<voi
   const expiry = expiryFields(flags, context);
   const adopted = adoptionFields(flags.adopt, context);
   await createAndPrint(flags, context, async (client) => {
-    if (adopted !== undefined) await requireLevel(client, { feature: '--adopt', level: 12 });
+    if (adopted !== undefined)
+      await requireLevel(client, { feature: '--adopt', level: ADOPTION_LEVEL });
     const allow = like === undefined ? [...(flags.allow ?? [])] : await fetchRules(client, like);
     const networks = network
       .flatMap((text) => unquote(text).split(','))

@@ -1,5 +1,6 @@
 // Every field of a health check, described once. Storage, JSON, files, flags, the SDK's options and
 // command levels follow from this table. registry.proto documents what the fields mean.
+import { CHECK_OPTIONS_LEVEL, REPORTED_CHECKS_LEVEL } from '../command-levels.ts';
 import type { Protos } from '../../schema/messages.ts';
 import { camelCase } from '../../lib/camel-case.ts';
 
@@ -20,7 +21,7 @@ export const CHECK_KINDS = {
   http: { number: 2, level: 0 },
   grpc: { number: 4, level: 0 },
   tcp: { number: 3, level: 0 },
-  reported: { number: 9, level: 12 },
+  reported: { number: 9, level: REPORTED_CHECKS_LEVEL },
 } as const satisfies Record<CheckKind, object>;
 export const KIND_NAMES = Object.keys(CHECK_KINDS) as readonly CheckKind[];
 
@@ -57,7 +58,7 @@ type Numbers<Name> = {
 };
 
 const PROBE = { needs: 'probe', isStrict: true } as const;
-const TLS = { needs: 'tls', isStrict: true, level: 9 } as const;
+const TLS = { needs: 'tls', isStrict: true, level: CHECK_OPTIONS_LEVEL } as const;
 
 /** In the order of help texts. */
 const TABLE: { readonly [Name in CheckFieldName]: Description & { readonly in: Numbers<Name> } } = {
@@ -90,9 +91,9 @@ const TABLE: { readonly [Name in CheckFieldName]: Description & { readonly in: N
     ...PROBE,
     flag: ['--check-successes', '<n>', 'consecutive successes until healthy (default: 2)'],
   },
-  initial_status: { in: { check: 10 }, type: 'checkStatus', level: 12 },
-  address: { in: { check: 11 }, type: 'address', level: 12, needs: 'probe' },
-  deregister_after_ms: { in: { check: 12 }, type: 'milliseconds', level: 12 },
+  initial_status: { in: { check: 10 }, type: 'checkStatus', level: REPORTED_CHECKS_LEVEL },
+  address: { in: { check: 11 }, type: 'address', level: REPORTED_CHECKS_LEVEL, needs: 'probe' },
+  deregister_after_ms: { in: { check: 12 }, type: 'milliseconds', level: REPORTED_CHECKS_LEVEL },
   ttl_ms: { in: { reported: 1 }, type: 'milliseconds', isStrict: true },
   path: { in: { http: 1 }, type: 'text', isStrict: true },
   port: { in: { http: 2, tcp: 1, grpc: 1 }, type: 'port', isStrict: true },
@@ -112,19 +113,19 @@ const TABLE: { readonly [Name in CheckFieldName]: Description & { readonly in: N
     type: 'name',
     flag: ['--check-host', '<host>', 'Host header (default: host:port of the instance)'],
   },
-  body: { in: { http: 12 }, type: 'text', level: 12 },
-  max_redirects: { in: { http: 13 }, type: 'count', level: 12 },
+  body: { in: { http: 12 }, type: 'text', level: REPORTED_CHECKS_LEVEL },
+  max_redirects: { in: { http: 13 }, type: 'count', level: REPORTED_CHECKS_LEVEL },
   expected_statuses: {
     in: { http: 7 },
     type: 'statusCodes',
-    level: 9,
+    level: CHECK_OPTIONS_LEVEL,
     flag: ['--check-status', '<codes>', 'status codes that pass (default: 200-299)'],
   },
-  warning_statuses: { in: { http: 14 }, type: 'statusCodes', level: 12 },
+  warning_statuses: { in: { http: 14 }, type: 'statusCodes', level: REPORTED_CHECKS_LEVEL },
   body_contains: {
     in: { http: 8 },
     type: 'text',
-    level: 9,
+    level: CHECK_OPTIONS_LEVEL,
     flag: ['--check-body', '<text>', 'text that the response body must contain'],
   },
   tls: { in: { http: 5, grpc: 3 }, type: 'boolean' },

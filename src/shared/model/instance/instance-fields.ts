@@ -1,5 +1,6 @@
 // Every field of an instance, described once for files, flags and command levels. registry.proto
 // documents what the fields mean.
+import { REPORTED_CHECKS_LEVEL } from '../command-levels.ts';
 import type { Protos } from '../../schema/messages.ts';
 import type { HealthCheck, Stored } from './stored-check.ts';
 
@@ -42,8 +43,8 @@ const TABLE = {
   condition: { type: 'text', isState: true },
   subset: { type: 'text', isState: true },
   registered_weight: { type: 'count', isState: true },
-  permanent: { type: 'boolean', flag: '--permanent', level: 12 },
-  origin: { type: 'origin', level: 12 },
+  permanent: { type: 'boolean', flag: '--permanent', level: REPORTED_CHECKS_LEVEL },
+  origin: { type: 'origin', level: REPORTED_CHECKS_LEVEL },
 } as const satisfies Record<keyof Instance, Description>;
 type Table = typeof TABLE;
 

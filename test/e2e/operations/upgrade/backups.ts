@@ -1,7 +1,7 @@
 // `snapshot save` of an earlier build against this one: backup jobs are often upgraded last.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { NEWEST_LEVEL } from '../../../../src/core/registry/index.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import type { Build } from './roll.ts';

@@ -1,6 +1,6 @@
 // A rolling upgrade under load: each node is stopped, exits with 0, and restarts on the other build
 // with the same data.
-import { NEWEST_LEVEL } from '../../../../src/core/registry/index.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { Load } from '../../../support/harness/load.ts';
 import type { Certificates } from '../../../support/certificates.ts';
 import { monotonicMs } from '../../../support/monotonic-clock.ts';

@@ -2,7 +2,7 @@
 // and rollbacks where the formats allow them. The compose suite covers containers.
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../src/core/registry/index.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { Certificates } from '../../../support/certificates.ts';
 import { FULL, scenario } from '../../../support/scenario.ts';

@@ -3,6 +3,7 @@
 import { type ClientOptions, credentials, loadPackageDefinition } from '@grpc/grpc-js';
 import type { Client, ServiceError, ServiceClientConstructor, status } from '@grpc/grpc-js';
 import { pino } from 'pino';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { adsMethod } from '../../../../src/integrations/xds/ads-method.ts';
 import { XdsCounters } from '../../../../src/integrations/xds/counters.ts';
 import { sharedNamesGuard } from '../../../../src/integrations/consul/shared-names.ts';
@@ -18,7 +19,6 @@ import { nodeId } from '../../../../src/shared/lib/ids.ts';
 import { createNode } from '../../../../src/core/node/node.ts';
 import type { Clock } from '../../../../src/core/ports/ports.ts';
 import type { RegistryNode } from '../../../../src/core/ports/registry-node.ts';
-import { NEWEST_LEVEL } from '../../../../src/core/registry/index.ts';
 import {
   decodeStatusDetails,
   STATUS_DETAILS_KEY,

@@ -1,8 +1,8 @@
 // The outcome of PutDefinition when the leader loses its quorum (guarantee G3).
 import { expect, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { putDefinition } from '../../../../src/api/handlers/definitions.ts';
 import { revision } from '../../../../src/shared/lib/ids.ts';
-import { NEWEST_LEVEL } from '../../../../src/core/registry/index.ts';
 import { callerWith } from '../../../support/caller-with.ts';
 import { MemoryCluster } from '../../../support/memory-cluster.ts';
 import { adminContext } from '../contexts.ts';

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { decodeChunk } from '../../../../src/core/ports/snapshot-stream.ts';
-import { NEWEST_LEVEL } from '../../../../src/core/registry/index.ts';
 import {
   verifyBackup,
   identifyFile,

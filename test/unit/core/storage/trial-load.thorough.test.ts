@@ -1,12 +1,9 @@
 // A backup with correct checksums passes verification only if a node can start from it.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { pack } from '../../../../src/shared/lib/positional.ts';
-import {
-  NEWEST_LEVEL,
-  stateHasher,
-  type StoredRecord,
-} from '../../../../src/core/registry/index.ts';
+import { stateHasher, type StoredRecord } from '../../../../src/core/registry/index.ts';
 import { inspectBackup } from '../../../../src/core/storage/offline/backup-contents.ts';
 import { verifyBackup, writeBackup } from '../../../../src/core/storage/offline/backup-file.ts';
 import { backupParts } from '../../../support/backups.ts';

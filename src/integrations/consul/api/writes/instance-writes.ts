@@ -1,4 +1,5 @@
 // The conditional writes that Consul's routes consist of, each a call of a shared handler.
+import { STORED_NODES_LEVEL } from '../../../../shared/model/command-levels.ts';
 import { consulFieldError } from '../../format/field-errors.ts';
 import { withDefaultCheck } from '../../format/merge.ts';
 import { instanceOf, type Registration } from '../../format/registration.ts';
@@ -9,7 +10,6 @@ import {
   type CheckStatus,
   findReportedCheck,
   type InstanceRecord,
-  STORED_NODES_LEVEL,
 } from '../../../../core/registry/index.ts';
 import { deregister, register, reportCheck } from '../../../../api/handlers/registrations.ts';
 import { parseInstance } from '../../../../api/validation/instance.ts';

@@ -2,12 +2,9 @@
 // reported and waited for, and is rejected once the level has risen. An older version is simulated
 // by a node that sends that version's hello.
 import { describe, expect, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import { nodeId } from '../../../../../src/shared/lib/ids.ts';
-import {
-  type CommandBody,
-  EMPTY_HTTP_TARGET,
-  NEWEST_LEVEL,
-} from '../../../../../src/core/registry/index.ts';
+import { type CommandBody, EMPTY_HTTP_TARGET } from '../../../../../src/core/registry/index.ts';
 import { requiredLevel } from '../../../../../src/core/registry/commands/command-table.ts';
 import { makeGrant } from '../../registry/access-fixture.ts';
 import { checkOf, register, registerBatch } from '../../registry/fixtures.ts';

@@ -1,8 +1,8 @@
 // The grant audit log: from command level 8 on it is identical on all nodes, bounded and free of
 // secrets.
 import { expect, test } from 'vitest';
+import { GRANT_CHANGES_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import type { CommandBody, GrantChange, Registry } from '../../../../../src/core/registry/index.ts';
-import { GRANT_CHANGES_LEVEL } from '../../../../../src/core/registry/index.ts';
 import { parseRules, ruleText } from '../../../../../src/shared/input/access-rules.ts';
 import { bootstrapGrant, makeGrant, fixtureOf } from '../access-fixture.ts';
 import { type Session, sessionOf } from '../fixtures.ts';

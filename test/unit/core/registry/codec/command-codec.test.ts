@@ -1,6 +1,7 @@
 // Commands and results round-trip through their codecs, and invalid input throws a typed error.
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import { InvariantError } from '../../../../../src/shared/lib/assert.ts';
 import { UnknownFormatError } from '../../../../../src/shared/lib/unknown-format.ts';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
@@ -19,7 +20,6 @@ import {
   decodeCommand,
   encodeCommand,
   fingerprintOf,
-  NEWEST_LEVEL,
   type Credential,
   type Rule,
 } from '../../../../../src/core/registry/index.ts';

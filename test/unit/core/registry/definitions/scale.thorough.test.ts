@@ -1,11 +1,11 @@
 // Definitions at the size of a fleet and at their limits. The tests count records, not time.
 import { expect, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
 import {
   type CommandBody,
   decodeInstance,
   type Definition,
-  NEWEST_LEVEL,
 } from '../../../../../src/core/registry/index.ts';
 import { deregister, type ItemFields, register, registerBatch, selectorOf } from '../fixtures.ts';
 import {

@@ -1,0 +1,21 @@
+// The table of command levels agrees with docs/reference/compatibility.md.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import * as levels from '../../../src/shared/model/command-levels.ts';
+import { repositoryRoot } from '../../support/repository-root.ts';
+
+const page = readFileSync(join(repositoryRoot(), 'docs/reference/compatibility.md'), 'utf8');
+const rows = [...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \| [\da-f]{7} \|/gm)].map(
+  ([, level, release]) => ({ level: Number(level), release }),
+);
+
+test('every command level is documented with its release and commit', () => {
+  expect(new Set(rows.map(({ level }) => level))).toEqual(new Set(Object.values(levels)));
+  expect(rows).toHaveLength(levels.NEWEST_LEVEL);
+});
+
+test('a release after 0.4.0 adds at most one level', () => {
+  const releases = rows.filter(({ level }) => level >= 19).map(({ release }) => release);
+  expect(releases).toEqual([...new Set(releases)]);
+});
