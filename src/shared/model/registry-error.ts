@@ -22,6 +22,8 @@ export interface RegistryErrorOptions extends Pick<ErrorDetails, 'condition' | '
   readonly reason?: 'generation' | 'page_token' | 'fenced' | undefined;
   /** Suggested delay before a retry, in milliseconds; for resourceExhausted. */
   readonly retryAfterMs?: number;
+  /** What the field has too many of, such as `bytes`. It is not sent to clients. */
+  readonly tooMany?: string;
   readonly cause?: unknown;
 }
 
@@ -36,6 +38,7 @@ export class RegistryError extends Error {
   readonly condition: ErrorDetails['condition'];
   readonly field: string | undefined;
   readonly retryAfterMs: number | undefined;
+  readonly tooMany: string | undefined;
 
   constructor(code: ErrorCode, message: string, options: RegistryErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
@@ -44,6 +47,7 @@ export class RegistryError extends Error {
     this.condition = options.condition;
     this.field = options.field;
     this.retryAfterMs = options.retryAfterMs;
+    this.tooMany = options.tooMany;
   }
 }
 

@@ -26,7 +26,7 @@ const SIZE_FIX = 'shorten Meta, Tags or the checks, or raise --limit-record-byte
 
 /** The message for an invalidArgument error about `instanceOf(registration)`. */
 export function consulFieldError(error: RegistryError, { checks }: Registration): string {
-  const { field = '' } = error;
+  const { field = '', tooMany } = error;
   const problem = problemOf(error);
   const [, name = '', position, rest = ''] =
     /^instance\.(\w+)(?:\[(\d+)\])?(.*)$/.exec(field) ?? [];
@@ -43,12 +43,12 @@ export function consulFieldError(error: RegistryError, { checks }: Registration)
       CHECK_FIELDS.get(rest.split('.').at(-1) ?? '') ?? check.check.target.kind.toUpperCase();
     return `${check.path ? `${check.path}.` : ''}${leaf}: ${problem}`;
   }
-  if (name === 'tags' && /^\d+ (?:tags|bytes),/.test(problem)) {
+  if (name === 'tags' && (tooMany === 'tags' || tooMany === 'bytes')) {
     return `Tags: ${problem}: raise --limit-${position === undefined ? 'tags' : 'tag-bytes'}`;
   }
   const consulName = SERVICE_FIELDS.get(name);
   if (consulName !== undefined) return `${consulName}: ${problem}`;
-  return /^\d+ bytes/.test(problem)
+  return tooMany === 'bytes'
     ? `The service is too large (${problem}): ${SIZE_FIX}`
     : `The service ${problem}`;
 }

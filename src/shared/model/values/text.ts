@@ -3,7 +3,7 @@
 // valid name or a sanitized map key.
 import { parseCopyId } from '../copy-id.ts';
 import { DEFAULT_NAMESPACE, MAX_LABEL_BYTES, suggestLabel } from '../label.ts';
-import { type RegistryError, invalidArgument } from '../registry-error.ts';
+import { RegistryError, invalidArgument } from '../registry-error.ts';
 import { hasToken } from '../token-text.ts';
 import { hostProblem } from './host.ts';
 import { invalidCharacter } from './invalid-character.ts';
@@ -47,7 +47,7 @@ export function checkText(field: string, text: string, limit: number): void {
 
 /** Rejects text of more than `limit` bytes. Unlike `checkText`, it allows access tokens. */
 export function checkSize(field: string, text: string, limit: number): void {
-  if (exceeds(text, limit)) throw invalidArgument(field, `${utf8Length(text)} bytes`, limit);
+  if (exceeds(text, limit)) checkCount(field, utf8Length(text), 'bytes', limit);
 }
 
 /** Rejects empty text and text of more than `limit` bytes. */
@@ -139,7 +139,9 @@ export function checkPort(field: string, port: number): void {
 
 /** Rejects a count above `limit`, with a message such as `65 pairs, limit 64`. */
 export function checkCount(field: string, count: number, noun: string, limit: number): void {
-  if (count > limit) throw invalidArgument(field, `${count} ${noun}`, limit);
+  if (count <= limit) return;
+  const message = `${field}: ${count} ${noun}, limit ${limit}`;
+  throw new RegistryError('invalidArgument', message, { field, tooMany: noun });
 }
 
 /** Rejects too many pairs, empty keys, and keys or values that are too long. */
