@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # The stage runner of the scripts beside it. A script sets STAGES and LIMIT_MINUTES, defines a
-# function stage_NAME for each stage, and calls `main "$@"`.
+# function stage_NAME for each stage, and calls `main "$@"`. With `resume_from`, it skips the steps
+# that have passed before.
 
 export PATH=$PATH:/usr/sbin:/sbin
 # A test whose tool is missing fails instead of being skipped, and tools have their pinned versions.
@@ -9,18 +10,52 @@ unset KUBERNETES_TOOLS UPGRADE_TO
 table=()
 skips=()
 failed=()
+progress=
 
 # record RESULT SECONDS STEP: adds a row to the final table.
 record() {
   table+=("$(printf '%-12s %-8s %7s  %s' "$stage" "$@")")
   case $1 in
-    passed | skipped) ;;
+    passed | earlier | skipped) ;;
     *) [[ " ${failed[*]-} " == *" $stage "* ]] || failed+=("$stage") ;;
   esac
 }
 
-# step MINUTES COMMAND...: fails if the command fails, or exceeds its own timeout or that of the run.
+# resume_from FILE: records each passed step there, one tab-separated line with its commit, seed,
+# stage, name, seconds and skipped tests. TEST_SEED defaults to this commit's last seed or a new one.
+resume_from() {
+  commit=$(git rev-parse HEAD)
+  if [[ -z $(git status --porcelain) ]]; then
+    progress=$1
+    mkdir -p "$(dirname "$progress")" && touch "$progress"
+    : "${TEST_SEED:=$(grep "^$commit" "$progress" | tail -n 1 | cut -f 2)}"
+  else
+    echo 'The checkout has uncommitted changes, so this run is neither resumed nor recorded.'
+    commit+=-dirty
+  fi
+  export TEST_SEED=${TEST_SEED:-$((RANDOM * 32768 + RANDOM))}
+  subject="commit $commit, TEST_SEED=$TEST_SEED"
+  echo "$subject"
+}
+
+# step MINUTES COMMAND...: runs a check, unless it has passed with this commit and seed.
 step() {
+  [[ -n $progress ]] || { run_command "$@"; return; }
+  local name=${label:-${*:2}} began=$SECONDS skipped=${#skips[@]} key fields
+  printf -v key '%s\t' "$commit" "$TEST_SEED" "$stage" "$name"
+  if IFS=$'\t' read -ra fields < <(grep -F "$key" "$progress"); then
+    record earlier "${fields[4]}" "$name"
+    skips+=("${fields[@]:5}")
+  else
+    run_command "$@" || return
+    fields=($((SECONDS - began)) "${skips[@]:skipped}")
+    (IFS=$'\t' && echo "$key${fields[*]}") >>"$progress"
+  fi
+}
+
+# run_command MINUTES COMMAND...: fails if the command fails, or exceeds its own timeout or that of
+# the run. Installations call it directly, because a resumed run needs them too.
+run_command() {
   local limit=$(($1 * 60)) left=$((LIMIT_MINUTES * 60 - SECONDS)) began=$SECONDS status=124 line
   shift
   local name=${label:-$*} log=$logs/${#table[@]}.log
@@ -57,7 +92,7 @@ debian() {
 }
 
 apt_install() {
-  label="install $*" DEBIAN_FRONTEND=noninteractive step 8 sh -c \
+  label="install $*" DEBIAN_FRONTEND=noninteractive run_command 8 sh -c \
     'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@"' sh "$@"
 }
 
@@ -68,7 +103,7 @@ python_venv() { python3 -c 'import ensurepip, venv' 2>/dev/null || apt_install p
 conda() {
   local prefix=$PWD/.tmp/$1-$2
   PATH=$prefix/bin:$PATH
-  [[ -x $prefix/bin/$1 ]] || label="install $1 $2" step 5 \
+  [[ -x $prefix/bin/$1 ]] || label="install $1 $2" run_command 5 \
     micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "${3:-$1}=$2"
 }
 
@@ -83,7 +118,7 @@ has_docker() {
 }
 
 stage_setup() {
-  step 8 npm ci --no-audit --no-fund && step 5 npm run --silent build:tools
+  run_command 8 npm ci --no-audit --no-fund && run_command 5 npm run --silent build:tools
 }
 
 main() {
@@ -100,6 +135,7 @@ main() {
   stage=setup
   if stage_setup; then for stage; do "stage_$stage"; done; fi
   [[ ! -f $logs/failures ]] || cut -c -400 "$logs/failures"
+  [[ -z ${subject-} ]] || printf '\n%s\n' "$subject"
   printf '\n%-12s %-8s %7s  %s\n' STAGE RESULT SECONDS STEP
   printf '%s\n' "${table[@]}" "${skips[@]}"
   ((${#failed[@]} == 0)) || { echo "failed after $SECONDS s: ${failed[*]}"; exit 1; }

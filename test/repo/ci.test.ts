@@ -30,7 +30,15 @@ test.each([...SCRIPTS, '.ci/benchmarks'])('%s runs every stage that it defines',
   expect(stagesOf(script)).toEqual(namesIn(script, /^stage_(\w+)\(\)/gm));
 });
 
-test('the workflow has one job per stage', () => {
-  const workflow: unknown = parse(read('.github/workflows/ci.yml'));
-  expect(workflow).toHaveProperty('jobs.stage.strategy.matrix.stage', stagesOf('.ci/run'));
+const workflow = (name: string): unknown => parse(read(`.github/workflows/${name}.yml`));
+
+test.each([
+  ['ci', '.ci/run'],
+  ['extended', '.ci/extended'],
+])('the workflow %s has one job per stage of %s', (name, script) => {
+  expect(workflow(name)).toHaveProperty('jobs.stage.strategy.matrix.stage', stagesOf(script));
+});
+
+test('the extended suites are scheduled', () => {
+  expect(workflow('extended')).toHaveProperty('on.schedule.0.cron');
 });
