@@ -21,7 +21,7 @@ export function parseScenarioOptions(
 ): VitestOptions {
   const command = new Command(`npm run suite -- ${name}`)
     .description(about)
-    .option('--quick', 'leave out the long scenarios', false)
+    .option('--quick', 'leave out or shorten the long scenarios', false)
     .option('--only <pattern>', 'only the scenarios whose name matches this regular expression')
     .option('--seed <n>', 'the seed (default: TEST_SEED, or 1)', integerArg(0, MAX_SEED))
     .addHelpText('after', variables && `\nVariables: ${variables}`);
