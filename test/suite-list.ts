@@ -153,9 +153,8 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
   },
   sim: { file: './sim/run.js', about: 'deterministic simulation of the whole system' },
   'slow-reader': {
-    file: './e2e/faults/cluster/slow-reader.js',
+    scenarios: 'faults/cluster/slow-reader.e2e.ts',
     about: 'the cost of clients that stop reading',
-    noOptions: true,
   },
   soak: {
     scenarios: 'operations/soak/soak.e2e.ts',
@@ -163,9 +162,8 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     variables: 'NAMES, the number of services (120000); NODES, the size of the cluster (3)',
   },
   syncs: {
-    file: './e2e/faults/cluster/count-syncs.js',
+    scenarios: 'faults/cluster/syncs.e2e.ts',
     about: 'how often a node syncs its disk',
-    noOptions: true,
   },
   tools: {
     file: './e2e/interop/tools/run.js',

@@ -5,12 +5,14 @@ import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import { setTimeout as delay } from 'node:timers/promises';
 import protobuf from 'protobufjs';
+import { expect, onTestFinished } from 'vitest';
 import { type GrpcConnection, openConnection } from '../../../../bench/load/grpc-connection.ts';
 import { instanceValue } from '../../../../bench/targets/payload.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { until } from '../../../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../../../support/process-cluster.ts';
+import { scenario } from '../../../support/scenario.ts';
 
 const readerCount = 64;
 const instanceCount = 500;
@@ -31,14 +33,10 @@ class Writer {
   errors = 0;
   #sequence = 0;
   #stopped = false;
-  #running: Promise<void> = Promise.resolve();
+  readonly #running: Promise<void>;
 
   constructor(address: string) {
     this.#connection = openConnection(address);
-  }
-
-  start(): void {
-    this.#stopped = false;
     this.#running = this.#run();
   }
 
@@ -48,15 +46,15 @@ class Writer {
   }
 
   close(): void {
+    this.#stopped = true;
     this.#connection.close();
   }
 
   async #run(): Promise<void> {
     const startMs = performance.now();
-    const first = this.#sequence;
     const pending = new Set<Promise<void>>();
     while (!this.#stopped) {
-      const due = first + ((performance.now() - startMs) / 1000) * changesPerSecond;
+      const due = ((performance.now() - startMs) / 1000) * changesPerSecond;
       while (this.#sequence < due && pending.size < instanceCount) {
         const write = this.#write(this.#sequence++).finally(() => pending.delete(write));
         pending.add(write);
@@ -140,14 +138,6 @@ class StallingReader {
   }
 }
 
-let passed = 0;
-let failed = 0;
-function check(what: string, ok: boolean, detail: string): void {
-  if (ok) passed += 1;
-  else failed += 1;
-  process.stdout.write(`${ok ? 'ok  ' : 'FAIL'} ${what}: ${detail}\n`);
-}
-
 function rssKib(node: ProcessNode): number {
   const status = readFileSync(`/proc/${node.pid}/status`, 'utf8');
   return Number(defined(/VmRSS:\s+(\d+) kB/.exec(status)?.[1], 'VmRSS in /proc'));
@@ -182,12 +172,13 @@ function hasMergedBacklog(
 }
 
 /** Runs for one minute with stalled watchers on `loaded` and none on `control`. */
-async function run(writer: Writer, loaded: ProcessNode, control: ProcessNode): Promise<void> {
+async function run(writer: Writer, loaded: ProcessNode, control: ProcessNode): Promise<string> {
   const before = await memoryOf([loaded, control]);
   const readers = Array.from(
     { length: readerCount },
     () => new StallingReader(loaded.clientAddress),
   );
+  onTestFinished(() => readers.forEach((reader) => reader.close()));
   const { acknowledged } = writer;
   const startMs = performance.now();
   await until('the watches', async () => Number((await loaded.status()).watches) === readerCount);
@@ -196,16 +187,8 @@ async function run(writer: Writer, loaded: ProcessNode, control: ProcessNode): P
   const rate = ((writer.acknowledged - acknowledged) * 1000) / (performance.now() - startMs);
   const [grown = 0, grownControl = 0] = after.map((kib, at) => kib - (before[at] ?? 0));
   const perReader = (grown - grownControl) / readerCount;
-  process.stdout.write(
-    `${loaded.id} with ${readerCount} stalled watchers grew by ${grown} KiB, ${control.id} without by ${grownControl} KiB\n`,
-  );
-  const allowed = `limit ${allowedKibPerReader} KiB`;
-  check(
-    'memory per stalled watcher',
-    perReader < allowedKibPerReader,
-    `${perReader.toFixed(0)} KiB, ${allowed}`,
-  );
-  check('write rate', rate > 0.9 * changesPerSecond, `${rate.toFixed(0)}/s`);
+  expect.soft(perReader, 'KiB per stalled watcher').toBeLessThan(allowedKibPerReader);
+  expect.soft(rate, 'writes per second').toBeGreaterThan(0.9 * changesPerSecond);
   // Stop writing while the watchers catch up, so that the latest state is well defined.
   await writer.stop();
   const last = Number((await loaded.status()).revision);
@@ -218,39 +201,27 @@ async function run(writer: Writer, loaded: ProcessNode, control: ProcessNode): P
   const exact = readers.filter((reader) => hasMergedBacklog(reader, writer.weights, writes)).length;
   const received = readers[0]?.changes().length;
   const alive = readers.filter((reader) => !reader.failed).length;
-  check('streams still open', alive === readerCount, `${alive} of ${readerCount}`);
-  check(
-    'reached the latest state by merged messages',
-    exact === readerCount,
-    `${exact} of ${readerCount} in ${tookMs.toFixed(0)} ms, with ${received} changes for ${writes} writes`,
-  );
-  for (const reader of readers) reader.close();
+  expect.soft(alive, 'streams still open').toBe(readerCount);
+  expect.soft(exact, 'watchers that reached the latest state by merged messages').toBe(readerCount);
+  expect.soft(writer.errors, 'failed writes').toBe(0);
+  return [
+    `${loaded.id} grew by ${grown} KiB and ${control.id} by ${grownControl} KiB: ${perReader.toFixed(0)} KiB per stalled watcher at ${rate.toFixed(0)} writes/s`,
+    `caught up in ${tookMs.toFixed(0)} ms, with ${received} changes for ${writes} writes`,
+  ].join('; ');
 }
 
-/** Each run gets a new cluster, because memory that grew in an earlier run would hide growth. */
-async function runOnNewCluster(loadedPosition: 0 | 1): Promise<void> {
-  const cluster = await ProcessCluster.start();
-  try {
+// Each run gets a new cluster, because memory that grew in an earlier run would hide growth.
+for (const [position, ordinal] of ['first', 'second'].entries()) {
+  scenario(`stalled watchers on the ${ordinal} follower`, async () => {
+    const cluster = await ProcessCluster.start();
+    onTestFinished(() => cluster.stop());
     const leader = await cluster.waitForLeader();
     const followers = cluster.nodes.filter((node) => node !== leader);
-    const loaded = defined(followers[loadedPosition], 'a follower');
-    const control = defined(followers[1 - loadedPosition], 'the other follower');
+    const loaded = defined(followers[position], 'a follower');
+    const control = defined(followers[1 - position], 'the other follower');
     const writer = new Writer(leader.clientAddress);
-    writer.start();
+    onTestFinished(() => writer.close());
     await delay(warmUpSeconds * 1000);
-    await run(writer, loaded, control);
-    check(
-      'failed writes',
-      writer.errors === 0,
-      `${writer.errors} of ${writer.acknowledged + writer.errors}`,
-    );
-    writer.close();
-  } finally {
-    await cluster.stop();
-  }
+    return run(writer, loaded, control);
+  });
 }
-
-await runOnNewCluster(0);
-await runOnNewCluster(1);
-process.stdout.write(`${passed} passed, ${failed} failed\n`);
-process.exitCode = failed === 0 ? 0 : 1;

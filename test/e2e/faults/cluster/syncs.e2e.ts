@@ -1,27 +1,20 @@
 // npm run suite -- syncs: uses strace to count each node's disk syncs with 256 registrations in
 // flight. It counts synchronous log writes (pwrite64 with O_DSYNC), fsync and fdatasync, including
 // LevelDB's. A node may sync at most once per 16 acknowledged writes.
-import { execFileSync } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { expect } from 'vitest';
 import { closedLoop } from '../../../../bench/load/closed-loop.ts';
 import { openConnection } from '../../../../bench/load/grpc-connection.ts';
 import { registerRequest } from '../../../../bench/targets/payload.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
+import { requireProgram } from '../../../support/required-program.ts';
+import { scenario } from '../../../support/scenario.ts';
 
 const inFlight = 256;
 const writesPerSync = 16;
-
-function requireStrace(): void {
-  try {
-    execFileSync('strace', ['-V'], { stdio: 'ignore' });
-  } catch {
-    process.stdout.write('strace is not installed; on Debian: apt-get install strace\n');
-    process.exit(2);
-  }
-}
 
 /** Counts the syncs in one trace: descriptors opened with O_DSYNC sync at each write. */
 async function countSyncs(trace: string): Promise<number> {
@@ -49,24 +42,17 @@ async function countSyncs(trace: string): Promise<number> {
   return count;
 }
 
-requireStrace();
-const traced = 'trace=openat,pwrite64,pwritev,fsync,fdatasync';
-let traces = '';
-const cluster = await ProcessCluster.start({
-  wrap: (nodeId, directory) => {
-    traces = directory;
-    const output = join(directory, `${nodeId}.trace`);
-    return ['strace', '-f', '--seccomp-bpf', '-s', '0', '-e', traced, '-o', output];
-  },
-});
-try {
+scenario('group commit', async (context) => {
+  requireProgram(context, 'strace');
+  const traced = 'trace=openat,pwrite64,pwritev,fsync,fdatasync';
+  const strace = ['strace', '-f', '--seccomp-bpf', '-s', '0', '-e', traced];
+  const cluster = await ProcessCluster.start({
+    wrap: (nodeId, directory) => [...strace, '-o', join(directory, `${nodeId}.trace`)],
+  });
+  context.onTestFinished(() => cluster.stop());
   const leader = await cluster.waitForLeader();
-  const syncsNow = async (): Promise<readonly number[]> => {
-    const counts: number[] = [];
-    for (const node of cluster.nodes)
-      counts.push(await countSyncs(join(traces, `${node.id}.trace`)));
-    return counts;
-  };
+  const syncsNow = (): Promise<readonly number[]> =>
+    Promise.all(cluster.nodes.map(({ id }) => countSyncs(join(cluster.directory, `${id}.trace`))));
   const before = await syncsNow();
   const connections = Array.from({ length: 8 }, () => openConnection(leader.clientAddress));
   const result = await closedLoop({
@@ -82,22 +68,16 @@ try {
   for (const connection of connections) connection.close();
   await cluster.waitForEqualHashes();
   const after = await syncsNow();
-  let failed = result.errors > 0 || result.operations < 1000;
-  process.stdout.write(
-    `${result.operations} writes acknowledged, ${result.errors} errors, ${result.perSecond.toFixed(0)}/s under strace\n`,
-  );
-  for (const [position, node] of cluster.nodes.entries()) {
+  expect.soft(result.errors, 'failed writes').toBe(0);
+  expect.soft(result.operations, 'acknowledged writes').toBeGreaterThanOrEqual(1000);
+  const lines = cluster.nodes.map((node, position) => {
     const syncs = (after[position] ?? 0) - (before[position] ?? 0);
     const ratio = result.operations / syncs;
     // A trace without any sync has missed the disk I/O, so its ratio is meaningless.
-    if (!(syncs > 0) || ratio < writesPerSync) failed = true;
+    expect.soft(syncs, `syncs of ${node.id}`).toBeGreaterThan(0);
+    expect.soft(ratio, `writes per sync of ${node.id}`).toBeGreaterThanOrEqual(writesPerSync);
     const role = node === leader ? 'leader' : 'follower';
-    process.stdout.write(
-      `${node.id} (${role}): ${syncs} syncs, one per ${ratio.toFixed(1)} writes\n`,
-    );
-  }
-  process.stdout.write(failed ? '0 passed, 1 failed\n' : '1 passed, 0 failed\n');
-  process.exitCode = failed ? 1 : 0;
-} finally {
-  await cluster.stop();
-}
+    return `${node.id} (${role}): ${syncs} syncs, one per ${ratio.toFixed(1)} writes`;
+  });
+  return `${result.operations} writes, ${result.perSecond.toFixed(0)}/s under strace; ${lines.join('; ')}`;
+});
