@@ -95,13 +95,13 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     about: 'writes golden files in the formats of this build',
   },
   'grpc-proxy': {
-    file: './e2e/interop/grpc-proxy/run.js',
+    scenarios: 'interop/grpc-proxy/grpc-proxy.e2e.ts',
     about: 'slow and long gRPC streams through nginx',
+    variables: 'SERVER_MAIN, the dist/cli/main.js of a build to test instead',
   },
   h2spec: {
-    file: './e2e/interop/h2spec/run.js',
+    scenarios: 'interop/h2spec/h2spec.e2e.ts',
     about: 'HTTP/2 conformance of both gRPC servers',
-    noOptions: true,
   },
   helm: {
     scenarios: 'operations/helm/helm.e2e.ts',

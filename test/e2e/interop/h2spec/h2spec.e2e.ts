@@ -3,9 +3,12 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { print } from '../../../support/print.ts';
+import { requireProgram } from '../../../support/required-program.ts';
+import { scenario } from '../../../support/scenario.ts';
 import { build, cached } from '../install.ts';
 
 const VERSION = '2.2.1';
@@ -17,15 +20,14 @@ const MODULES = [
   'golang.org/x/net@v0.40.0',
 ];
 
-const directory = await cached(`h2spec-${VERSION}`, async (cwd) => {
+async function install(cwd: string): Promise<void> {
   await build(cwd, ['go', 'mod', 'init', 'tools']);
   await build(cwd, ['go', 'get', ...MODULES]);
   await build(cwd, ['go', 'build', '-mod=mod', 'github.com/summerwind/h2spec/cmd/h2spec']);
-});
-const h2spec = join(directory, 'h2spec');
+}
 
 /** Whether each case passed, by section and title. Skipped cases are left out. */
-async function runAgainst(server: string): Promise<ReadonlyMap<string, boolean>> {
+async function runAgainst(h2spec: string, server: string): Promise<ReadonlyMap<string, boolean>> {
   const cluster = await ProcessCluster.start({ nodes: 1, flags: ['--grpc-server', server] });
   try {
     const [host = '', port = ''] = defined(cluster.endpoints[0], 'a node runs').split(':');
@@ -50,15 +52,13 @@ async function runAgainst(server: string): Promise<ReadonlyMap<string, boolean>>
   }
 }
 
-const builtin = await runAgainst('builtin');
-const grpcJs = await runAgainst('grpc-js');
-let unexplained = 0;
-for (const [name, hasPassed] of builtin) {
-  if (hasPassed) continue;
-  if (grpcJs.get(name) !== true) print(`both fail: ${name}`);
-  else {
-    print(`FAILED, only on builtin: ${name}`);
-    unexplained += 1;
-  }
-}
-process.exitCode = unexplained === 0 && builtin.size > 0 ? 0 : 1;
+scenario('builtin passes every case that grpc-js passes', async (context) => {
+  requireProgram(context, 'go');
+  const h2spec = join(await cached(`h2spec-${VERSION}`, install), 'h2spec');
+  const builtin = await runAgainst(h2spec, 'builtin');
+  const grpcJs = await runAgainst(h2spec, 'grpc-js');
+  const failed = [...builtin.keys()].filter((name) => builtin.get(name) === false);
+  expect(builtin.size).toBeGreaterThan(0);
+  expect(failed.filter((name) => grpcJs.get(name) === true)).toEqual([]);
+  return ['both fail:', ...failed].join('\n');
+});

@@ -7,16 +7,17 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import type { TestContext } from 'vitest';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { framed, type RawCall, RawSession } from '../../../unit/shared/net/grpc/raw-call.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { fetchStatus } from '../../../support/grpc-client.ts';
 import { pollUntil } from '../../../support/poll.ts';
-import { ProcessCluster } from '../../../support/process-cluster.ts';
+import { ProcessCluster, type ProcessClusterOptions } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
-import { print } from '../../../support/print.ts';
+import { requireProgram } from '../../../support/required-program.ts';
+import { scenario } from '../../../support/scenario.ts';
 
 const DATA_BYTES = 12_000_000;
 const READ_BYTES_PER_SECOND = 100_000;
@@ -102,9 +103,11 @@ const trials: Readonly<Record<string, (client: RawSession) => Promise<string>>> 
   },
 };
 
-/** Returns whether all trials passed. They mostly wait, so they run at the same time. */
-async function runWith(name: string, flags: readonly string[], main?: string): Promise<boolean> {
-  const cluster = await ProcessCluster.start({ nodes: 1, flags, ...(main && { main }) });
+/** The trials mostly wait, so they run at the same time. */
+async function runWith(context: TestContext, options: ProcessClusterOptions): Promise<string> {
+  requireProgram(context, 'nginx', '/usr/sbin/nginx', '/sbin/nginx');
+  const cluster = await ProcessCluster.start({ nodes: 1, ...options });
+  context.onTestFinished(() => cluster.stop());
   const upstream = defined(cluster.endpoints[0], 'a node runs');
   const [port = 0] = await freePorts(1);
   writeFileSync(join(cluster.directory, 'nginx.conf'), nginxConfig(port, upstream));
@@ -112,38 +115,27 @@ async function runWith(name: string, flags: readonly string[], main?: string): P
     env: { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin:/sbin` },
     stdio: ['ignore', 'ignore', 'inherit'],
   });
-  try {
-    await once(nginx, 'spawn');
-    await fill(upstream);
-    const address = `127.0.0.1:${port}`;
-    await pollUntil(async () => (await fetchStatus(address, 1000)).node_id !== '', {
-      what: 'nginx to listen',
-      timeoutMs: 30_000,
+  context.onTestFinished(() => void nginx.kill());
+  await once(nginx, 'spawn');
+  await fill(upstream);
+  const address = `127.0.0.1:${port}`;
+  await pollUntil(async () => (await fetchStatus(address, 1000)).node_id !== '', {
+    what: 'nginx to listen',
+    timeoutMs: 30_000,
+  });
+  const results = Object.entries(trials).map(async ([trial, run]) => {
+    using client = new RawSession(address);
+    const result = await run(client).catch((error: unknown) => {
+      context.expect.soft(error, trial).toBeUndefined();
+      return 'failed';
     });
-    const results = Object.entries(trials).map(async ([trial, run]) => {
-      using client = new RawSession(address);
-      try {
-        print(`${name}, ${trial}: ${await run(client)}`);
-        return true;
-      } catch (error) {
-        print(`FAILED: ${name}, ${trial}: ${String(error)}`);
-        return false;
-      }
-    });
-    return (await Promise.all(results)).every(Boolean);
-  } finally {
-    nginx.kill();
-    await cluster.stop();
-  }
+    return `${trial}: ${result}`;
+  });
+  return (await Promise.all(results)).join('; ');
 }
 
-const { values } = parseArgs({ options: { main: { type: 'string' }, help: { type: 'boolean' } } });
-if (values.help === true) {
-  print('usage: npm run suite -- grpc-proxy [--main FILE]\n\n--main: another build of rollcall');
-} else {
-  const runs =
-    values.main === undefined
-      ? ['builtin', 'grpc-js'].map((server) => runWith(server, ['--grpc-server', server]))
-      : [runWith(values.main, [], values.main)];
-  process.exitCode = (await Promise.all(runs)).every(Boolean) ? 0 : 1;
+const main = process.env['SERVER_MAIN'];
+for (const server of main ? [main] : ['builtin', 'grpc-js']) {
+  const options = main ? { main } : { flags: ['--grpc-server', server] };
+  scenario(server, (context) => runWith(context, options), { concurrent: true });
 }
