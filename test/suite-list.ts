@@ -66,8 +66,10 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     noOptions: true,
   },
   deploy: {
-    file: './e2e/deploy/deploy/run.js',
+    scenarios: 'deploy/deploy/deploy.e2e.ts',
     about: 'rolling deploy of an SDK service under load',
+    variables:
+      'RATE, calls per second (300); THROUGH, a proxy for the clients instead of the SDK: tcp or http (`rollcall proxy`), or haproxy; HASTY=1, instances do not drain, so the run must fail',
   },
   'consul-differential': {
     scenarios: 'interop/consul/differential.e2e.ts',

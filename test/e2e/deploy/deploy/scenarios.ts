@@ -53,7 +53,7 @@ async function replaceOldest(context: ScenarioContext): Promise<void> {
   await context.deployment.removeOldest();
 }
 
-export interface Scenario {
+interface Scenario {
   readonly name: string;
   /** Resolves with a short summary. */
   run(context: ScenarioContext): Promise<string>;
