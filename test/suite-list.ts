@@ -168,8 +168,9 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     about: 'how often a node syncs its disk',
   },
   tools: {
-    file: './e2e/interop/tools/run.js',
+    scenarios: 'interop/tools/tools.e2e.ts',
     about: 'HAProxy, nginx, Prometheus and others that find a service by DNS',
+    isolation: async () => (await import('./e2e/interop/tools/namespaces.ts')).isolation(),
   },
   traffic: {
     file: './e2e/faults/chaos/traffic/run.js',

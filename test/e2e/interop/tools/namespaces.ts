@@ -1,7 +1,5 @@
-// Re-runs the suite in its own Linux namespaces, where every port is free, resolv.conf matches the
+// Private Linux namespaces for a suite, where every port is free, resolv.conf matches the
 // examples, no packet leaves, and no process outlives the suite.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,15 +25,9 @@ export function whyNoNamespaces(): string | undefined {
     : 'this host allows no namespaces (unshare --net --mount --pid)';
 }
 
-/** Runs the script in the namespaces with this process's options; resolves with its exit code. */
-export async function runIsolated(script: string): Promise<number> {
-  const command = [process.execPath, ...process.execArgv, script, ...process.argv.slice(2)];
-  const [file = '', ...args] = [...ISOLATION, ...command];
-  const child = spawn(file, args, { stdio: ['pipe', 'inherit', 'inherit'] });
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => child.stdin.end());
-  const [code] = (await once(child, 'exit')) as [number | null];
-  return code ?? 1;
-}
+/** See `Scenarios.isolation`. */
+export const isolation = (): readonly string[] =>
+  whyNoNamespaces() === undefined ? ISOLATION : [];
 
 /** Makes programs in the namespace resolve names using `file`, regardless of the host's setup. */
 export async function useResolvConf(file: string): Promise<void> {

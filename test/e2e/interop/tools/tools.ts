@@ -12,8 +12,6 @@ const TTL_S = 5;
 export interface Tool {
   /** The command that prints its version, in its first line. */
   readonly version: readonly [string, ...string[]];
-  /** Debian's package. */
-  readonly package: string;
   /** A command that fails if the installed version does not support the example's settings. */
   readonly test?: readonly [string, ...string[]];
   readonly start: Driver;
@@ -44,7 +42,6 @@ const IN_FLIGHT = {
 export const tools: Readonly<Record<string, Tool>> = {
   haproxy: {
     version: ['haproxy', '-v'],
-    package: 'haproxy',
     start: proxy(['haproxy', '-db', '-f', join(examples, 'haproxy.cfg')], 8000),
     addDelayS: 3,
     dropDelayS: 3,
@@ -52,7 +49,6 @@ export const tools: Readonly<Record<string, Tool>> = {
   },
   nginx: {
     version: ['nginx', '-v'],
-    package: 'nginx-light',
     start: proxy(nginx('nginx.conf'), 8001),
     addDelayS: TTL_S + 2,
     dropDelayS: TTL_S + 1,
@@ -60,7 +56,6 @@ export const tools: Readonly<Record<string, Tool>> = {
   },
   'nginx-upstream': {
     version: ['nginx', '-v'],
-    package: 'nginx-light',
     test: [...nginx('nginx-upstream.conf'), '-t'],
     start: proxy(nginx('nginx-upstream.conf'), 8002),
     addDelayS: TTL_S + 2,
@@ -69,7 +64,6 @@ export const tools: Readonly<Record<string, Tool>> = {
   },
   prometheus: {
     version: ['prometheus', '--version'],
-    package: 'prometheus',
     start: (context) =>
       scrape(
         context,
@@ -87,7 +81,6 @@ export const tools: Readonly<Record<string, Tool>> = {
   },
   node: {
     version: ['node', '--version'],
-    package: 'nodejs',
     start: caller(process.execPath, join(examples, 'caller.js')),
     addDelayS: 3,
     dropDelayS: 3,
@@ -95,7 +88,6 @@ export const tools: Readonly<Record<string, Tool>> = {
   },
   go: {
     version: ['go', 'version'],
-    package: 'golang-go',
     start: async (context) => {
       const built = join(context.directory, 'caller');
       // With an empty build cache, Go first compiles its standard library.
@@ -108,7 +100,6 @@ export const tools: Readonly<Record<string, Tool>> = {
   },
   curl: {
     version: ['curl', '--version'],
-    package: 'curl',
     start: caller(join(examples, 'caller.sh')),
     addDelayS: undefined,
     dropDelayS: 1,
@@ -116,7 +107,6 @@ export const tools: Readonly<Record<string, Tool>> = {
   },
   getent: {
     version: ['getent', '--version'],
-    package: 'libc-bin',
     start: resolver(() => getent('payment')),
     addDelayS: 1,
     dropDelayS: 1,
@@ -124,7 +114,6 @@ export const tools: Readonly<Record<string, Tool>> = {
   },
   dig: {
     version: ['dig', '-v'],
-    package: 'bind9-dnsutils',
     start: resolver(() => dig('+search', 'payment', 'SRV')),
     addDelayS: 1,
     dropDelayS: 1,
