@@ -22,9 +22,8 @@ export interface Scenarios {
 
 export const suites: Readonly<Record<string, Program | Scenarios>> = {
   'fault-injection': {
-    file: './support/harness/environments/check.js',
+    scenarios: 'faults/injection/injection.e2e.ts',
     about: 'verifies that each chaos fault affects the servers',
-    noOptions: true,
   },
   bench: {
     file: '../bench/run.js',

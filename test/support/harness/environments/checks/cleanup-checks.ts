@@ -7,20 +7,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { pollUntil } from '../../../poll.ts';
-import { expect, leaderOf, openCheckEnvironment } from './environment.ts';
+import { compiled } from '../../../repository-root.ts';
+import { expect, openCheckEnvironment } from './environment.ts';
 import { leftoversOf } from './leftovers.ts';
 
-/** What the child process does once its cluster has a leader. */
-export type ExitMode = 'hold' | 'throw';
+const program = compiled('test/support/harness/environments/checks/programs/open-testbed.ts');
 
-/** Runs in a child process: reports when the testbed is ready, then ends as `mode` specifies. */
-export async function runUntilExit(mode: ExitMode, directory: string): Promise<never> {
-  const testbed = await openCheckEnvironment(directory);
-  await leaderOf(testbed);
-  process.stdout.write('ready\n');
-  if (mode === 'throw') throw new Error('as planned');
-  return new Promise(() => setInterval(() => undefined, 1000));
-}
+export const makeDirectory = (): string => mkdtempSync(join(tmpdir(), 'rollcall-faults-'));
 
 interface Run {
   readonly owner: number;
@@ -28,8 +21,8 @@ interface Run {
   readonly exited: Promise<unknown[]>;
 }
 
-async function startRun(program: string, mode: ExitMode): Promise<Run> {
-  const directory = mkdtempSync(join(tmpdir(), 'rollcall-faults-'));
+async function startRun(mode: 'hold' | 'throw'): Promise<Run> {
+  const directory = makeDirectory();
   const child = spawn(process.execPath, [program, mode, directory], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
@@ -53,18 +46,8 @@ export async function expectNoLeaks(owner: number, directory: string): Promise<v
   rmSync(directory, { recursive: true, force: true });
 }
 
-/** `program` is this program, run again with an ending and a directory. */
-export async function checkCleanup(
-  program: string,
-  report: (title: string, result: Promise<string>) => Promise<void>,
-): Promise<void> {
-  await report('an interrupted run leaks nothing', interrupted(program));
-  await report('a failed run leaks nothing', failed(program));
-  await report('the next run cleans up after a killed run', killed(program));
-}
-
-async function interrupted(program: string): Promise<string> {
-  const run = await startRun(program, 'hold');
+async function interrupted(): Promise<string> {
+  const run = await startRun('hold');
   expect(leftoversOf(run.owner, run.directory).length > 0, 'no resources were detected');
   process.kill(run.owner, 'SIGINT');
   const [code, signal] = await run.exited;
@@ -73,16 +56,16 @@ async function interrupted(program: string): Promise<string> {
   return 'ended by SIGINT';
 }
 
-async function failed(program: string): Promise<string> {
-  const run = await startRun(program, 'throw');
+async function failed(): Promise<string> {
+  const run = await startRun('throw');
   const [code] = await run.exited;
   expect(code === 1, `it ended with ${String(code)}`);
   await expectNoLeaks(run.owner, run.directory);
   return 'ended by an exception';
 }
 
-async function killed(program: string): Promise<string> {
-  const run = await startRun(program, 'hold');
+async function killed(): Promise<string> {
+  const run = await startRun('hold');
   process.kill(run.owner, 'SIGKILL');
   await run.exited;
   const left = (): readonly string[] => leftoversOf(run.owner, run.directory);
@@ -93,7 +76,7 @@ async function killed(program: string): Promise<string> {
     explain: () => left().join('\n'),
   });
   const found = left().length;
-  const directory = mkdtempSync(join(tmpdir(), 'rollcall-faults-'));
+  const directory = makeDirectory();
   const next = await openCheckEnvironment(directory);
   try {
     await expectNoLeaks(run.owner, run.directory);
@@ -103,3 +86,9 @@ async function killed(program: string): Promise<string> {
   await expectNoLeaks(process.pid, directory);
   return `${found} resources leaked, the next run removed them`;
 }
+
+export const cleanupChecks = {
+  'an interrupted run leaks nothing': interrupted,
+  'a failed run leaks nothing': failed,
+  'the next run cleans up after a killed run': killed,
+};
