@@ -41,7 +41,11 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     file: './e2e/faults/cluster/run.js',
     about: 'cluster tests: kills, pauses, replacements, disk faults',
   },
-  compose: { file: './e2e/operations/compose/run.js', about: 'the Docker Compose cluster' },
+  compose: {
+    scenarios: 'operations/compose/compose.e2e.ts',
+    about: 'the Docker Compose cluster',
+    variables: 'MEASUREMENTS, a file in which to save the measurements as JSON',
+  },
   console: {
     scenarios: 'interop/browser/console.e2e.ts',
     about: 'the web console in a real browser',

@@ -4,7 +4,7 @@ import type { ComposeCluster } from './compose-cluster.ts';
 export interface Trial {
   readonly cluster: ComposeCluster;
   readonly print: (line: string) => void;
-  /** Measurements by name, which includes the unit. Printed at the end. */
+  /** Measurements by name, which includes the unit. Saved to the file MEASUREMENTS. */
   readonly metrics: Map<string, number>;
   readonly seed: number;
 }

@@ -10,7 +10,7 @@ import type { Trial } from './trial.ts';
 
 export type Order = 'n1 first' | 'n3 first';
 
-export interface Release {
+interface Release {
   readonly commit: string;
   readonly order: Order;
 }

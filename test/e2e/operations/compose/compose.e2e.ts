@@ -1,0 +1,93 @@
+// npm run suite -- compose: tests docker-compose.cluster.yml and docker-compose.secure.yml with the
+// commands of docs/operations/containers.md. Covers build, start, recovery from kill -9, stop and
+// restart, restore, the demo, and upgrades from releases under load. Needs a container engine.
+import { writeFileSync } from 'node:fs';
+import { afterAll, expect, test, type TestContext } from 'vitest';
+import { sweepProject } from '../../../support/harness/environments/container-sweep.ts';
+import { onProcessExit } from '../../../support/harness/environments/process-exit.ts';
+import { print } from '../../../support/print.ts';
+import { FULL, isQuick } from '../../../support/scenario.ts';
+import { TEST_SEED } from '../../../support/test-variables.ts';
+import { ComposeCluster, addressesInUse } from './compose-cluster.ts';
+import { failOverConsole } from './console-failover.ts';
+import { runDemo } from './demo-profile.ts';
+import { findEngine } from './engine.ts';
+import { buildImage, firstStart } from './first-start.ts';
+import { healFromKill, survivesDown } from './heal.ts';
+import { images, removeImages } from './images.ts';
+import { replaceLostVolume } from './lost-volume.ts';
+import { restoreBackup } from './restore.ts';
+import { runSecured } from './secured.ts';
+import type { Trial } from './trial.ts';
+import { buildBefore, buildNext, type Order, releases, rollUpgrade } from './upgrade.ts';
+
+const engine = findEngine();
+const metrics = new Map<string, number>();
+const project = 'rollcall-test';
+
+if (engine.kind === 'engine') {
+  // Ctrl-C runs no hooks.
+  const cleanUp = onProcessExit(() => {
+    sweepProject(project);
+    removeImages();
+  });
+  afterAll(() => {
+    cleanUp();
+    const file = process.env['MEASUREMENTS'];
+    const report = { engine: engine.versions, ...Object.fromEntries(metrics) };
+    if (file) writeFileSync(file, `${JSON.stringify(report)}\n`);
+  });
+}
+
+/** Each scenario starts without containers and may end in any state. */
+const onCluster = (run: (trial: Trial) => Promise<void>) => async (context: TestContext) => {
+  if (engine.kind === 'none') return context.skip(engine.reason);
+  print(`${context.task.name}: ${engine.versions}, seed ${TEST_SEED}`);
+  // Remove the leftovers of a killed earlier run.
+  await new ComposeCluster({ engine, project, image: images.local }).remove();
+  const cluster = new ComposeCluster({ engine, project, image: images.local });
+  const addresses = cluster.nodes.flatMap((node) => [node.clientAddress, node.httpAddress]);
+  const inUse = await addressesInUse(addresses);
+  expect(inUse, 'addresses in use: stop the process, such as `rollcall dev`').toEqual([]);
+  context.onTestFinished(async ({ task }) => {
+    if (task.result?.state === 'fail') print(cluster.logTails(30));
+    await cluster.remove();
+  });
+  await run({ cluster, print, metrics, seed: TEST_SEED });
+};
+
+async function lifecycle(trial: Trial): Promise<void> {
+  await buildImage(trial);
+  await healFromKill(trial, await firstStart(trial));
+  if (!isQuick()) {
+    await survivesDown(trial);
+    await replaceLostVolume(trial);
+    await restoreBackup(trial);
+  }
+  await runDemo(trial);
+}
+
+async function withTls(trial: Trial): Promise<void> {
+  await buildImage(trial);
+  await runSecured(trial);
+}
+
+async function withBrowser(trial: Trial): Promise<void> {
+  await buildImage(trial);
+  await firstStart(trial);
+  await failOverConsole(trial);
+}
+
+/** Without a commit, upgrades from this checkout. */
+const upgrade = (order: Order, commit?: string) => async (trial: Trial) => {
+  const from = commit === undefined ? images.local : await buildBefore(trial, commit);
+  await buildNext(trial);
+  await rollUpgrade(trial, from, order);
+};
+
+test('lifecycle', onCluster(lifecycle));
+test('secure', onCluster(withTls));
+test('console', FULL, onCluster(withBrowser));
+if (isQuick()) test('upgrade to the same code', onCluster(upgrade('n1 first')));
+for (const { commit, order } of releases)
+  test(`upgrade from ${commit}`, FULL, onCluster(upgrade(order, commit)));
