@@ -40,13 +40,26 @@ export class Builds {
   }
 }
 
-const lockOf = (path: string): string => readFileSync(join(path, 'package-lock.json'), 'utf8');
+/** The locked dependencies, without the entry of the package itself, which has its version. */
+function lockOf(path: string): string {
+  const text = readFileSync(join(path, 'package-lock.json'), 'utf8');
+  const { packages } = JSON.parse(text) as { readonly packages: object };
+  return JSON.stringify({ ...packages, '': undefined });
+}
 
-/** Reuses this checkout's dependencies if the lock file is the same; otherwise installs them. */
+/**
+ * Reuses this checkout's dependencies if they are the same. Otherwise installs them, without the
+ * script `prepare`, which would build a second time.
+ */
 function installAt(directory: string, root: string): void {
   if (lockOf(directory) === lockOf(root) && existsSync(join(root, 'node_modules'))) {
     symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
-  } else run('npm', ['ci', '--prefer-offline', '--no-audit', '--no-fund'], directory);
+  } else
+    run(
+      'npm',
+      ['ci', '--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'],
+      directory,
+    );
 }
 
 /** A failure throws with the program's standard error. */
