@@ -182,14 +182,21 @@ async function misplaceOverGrpc(target: Target, admin: string, token: string): P
   const rpcs = everyRpc();
   const register = rpcs.find(({ name }) => name.endsWith('/Register'));
   const valid = validFields(target);
+  const reads: Promise<unknown>[] = [];
   for (const rpc of rpcs) {
     for (const [field, request] of withTextInEachField(rpc.request, valid, token)) {
       if (OPAQUE.test(field)) continue;
       // So that there is an instance to change.
       await register?.call(client, admin, valid);
-      responses.push([rpc.name + field, await rpc.call(client, admin, request as Fields)]);
+      const call = rpc
+        .call(client, admin, request as Fields)
+        .then((text) => responses.push([rpc.name + field, text]));
+      // As a revision, the token makes a read wait 10 s for it, so these calls overlap.
+      if (field.includes('.read.')) reads.push(call);
+      else await call;
     }
   }
+  await Promise.all(reads);
   const create = rpcs.find(({ name }) => name.endsWith('/CreateGrant'));
   const derived = { name: 'derived', allow: ['read:*'], request_id: 'r', secret: GRANT_SECRET };
   expect(await create?.call(client, admin, derived)).toContain('rct_');
