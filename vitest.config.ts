@@ -1,17 +1,16 @@
-// Defines the quick tests, which `npm test` runs, and the thorough and long ones, which
-// `npm run check` adds.
+// Defines the quick tests, which `npm test` runs, and the other projects, which `npm run check` adds.
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { skipReporter } from './test/support/skip-reporter.ts';
 
-/** Files that take more than 1.5 s on an idle machine, or that run other programs. */
-const thorough = [
-  'test/{integration,sim}/**/*.test.ts',
-  'test/**/*{.thorough,.long,-process}.test.ts',
-];
+/** Files that take more than 1.5 s on an idle machine, or that need a program other than Node. */
+const thorough = ['test/sim/**/*.test.ts', 'test/**/*.thorough.test.ts'];
 
-/** The slowest of those files: runbooks on server processes, and further seeds. */
-const long = ['test/**/*.long.test.ts'];
+/** Files that start server processes, or that leave their own process unfit for other files. */
+const isolated = ['test/integration/**/*.test.ts', 'test/**/*{-process,.isolated}.test.ts'];
+
+/** Longer forms of other files, with further seeds. Only `.ci/extended` runs them. */
+const campaigns = ['test/**/*.campaign.test.ts'];
 
 /** The API tests that reach a gRPC listener run a second time, with `--grpc-server grpc-js`. */
 const onGrpcJs = ['test/unit/api/grpc/*.test.ts', 'test/unit/api/tls-*.test.ts'];
@@ -55,7 +54,7 @@ export default defineConfig({
         test: {
           name: 'quick',
           include: ['test/**/*.test.ts'],
-          exclude: thorough,
+          exclude: [...thorough, ...isolated, ...campaigns],
           // A worker's files share one process, because startup takes longer than most test files.
           isolate: false,
           // One more than the CPU count, because most tests sometimes wait for I/O.
@@ -67,7 +66,8 @@ export default defineConfig({
         test: {
           name: 'thorough',
           include: thorough,
-          exclude: long,
+          exclude: [...isolated, ...campaigns],
+          isolate: false,
           maxWorkers: availableParallelism(),
           // Run after the quick tests.
           sequence: { groupOrder: 1 },
@@ -88,10 +88,20 @@ export default defineConfig({
       },
       {
         test: {
-          name: 'long',
-          include: long,
+          name: 'isolated',
+          include: isolated,
+          exclude: campaigns,
           maxWorkers: availableParallelism(),
           sequence: { groupOrder: 3 },
+          ...shared,
+        },
+      },
+      {
+        test: {
+          name: 'campaign',
+          include: campaigns,
+          maxWorkers: availableParallelism(),
+          sequence: { groupOrder: 4 },
           ...shared,
         },
       },

@@ -27,6 +27,15 @@ afterAll(async () => {
 const clientWith = (from: string) =>
   clientFor(cluster.endpoints, { token: new TokenSource({ sourceName: 'token', from }, () => 0) });
 
+const onNode = (service: string, address: string) => ({
+  service_name: service,
+  instance_id: `${service}:db-1`,
+  host: address,
+  port: 80,
+  permanent: true,
+  origin: { source: 'consul', agent: 'db-1', details: JSON.stringify({ node: { address } }) },
+});
+
 const readJson = (path: string): unknown => JSON.parse(readFileSync(path, 'utf8'));
 
 /** The source files of the bundles that the stopped process has loaded. */
@@ -56,14 +65,6 @@ test('a token for one service cannot change a Consul node that has another', asy
   using admin = clientWith((await anonymous.access.bootstrap({ request_id: 'first' })).token);
   const grant = { name: 'shop', allow: ['register:default/shop'], request_id: 'shop' };
   using tenant = clientWith((await admin.access.create(grant)).token);
-  const onNode = (service: string, address: string) => ({
-    service_name: service,
-    instance_id: `${service}:db-1`,
-    host: address,
-    port: 80,
-    permanent: true,
-    origin: { source: 'consul', agent: 'db-1', details: JSON.stringify({ node: { address } }) },
-  });
   await admin.register({ instance: onNode('vault', '127.0.0.20') });
 
   const instance = onNode('shop', '127.0.0.66');

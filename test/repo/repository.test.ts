@@ -48,6 +48,17 @@ describe('this repository', () => {
     expect(Object.fromEntries(documented)).toEqual(Object.fromEntries(enforced));
   });
 
+  test('CONTRIBUTING.md gives each source folder a command that finds tests', () => {
+    const text = readFileSync(join(root, 'CONTRIBUTING.md'), 'utf8');
+    const rows = [...text.matchAll(/^\| `(src\/[\w/]+)` \| `npx vitest run (\S+)` \|/gm)];
+    const unlisted = Object.keys(FOLDERS).filter(
+      (folder) => !rows.some(([, listed]) => `src/${folder}/`.startsWith(`${listed}/`)),
+    );
+    expect(unlisted).toEqual([]);
+    const paths = rows.flatMap(([, source, tests]) => [`${source}/`, `${tests}/`]);
+    expect(unmatchedPrefixes(files, paths)).toEqual([]);
+  });
+
   test('raft/ and registry/ are pure', () => {
     expect(checkPurity(files).map(describeFinding)).toEqual([]);
   });

@@ -52,7 +52,7 @@ function checkSize(file: SourceFile): readonly Finding[] {
 
 function checkName(file: SourceFile): readonly Finding[] {
   return file.path
-    .replace(/((\.thorough|\.long)?\.test|\.e2e)?\.tsx?$/, '')
+    .replace(/((\.thorough|\.isolated|\.campaign)?\.test|\.e2e)?\.tsx?$/, '')
     .split('/')
     .flatMap((segment) => {
       if (!KEBAB_CASE.test(segment)) {

@@ -1,5 +1,9 @@
-// Runs before each test file: fixes the seed of all property tests.
+// Runs before each test file: fixes the seed of all property tests, and the trusted CAs.
 import * as fc from 'fast-check';
 import { TEST_SEED } from './test-variables.ts';
 
 fc.configureGlobal({ seed: TEST_SEED });
+
+// Tests trust only their own CAs. With this variable, every process that they start would first
+// parse the host's bundle, which takes three times as long as starting Node.
+delete process.env['NODE_EXTRA_CA_CERTS'];

@@ -45,7 +45,7 @@ export const accessMutants: readonly Mutant[] = [
   ),
   access(
     'a node reads hidden changes for a prefix rule',
-    tests('unit/api/hidden-work.thorough.test.ts'),
+    tests('unit/api/hidden-work.isolated.test.ts'),
     'core/node/history/journal-services.ts',
     'if (!hasPrefixes && !this.#registry.journal.hasMoves()) return undefined;',
     'if (hasPrefixes || !this.#registry.journal.hasMoves()) return undefined;',

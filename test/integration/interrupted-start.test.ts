@@ -1,5 +1,5 @@
 // Interrupts nodes during startup when their logs are compacted, so the state is the only copy.
-// `EVERY_STOPPAGE=1 npx vitest run test/integration/interrupted-start.long.test.ts` runs every
+// `EVERY_STOPPAGE=1 npx vitest run test/integration/interrupted-start.test.ts` runs every
 // combination and takes about half an hour.
 import { afterEach, describe, expect, test } from 'vitest';
 import type { ProcessCluster } from '../support/process-cluster.ts';

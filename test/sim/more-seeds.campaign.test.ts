@@ -1,0 +1,4 @@
+// Further seeds for the suite of seeds.test.ts.
+import { describeSeeds } from './seed-suite.ts';
+
+describeSeeds(101, 20);
