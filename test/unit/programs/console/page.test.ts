@@ -14,9 +14,7 @@ const http = disposeAfterAll(await startHttpFixture());
 
 test('loads under 64 KB, compressed, and under 80 KB with the plotting library', async () => {
   const files = await readConsoleFiles();
-  expect([...files.keys()], 'npm run build makes it').toContain(
-    'programs/console/main.js',
-  );
+  expect([...files.keys()], 'npm run build makes it').toContain('programs/console/main.js');
   const sizeOf = (name: string): number =>
     gzipSync(files.get(name)?.body ?? '', { level: 9 }).length;
   const total = [...files.keys()].reduce((sum, name) => sum + sizeOf(name), 0);
