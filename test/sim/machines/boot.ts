@@ -1,5 +1,5 @@
-// Boots a simulated machine: opens the log and starts a node on it, as cli/serve does. Everything
-// outside the node is simulated.
+// Boots a simulated machine: opens the log and starts a node on it, as run-server.ts does.
+// Everything outside the node is simulated.
 import type { Logger } from 'pino';
 import { defined } from '../../../src/shared/lib/assert.ts';
 import { type NodeId, nodeId } from '../../../src/shared/lib/ids.ts';

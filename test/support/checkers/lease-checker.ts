@@ -39,7 +39,7 @@ const NEVER: TimeBounds = {
 
 /** The allowed time between heartbeat rounds, including the call's latency. */
 const KEEP_SLACK_MS = 250;
-/** docs/limits: expiry happens within TTL + 1 s + 1 %, plus a margin for delivery to watchers. */
+/** G8: expiry happens within TTL + 1 s + 1 %, plus a margin for delivery to watchers. */
 const GRACE_MS = 1000;
 const GRACE_RATIO = 0.01;
 const APPLY_MS = 100;

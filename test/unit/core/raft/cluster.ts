@@ -80,7 +80,7 @@ export class Cluster extends RaftCluster {
   }
 
   /**
-   * Same order as node/loop.ts: queued input, then a clock gap if the pause was longer than a
+   * Same order as raft-loop.ts: queued input, then a clock gap if the pause was longer than a
    * heartbeat, otherwise the missed ticks.
    */
   #resume(id: string, { ticks, inbox }: Pause): void {
