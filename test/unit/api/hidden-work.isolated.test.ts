@@ -1,6 +1,8 @@
 // Timing side channels: a request costs the same work whether data is hidden or absent, however
 // much is hidden. Work is measured by V8's function call counts.
+import { existsSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { healthEntries } from '../../../src/integrations/consul/api/catalog-lists.ts';
 import {
@@ -26,6 +28,7 @@ import type { View } from '../../../src/core/registry/index.ts';
 import { itemOf } from '../core/registry/fixtures.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { MemoryCluster } from '../../support/memory-cluster.ts';
+import { repositoryRoot } from '../../support/repository-root.ts';
 import { consulSettings } from '../integrations/consul/api/consul-fixture.ts';
 import { adminContext, listenerContext } from './contexts.ts';
 
@@ -89,7 +92,21 @@ async function moveOne(): Promise<void> {
   }
 }
 
-/** Counts the function calls for one request in the modules that access registry data. */
+/** The folders whose modules access registry data. */
+const COUNTED = [
+  'src/api',
+  'src/integrations',
+  'src/core/registry',
+  'src/core/node/history',
+  'src/core/node/drains',
+  'src/shared/input',
+];
+
+test.for(COUNTED)('the folder %s exists, so that its calls are counted', (folder) => {
+  expect(existsSync(join(repositoryRoot(), folder))).toBe(true);
+});
+
+/** Counts the function calls for one request. */
 async function workOf(request: () => Promise<unknown>): Promise<number> {
   // Warms up to exclude one-time work.
   await request();
@@ -97,7 +114,7 @@ async function workOf(request: () => Promise<unknown>): Promise<number> {
   await request();
   const { result } = await session.post('Profiler.takePreciseCoverage');
   return result
-    .filter(({ url }) => /\/src\/(api|registry|input|node\/(state\/history|drains))/.test(url))
+    .filter(({ url }) => COUNTED.some((folder) => url.includes(`/${folder}/`)))
     .flatMap(({ functions }) => functions)
     .reduce((sum, { ranges }) => sum + (ranges[0]?.count ?? 0), 0);
 }
