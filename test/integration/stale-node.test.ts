@@ -19,13 +19,14 @@ const DEADLINE_MS = 60_000;
 const quiet = { info: (): void => undefined, warn: (): void => undefined };
 
 /** Three nodes. The first also serves HTTP, DNS and the Consul API, and has the instance `a`. */
-async function start(dnsWhenOutdated: 'serve' | 'fail' = 'fail') {
+async function start(whenOutdated: 'serve' | 'fail' = 'fail') {
   const [http, consul, dns = 0] = await freePorts(3);
   const listeners = Object.entries({ http, consul, dns }).map(
     ([name, port]) => `--listen-${name}=127.0.0.1:${port}`,
   );
+  const settings = ['dns', 'consul'].map((api) => `--${api}-when-outdated=${whenOutdated}`);
   const ownFlags = (id: string): readonly string[] =>
-    id === 'n1' ? [...listeners, `--dns-when-outdated=${dnsWhenOutdated}`] : [];
+    id === 'n1' ? [...listeners, ...settings] : [];
   const cluster = await ProcessCluster.start({ relaysPeers: true, ownFlags });
   const [first, second, third] = cluster.nodes as readonly [ProcessNode, ProcessNode, ProcessNode];
   const majority = clientFor([second.clientAddress], { timeoutMs: DEADLINE_MS });
@@ -90,6 +91,9 @@ test('G24: clients leave an isolated node, and its probes fail until it has caug
     dns: 'SERVFAIL',
     consul: 200,
   });
+  const failed = await env.getConsul('');
+  expect([failed.status, await failed.text()]).toEqual([500, 'No cluster leader']);
+  expect(failed.headers.get('connection')).toBe('close');
   expect((await env.get('/v1/services/pay/watch?require_current&consistency=stale')).status).toBe(
     503,
   );
@@ -117,6 +121,7 @@ test('G19: an outdated node serves DNS, but not from the state that it had befor
   await eventually(env.responses).toMatchObject({ current: 200 });
   cluster.relayTo(first).partition();
   await eventually(env.responses).toEqual({ ...outdated, dns: 'NOERROR' });
+  expect((await env.getConsul('')).status).toBe(200);
 
   await first.kill();
   first.start();
@@ -217,6 +222,7 @@ test('G25: without a quorum, the last node stays ready and clients know the age 
     dns: 'NOERROR',
     consul: 200,
   });
+  expect((await env.getConsul('')).status).toBe(200);
   await using late = rollcall(options);
   await late.service('pay').ready();
   using xds = new AdsClient(env.first.clientAddress);

@@ -314,6 +314,7 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
   datacenter: parsed.consul_datacenter,
   version: parsed.consul_version,
   kvReads: parsed.consul_kv_reads,
+  whenOutdated: parsed.consul_when_outdated,
   proxies: parsed.consul_proxies ?? [],
   agents: parsed.consul_agents,
   defaultCheck: parsed.consul_default_check,

@@ -72,6 +72,7 @@ export class BlockingQueries {
   async serve(call: ConsulCall, query: CatalogQuery): Promise<undefined> {
     const request = parseRequest(call);
     const { caller, consistency, index } = request;
+    this.#rejectIfOutdated(request);
     const hasQuorum = await this.barrier.pass(caller, consistency, index - 1);
     const { view, expiresAtMs } = accessOf(this.#context, caller);
     const changedAt = this.reader.serviceRevision(query, view);
@@ -87,6 +88,7 @@ export class BlockingQueries {
   async serveConstant(call: ConsulCall, statusCode: number, body: JsonBody): Promise<undefined> {
     const request = parseRequest(call);
     const { caller, response, index, waitMs } = request;
+    this.#rejectIfOutdated(request);
     await this.barrier.pass(caller, request.consistency);
     accessOf(this.#context, caller);
     const resume = (): void => this.#write(request, statusCode, body, CONSTANT_INDEX, true);
@@ -119,6 +121,13 @@ export class BlockingQueries {
   close(): void {
     this.#waiting.close();
     this.barrier.close();
+  }
+
+  /** Closes the connection too, so that a load balancer can send the retry to another node. */
+  #rejectIfOutdated({ consistency }: Request): void {
+    const { node, settings } = this.#context;
+    if (settings.whenOutdated === 'fail' && consistency !== 'stale' && node.isOutdated)
+      throw noLeader({ connection: 'close' });
   }
 
   #block(
@@ -182,6 +191,7 @@ export class BlockingQueries {
   /** Authorizes the client in the event loop iteration that starts to write its result. */
   #respond(request: Request, query: CatalogQuery, batch: Batch<Shared>, hasQuorum: boolean): void {
     try {
+      this.#rejectIfOutdated(request);
       if (request.consistency === 'consistent' && !this.barrier.knownLeader) throw noLeader();
       const { view } = accessOf(this.#context, request.caller);
       if (batch.shared?.viewKey !== viewKey(view)) {

@@ -45,7 +45,8 @@ export const viewKey = (view: View | undefined): string => view?.key ?? '*';
 const QUORUM_WAIT_MS = 2000;
 const NO_MIN_REVISION = revision(0);
 
-export const noLeader = (): Error => consulError(500, 'No cluster leader');
+export const noLeader = (headers?: Readonly<Record<string, string>>): Error =>
+  consulError(500, 'No cluster leader', headers);
 
 const isUnavailable = (error: unknown): boolean =>
   error instanceof RegistryError && ['noQuorum', 'notLeader', 'behind'].includes(error.code);

@@ -65,6 +65,9 @@ tls_client_auth: token
 dns_require_grant: true
 # Lets the operator run that command from another host. It has no effect afterwards.
 allow_remote_admin: true
+# A node that is cut off from the others returns errors instead of instances that may have stopped.
+dns_when_outdated: fail
+consul_when_outdated: fail
 `;
 }
 

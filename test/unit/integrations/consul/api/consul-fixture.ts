@@ -13,6 +13,7 @@ export const consulSettings: ConsulSettings = {
   datacenter: 'dc1',
   version: '1.22.0',
   kvReads: 'empty',
+  whenOutdated: 'serve',
   proxies: parseCidrs(['127.0.0.1']),
   agents: 'per-address',
   defaultCheck: 'off',
