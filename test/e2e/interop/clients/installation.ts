@@ -26,11 +26,16 @@ export function codeBlock(page: string, text: string): string {
   return defined(block, `${page} has ${text}`).replaceAll('/path/to/rollcall', repositoryRoot());
 }
 
+/** Makes `goModule` a module that depends on the client in `checkout`, and builds `driver` there. */
+export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Promise<void> {
+  mkdirSync(goModule, { recursive: true });
+  copyFileSync(join(PROGRAMS, 'driver.go'), join(goModule, 'main.go'));
+  const goEdit = codeBlock('guides/go.md', 'go mod edit').replaceAll(repositoryRoot(), checkout);
+  return shell(goModule, `go mod init example.com/app\n${goEdit}go build -o driver`);
+}
+
 export async function install(directory: string): Promise<Installation> {
   const goModule = join(directory, 'go');
-  mkdirSync(goModule);
-  copyFileSync(join(PROGRAMS, 'driver.go'), join(goModule, 'main.go'));
-  const goEdit = codeBlock('guides/go.md', 'go mod edit');
   const [pipInstall] = codeBlock('guides/python.md', 'pip install').split('\n');
   const venv = async (name: string, interpreter: string): Promise<string> => {
     const pins = join(repositoryRoot(), HERE, `requirements-${name}.txt`);
@@ -39,7 +44,7 @@ export async function install(directory: string): Promise<Installation> {
     return join(directory, name, 'bin');
   };
   const [, oldest, newest] = await Promise.all([
-    shell(goModule, `go mod init example.com/app\n${goEdit}go build -o driver`),
+    buildGoDriver(goModule),
     venv('oldest', toolchain()),
     venv('newest', condaInstall('python=3.14.8')),
   ]);

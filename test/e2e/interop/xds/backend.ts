@@ -1,6 +1,6 @@
 // A server that responds with its name, over gRPC and HTTP/1.1 on one port.
 import { once } from 'node:events';
-import { createServer as createHttpServer } from 'node:http';
+import { createServer as createHttpServer, type IncomingMessage } from 'node:http';
 import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { Writable } from 'node:stream';
@@ -15,13 +15,15 @@ export class Backend implements Disposable {
   readonly name: string;
   /** `failing` responds with UNAVAILABLE or 503. `holding` responds only on `release`. */
   mode: 'serving' | 'failing' | 'holding' = 'serving';
+  /** The status of a response over HTTP/1.1, unless the backend is failing. */
+  statusOf: (request: IncomingMessage) => number = () => 200;
   readonly held: (() => void)[] = [];
   readonly #latencyMs: number;
   readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
   readonly #grpc = createHttp2Server().on('stream', (stream) => this.#serveGrpc(stream));
-  readonly #http = createHttpServer({ keepAliveTimeout: 0 }, (_, response) =>
+  readonly #http = createHttpServer({ keepAliveTimeout: 0 }, (request, response) =>
     this.#serve(response, () => {
-      response.statusCode = this.mode === 'failing' ? 503 : 200;
+      response.statusCode = this.mode === 'failing' ? 503 : this.statusOf(request);
       response.end(this.name);
     }),
   ).on('upgrade', (_, socket) =>

@@ -23,7 +23,7 @@ export interface ClientOptions {
 }
 
 /** Runs one of the programs that make a call for each line of their input. */
-class GrpcClient implements XdsClient {
+export class GrpcClient implements XdsClient {
   readonly name: string;
   readonly program: SpawnedProgram;
   readonly #pending = new Map<string, (outcome: string) => void>();

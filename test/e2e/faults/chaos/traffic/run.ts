@@ -1,11 +1,12 @@
-// The traffic suite: SDK, proxy and xDS clients call a service whose instances are replaced while
-// the registry has a fault. It judges the requests (G24 to G26), not the registry's history.
+// The traffic suite judges the requests of real callers (G24 to G26), not the registry's history. Its
+// rounds replace a service during faults of the registry. Its incidents are operational mishaps on
+// a production cluster, with every kind of caller.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { Command, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { integerArg } from '../../../../../src/programs/cli/options/client-options.ts';
 import { seededRandom } from '../../../../../src/shared/lib/random.ts';
 import { print } from '../../../../support/print.ts';
@@ -13,13 +14,19 @@ import { repositoryRoot } from '../../../../support/repository-root.ts';
 import { parseUsage, usageOrExit } from '../../../../support/usage.ts';
 import { Builds } from '../../../operations/upgrade/builds.ts';
 import { FAULT_NAMES, type FaultName } from './faults.ts';
+import { INCIDENT_NAMES, type IncidentName } from './incidents/catalog.ts';
+import { installCallers } from './incidents/installation.ts';
+import { hasPassed, tableOf } from './incidents/results.ts';
+import { runIncidents, whyNoIncidents } from './incidents/seed.ts';
 import type { SeedOptions } from './rounds.ts';
 import { combine, summaryOf, type Verdict } from './verdict.ts';
 
 const COMMAND = 'npm run suite -- traffic';
 const QUICK: readonly FaultName[] = ['isolateFollower', 'removeMember'];
+const QUICK_INCIDENTS: readonly IncidentName[] = [];
 
 interface Options {
+  readonly only?: RegExp;
   readonly quick?: boolean;
   readonly faults?: readonly FaultName[];
   readonly rounds: number;
@@ -30,18 +37,28 @@ interface Options {
   readonly main?: string;
 }
 
+function patternArg(text: string): RegExp {
+  const pattern = new RegExp(text);
+  if (INCIDENT_NAMES.some((name) => pattern.test(name))) return pattern;
+  throw new InvalidArgumentError(`The incidents are ${INCIDENT_NAMES.join(', ')}.`);
+}
+
 const parseOptions = (args: readonly string[]): Options =>
   parseUsage(
     new Command(COMMAND)
-      .description('replaces the instances of a service during faults; no request may fail')
-      .option('--quick', QUICK.join(', '))
-      .addOption(new Option('--faults <names...>', 'these faults, in order').choices(FAULT_NAMES))
+      .description('rounds of faults, and then incidents; no request of a caller may fail')
+      .option('--quick', [...QUICK, ...QUICK_INCIDENTS].join(', '))
+      .option('--only <pattern>', 'only the incidents that match; . selects all', patternArg)
+      .addOption(
+        new Option('--faults <names...>', 'only these faults, in order').choices(FAULT_NAMES),
+      )
       .option('--rounds <n>', 'faults per seed', integerArg(1, FAULT_NAMES.length), 5)
       .option('--seed <n>', 'the first seed', integerArg(0, Number.MAX_SAFE_INTEGER), 1)
       .option('--seeds <n>', 'the number of consecutive seeds', integerArg(1, 1000), 1)
       .option('--parallel <n>', 'how many seeds run at once', integerArg(1, 32), 1)
-      .option('--commit <name>', 'build this commit, and test its servers, SDK and proxy')
+      .option('--commit <name>', 'build this commit, and test its servers and clients')
       .option('--main <file>', 'the same for the dist/cli/main.js of an existing build')
+      .addHelpText('after', `\nIncidents: ${INCIDENT_NAMES.join(', ')}.`)
       .addHelpText('after', '\nExit codes: 0 passed, 1 violation, 2 usage error, 4 no verdict.'),
     args,
   ).opts();
@@ -87,23 +104,49 @@ function mainOf(builds: Builds): string {
   return commit === undefined ? resolve(main) : builds.mainOf(commit);
 }
 
-const builds = new Builds();
-const results: (Verdict | undefined)[] = [];
-try {
-  const main = mainOf(builds);
+/** Runs `--parallel` seeds at a time. */
+async function forEachSeed<T>(run: (seed: number) => Promise<T>): Promise<readonly T[]> {
+  const results: T[] = [];
   const seeds = Array.from(
     { length: options.seeds },
     (_, offset) => options.seed + offset,
   ).values();
   const work = async (): Promise<void> => {
-    for (const seed of seeds) results.push(await forkSeed(seed, main));
+    for (const seed of seeds) results.push(await run(seed));
   };
   await Promise.all(Array.from({ length: options.parallel }, work));
+  return results;
+}
+
+async function reportRounds(main: string): Promise<void> {
+  const results = await forEachSeed((seed) => forkSeed(seed, main));
+  const total = combine(results.filter((verdict) => verdict !== undefined));
+  const passed = results.filter((verdict) => verdict?.violations.length === 0).length;
+  print(`traffic: ${passed} of ${results.length} seeds passed; ${summaryOf(total)}`);
+  if (total.violations.length > 0) process.exitCode = 1;
+  else if (passed < results.length) process.exitCode = 4;
+}
+
+async function reportIncidents(main: string): Promise<void> {
+  const { only, quick: isQuick = false } = options;
+  const usual = isQuick ? QUICK_INCIDENTS : INCIDENT_NAMES;
+  const names = only === undefined ? usual : INCIDENT_NAMES.filter((name) => only.test(name));
+  if (names.length === 0) return;
+  const reason = whyNoIncidents();
+  if (reason !== undefined) return print(`skipped: the incidents, as ${reason}`);
+  const settings = { names, isQuick, main, commands: await installCallers(main) };
+  const results = (await forEachSeed((seed) => runIncidents({ ...settings, seed }))).flat();
+  print(`\nFailed requests of all that were sent:\n\n${tableOf(names, results)}\n`);
+  print(`traffic: ${results.filter(hasPassed).length} of ${results.length} incidents passed`);
+  if (!results.every(hasPassed)) process.exitCode = 1;
+}
+
+const builds = new Builds();
+try {
+  const { faults, only } = options;
+  const main = mainOf(builds);
+  if (faults !== undefined || only === undefined) await reportRounds(main);
+  if (only !== undefined || faults === undefined) await reportIncidents(main);
 } finally {
   builds.remove();
 }
-const total = combine(results.filter((verdict) => verdict !== undefined));
-const passed = results.filter((verdict) => verdict?.violations.length === 0).length;
-print(`traffic: ${passed} of ${results.length} seeds passed; ${summaryOf(total)}`);
-if (total.violations.length > 0) process.exitCode = 1;
-else if (passed < results.length) process.exitCode = 4;

@@ -1,0 +1,40 @@
+// Installs the callers that are not Node programs. The Go and Python clients are those of the build
+// under test.
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildGoDriver, PROGRAMS } from '../../../../interop/clients/installation.ts';
+import { shell } from '../../../../interop/clients/toolchain.ts';
+import { cached, digestOf } from '../../../../interop/install.ts';
+import { envoy, GRPCIO, PYTHON_CLIENT } from '../../../../interop/xds/installation.ts';
+
+const PROTOBUF = '7.37.1';
+
+export type Commands = Readonly<Record<'go' | 'python' | 'grpc' | 'envoy', readonly string[]>>;
+
+function goDriver(checkout: string): Promise<string> {
+  const source = join(checkout, 'clients/go');
+  const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
+    .filter((file) => /\.(go|mod)$/.test(file))
+    .toSorted();
+  const name = `go-driver-${digestOf(source, ...files)}${digestOf(PROGRAMS, 'driver.go')}`;
+  return cached(name, (cwd) => buildGoDriver(cwd, checkout));
+}
+
+const venv = (): Promise<string> =>
+  cached(`grpcio-${GRPCIO}-protobuf-${PROTOBUF}`, (cwd) =>
+    shell(cwd, `python -m venv .; bin/pip install -q grpcio==${GRPCIO} protobuf==${PROTOBUF}`),
+  );
+
+/** `main` is the dist/cli/main.js of a checkout. */
+export async function installCallers(main: string): Promise<Commands> {
+  const checkout = join(main, '../../..');
+  const [proxy, go, environment] = await Promise.all([envoy(), goDriver(checkout), venv()]);
+  const python = join(environment, 'bin/python');
+  const path = `PYTHONPATH=${join(checkout, 'clients/python/src')}`;
+  return {
+    go: [join(go, 'driver')],
+    python: ['env', path, python, '-B', join(PROGRAMS, 'driver.py')],
+    grpc: [python, PYTHON_CLIENT],
+    envoy: proxy,
+  };
+}
