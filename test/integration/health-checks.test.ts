@@ -92,10 +92,13 @@ test('HTTP, TCP and gRPC checks control the rotation and write to the log only o
   });
   expect(await lastIndexes()).toEqual(ends);
 
+  // The other nodes probe too once the check fails.
+  const owner = probers.at(-1);
   status = 503;
   const closed = new Promise((resolve) => server.close(resolve));
   serving[''] = 'hangs';
-  expect(await until('http', 'UNHEALTHY: 503')).toBe(probers.at(-1));
+  expect(await until('http', 'UNHEALTHY: 503')).toBe(owner);
+  expect(new Set(probers.slice(seen)).size).toBeGreaterThan(1);
   const members = cluster.nodes.map(({ id }) => id);
   expect(members).toContain(await until('tcp', 'UNHEALTHY: connection refused'));
   expect(members).toContain(await until('grpc', `UNHEALTHY: timed out after ${TIMEOUT_MS} ms`));

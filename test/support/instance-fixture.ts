@@ -20,8 +20,8 @@ export class InstanceFixture {
   readonly #conditions = new Map<string, Condition>();
   /** Nodes that cannot reach any instance. */
   readonly cutOff = new Set<string>();
-  /** A fault on the path from a node to an address: it drops or refuses connections. */
-  fault: (by: string, address: string) => 'dead' | 'gone' | undefined = () => undefined;
+  /** A fault on the path from a node to an address: it replaces the condition. */
+  fault: (by: string, address: string) => Condition | undefined = () => undefined;
   /** Every probe, in order. */
   readonly probes: ProbeRecord[] = [];
   /** The number of probes in flight per instance. */

@@ -1,5 +1,5 @@
-// Confirms failures from other members, so that one node's network fault neither makes a healthy
-// instance unhealthy nor removes it (docs/adr/0058).
+// Confirms failures from other members, so that a fault that affects one node neither makes a
+// healthy instance unhealthy nor removes it (docs/adr/0058).
 import { plural } from '../../../shared/lib/plural.ts';
 import { isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -16,7 +16,7 @@ interface Parts {
   readonly connectivity: Connectivity;
 }
 
-/** The state of a check whose last probe from this node could not connect. */
+/** The state of a check whose last probe from this node failed. */
 interface Suspicion {
   /** Selects the member to ask about an unhealthy instance. It stays while its probes pass. */
   turn: number;
@@ -35,22 +35,22 @@ export class Confirmation {
   readonly #node: Context;
   readonly #parts: Parts;
   readonly #suspicions = new WeakMap<CheckTask, Suspicion>();
-  /** The checks that pass only on other members, each with the time until which that is reported. */
-  readonly #unreachable = new Map<CheckTask, number>();
+  /** The checks that pass only on other members: this node's outcome, and how long to report it. */
+  readonly #contradicted = new Map<CheckTask, { own: ProbeOutcome; untilMs: number }>();
 
   constructor(node: Context, parts: Parts) {
     this.#node = node;
     this.#parts = parts;
   }
 
-  /** Probes from this node. If it cannot connect, another member's passing probe counts instead. */
+  /** Probes from this node. If that fails, another member's passing probe counts instead. */
   async probe(task: CheckTask, assignment: Assignment): Promise<ProbeOutcome> {
     const known = this.#suspicions.get(task);
     // After a first failure the probes run in parallel, so that two timeouts do not add up.
     const early = known && this.#askOthers(task, assignment, known);
     const own = await this.#parts.probe(task);
     if (own.result === 'unknown') return own;
-    if (!isConnectionFailure(own)) {
+    if (hasPassed(own)) {
       this.forget(task);
       return own;
     }
@@ -61,9 +61,9 @@ export class Confirmation {
     if (second === undefined) return own;
     if (hasPassed(second)) {
       this.#onContradicted(task, own, suspicion);
-      return { ...second, reached: false };
+      return { ...second, reached: !isConnectionFailure(own) };
     }
-    this.#unreachable.delete(task);
+    this.#contradicted.delete(task);
     suspicion.turn++;
     suspicion.contradicted = 0;
     suspicion.unanswered = second.result === 'unknown' ? suspicion.unanswered + 1 : 0;
@@ -99,18 +99,21 @@ export class Confirmation {
 
   forget(task: CheckTask): void {
     this.#suspicions.delete(task);
-    this.#unreachable.delete(task);
+    this.#contradicted.delete(task);
   }
 
   get problem(): string | undefined {
     const nowMs = this.#node.clock.now();
-    for (const [task, untilMs] of this.#unreachable) {
-      if (nowMs >= untilMs) this.#unreachable.delete(task);
+    for (const [task, { untilMs }] of this.#contradicted) {
+      if (nowMs >= untilMs) this.#contradicted.delete(task);
     }
-    const { size } = this.#unreachable;
-    const [example] = this.#unreachable.keys();
+    const [example] = this.#contradicted;
     if (example === undefined) return undefined;
-    return `this node cannot connect for ${plural(size, 'check')} that other members run successfully, for example to ${hostOf(example)}: check its routes and firewall`;
+    const [task, { own }] = example;
+    const checks = `${plural(this.#contradicted.size, 'check')} that other members run successfully`;
+    return isConnectionFailure(own)
+      ? `this node cannot connect for ${checks}, for example to ${hostOf(task)}: check its routes and firewall`
+      : `this node fails ${checks}, for example on ${hostOf(task)} (${own.output}): check that the instances allow its address, and its check settings`;
   }
 
   /** Returns undefined if there is no member to ask. */
@@ -134,7 +137,8 @@ export class Confirmation {
     suspicion.unanswered = 0;
     if (++suspicion.contradicted < MIN_CONTRADICTED) return;
     const { intervalMs, timeoutMs } = task.check;
-    this.#unreachable.set(task, this.#node.clock.now() + 2 * (intervalMs + timeoutMs));
-    this.#parts.connectivity.onContradicted(hostOf(task), own);
+    const untilMs = this.#node.clock.now() + 2 * (intervalMs + timeoutMs);
+    this.#contradicted.set(task, { own, untilMs });
+    if (isConnectionFailure(own)) this.#parts.connectivity.onContradicted(hostOf(task), own);
   }
 }

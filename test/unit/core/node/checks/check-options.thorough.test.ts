@@ -28,7 +28,13 @@ test('probes with a timeout above their interval neither overlap nor count as ov
   env.targets.set('10.0.0.80:8080', 'hangs');
   const id = await env.add(8080, {}, { intervalMs: 1000, timeoutMs: 8000, failuresToUnhealthy: 2 });
   await env.until(id, /^unhealthy: timed out after 8000 ms/);
-  expect(env.targets.overlaps).toBe(0);
+  // Other nodes confirm the failure at the same time.
+  for (const name of env.cluster.ids) {
+    const startsMs = env.targets.probes.filter(({ by }) => by === name).map(({ atMs }) => atMs);
+    expect(startsMs.filter((atMs, at) => atMs < (startsMs[at - 1] ?? -Infinity) + 8000)).toEqual(
+      [],
+    );
+  }
   for (const name of env.cluster.ids) expect(env.cluster.node(name).status().problems).toEqual([]);
 });
 

@@ -1,4 +1,4 @@
-// One node's network fault neither fails nor removes an instance that other nodes reach.
+// A fault that affects one node neither fails nor removes an instance that other nodes pass.
 import { expect, test } from 'vitest';
 import { addressOf, type CheckCluster, checkCluster } from './check-cluster.ts';
 
@@ -22,6 +22,7 @@ const problemsOf = ({ cluster }: CheckCluster, id: string): string =>
 test.for([
   ['drops packets to one subnet', ['n3'], 'dead', isInSubnet, /cannot (connect|reach)/],
   ['rejects all probes', ['n3'], 'gone', () => true, /other members take over/],
+  ['returns 403 to one node', ['n3'], 403, () => true, /fails \d+ checks .* \(403\)/],
   ['of two nodes rejects one subnet', ['n2', 'n3'], 'gone', isInSubnet, /cannot (connect|reach)/],
 ] as const)(
   'G26: a firewall that %s changes no instance',
@@ -65,6 +66,20 @@ test.for([
   for (const id of dying) targets.set(addressOf(id), 'dead');
   await cluster.clock.advance(2 * CHECK.intervalMs + CHECK.timeoutMs + 200);
   for (const id of dying) expect(checks.status(id)).toMatch(/^unhealthy: timed out/);
+});
+
+test('G26: an instance recovers although the node that checks it gets only 403', async () => {
+  const checks = await checkCluster();
+  const { cluster, targets } = checks;
+  targets.set(addressOf('i8001'), 503);
+  const id = await checks.add(8001, {}, CHECK);
+  await checks.until(id, /^unhealthy: 503/);
+  const owner = checks.status(id).split(' by ')[1];
+  targets.fault = (by) => (by === owner ? 403 : undefined);
+  await cluster.clock.advance(3 * CHECK.intervalMs);
+  expect(checks.status(id)).toMatch(/^unhealthy/);
+  targets.set(addressOf(id), 200);
+  await checks.until(id, 'healthy', 4 * CHECK.intervalMs);
 });
 
 test('members of 0.3.0, which cannot confirm, do not block a removal', async () => {
