@@ -7,9 +7,10 @@ import { expandPath } from '../../../shared/config/path-settings.ts';
 import { isWildcard } from '../../../shared/lib/address.ts';
 import { printable, shellWord } from '../../../shared/lib/printable.ts';
 import type { CliContext } from '../context.ts';
-import { CERTS_DIRECTORY, endpointsOf, SETTINGS_FILE } from '../init/host-files.ts';
+import { BALANCER_FILE, CERTS_DIRECTORY, endpointsOf, SETTINGS_FILE } from '../init/host-files.ts';
 import { ClusterDirectory } from '../init/cluster-directory.ts';
 import { normalizeName, normalizeNames } from '../options/client-options.ts';
+import { LOCAL_BALANCER } from '../xds/haproxy-config.ts';
 import { checkedCluster, parseHosts } from './certs.ts';
 
 interface Flags {
@@ -41,7 +42,7 @@ function checkedHosts(texts: readonly string[], { add }: Flags): readonly string
   for (const [at, host] of hosts.entries()) {
     if (hosts.indexOf(host) < at)
       throw new ConfigError(`hosts: ${host} is listed twice: each node needs its own host`);
-    if (isWildcard(host) || [CERTS_DIRECTORY, SETTINGS_FILE].includes(host))
+    if (isWildcard(host) || [CERTS_DIRECTORY, SETTINGS_FILE, BALANCER_FILE].includes(host))
       throw new ConfigError(`hosts: instead of ${host}, use the IP address of the host`);
   }
   if (add === true || (hosts.length >= MIN_NODES && hosts.length <= MAX_NODES)) return hosts;
@@ -61,15 +62,17 @@ async function init(texts: readonly string[], flags: Flags, context: CliContext)
     ? directory.add(hosts)
     : directory.create(cluster ?? DEFAULT_CLUSTER, hosts));
   const settings = shellWord(join(path, SETTINGS_FILE));
+  const balancer = shellWord(join(path, BALANCER_FILE));
   const lines = [
     ...nodes.map(({ id, host }) => `Wrote ${join(path, host)} for node ${id}.`),
     'Next, copy each directory to /etc/rollcall on its host, and run there as root: sh /etc/rollcall/install.sh',
     ...(flags.add === true
       ? [
-          `Then add ${endpointsOf(nodes).join(',')} to the endpoints in ${settings} and of your clients, in place of any node that is gone.`,
+          `Then add ${endpointsOf(nodes).join(',')} to the endpoints in ${settings}, in ${balancer} and of your clients, in place of any node that is gone.`,
         ]
       : [
           `Then enable access control: . ${settings} && ${context.command} token bootstrap --out "$ROLLCALL_TOKEN"`,
+          `For gRPC clients over xDS, run HAProxy with ${balancer} on their hosts, and use: ${context.command} xds bootstrap --server-uri ${LOCAL_BALANCER}`,
           `Keep ${path} secret: it has the key of the CA.`,
         ]),
   ];

@@ -16,15 +16,20 @@ import {
   addClientOptions,
   type ClientFlags,
   endpointsOf,
+  integerArg,
   loadToken,
   normalizeName,
   tlsPathsOf,
 } from '../options/client-options.ts';
+import { PORTS } from '../init/host-files.ts';
 import { envoyBootstrap, type EnvoyRoute } from '../xds/envoy-bootstrap.ts';
 import { grpcBootstrap, type XdsConnection } from '../xds/grpc-bootstrap.ts';
+import { haproxyConfig, LOCAL_BALANCER } from '../xds/haproxy-config.ts';
 
 interface BootstrapFlags extends ClientFlags {
   readonly envoy?: true;
+  readonly haproxy?: true;
+  readonly probePort?: number;
   readonly route?: readonly EnvoyRoute[];
   readonly serverUri?: string;
   readonly nodeId?: string;
@@ -52,9 +57,20 @@ export function addXds(program: Command, context: CliContext): void {
       '--call-policy',
       "with --route: apply each service's call policy; needs nodes newer than 0.3.0",
     )
+    .addOption(
+      new Option(
+        '--haproxy',
+        `print instead the configuration of a load balancer through which gRPC clients survive node failures; it listens on --server-uri (default ${LOCAL_BALANCER})`,
+      ).conflicts('envoy'),
+    )
+    .option(
+      '--probe-port <port>',
+      `with --haproxy: the nodes' port that serves /readyz without TLS (default: ${PORTS.probes})`,
+      integerArg(1, 65_535),
+    )
     .option('--zone <zone>', "the client's zone, whose instances it prefers", normalizeName)
     .addOption(
-      new Option('--server-uri <target>', 'gRPC target of the cluster (default: first endpoint)')
+      new Option('--server-uri <target>', 'gRPC target of the cluster (default: the endpoints)')
         .argParser(normalizeName)
         .conflicts('envoy'),
     )
@@ -64,11 +80,16 @@ export function addXds(program: Command, context: CliContext): void {
       normalizeName,
     );
   addClientOptions(command, { namespace: false }).action((flags: BootstrapFlags) => {
-    context.print(JSON.stringify(bootstrapOf(flags, context), undefined, 2));
+    checkFlags(flags);
+    context.print(
+      flags.haproxy === true
+        ? balancerOf(flags, context)
+        : JSON.stringify(bootstrapOf(flags, context), undefined, 2),
+    );
   });
 }
 
-function bootstrapOf(flags: BootstrapFlags, context: CliContext): object {
+function checkFlags(flags: BootstrapFlags): void {
   const { route: routes = [], serverUri } = flags;
   if (flags.namespace !== undefined) {
     throw new ConfigError('--namespace: has no effect here: name a service as SERVICE.NAMESPACE');
@@ -81,19 +102,35 @@ function bootstrapOf(flags: BootstrapFlags, context: CliContext): object {
       '--server-uri: a list needs a scheme, as in ipv4:10.0.0.1:7400,10.0.0.2:7400',
     );
   }
-  const endpoints = endpointsOf(flags, context);
+  if (flags.probePort !== undefined && flags.haproxy !== true)
+    throw new ConfigError('--probe-port: requires --haproxy');
+}
+
+const addressesOf = (flags: BootstrapFlags, context: CliContext): readonly Address[] =>
+  endpointsOf(flags, context).map((one) => defined(parseAddress(one), 'a validated endpoint'));
+
+function balancerOf(flags: BootstrapFlags, context: CliContext): string {
+  const { serverUri = LOCAL_BALANCER, probePort = PORTS.probes } = flags;
+  const bind = parseListen(serverUri);
+  if (bind === undefined)
+    throw new ConfigError('--server-uri: with --haproxy, use the IP:PORT to listen on');
+  const nodes = addressesOf(flags, context).map((address) => ({ ...address, probePort }));
+  return haproxyConfig(nodes, formatAddress(bind));
+}
+
+function bootstrapOf(flags: BootstrapFlags, context: CliContext): object {
+  const { route: routes = [], serverUri } = flags;
+  const addresses = addressesOf(flags, context);
   const connection = connectionOf(flags, context);
-  if (flags.envoy === true) {
-    const addresses = endpoints.map((one) => defined(parseAddress(one), 'a validated endpoint'));
+  if (flags.envoy === true)
     return envoyBootstrap(addresses, routes, connection, flags.callPolicy === true);
-  }
-  const first = defined(endpoints[0], 'an endpoint');
-  if (serverUri === undefined && endpoints.length > 1) {
+  const [first = '', ...others] = serverUri ? [serverUri] : addresses.map(formatAddress);
+  if (others.length > 0) {
     context.warn(
-      `A gRPC client takes one xDS server, so this file names only ${first}. For failover, pass a DNS name that resolves to all nodes as --endpoints.`,
+      `A running gRPC client never leaves its first xDS server, so it gets no updates while ${first} is down. Run the load balancer of --haproxy on its host, and pass --server-uri ${LOCAL_BALANCER}.`,
     );
   }
-  return grpcBootstrap(serverUri ?? first, connection);
+  return grpcBootstrap(first, connection, others);
 }
 
 function connectionOf(flags: BootstrapFlags, context: CliContext): XdsConnection {

@@ -22,6 +22,8 @@ import {
   nodeHosts,
 } from '../make-certificates.ts';
 import {
+  BALANCER_FILE,
+  balancerOf,
   CERTS_DIRECTORY,
   CONFIG_FILE,
   configOf,
@@ -63,6 +65,7 @@ export class ClusterDirectory {
     const nodes = numbered(hosts, 0);
     for (const node of nodes) await this.#writeHost(node, nodes);
     writeNew(join(this.#path, SETTINGS_FILE), operatorSettings(this.#path, nodes));
+    writeNew(join(this.#path, BALANCER_FILE), balancerOf(nodes));
     return nodes;
   }
 

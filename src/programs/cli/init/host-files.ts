@@ -5,6 +5,7 @@ import { stringify } from 'yaml';
 import { formatAddress } from '../../../shared/lib/address.ts';
 import { shellWord } from '../../../shared/lib/printable.ts';
 import { CA_NAME, certificatePaths } from '../certificate-files.ts';
+import { haproxyConfig } from '../xds/haproxy-config.ts';
 
 export interface PlannedNode {
   readonly id: string;
@@ -15,8 +16,9 @@ export const CONFIG_FILE = 'rollcall.yaml';
 export const CERTS_DIRECTORY = 'certs';
 export const OPERATOR = 'operator';
 export const SETTINGS_FILE = 'operator.env';
+export const BALANCER_FILE = 'haproxy.cfg';
 const INSTALLED = '/etc/rollcall';
-const PORTS = { client: 7400, peer: 7401, http: 7402, probes: 7403, dns: 7453 } as const;
+export const PORTS = { client: 7400, peer: 7401, http: 7402, probes: 7403, dns: 7453 } as const;
 const MAX_JOIN_ADDRESSES = 16;
 
 const addressOf = (host: string, listener: keyof typeof PORTS): string =>
@@ -24,6 +26,9 @@ const addressOf = (host: string, listener: keyof typeof PORTS): string =>
 
 export const endpointsOf = (nodes: readonly PlannedNode[]): readonly string[] =>
   nodes.map(({ host }) => addressOf(host, 'client'));
+
+export const balancerOf = (nodes: readonly PlannedNode[]): string =>
+  `${haproxyConfig(nodes.map(({ host }) => ({ host, port: PORTS.client, probePort: PORTS.probes })))}\n`;
 
 /** A node that is one of `members` forms a cluster with them. Any other node joins them. */
 export function configOf(

@@ -14,10 +14,11 @@ export interface XdsConnection {
     | undefined;
 }
 
-/** Lists one server, because gRPC clients do not fail over to a second entry while they run. */
+/** A client uses `fallbacks` only for a service that it has no endpoints of yet (gRFC A71). */
 export function grpcBootstrap(
   serverUri: string,
   { nodeId, zone, token, tls }: XdsConnection,
+  fallbacks: readonly string[] = [],
 ): object {
   const config = {
     ca_certificate_file: tls?.ca,
@@ -27,9 +28,11 @@ export function grpcBootstrap(
   const credentials = tls === undefined ? { type: 'insecure' } : { type: 'tls', config };
   const metadata = token === undefined ? undefined : { 'rollcall.token': token };
   return {
-    xds_servers: [
-      { server_uri: serverUri, channel_creds: [credentials], server_features: ['xds_v3'] },
-    ],
+    xds_servers: [serverUri, ...fallbacks].map((uri) => ({
+      server_uri: uri,
+      channel_creds: [credentials],
+      server_features: ['xds_v3'],
+    })),
     // grpc-js requires a locality.
     node: { id: nodeId, locality: { zone }, metadata },
   };

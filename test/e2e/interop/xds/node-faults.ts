@@ -1,14 +1,14 @@
 // Clients get changes while their node is isolated or frozen (docs/operations/availability.md).
 // Needs the suite's namespaces, for the firewall rules and the cluster's host name.
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rollcall } from '../../../../src/client/sdk.ts';
-import { defined } from '../../../../src/shared/lib/assert.ts';
+import { haproxyConfig } from '../../../../src/programs/cli/xds/haproxy-config.ts';
+import { splitAddress } from '../../../../src/shared/lib/address.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { run } from '../../../support/harness/environments/command.ts';
 import type { ProcessNode } from '../../../support/process-cluster.ts';
-import { repositoryRoot } from '../../../support/repository-root.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { eventually, TIMEOUT_MS } from '../eventually.ts';
 import { Backend } from './backend.ts';
@@ -82,19 +82,15 @@ export async function withoutBalancer(installation: Installation): Promise<strin
   return `${isolated}; ${await delaysUnder(freeze, cluster, envoys)}`;
 }
 
-/** Runs the manual's configuration, with this cluster's addresses. */
 function startHaproxy(cluster: Cluster): SpawnedProgram {
-  const page = readFileSync(join(repositoryRoot(), 'docs/operations/availability.md'), 'utf8');
-  const documented = defined(/```haproxy\n([^]*?)```/.exec(page)?.[1], 'the manual has it');
   const file = join(cluster.directory, 'haproxy.cfg');
-  const config = documented
-    .replace('10.0.0.9:7400', `${BALANCER_HOST}:${cluster.port}`)
-    .replaceAll(/10\.0\.0\.(\d):7400 port 7402/g, (_, number: string) => {
-      const node = defined(cluster.nodes[Number(number) - 1], 'a node');
-      const [host, port] = cluster.httpAddressOf(node).split(':');
-      return `${node.clientAddress} addr ${host} port ${port}`;
-    });
-  writeFileSync(file, config);
+  const nodes = cluster.nodes.map((node) => ({
+    ...splitAddress(node.clientAddress),
+    probePort: splitAddress(cluster.httpAddressOf(node)).port,
+  }));
+  // The nodes serve HTTP on another loopback address than gRPC.
+  const config = haproxyConfig(nodes, `${BALANCER_HOST}:${cluster.port}`);
+  writeFileSync(file, `${config.replaceAll(' check ', ' check addr 127.0.0.1 ')}\n`);
   return new SpawnedProgram(['haproxy', '-db', '-f', file]);
 }
 

@@ -23,6 +23,12 @@ test('names, IPv4 and IPv6 addresses give valid files, without the key of the CA
   }
 });
 
+test("the load balancer's configuration is that of xds bootstrap", async () => {
+  await init('a b c');
+  const { out } = await run('xds bootstrap --haproxy --endpoints a:7400,b:7400,c:7400');
+  expect(read('haproxy.cfg').trim()).toBe(out.trim());
+});
+
 test('a second run changes nothing, and an added node gets an unused id', async () => {
   await init('a b c');
   const before = read('a/n1.key') + read('certs/ca.key');

@@ -5,16 +5,26 @@ import { run } from '../../../support/cli-run.ts';
 
 const TOKEN = `rct_${'a'.repeat(43)}`;
 
-test('a gRPC bootstrap names one server, and warns if that loses failover', async () => {
+test('a gRPC bootstrap names all endpoints, and warns that a running client stays', async () => {
   const several = await run('xds bootstrap --endpoints a:1,b:1 --node-id checkout-1');
+  const server = { channel_creds: [{ type: 'insecure' }], server_features: ['xds_v3'] };
   expect(JSON.parse(several.out)).toEqual({
     xds_servers: [
-      { server_uri: 'a:1', channel_creds: [{ type: 'insecure' }], server_features: ['xds_v3'] },
+      { server_uri: 'a:1', ...server },
+      { server_uri: 'b:1', ...server },
     ],
     node: { id: 'checkout-1', locality: {} },
   });
-  expect(several.err).toContain('names only a:1');
+  expect(several.err).toContain('no updates while a:1 is down');
   expect((await run('xds bootstrap --endpoints a:1')).err).toBe('');
+  const balanced = await run('xds bootstrap --endpoints a:1,b:1 --server-uri 127.0.0.1:7404');
+  expect([JSON.parse(balanced.out).xds_servers.length, balanced.err]).toEqual([1, '']);
+});
+
+test('the load balancer listens on loopback, and probes every node', async () => {
+  const { out } = await run('xds bootstrap --haproxy --endpoints a:1,[fd00::2]:1 --probe-port 9');
+  expect(out).toContain('bind 127.0.0.1:7404');
+  expect(out).toContain('node1 a:1 check port 9\n  server node2 [fd00::2]:1 check port 9');
 });
 
 test('the token goes into the metadata for gRPC, and into a header for Envoy', async () => {
@@ -37,6 +47,8 @@ test.for([
   ['--envoy --route example.org:80=web', 'IP:PORT=SERVICE'],
   ['--envoy --route 80=a --route localhost:80=b', 'Another --route'],
   ['--server-uri 10.0.0.1:1,10.0.0.2:1', 'ipv4:'],
+  ['--probe-port 9', 'requires --haproxy'],
+  ['--haproxy --server-uri dns:///a:1', 'IP:PORT'],
   ['--namespace shop', 'SERVICE.NAMESPACE'],
   ['--tls-ca /nonexistent/ca.crt', '--tls-ca'],
 ] as const)('%s is rejected', async ([flags, message]) => {
