@@ -26,19 +26,22 @@ export async function nodesBehind(endpoint: string): Promise<readonly string[] |
     .map((address) => formatAddress({ host: address, port }));
 }
 
+export type DialResult = 'accepted' | 'failed' | 'timeout';
+
 /**
- * A gRPC channel would keep dialling an address that drops packets, and keep the process alive
- * meanwhile. This leaves nothing behind.
+ * Tests whether an address accepts connections. A gRPC channel would keep dialling one that drops
+ * packets, and keep the process alive meanwhile. This leaves nothing behind.
  */
-export function acceptsConnections(endpoint: string, timeoutMs: number): Promise<boolean> {
-  const connected = new Promise<boolean>((resolve, reject) => {
-    const socket = connect({ ...splitAddress(endpoint), signal: AbortSignal.timeout(timeoutMs) });
+export function tryConnect(endpoint: string, timeoutMs: number): Promise<DialResult> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  const connected = new Promise<DialResult>((resolve, reject) => {
+    const socket = connect({ ...splitAddress(endpoint), signal });
     socket.unref().on('error', reject);
     socket.on('connect', () => {
       socket.destroy();
-      resolve(true);
+      resolve('accepted');
     });
   });
   // Also covers an advertised address that is malformed.
-  return connected.catch(() => false);
+  return connected.catch(() => (signal.aborted ? 'timeout' : 'failed'));
 }

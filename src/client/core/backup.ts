@@ -2,7 +2,7 @@
 // node, whose bytes would differ.
 import type { SaveSnapshotRequest } from '../../shared/schema/gen/rollcall/v1/SaveSnapshotRequest.ts';
 import type { SnapshotChunk__Output } from '../../shared/schema/gen/rollcall/v1/SnapshotChunk.ts';
-import { ClientError, isServiceError } from './client-error.ts';
+import { ClientError, isAuthRejection, isServiceError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
 
 /** A node reports a missing quorum within 2 s; the rest allows for disk I/O. */
@@ -26,7 +26,8 @@ export async function* takeBackup(
       return;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      if (hasStarted || signal.aborted || error.fate === 'final') throw error;
+      const isFinal = error.fate === 'final' && !isAuthRejection(error);
+      if (hasStarted || signal.aborted || isFinal) throw error;
       // Prefer a node's own error to a connection error.
       if (failure === undefined || failure.unreachable) failure = error;
     }

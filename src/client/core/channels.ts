@@ -1,5 +1,11 @@
 // A client's gRPC channels, one for each endpoint that it uses.
-import { type ClientOptions, connectivityState, credentials, Metadata } from '@grpc/grpc-js';
+import {
+  type ChannelInterface,
+  type ClientOptions,
+  connectivityState,
+  credentials,
+  Metadata,
+} from '@grpc/grpc-js';
 import { splitAddress } from '../../shared/lib/address.ts';
 import type { ExpectedSubject } from '../../shared/net/tls/dial.ts';
 import { secureChannel } from '../../shared/net/tls/grpc-credentials.ts';
@@ -8,6 +14,9 @@ import { clientConstructors } from '../../shared/schema/clients.ts';
 import type { ClusterClient } from '../../shared/schema/gen/rollcall/v1/Cluster.ts';
 import type { RegistryClient as RegistryStub } from '../../shared/schema/gen/rollcall/v1/Registry.ts';
 import { connectUntil, unrefConnections } from '../../shared/schema/grpc-internals.ts';
+import { tryConnect } from './addresses.ts';
+import { isDialStuck } from './dial-timeout.ts';
+import { processRuntime } from './process.ts';
 import type { ClientRuntime } from './runtime.ts';
 import type { TokenSource } from './token-source.ts';
 
@@ -53,6 +62,8 @@ const CHANNEL_OPTIONS = {
 };
 /** Calls that were just made get this long to start on a channel that is being replaced. */
 const RELEASE_DELAY_MS = 1000;
+/** Covers the kernel's first retransmission of a SYN. */
+const DIAL_TIMEOUT_MS = 2000;
 
 export class Channels {
   readonly #settings: ChannelSettings;
@@ -100,7 +111,9 @@ export class Channels {
     const name = this.#nameOf(endpoint);
     const secure = tls && secureChannel(tls, name, subject);
     const security = secure?.credentials ?? credentials.createInsecure();
+    const abandoned = new AbortController();
     connectUntil(this.#closed, security);
+    connectUntil(abandoned.signal, security);
     if (background === true) unrefConnections(security);
     const calls = tokenOptions(token);
     const options: ClientOptions = {
@@ -120,7 +133,33 @@ export class Channels {
     const { Registry, Cluster } = clientConstructors();
     const registry = new Registry(target, security, options);
     const channelOverride = registry.getChannel();
+    this.#onStuckDial(channelOverride, endpoint, () => {
+      // The waiting calls fail as never sent, and their retries get a new channel.
+      if (this.#open.get(endpoint)?.registry === registry) this.#open.delete(endpoint);
+      registry.close();
+      abandoned.abort();
+    });
     return { registry, cluster: new Cluster(target, security, { ...calls, channelOverride }) };
+  }
+
+  #onStuckDial(channel: ChannelInterface, endpoint: string, abandon: () => void): void {
+    const { CONNECTING, TRANSIENT_FAILURE, SHUTDOWN } = connectivityState;
+    // Only the proxy can reach the endpoint.
+    const dial = this.#settings.useProxy ? undefined : () => tryConnect(endpoint, DIAL_TIMEOUT_MS);
+    let dialling: AbortController | undefined;
+    const onChange = (): void => {
+      const state = channel.getConnectivityState(false);
+      // After a failure, the state stays TRANSIENT_FAILURE during further attempts.
+      if (state !== CONNECTING && state !== TRANSIENT_FAILURE) {
+        dialling?.abort();
+        dialling = undefined;
+      } else if (dialling === undefined) {
+        dialling = new AbortController();
+        void isDialStuck(processRuntime, dial, dialling.signal).then((is) => is && abandon());
+      }
+      if (state !== SHUTDOWN) channel.watchConnectivityState(state, Infinity, onChange);
+    };
+    onChange();
   }
 }
 

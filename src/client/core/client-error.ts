@@ -84,6 +84,10 @@ export class ClientError extends Error {
   }
 }
 
+/** Another node may accept the same credentials: this one's clock or state may be wrong. */
+export const isAuthRejection = ({ fate, status: name }: ClientError): boolean =>
+  fate === 'final' && name === 'UNAUTHENTICATED';
+
 /** Statuses that mean the call was not applied. UNAVAILABLE is classified by its details. */
 const OUTCOMES: Readonly<Record<number, FailureOutcome>> = {
   [status.INVALID_ARGUMENT]: 'final',

@@ -60,7 +60,7 @@ const asRetry = (error: ClientError): ClientError =>
 async function responsiveEndpoints(options: ChangeOptions): Promise<readonly string[]> {
   const { endpoints, timeoutMs, status } = options;
   if (endpoints.length === 1) return endpoints;
-  const limitMs = Math.min(STATUS_TIMEOUT_MS, timeoutMs);
+  const limitMs = Math.min(STATUS_TIMEOUT_MS, timeoutMs / 2);
   const results = await Promise.allSettled(endpoints.map((endpoint) => status(endpoint, limitMs)));
   const rank = (position: number): number => {
     const result = results[position];

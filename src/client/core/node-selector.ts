@@ -2,10 +2,11 @@
 // and returns to the client's first choice after a failover (docs/adr/0057).
 import { STALE_AFTER_MS } from '../../shared/model/freshness.ts';
 import type { StatusResponse__Output } from '../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
-import { acceptsConnections, hasHostName, nodesBehind } from './addresses.ts';
+import { hasHostName, nodesBehind, tryConnect } from './addresses.ts';
 import type { Channels } from './channels.ts';
 import type { ClientError } from './client-error.ts';
 import { EndpointList } from './endpoint-list.ts';
+import { finishesWithin, processRuntime } from './process.ts';
 import type { ClientRuntime } from './runtime.ts';
 import { firstToPass } from './staggered.ts';
 
@@ -27,6 +28,7 @@ export interface NodeSelectorOptions {
 /** Allows a TLS handshake with a distant node. */
 export const PROBE_TIMEOUT_MS = 2000;
 const LOOKUP_WAIT_MS = 1000;
+const LIVENESS_PAUSE_MS = 1000;
 /** The pause between searches that failed calls start. */
 const RECOVERY_PAUSE_MS = 500;
 /** With up to 50 % jitter, so that clients return to a restarted node gradually. */
@@ -45,6 +47,8 @@ export class NodeSelector {
   readonly #searches = new Map<string, Promise<string | undefined>>();
   /** The membership index that each endpoint last reported. */
   readonly #indexes = new Map<string, string>();
+  /** The liveness checks in flight, which the calls to one node share. */
+  readonly #checks = new Map<string, Promise<boolean>>();
   #cluster = { uuid: '', membershipIndex: 0 };
   #preferred: string | undefined;
   /** The learned address in use. Any other must prove its cluster again before it gets a token. */
@@ -89,7 +93,8 @@ export class NodeSelector {
 
   /** Looks for other addresses in the background, which the call's next attempts can use. */
   onFailure(endpoint: string, { fate, unreachable, status }: ClientError): void {
-    if (fate === 'final' || status === 'RESOURCE_EXHAUSTED') return;
+    if ((fate === 'final' && status !== 'UNAUTHENTICATED') || status === 'RESOURCE_EXHAUSTED')
+      return;
     if (endpoint === this.#fallback && (unreachable || fate === 'unknown'))
       this.#fallback = undefined;
     const hasMore = this.#list.learned.length > 0 || this.#names.length > 0;
@@ -117,6 +122,45 @@ export class NodeSelector {
       this.#search(suspect).finally(() => this.#searches.delete(suspect));
     this.#searches.set(suspect, search);
     return search;
+  }
+
+  /**
+   * Tells a frozen node from a slow call. Resolves with true, and prefers another node, once that
+   * one responds to Status while `endpoint` has not for `timeoutMs`. Resolves with false once `done`
+   * is aborted. Uses real time, like the deadline of the call.
+   */
+  async untilUnresponsive(
+    endpoint: string,
+    timeoutMs: number,
+    done: AbortSignal,
+  ): Promise<boolean> {
+    await processRuntime.sleep(timeoutMs, done);
+    while (!done.aborted && !this.#options.closed.aborted) {
+      const check =
+        this.#checks.get(endpoint) ??
+        this.#isUnresponsive(endpoint, timeoutMs).finally(() => this.#checks.delete(endpoint));
+      this.#checks.set(endpoint, check);
+      if (await check) return !done.aborted;
+    }
+    return false;
+  }
+
+  async #isUnresponsive(endpoint: string, timeoutMs: number): Promise<boolean> {
+    const { status, closed } = this.#options;
+    const others = [...this.#list.trusted, ...this.#list.learned].filter((one) => one !== endpoint);
+    let hasResponded = false;
+    const probe = async (): Promise<void> => {
+      hasResponded = (await status(endpoint, 'anonymous')) !== undefined;
+    };
+    if (others.length > 0 && !(await finishesWithin(probe(), timeoutMs))) {
+      const other = await this.#firstCurrent(others);
+      if (other !== undefined && !hasResponded) {
+        this.#adopt(other);
+        return true;
+      }
+    }
+    await processRuntime.sleep(LIVENESS_PAUSE_MS, closed);
+    return false;
   }
 
   async #search(suspect: string): Promise<string | undefined> {
@@ -154,7 +198,7 @@ export class NodeSelector {
   async #probe(endpoint: string): Promise<Status | undefined> {
     const { status } = this.#options;
     if (this.#list.trusted.includes(endpoint)) return status(endpoint, 'anonymous');
-    if (!(await acceptsConnections(endpoint, PROBE_TIMEOUT_MS))) return undefined;
+    if ((await tryConnect(endpoint, PROBE_TIMEOUT_MS)) !== 'accepted') return undefined;
     const response = await status(endpoint, 'anonymous');
     return response?.cluster_uuid === this.#cluster.uuid ? response : undefined;
   }

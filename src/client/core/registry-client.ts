@@ -21,7 +21,7 @@ import { ClientError, clientErrorFrom } from './client-error.ts';
 import type { TokenSource } from './token-source.ts';
 import { type Attempt, changeCluster } from './cluster-change.ts';
 import { NodeSelector, PROBE_TIMEOUT_MS } from './node-selector.ts';
-import { withFailover } from './retry.ts';
+import { ATTEMPT_TIMEOUT_MS, withFailover } from './retry.ts';
 import type { ClientRuntime } from './runtime.ts';
 
 export interface RegistryClientOptions extends ChannelSettings {
@@ -56,6 +56,8 @@ interface Method<Request, Response> {
 type Call<Request, Response> = (request: Request, context?: CallContext) => Promise<Response>;
 
 const DEFAULT_TIMEOUT_MS = 10_000;
+/** A node that runs responds to Status within this time. */
+const LIVENESS_MS = 500;
 
 /**
  * Open until close(). Calls reject with ClientError. Writes must carry a request_id, or a retry may
@@ -276,10 +278,17 @@ export class RegistryClient {
         signal: stopRetries ?? signal,
         ...(attemptMs === undefined ? {} : { attemptMs }),
       };
+      // In a drain, or with a short timeout, one attempt would leave no time for a second node.
+      const longestMs = attemptMs ?? ATTEMPT_TIMEOUT_MS;
+      const checksLiveness = longestMs > Math.min(ATTEMPT_TIMEOUT_MS, timeoutMs / 2);
       return withFailover(options, async (endpoint, limitMs) => {
         const [stub, [preferred]] = [this.stub(endpoint), nodes.route];
+        const call = (cancel: AbortSignal | undefined): Promise<Response> =>
+          this.#callOnce(stub, endpoint, method, request, limitMs, cancel);
         try {
-          const response = await this.#callOnce(stub, endpoint, method, request, limitMs, signal);
+          const response = await (checksLiveness
+            ? this.#whileResponsive(endpoint, Math.min(LIVENESS_MS, timeoutMs / 5), signal, call)
+            : call(signal));
           // A call that began before a move must not undo it.
           if (endpoint !== preferred) nodes.prefer(endpoint);
           onResponse?.(endpoint, response);
@@ -291,6 +300,30 @@ export class RegistryClient {
         }
       });
     };
+  }
+
+  /** Cancels the call if its node stops responding while another responds. */
+  async #whileResponsive<Response>(
+    endpoint: string,
+    livenessMs: number,
+    signal: AbortSignal | undefined,
+    call: (cancel: AbortSignal) => Promise<Response>,
+  ): Promise<Response> {
+    const done = new AbortController();
+    const cancel = (): void => done.abort();
+    if (signal?.aborted === true) cancel();
+    signal?.addEventListener('abort', cancel, { once: true });
+    void this.nodes.untilUnresponsive(endpoint, livenessMs, done.signal).then(cancel);
+    try {
+      return await call(done.signal);
+    } catch (cause) {
+      if (!done.signal.aborted || signal?.aborted === true) throw cause;
+      const parts = { fate: 'unknown', status: 'DEADLINE_EXCEEDED', cause } as const;
+      throw new ClientError(`${endpoint} did not respond in time`, parts);
+    } finally {
+      signal?.removeEventListener('abort', cancel);
+      cancel();
+    }
   }
 
   #callOnce<Request, Response>(

@@ -1,11 +1,11 @@
 // Retries with failover and exponential backoff. A write keeps its request_id across attempts, so
 // the cluster deduplicates it.
-import { ClientError } from './client-error.ts';
+import { ClientError, isAuthRejection } from './client-error.ts';
 import type { ClientRuntime } from './runtime.ts';
 import { mergeErrors } from './merge-errors.ts';
 
 /** A node reports a missing quorum within 2 s, so one that takes longer than this is stuck. */
-const ATTEMPT_TIMEOUT_MS = 3000;
+export const ATTEMPT_TIMEOUT_MS = 3000;
 /** A call fails after this time, instead of its timeout, if no endpoint has been reachable. */
 const UNREACHABLE_MS = 2000;
 /**
@@ -15,12 +15,6 @@ const UNREACHABLE_MS = 2000;
 const MIN_ROUND_MS = 100;
 const FIRST_DELAY_MS = 25;
 const MAX_DELAY_MS = 1000;
-
-/**
- * Authentication and authorization errors, which do not show whether an earlier attempt was
- * applied.
- */
-const AUTH_ERRORS: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
 
 /** Exponential backoff with full jitter: uniform in [0, cap). */
 export function backoffMs(round: number, random: () => number): number {
@@ -75,8 +69,8 @@ export interface RetryOptions {
 
 /**
  * Calls `attempt` on each endpoint in turn until it succeeds. Rejects with a ClientError: at once
- * for a final error, otherwise at the timeout. Its `fate` is `unknown` if any attempt may have been
- * applied.
+ * for a final error, after one round if a node rejects the credentials, and otherwise at the
+ * timeout. Its `fate` is `unknown` if any attempt may have been applied.
  */
 export async function withFailover<T>(
   options: RetryOptions,
@@ -88,7 +82,10 @@ export async function withFailover<T>(
   const failures = new Map<string, ClientError>();
   let reachedAt: number | undefined;
   let maybeApplied = false;
+  let rejection: ClientError | undefined;
   const rounds = new Rounds(route);
+  const isOver = (): boolean =>
+    signal?.aborted === true || runtime.now() >= startedAt + options.timeoutMs;
   for (;;) {
     const endpoint = rounds.next;
     const remainingMs = options.timeoutMs - (runtime.now() - startedAt);
@@ -103,9 +100,10 @@ export async function withFailover<T>(
       // If an earlier attempt may have been applied on another node, a missing method on this node
       // does not decide the outcome, so keep retrying.
       const isInconclusive = error.unknownCall && maybeApplied;
-      if (error.fate === 'final' && !isInconclusive) {
+      if (isAuthRejection(error)) rejection = error;
+      else if (error.fate === 'final' && !isInconclusive) {
         // An authorization failure leaves the outcome of an earlier attempt unknown.
-        throw maybeApplied && AUTH_ERRORS.has(error.status)
+        throw maybeApplied && error.status === 'PERMISSION_DENIED'
           ? combinedError(failures, error, true)
           : error;
       }
@@ -118,6 +116,8 @@ export async function withFailover<T>(
         error.status === 'DEADLINE_EXCEEDED' && before && (wasShortened || !before.unreachable);
       if (!keepsEarlier) failures.set(endpoint, error);
       maybeApplied ||= error.fate === 'unknown';
+      if (rejection !== undefined && (roundOver || isOver()))
+        throw maybeApplied ? asUnknown(rejection) : rejection;
       if (!error.unreachable) reachedAt = runtime.now();
       // During a TLS rollout some nodes may still accept plaintext. Fail once all require TLS.
       const allNeedTls = route().every((one) => failures.get(one)?.needsTls === true);
@@ -141,6 +141,9 @@ export async function withFailover<T>(
     }
   }
 }
+
+const asUnknown = (cause: ClientError): ClientError =>
+  new ClientError(cause.message, { fate: 'unknown', status: cause.status, cause });
 
 function combinedError(
   byEndpoint: ReadonlyMap<string, ClientError>,

@@ -4,7 +4,7 @@ import type { Consistency } from '../../shared/schema/gen/rollcall/v1/Consistenc
 import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { InstancesInUse } from './acknowledger.ts';
-import { ClientError } from './client-error.ts';
+import { ClientError, isAuthRejection } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
 import { backoffMs, Rounds } from './retry.ts';
 import { WatchStream } from './watch-stream.ts';
@@ -63,6 +63,7 @@ export async function* watch(
   const startedAt = runtime.now();
   const position = { resumeToken: options.resumeToken, endpoint: '' };
   let hasReceivedMessage = false;
+  let rejection: ClientError | undefined;
   await nodes.ready;
   const rounds = new Rounds(() => nodes.route);
   while (!signal.aborted) {
@@ -73,25 +74,29 @@ export async function* watch(
     try {
       for await (const message of follow(client, position, streamOptions)) {
         hasReceivedMessage = true;
+        rejection = undefined;
         rounds.reset();
         yield message;
       }
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       if (signal.aborted) return;
-      if (error.fate === 'final') {
+      if (isAuthRejection(error)) rejection = error;
+      else if (error.fate === 'final') throw error;
+      // This error is retryable only if the access token was rotated, which is not an outage.
+      else if (error.status === 'UNAUTHENTICATED') continue;
+      const isRoundOver = rounds.fail(position.endpoint);
+      nodes.onFailure(position.endpoint, error);
+      if (rejection !== undefined) {
+        if (!isRoundOver) continue;
         const { onAuthFailure } = options;
-        const mayRetry =
-          hasReceivedMessage && error.status === 'UNAUTHENTICATED' && client.canRotateCredentials;
-        if (!mayRetry || onAuthFailure === undefined) throw error;
-        onAuthFailure(error.message);
+        if (!hasReceivedMessage || !client.canRotateCredentials || !onAuthFailure) throw rejection;
+        onAuthFailure(rejection.message);
+        rejection = undefined;
+        rounds.reset();
         await runtime.sleep(AUTH_BACKOFF_MS, signal);
         continue;
       }
-      // This error is retryable only if the access token was rotated, which is not an outage.
-      if (error.status === 'UNAUTHENTICATED') continue;
-      const isRoundOver = rounds.fail(position.endpoint);
-      nodes.onFailure(position.endpoint, error);
       const isTimedOut = runtime.now() - startedAt >= client.timeoutMs;
       const isHopeless = error.unreachable && rounds.completed >= 2;
       if (!retryForever && !hasReceivedMessage && (isTimedOut || isHopeless)) throw error;

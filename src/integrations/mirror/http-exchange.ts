@@ -12,6 +12,8 @@ export interface Exchange {
 }
 
 const MAX_RESPONSE_BYTES = 256 << 20;
+/** A watch has a deadline of minutes, and the kernel would dial ever more rarely meanwhile. */
+const CONNECT_TIMEOUT_MS = 10_000;
 
 /** Resolves with the result of `read`. Any failure closes the connection. */
 export function exchange<T>(
@@ -27,7 +29,12 @@ export function exchange<T>(
     };
     const cancel = (): void => fail(new Error('cancelled'));
     const timer = setTimeout(() => fail(new Error(`no response in ${timeoutMs} ms`)), timeoutMs);
+    const connectTimer = setTimeout(() => {
+      if (outgoing.socket?.connecting === true)
+        fail(new Error(`no connection in ${CONNECT_TIMEOUT_MS} ms`));
+    }, CONNECT_TIMEOUT_MS);
     const release = (): void => {
+      clearTimeout(connectTimer);
       clearTimeout(timer);
       signal.removeEventListener('abort', cancel);
     };

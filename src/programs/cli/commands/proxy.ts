@@ -6,10 +6,8 @@ import {
   CacheFile,
   createRegistryApi,
   validNamespace,
-  parseEndpointOrder,
   type PolicyName,
   policyNames,
-  randomSpread,
   type RegistryClient,
   Rollcall,
   validService,
@@ -17,7 +15,6 @@ import {
 import { addressProblem, parseAddress } from '../../../shared/config/address.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import type { Address } from '../../../shared/lib/address.ts';
-import { messageOf } from '../../../shared/lib/errors.ts';
 import { unquote } from '../../../shared/lib/unquote.ts';
 import { type Affinity, parseAffinity } from '../../proxy/affinity.ts';
 import { type Reuse, REUSE_MODES } from '../../proxy/http-pool.ts';
@@ -31,6 +28,7 @@ import {
   collect,
   durationArg,
   integerArg,
+  spreadOf,
   withClient,
 } from '../options/client-options.ts';
 import type { CliContext } from '../context.ts';
@@ -190,7 +188,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const cacheFile = cacheFileOf(flags, context, log);
   const setReloadTarget = reloadOnHangup(context, log);
   await withClient(
-    { ...flags, spread: spreadOf(flags, context) },
+    { ...flags, spread: spreadOf(flags.endpointOrder, context) },
     context,
     'idempotent',
     async (registry) => {
@@ -267,17 +265,6 @@ function forwardingOptions(flags: ProxyFlags): Omit<ProxyOptions, 'client' | 'ru
     inactivityMs,
     maxConnections,
   };
-}
-
-function spreadOf({ endpointOrder }: ProxyFlags, context: CliContext): number | undefined {
-  const inVariable = unquote(context.environment['ROLLCALL_ENDPOINT_ORDER'] ?? '');
-  const field = endpointOrder === undefined ? 'ROLLCALL_ENDPOINT_ORDER' : '--endpoint-order';
-  try {
-    const order = parseEndpointOrder(field, endpointOrder ?? (inVariable || 'random'));
-    return order === 'random' ? randomSpread(context.runtime) : undefined;
-  } catch (error) {
-    throw new ConfigError(messageOf(error));
-  }
 }
 
 function endMessage(forced: number): string {

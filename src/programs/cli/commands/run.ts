@@ -3,10 +3,12 @@ import { constants } from 'node:os';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { advertisedHost, type RegistryClient, type InstanceSpec } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
+import { messageOf } from '../../../shared/lib/errors.ts';
 import {
   addClientOptions,
   type ClientFlags,
   durationArg,
+  spreadOf,
   withClient,
 } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
@@ -141,7 +143,14 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
     const options = { drainMs, minDrainMs, stopSignal, killAfterMs };
     return new Supervisor(service, options, context, log).run(args);
   };
-  const exitCode = await withClient(flags, context, 'write', work, log);
+  let spread: number | undefined;
+  try {
+    spread = spreadOf(undefined, context);
+  } catch (error) {
+    // The variable may be meant for the program.
+    log(messageOf(error));
+  }
+  const exitCode = await withClient({ ...flags, spread }, context, 'write', work, log);
   // No message: the program reports its own errors.
   if (exitCode !== 0) throw new CommandFailed('', exitCode);
 }

@@ -5,6 +5,8 @@ import {
   ClientError,
   watchGrantExpiry,
   isLiteralToken,
+  parseEndpointOrder,
+  randomSpread,
   RegistryClient,
   TokenSource,
 } from '../../../client/index.ts';
@@ -201,6 +203,18 @@ export function endpointsOf(flags: ClientFlags, context: CliContext): readonly s
     throw new ConfigError(`${sourceName}: ${endpoints.length} addresses, limit ${MAX_ENDPOINTS}`);
   }
   return [...new Set(endpoints)];
+}
+
+/** `flag` is the value of --endpoint-order. Throws ConfigError for an invalid order. */
+export function spreadOf(flag: string | undefined, context: CliContext): number | undefined {
+  const inVariable = unquote(context.environment['ROLLCALL_ENDPOINT_ORDER'] ?? '');
+  const field = flag === undefined ? 'ROLLCALL_ENDPOINT_ORDER' : '--endpoint-order';
+  try {
+    const order = parseEndpointOrder(field, flag ?? (inVariable || 'random'));
+    return order === 'random' ? randomSpread(context.runtime) : undefined;
+  } catch (error) {
+    throw new ConfigError(messageOf(error));
+  }
 }
 
 /**

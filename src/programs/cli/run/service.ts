@@ -49,8 +49,13 @@ export interface DeregisterOptions {
 const PORT_WAIT_MS = 30_000;
 const POLL_MS = 100;
 const RETRY_MS = 1000;
-/** Deregistration timeout, sufficient for a healthy registry. */
-const DEREGISTER_TIMEOUT_MS = 2000;
+/** Leaves time for a second node, and for an election if the first was the leader. */
+const DEREGISTER_TIMEOUT_MS = 5000;
+/**
+ * Sufficient for a healthy registry. Limits a repeated deregistration, and the time that one adds
+ * to a drain, so that a shutdown fits into the 10 s that container engines allow.
+ */
+const SHORT_TIMEOUT_MS = 2000;
 
 export class ServiceLifecycle {
   readonly #options: ServiceOptions;
@@ -59,6 +64,7 @@ export class ServiceLifecycle {
   #running: Promise<void> = Promise.resolve();
   #mayBeRegistered = false;
   #drainMs = 0;
+  #deregisterMs = DEREGISTER_TIMEOUT_MS;
 
   constructor(options: ServiceOptions) {
     this.#options = options;
@@ -95,8 +101,11 @@ export class ServiceLifecycle {
     if (!this.#mayBeRegistered) return;
     const done = new AbortController();
     const signal = cancel === undefined ? done.signal : AbortSignal.any([cancel, done.signal]);
+    const timeoutMs = this.#deregisterMs;
+    this.#deregisterMs = SHORT_TIMEOUT_MS;
     // Bound the wait, because the registry may become unavailable during the drain.
-    void context.runtime.sleep(DEREGISTER_TIMEOUT_MS + drainMs, signal).then(() => done.abort());
+    const limitMs = Math.max(timeoutMs, SHORT_TIMEOUT_MS + drainMs);
+    void context.runtime.sleep(limitMs, signal).then(() => done.abort());
     this.#drainMs = drainMs;
     let minDrain: Promise<void> | undefined;
     const onDeregistered = (): void => {
@@ -104,7 +113,7 @@ export class ServiceLifecycle {
     };
     try {
       const wait = drainMs > 0 ? { drainMs } : {};
-      const common = { reason, signal, timeoutMs: DEREGISTER_TIMEOUT_MS, onDeregistered };
+      const common = { reason, signal, timeoutMs, onDeregistered };
       await this.#registrar.deregister({ ...common, ...wait });
       this.#mayBeRegistered = false;
     } catch (error) {

@@ -15,6 +15,7 @@ import { startFixture } from '../../api/grpc/server-fixture.ts';
 import { FakeContext } from '../../../support/cli-context.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ScriptedRegistry } from '../../../support/scripted-registry.ts';
+import { startSocketRelay } from '../../../support/socket-relay.ts';
 
 const env = disposeAfterAll(await startFixture());
 
@@ -26,7 +27,8 @@ class Run {
   readonly host = this.context.host;
   readonly exitCode: Promise<number>;
 
-  constructor(id: string, more = '', endpoint = env.address, line?: string) {
+  constructor(id: string, more = '', endpoint = env.address, line?: string, order = '') {
+    this.context.environment['ROLLCALL_ENDPOINT_ORDER'] = order;
     const cmd = `run --service s --port 8080 --id ${id} ${more} -- node server.js --file=~/x`;
     this.context.environment['ROLLCALL_ENDPOINTS'] = endpoint;
     this.exitCode = runProgram((line ?? cmd).split(' ').filter(Boolean), this.context, '');
@@ -89,6 +91,29 @@ describe('rollcall run', () => {
     run.host.end(0);
     expect(await run.exitCode).toBe(0);
     expect(run.context.out, 'stdout belongs to the program').toEqual([]);
+  });
+
+  test('G25: deregisters and drains through another node when its own is frozen', async () => {
+    await using own = await startSocketRelay(env.address);
+    const run = new Run('moved', '', `${own.address},${env.address}`, undefined, 'listed');
+    await run.logged('registered moved');
+    own.partition();
+    run.host.signal('SIGTERM');
+    await run.logged('deregistered moved; all watchers have stopped using it');
+    run.host.end(0);
+    await run.exitCode;
+  });
+
+  test('spreads over the nodes', async () => {
+    await using first = await startSocketRelay(env.address);
+    const context = new FakeContext();
+    Object.assign(context, { runtime: { ...systemRuntime, random: () => 1.5 / 2 ** 31 } });
+    const line = `run --service s --host 127.0.0.1 --port 1 --id spread --endpoints ${first.address},${env.address} -- x`;
+    const exitCode = runProgram(line.split(' '), context, '');
+    await pollUntil(() => registered('spread') !== undefined, { what: 'the registration' });
+    context.host.end(0);
+    await exitCode;
+    expect(first.accepted()).toBe(0);
   });
 
   test('warns that requests may be aborted when the drain times out', async () => {
