@@ -153,6 +153,20 @@ groups:
         annotations:
           summary: "{{ $labels.namespace }}/{{ $labels.service }} has no healthy instance"
           description: "`rollcall explain --service {{ $labels.service }} --namespace {{ $labels.namespace }}` shows why. If the service was retired, delete any definition of it and silence this alert: it ends after one day."
+      - alert: RollcallLastResort
+        expr: max by (namespace, service) (rollcall_last_resort_instances) > 0
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.service }} uses failed instances as a last resort"
+          description: "Its callers lose them when the time limit ends. `rollcall explain --service {{ $labels.service }} --namespace {{ $labels.namespace }}` shows the cause and the remaining time."
+      - alert: RollcallSplitSuspended
+        expr: max(rollcall_suspended_splits) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A restored split would exclude every healthy instance, and is suspended"
+          description: "`rollcall status` names the service. Remove the split, or confirm it."
       - alert: RollcallServicesOmitted
         expr: max(rollcall_services_omitted) > 0
         for: 15m

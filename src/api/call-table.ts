@@ -23,6 +23,12 @@ import { getInstance } from './handlers/instance.ts';
 import { addMember, promoteMember, removeMember, transferLeadership } from './handlers/members.ts';
 import { type StatusContext, statusFor } from './handlers/node-status.ts';
 import {
+  endLastResort,
+  getProtection,
+  previewRemoval,
+  setProtection,
+} from './handlers/protection.ts';
+import {
   deregister,
   register,
   registerBatch,
@@ -104,6 +110,16 @@ export const unaryCalls: readonly UnaryCall[] = [
   row(definitions, 'ListDefinitions', listDefinitions, {
     'GET /definitions': 'Lists service definitions.',
   }),
+  row(definitions, 'GetProtection', getProtection, {
+    'GET /protection': "Returns the cluster's default for protection, and the last resorts.",
+  }),
+  row(definitions, 'SetProtection', setProtection, {
+    'PUT /protection': "Changes the cluster's default for protection.",
+  }),
+  row(definitions, 'EndLastResort', endLastResort, {
+    'DELETE /last-resorts/:name': 'Ends the last resort of a service.',
+  }),
+  row(definitions, 'PreviewRemoval', previewRemoval),
   row(cluster, 'Status', async (context, _input, caller) => statusFor(context, caller), {
     'GET /cluster': 'Returns the status of this node and the members that it knows.',
   }),

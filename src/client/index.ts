@@ -11,6 +11,7 @@ export { requireLevel } from './core/check-support.ts';
 export { ClientError } from './core/client-error.ts';
 export {
   type DefinitionUpdate,
+  hasProtection,
   hasRules,
   updateDefinition,
   type UpdateResult,

@@ -13,6 +13,7 @@ import { journalMutants } from './mutants/journal-mutants.ts';
 import { leaseMutants } from './mutants/lease-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
+import { protectionMutants } from './mutants/protection-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
 import { snapshotMutants } from './mutants/snapshot-mutants.ts';
 import { stateMutants } from './mutants/state-mutants.ts';
@@ -34,6 +35,7 @@ export const mutants: readonly Mutant[] = [
   ...watchMutants,
   ...drainMutants,
   ...definitionMutants,
+  ...protectionMutants,
   ...dnsMutants,
   ...tlsMutants,
   ...accessMutants,

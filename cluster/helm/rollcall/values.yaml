@@ -28,7 +28,8 @@ dnsZone: rollcall.internal
 consul:
   enabled: false
 # Further server settings, with the keys of the configuration file, as in `log_level: debug`.
-# In production, set `dns_when_outdated: fail` and `consul_when_outdated: fail`.
+# In production, set `protect_services: true`, `dns_when_outdated: fail` and
+# `consul_when_outdated: fail`.
 config: {}
 
 tls:

@@ -12,7 +12,7 @@ import { defaultRead, type InputOf } from '../validation/request-types.ts';
 import { checkText, parseNamespace } from '../../shared/model/values/text.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { readOptions } from './lists.ts';
-import { submit, toError } from './registrations.ts';
+import { forceOf, submit, toError } from './registrations.ts';
 
 const MAX_PAGE_SIZE = 100;
 
@@ -24,7 +24,7 @@ type Ended = MessageOf<'EndAgentMaintenanceResponse'>;
  */
 export async function setAgentMaintenance(
   context: CallContext,
-  input: Pick<SetAgentMaintenance, 'namespace' | 'agent' | 'reason'>,
+  input: Pick<SetAgentMaintenance, 'namespace' | 'agent' | 'reason'> & { readonly force?: boolean },
   caller: Caller,
 ): Promise<Ended> {
   const { limits } = context;
@@ -33,7 +33,7 @@ export async function setAgentMaintenance(
   checkAgent('agent', agent, limits);
   checkText('reason', reason ?? '', limits.reasonBytes);
   const command = { kind: 'setAgentMaintenance', namespace, agent, reason } as const;
-  let batch = await writeBatch(context, command, caller);
+  let batch = await writeBatch(context, { ...command, ...forceOf(context, input) }, caller);
   try {
     while (batch.count === AGENT_BATCH) {
       batch = await writeBatch(context, await continuation(context, command, caller), caller);

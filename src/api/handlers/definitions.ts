@@ -3,6 +3,7 @@ import {
   CALL_POLICY_LEVEL,
   DEFINITIONS_LEVEL,
   FOLLOW_UP_LEVEL,
+  PROTECTION_LEVEL,
 } from '../../shared/model/command-levels.ts';
 import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
 import { mapInSteps } from '../../shared/lib/time-slicing.ts';
@@ -11,6 +12,7 @@ import { digestOf } from '../../core/ports/watch-token.ts';
 import {
   type ApplyResult,
   canSee,
+  type Definition,
   type DefinitionStatus,
   type DeleteDefinition,
   maxDefinitions,
@@ -34,7 +36,7 @@ import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validat
 import { defaultRead, type InputOf } from '../validation/request-types.ts';
 import { checkLabel, checkText, parseNamespace } from '../../shared/model/values/text.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
-import { toError } from './registrations.ts';
+import { forceOf, toError } from './registrations.ts';
 import { readOptions } from './lists.ts';
 
 type Response = MessageOf<'DefinitionResponse'>;
@@ -51,7 +53,7 @@ const POLL_MS = 10;
 
 export async function putDefinition(
   context: CallContext,
-  { definition: input, requestId, dryRun, ifAbsent }: InputOf<'PutDefinitionRequest'>,
+  { definition: input, requestId, dryRun, ifAbsent, force }: InputOf<'PutDefinitionRequest'>,
   caller: Caller,
 ): Promise<Response> {
   const { node, limits, clock } = context;
@@ -68,9 +70,7 @@ export async function putDefinition(
     ? (await authorizeRead(context, readOptions(parseCurrentRead(defaultRead), caller), caller))
         .principal
     : await resolvePrincipal(context, caller);
-  const [level, feature] = definition.callPolicy
-    ? [CALL_POLICY_LEVEL, 'call policies']
-    : [DEFINITIONS_LEVEL, 'service definitions'];
+  const [level, feature] = newestFeature(definition);
   if (dryRun && node.registry.level < level) {
     const reasons = node.status().commandLevelAwaits.join('; ') || 'retry shortly';
     throw new RegistryError('unimplemented', `not every node supports ${feature}: ${reasons}`);
@@ -89,6 +89,7 @@ export async function putDefinition(
     ifAbsent,
     scan,
     memberLimit: memberLimit(context),
+    ...forceOf(context, { force }),
   } as const;
   const author = {
     actor: principal.name,
@@ -106,6 +107,13 @@ export async function putDefinition(
   );
 }
 
+function newestFeature({ protection, callPolicy }: Definition): readonly [number, string] {
+  if (protection) return [PROTECTION_LEVEL, 'protected services'];
+  return callPolicy
+    ? [CALL_POLICY_LEVEL, 'call policies']
+    : [DEFINITIONS_LEVEL, 'service definitions'];
+}
+
 export async function deleteDefinition(
   context: CallContext,
   input: InputOf<'DeleteDefinitionRequest'>,
@@ -118,13 +126,22 @@ export async function deleteDefinition(
     ...target,
     ...(input.version > 0 && { ifVersion: input.version }),
     ...(input.version > 0 && input.withCallPolicy && { withCallPolicy: true as const }),
+    ...(input.version > 0 && input.withProtection && { withProtection: true as const }),
+    ...forceOf(context, input),
   } as const;
   const { revision, version, status } = await write(context, command, input.requestId, caller);
   const empty = { selector: undefined, ports: [], split: [], failover: [], minHealthy: 0 };
   const definition =
     version === 0
       ? undefined
-      : { ...target, ...empty, version, status: undefined, callPolicy: undefined };
+      : {
+          ...target,
+          ...empty,
+          version,
+          status: undefined,
+          callPolicy: undefined,
+          ...protectionFields(undefined),
+        };
   return { revision, definition, healthy: status.healthy, total: status.total };
 }
 
@@ -295,6 +312,7 @@ const definitionMessage = (
 ): MessageOf<'Definition'> => ({
   ...definition,
   callPolicy: definition.callPolicy,
+  ...protectionFields(definition.protection),
   selector: definition.selector && selectorMessage(definition.selector),
   split: definition.split.map(({ selector, percent }) => ({
     selector: selectorMessage(selector),
@@ -303,6 +321,14 @@ const definitionMessage = (
   version,
   status,
 });
+
+function protectionFields(
+  protection: Definition['protection'],
+): Pick<MessageOf<'Definition'>, 'protect' | 'lastResortMs'> {
+  if (protection === undefined) return { protect: 'unspecified', lastResortMs: 0 };
+  const { isOn, lastResortMs } = protection;
+  return { protect: isOn === undefined ? 'default' : isOn ? 'on' : 'off', lastResortMs };
+}
 
 /** Omits the namespace, so that the definition can be reused in another namespace. */
 const selectorMessage = (selector: Selector): MessageOf<'Selector'> => ({

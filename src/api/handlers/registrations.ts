@@ -1,5 +1,6 @@
 // Handlers for instance writes. Each validates the request, submits a command to the node and maps
 // the result to a response.
+import { PROTECTION_LEVEL } from '../../shared/model/command-levels.ts';
 import { revision } from '../../shared/lib/ids.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import {
@@ -96,7 +97,10 @@ export function deregister(
   input: DeregisterInput,
   caller: Caller,
 ): Promise<MessageOf<'DeregisterResponse'>> {
-  const command = parseDeregister(input, context.limits);
+  const command = {
+    ...parseDeregister(input, context.limits),
+    ...(input.keepLast && canProtect(context) && { isGuarded: true as const }),
+  };
   const drainMs = parseDrain(input.drain, context.limits);
   return withDrain(context, { command, drainMs }, caller, () =>
     write(context, command, input.requestId, caller, 'deregistered'),
@@ -108,7 +112,7 @@ export function setStatus(
   input: SetStatusInput,
   caller: Caller,
 ): Promise<MessageOf<'SetStatusResponse'>> {
-  const command = parseSetStatus(input, context.limits);
+  const command = { ...parseSetStatus(input, context.limits), ...forceOf(context, input) };
   const drainMs = parseDrain(input.drain, context.limits);
   if (drainMs !== undefined) checkDrainable(command);
   return withDrain(context, { command, drainMs }, caller, () =>
@@ -148,6 +152,14 @@ function noSuchCheck({ node }: CallContext, command: ReportCheck, principal: Pri
       );
 }
 
+/** Below that level nothing is protected, so a command needs no field for protection. */
+const canProtect = ({ node }: CallContext): boolean => node.registry.level >= PROTECTION_LEVEL;
+
+export const forceOf = (
+  context: CallContext,
+  { force = false }: { readonly force?: boolean },
+): { readonly force?: true } => (force && canProtect(context) ? { force } : {});
+
 /** Submits the command. Resolves if the result has the expected `kind`, and otherwise rejects. */
 async function write<Kind extends ApplyResult['kind']>(
   context: CallContext,
@@ -182,5 +194,5 @@ const hasKind = <Kind extends ApplyResult['kind']>(
  */
 export function toError(result: ApplyResult, principal: Principal): Error {
   const isDenial = result.kind === 'unknownCaller' || result.kind === 'denied';
-  return isDenial ? accessDenied(result, principal) : rejectionError(result);
+  return isDenial ? accessDenied(result, principal) : rejectionError(result, viewOf(principal));
 }

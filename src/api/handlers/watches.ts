@@ -7,6 +7,7 @@ import type { CallContext, Caller } from '../auth/caller.ts';
 import { type Principal, authorizeRead, ownerOf, viewOf } from '../auth/principal.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { notCurrent } from './health.ts';
+import { requireKnownServices } from './protection.ts';
 import { redactingFormat } from './redacting-format.ts';
 import { defaultSelector, type WatchInput } from '../validation/request-types.ts';
 import { parseCurrentRead, parseSelector, staleRead } from '../validation/request.ts';
@@ -53,6 +54,7 @@ export async function openWatch(
   if (options.signal.aborted) return undefined;
   if (requireCurrent && !node.isCurrent) throw notCurrent();
   const view = viewOf(principal);
+  requireKnownServices(context, view, selector);
   const scoped = { ...selector, view };
   const formatFor = ({ grant }: Principal): WatchFormat =>
     redactingFormat(watcher.format, secretScope(grant, selector));

@@ -1,18 +1,29 @@
-// HTTP parameters of PutDefinition.
+// HTTP parameters of PutDefinition and SetProtection.
 import { InputError } from '../../shared/model/values/input-error.ts';
+import { readMilliseconds } from '../../shared/model/values/duration.ts';
 import { readBoolean } from '../../shared/model/values/fields.ts';
 import { isRawMap, type RawValue } from '../../shared/input/raw-value.ts';
-import { readDefinition, unwrapResponse } from '../../shared/input/service-definition.ts';
+import {
+  readDefinition,
+  readProtect,
+  unwrapResponse,
+} from '../../shared/input/service-definition.ts';
 import type { Definition } from '../../shared/schema/gen/rollcall/v1/Definition.ts';
 import { bind, type Bindings } from './binding.ts';
 import { mergeNamespace } from './decode.ts';
-import { NAMESPACE } from './parameters.ts';
+import { FORCE, NAMESPACE } from './parameters.ts';
 import { customSchema, objectSchema } from './schema.ts';
 
 const PUT = {
   ...NAMESPACE,
   dry_run: [readBoolean, 'Returns the result that the request would have, and changes nothing.'],
   if_absent: [readBoolean, 'Only creates a definition.'],
+  ...FORCE,
+} as const;
+
+const SET_PROTECTION = {
+  protect: [readProtect, 'Whether services are protected unless their definition says otherwise.'],
+  last_resort_ms: [readMilliseconds, 'How long a last resort lasts.'],
 } as const;
 
 /** Also accepts the response of a GET, for read-modify-write. */
@@ -28,6 +39,12 @@ function readBody(raw: RawValue | undefined): Definition {
 }
 
 export const definitionBindings: Bindings = {
+  SetProtection: (invoke) =>
+    bind({
+      query: objectSchema({}),
+      body: objectSchema(SET_PROTECTION),
+      handle: (call) => invoke(call, call.body),
+    }),
   PutDefinition: (invoke) =>
     bind({
       query: objectSchema(PUT),

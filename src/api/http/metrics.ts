@@ -133,6 +133,21 @@ const GAUGES: readonly Row[] = [
     ['namespace', 'service'],
   ],
   [
+    'last_resort_instances',
+    'Failed instances that a protected service still uses; only services that have any',
+    ({ metrics }) =>
+      metrics.lastResorts.map(({ namespace, name, instances }) => [
+        { namespace, service: name },
+        instances,
+      ]),
+    ['namespace', 'service'],
+  ],
+  [
+    'suspended_splits',
+    'Restored splits that are suspended, because they would exclude every healthy instance',
+    ({ metrics }) => metrics.suspendedSplits,
+  ],
+  [
     'checked_instances',
     'Instances whose health checks run on this node',
     ({ status }) => status.checkedInstances,

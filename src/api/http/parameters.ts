@@ -79,6 +79,10 @@ export const sinceMs = (
   { clock }: HandlerContext,
 ): number => (since === undefined ? 0 : unixTimeOf(since, clock.unixNow()));
 
+export const FORCE = {
+  force: [readBoolean, 'Also if that leaves a protected service without traffic.'],
+} as const;
+
 export const GENERATION = {
   generation: [
     readRevision,

@@ -20,6 +20,7 @@ import { withNamespace, STATUS_NAMES } from './decode.ts';
 import { readBatchItem, batchBody, instanceBody } from './instance-body.ts';
 import {
   DRAIN,
+  FORCE,
   GENERATION,
   NAMESPACE,
   HISTORY_PAGE,
@@ -82,7 +83,12 @@ const SET_STATUS = {
   ],
   ...GENERATION,
   ...REASON,
+  ...FORCE,
   drain_ms: [readDrain, DRAIN.drain_ms[1]],
+} as const;
+
+const KEEP_LAST = {
+  keep_last: [readBoolean, 'Fails rather than leave a protected service without traffic.'],
 } as const;
 
 const REPORT_CHECK = {
@@ -129,7 +135,7 @@ export const registryBindings: Bindings = {
     }),
   Deregister: (invoke, context) =>
     bind({
-      query: objectSchema({ ...NAMESPACE, ...GENERATION, ...REASON, ...DRAIN }),
+      query: objectSchema({ ...NAMESPACE, ...GENERATION, ...REASON, ...DRAIN, ...KEEP_LAST }),
       extraTimeoutMs: ({ drain_ms }) => drainMs(context, drain_ms),
       handle: (call) => invoke(call, { drain: drainOf(call.query.drain_ms), ...call.query }),
     }),

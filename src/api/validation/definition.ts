@@ -4,9 +4,11 @@ import {
   type Definition,
   encodeDefinition,
   type PortMap,
+  type Protection,
   type Selector,
   type Subset,
 } from '../../core/registry/index.ts';
+import { LAST_RESORT_LIMITS } from '../../shared/model/protection.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { parseSelector } from './request.ts';
 import type { InputOf, SelectorInput } from './request-types.ts';
@@ -53,6 +55,7 @@ export function parseDefinition(input: DefinitionInput, limits: ApiLimits): Defi
     failover: parseFailover(input.failover, scope),
     minHealthy: minHealthy || 1,
     ...(input.callPolicy && { callPolicy: parseCallPolicy(input.callPolicy) }),
+    ...(input.protect + input.lastResortMs !== 0 && { protection: parseOwnProtection(input) }),
   };
   checkCount('definition', encodeDefinition(definition).length, 'bytes', MAX_BYTES);
   return definition;
@@ -153,4 +156,30 @@ function parseCallPolicy(policy: CallPolicy): CallPolicy {
     throw invalidArgument(`${path}.ejection_failures`, 'is missing: an ejection time requires it');
   }
   return policy;
+}
+
+type ProtectionInput = InputOf<'SetProtectionRequest'>;
+
+/** By the numbers of rollcall.v1.Definition.Protect. */
+const IS_ON = [undefined, true, false, undefined];
+
+function parseOwnProtection(input: ProtectionInput): Protection {
+  if (input.protect === 0)
+    throw invalidArgument('definition.protect', 'is missing: last_resort_ms requires it');
+  return parseProtection('definition.', input);
+}
+
+/** `prefix` precedes the field names in errors. */
+export function parseProtection(
+  prefix: string,
+  { protect, lastResortMs }: ProtectionInput,
+): Protection {
+  if (!(protect in IS_ON)) throw invalidArgument(`${prefix}protect`, `${protect} is not a Protect`);
+  const { minMs, maxMs } = LAST_RESORT_LIMITS;
+  if (lastResortMs !== 0 && (lastResortMs < minMs || lastResortMs > maxMs))
+    throw invalidArgument(
+      `${prefix}last_resort_ms`,
+      `is ${lastResortMs}: use ${minMs} to ${maxMs}`,
+    );
+  return { isOn: IS_ON[protect], lastResortMs };
 }

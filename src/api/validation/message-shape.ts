@@ -64,6 +64,7 @@ export interface MessageShape {
 const LIMITS: Readonly<Record<string, keyof ApiLimits | number>> = {
   'RegisterBatchRequest.instances': 'batchInstances',
   'HeartbeatRequest.beats': 'beats',
+  'PreviewRemovalRequest.instances': 'beats',
   'Instance.metadata': 'metadataPairs',
   'Instance.tags': 'tags',
   'Instance.ports': 'namedPorts',

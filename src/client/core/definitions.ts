@@ -25,6 +25,8 @@ export interface UpdateResult {
 
 export interface UpdateOptions {
   readonly dryRun: boolean;
+  /** The update may leave a protected service without traffic. Default: false. */
+  readonly force?: boolean;
   readonly newRequestId: () => string;
 }
 
@@ -53,7 +55,7 @@ export async function updateDefinition(
 async function attemptUpdate(
   client: RegistryClient,
   { namespace, name, modify }: DefinitionUpdate,
-  { dryRun, newRequestId }: UpdateOptions,
+  { dryRun, force = false, newRequestId }: UpdateOptions,
 ): Promise<UpdateResult> {
   const found = await findDefinition(client, namespace, name).catch(rethrowAsNotApplied);
   const before = found?.definition ?? undefined;
@@ -62,7 +64,10 @@ async function attemptUpdate(
   const hadPolicy = hasSettings(before?.call_policy);
   // Only an empty policy removes the stored one, and only a cluster that has one is sure to accept it.
   if (!hasSettings(definition.call_policy)) definition.call_policy = hadPolicy ? {} : null;
-  else if (!hadPolicy) await requirePolicySupport(client, definition);
+  else if (!hadPolicy) await requireSupport(client, definition, 'call policies');
+  const hadProtection = hasProtection(before ?? {});
+  if (!hasProtection(definition)) definition.protect = hadProtection ? 'DEFAULT' : 'UNSPECIFIED';
+  else if (!hadProtection) await requireSupport(client, definition, 'protected services');
   if (!hasRules(definition)) {
     if (found === undefined) return { outcome: 'absent', before, response: NO_DEFINITION };
     const request = {
@@ -70,12 +75,17 @@ async function attemptUpdate(
       name,
       version,
       with_call_policy: hadPolicy,
+      with_protection: hadProtection,
+      force,
       request_id: newRequestId(),
     };
+    // A delete has no dry run, but a put without rules has the same effect.
+    if (dryRun)
+      await client.definitions.put({ definition, force, dry_run: true }).catch(rethrowAsNotApplied);
     const response = dryRun ? found : await client.definitions.delete(request);
     return { outcome: 'removed', before, response };
   }
-  const request = { definition, if_absent: before === undefined };
+  const request = { definition, force, if_absent: before === undefined };
   const response = await (dryRun
     ? client.definitions.put({ ...request, dry_run: true }).catch(rethrowAsNotApplied)
     : client.definitions.put({ ...request, request_id: newRequestId() }));
@@ -83,19 +93,27 @@ async function attemptUpdate(
   return { outcome: before === undefined ? 'created' : change, before, response };
 }
 
-/** An older node would ignore the policy and report success. */
-async function requirePolicySupport(client: RegistryClient, definition: Definition): Promise<void> {
+/** An older node would ignore the setting and report success. */
+async function requireSupport(
+  client: RegistryClient,
+  definition: Definition,
+  feature: 'call policies' | 'protected services',
+): Promise<void> {
   const preview = await client.definitions
-    .put({ definition, dry_run: true })
+    .put({ definition, dry_run: true, force: true })
     .catch(rethrowAsNotApplied);
-  if (preview.definition?.call_policy) return;
-  throw new ClientError('the cluster does not support call policies: upgrade its nodes', {
+  const stored = preview.definition ?? {};
+  if (feature === 'call policies' ? preview.definition?.call_policy : hasProtection(stored)) return;
+  throw new ClientError(`the cluster does not support ${feature}: upgrade its nodes`, {
     fate: 'final',
     status: 'UNIMPLEMENTED',
   });
 }
 
 const NO_DEFINITION = { revision: '0', definition: null, healthy: 0, total: 0 };
+
+export const hasProtection = ({ protect, last_resort_ms }: Definition): boolean =>
+  protect === 'ON' || protect === 'OFF' || Boolean(last_resort_ms);
 
 /** False for a definition that has no effect. */
 export const hasRules = ({
@@ -104,10 +122,12 @@ export const hasRules = ({
   split = [],
   failover = [],
   call_policy,
+  ...rest
 }: Definition): boolean =>
   (selector ?? null) !== null ||
   ports.length + split.length + failover.length > 0 ||
-  hasSettings(call_policy);
+  hasSettings(call_policy) ||
+  hasProtection(rest);
 
 async function findDefinition(
   client: RegistryClient,

@@ -172,6 +172,10 @@ export class RegistryClient {
     delete: this.#withFailover(() => definitionMethods().DeleteDefinition),
     get: this.#withFailover(() => definitionMethods().GetDefinition),
     list: this.#withFailover(() => definitionMethods().ListDefinitions),
+    getProtection: this.#withFailover(() => definitionMethods().GetProtection),
+    setProtection: this.#withFailover(() => definitionMethods().SetProtection),
+    endLastResort: this.#withFailover(() => definitionMethods().EndLastResort),
+    previewRemoval: this.#withFailover(() => definitionMethods().PreviewRemoval),
   };
 
   /** The Registry stub of an endpoint, for streaming calls. */

@@ -24,6 +24,8 @@ export interface CachedRecord {
   readonly instance: Instance;
   /** A short reason why the instance receives no traffic; undefined if it does. */
   readonly exclusion: string | undefined;
+  /** The registry has kept it in use although it has failed, so it gets no probation afterwards. */
+  readonly isLastResort?: boolean;
 }
 
 /** An instance that the registry considers failed, but that may still work. */
@@ -219,12 +221,13 @@ export class WatchedService {
       isUnchanged && reason === NO_REASON
         ? before.exclusion
         : exclusionText(record, { missedHeartbeats });
-    this.#records.set(id, { instance, exclusion });
-    const hasFailed = categoryOf(record) === 'failing';
+    const isLastResort = record.condition === 'last_resort';
+    this.#records.set(id, { instance, exclusion, ...(isLastResort && { isLastResort }) });
+    const hasFailed = !isLastResort && categoryOf(record) === 'failing';
     if (!isUnchanged && hasFailed && !missedHeartbeats && record.checks.length > 0)
       void this.#loadCheckOutput(instance, record);
     if (!hasFailed) this.#probations.delete(id);
-    else if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
+    else if (wasHealthy(before)) this.#startProbation(before.instance);
   }
 
   /** Fetches the check output, which the watch does not carry. */
@@ -251,7 +254,7 @@ export class WatchedService {
     this.#records.delete(id);
     const hasFailed = FAILURE_REASONS.has(reason);
     if (!hasFailed) this.#probations.delete(id);
-    else if (before?.instance.status === 'healthy')
+    else if (wasHealthy(before) || (before?.isLastResort && reason === FORGOTTEN))
       this.#startProbation(before.instance, reason === FORGOTTEN);
   }
 
@@ -287,6 +290,11 @@ export class WatchedService {
     for (const listener of this.#listeners) listener();
   }
 }
+
+const wasHealthy = (
+  record: CachedRecord | undefined,
+): record is CachedRecord & { readonly isLastResort?: false } =>
+  record?.instance.status === 'healthy' && record.isLastResort !== true;
 
 /**
  * Compares more than the revision, because revisions may repeat in a cluster that was restored from

@@ -63,6 +63,8 @@ function copyRemovalCause(change: PastChange, { serviceName }: InstanceRecord): 
   switch (change.reason) {
     case 'no_longer_matches':
       return `${serviceName} no longer selects its original or needs it for failover`;
+    case 'last_resort_ended':
+      return `the last resort of ${serviceName} ended`;
     case 'deregistered':
       return 'its original was deregistered';
     case 'ttl_expired':

@@ -9,13 +9,16 @@ import {
   type SelectorFields,
   selectorText,
 } from '../../shared/model/rule-text.ts';
-import { timeAgo } from '../../shared/lib/time-text.ts';
+import { protectionText } from '../../shared/model/protection.ts';
+import { durationText, timeAgo } from '../../shared/lib/time-text.ts';
 import {
   decodeInstance,
+  type Definition,
   type DefinitionChange,
   type DefinitionTable,
   type InstanceRecord,
   type PortMap,
+  type Registry,
   type Selector,
 } from '../registry/index.ts';
 
@@ -63,12 +66,39 @@ export function definitionText(
   return printable(sentences.filter((sentence) => typeof sentence === 'string').join(' '));
 }
 
+/** Sentences about the service's last resort and suspended split; '' if it has neither. */
+export function protectionNote({ protection }: Registry, namespace: string, name: string): string {
+  const isService = (one: { readonly namespace: string; readonly name: string }): boolean =>
+    one.namespace === namespace && one.name === name;
+  const found = protection.lastResorts().find(isService);
+  const state = found?.isRecovering ? 'An instance has recovered' : 'No instance is healthy';
+  return [
+    found &&
+      `${state}, and the service is protected: its failed instances stay in use for ${durationText(found.remainingMs)} more. To end that now, use rollcall protect --end-last-resort.`,
+    protection.suspended().some(isService) &&
+      'A restore has brought its split back. It is suspended, because it would exclude every healthy instance.',
+  ]
+    .filter((sentence) => typeof sentence === 'string')
+    .join(' ');
+}
+
 const MAX_CHANGE_LENGTH = 300;
 
 /** Describes a change to a definition by listing all of its rules after the change. */
 export function definitionChangeText({ definition, version, isDeleted }: DefinitionChange): string {
   if (isDeleted) return `definition ${version} removed`;
-  const { selector, ports, split, failover, minHealthy, callPolicy } = definition;
+  return truncated(`definition ${version}: ${rulesText(definition)}`);
+}
+
+function truncated(text: string): string {
+  return text.length > MAX_CHANGE_LENGTH
+    ? `${text.slice(0, MAX_CHANGE_LENGTH).toWellFormed()}…`
+    : text;
+}
+
+/** All rules of a definition, in one line. */
+export function rulesText(definition: Definition): string {
+  const { selector, ports, split, failover, minHealthy, callPolicy, protection } = definition;
   const rules = [
     selector && `selects ${selectedText(selector)}`,
     split.length > 0 &&
@@ -76,11 +106,9 @@ export function definitionChangeText({ definition, version, isDeleted }: Definit
     failover.length > 0 && `failover to ${failover.join(', ')} (min_healthy ${minHealthy})`,
     ports.length > 0 && `ports ${ports.map(portFields).map(portText).join(', ')}`,
     callPolicy && `call policy ${policyText(callPolicy)}`,
+    protection && `protection ${protectionText(protection)}`,
   ].filter((rule) => typeof rule === 'string');
-  const text = printable(`definition ${version}: ${rules.join('; ') || 'no rules'}`);
-  return text.length > MAX_CHANGE_LENGTH
-    ? `${text.slice(0, MAX_CHANGE_LENGTH).toWellFormed()}…`
-    : text;
+  return printable(rules.join('; ') || 'no rules');
 }
 
 /** Sentences about what a definition does to the instance; '' if nothing. */

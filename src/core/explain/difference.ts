@@ -8,6 +8,7 @@ import {
   type HealthCheck,
   type InstanceRecord,
   hasMissedTtl,
+  isLastResort,
   type RecordedResult,
 } from '../registry/index.ts';
 import { checkLabel, checkLabels, outputText, quotedLabel } from './check-labels.ts';
@@ -30,7 +31,9 @@ export function describeDiff(
       : fieldChanges(asRegistered(old), asRegistered(current))),
     ...checkChanges(before, after),
   ];
-  if (after.status !== before.status) all.push(`now ${after.status}`);
+  const isInUse = isLastResort(after);
+  if (after.status !== before.status || isInUse !== isLastResort(before))
+    all.push(isInUse ? 'now a last resort' : `now ${after.status}`);
   if (old.registeredWeight !== 0 || current.registeredWeight !== 0) {
     // A record has a registered weight only while a split overrides it.
     const membership = current.registeredWeight === 0 ? 'no longer in' : 'in';

@@ -9,6 +9,7 @@ import {
   canSee,
   decodeEndpoint,
   type InstanceRecord,
+  isLastResort,
   selectAll,
   type JournalQuery,
   type PastChange,
@@ -18,7 +19,7 @@ import {
   type View,
 } from '../registry/index.ts';
 import { describeInstance, type ExplainContext, shortReason } from './instance-sentence.ts';
-import { definitionText, membershipText } from './definition-text.ts';
+import { definitionText, membershipText, protectionNote } from './definition-text.ts';
 import { removalText } from './change-text.ts';
 import {
   failoverMirrorNote,
@@ -155,7 +156,7 @@ export async function explainService(
   const portless = sample.filter(
     ({ status, encoded }) => status === 'healthy' && portOf(decodeEndpoint(encoded)) === undefined,
   );
-  const records = [...unhealthy, ...portless];
+  const records = [...new Set([...unhealthy, ...portless, ...sample.filter(isLastResort)])];
   const counts = countEach(records.map((one) => shortReason(one, originalOf(registry, one))));
   const remarks = more ? ['more not counted'] : [];
   const summary = trafficSummary({
@@ -174,7 +175,8 @@ export async function explainService(
     : '';
   const mirrors = serviceMirrorNotes(sample, sources);
   const standby = isVisible ? await standbyNotes(sources, namespace, serviceName) : [];
-  const notes = [definition, ...standby, ...mirrors, ...xdsServiceNotes(sample, total)]
+  const protection = isVisible ? protectionNote(registry, namespace, serviceName) : '';
+  const notes = [protection, definition, ...standby, ...mirrors, ...xdsServiceNotes(sample, total)]
     .filter((note) => note !== '')
     .join(' ');
   const query = { namespace, serviceName, instanceId: '' };

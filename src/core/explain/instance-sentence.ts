@@ -35,7 +35,10 @@ export function shortReason(record: InstanceRecord, original = record): string |
     label: checkLabel(check),
     failure: failureOf(resultOf(record, check.name)),
   }));
-  return noTrafficReason(conditionOf(record, original), checks);
+  const condition = conditionOf(record, original);
+  return condition === 'last_resort'
+    ? 'in use as a last resort'
+    : noTrafficReason(condition, checks);
 }
 
 const failureOf = (result: RecordedResult | undefined): string | undefined =>
@@ -65,19 +68,22 @@ export function describeInstance(
 ): string {
   const { instanceId, serviceName, status } = record;
   const condition = conditionOf(record, original);
-  const effect = CONDITIONS[condition].exclusion === undefined ? 'gets traffic' : 'gets no traffic';
+  const isLastResort = condition === 'last_resort';
+  const traffic = isLastResort ? 'gets traffic only as a last resort' : 'gets traffic';
+  const effect = CONDITIONS[condition].exclusion === undefined ? traffic : 'gets no traffic';
   if (condition === 'zero_share') {
     return `${instanceId} gets no traffic: the split of ${serviceName} gives its subset 0%. To change that, use rollcall split.`;
   }
   // The client may lack permission to read the original, so only its condition is revealed.
   if (record !== original) {
-    return `${instanceId} ${effect}: its original is ${CONDITIONS[condition].exclusion ?? status}.`;
+    const state = CONDITIONS[condition].exclusion ?? (isLastResort ? 'unhealthy' : status);
+    return `${instanceId} ${effect}: its original is ${state}.`;
   }
   const [first, ...others] = causesOf(record, context);
   if (first === undefined)
     return `${instanceId} ${effect}: ${healthyText(record, context)}${originText(record)}`;
   const more = others.map(({ why, remedy }) => ` Also, ${why}. ${remedy}`);
-  return `${instanceId} gets no traffic: ${first.why}. ${first.remedy}${more.join('')}${originText(record)}`;
+  return `${instanceId} ${isLastResort ? effect : 'gets no traffic'}: ${first.why}. ${first.remedy}${more.join('')}${originText(record)}`;
 }
 
 /**
@@ -105,10 +111,16 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
   if (hasMissedTtl(record)) {
     const hasSent = heartbeatMs !== undefined && heartbeatMs > record.registeredAtMs;
     const last = hasSent ? `, last heartbeat ${timeAgo(heartbeatMs, nowMs)}` : '';
-    const why = `it sent no heartbeat within its TTL of ${durationText(ttlMs)}${last}`;
-    const brakeNote =
-      'Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.';
-    causes.push({ why, remedy: `A heartbeat restores traffic. ${brakeNote}` });
+    const failure = record.health?.failure;
+    const why =
+      failure?.kind === 'restored'
+        ? 'it was restored from a backup, and has sent no heartbeat since'
+        : `it sent no heartbeat within its TTL of ${durationText(ttlMs)}${last}`;
+    const note =
+      failure === undefined
+        ? 'Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.'
+        : 'It stays registered for one more TTL, and while a protected service needs it.';
+    causes.push({ why, remedy: `A heartbeat restores traffic. ${note}` });
   }
   if (lifecycle === 'starting') {
     const why = `it is starting${attributionText(changes, 'lifecycle', nowMs)}`;

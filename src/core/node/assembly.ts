@@ -14,7 +14,12 @@ import { LastHour } from './history/last-hour.ts';
 import { HeartbeatRouter } from './leases/heartbeat-router.ts';
 import { Leases } from './leases/lease-table.ts';
 import { AddressAllocator } from './requests/allocations.ts';
-import { definitionWork, FollowUps, storedNodeWork } from './requests/follow-ups.ts';
+import {
+  definitionWork,
+  FollowUps,
+  protectionWork,
+  storedNodeWork,
+} from './requests/follow-ups.ts';
 import { Applier, appliedPointOf } from './state/applier.ts';
 import { IdleSleep } from './loop/idle-sleep.ts';
 import { LeadershipTracker } from './loop/leadership-tracker.ts';
@@ -183,6 +188,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     allocations: new AddressAllocator(base),
     followUps: new FollowUps(base, definitionWork(base)),
     nodeFollowUps: new FollowUps(base, storedNodeWork(base)),
+    protectionStart: new FollowUps(base, protectionWork(base)),
     reachability: new Reachability(base),
     readmission: new Readmission(base),
     autopilot: autopilot?.(base),
@@ -272,6 +278,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.allocations,
     node.followUps,
     node.nodeFollowUps,
+    node.protectionStart,
     node.streams,
     node.freshness,
     node.health,

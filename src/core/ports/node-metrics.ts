@@ -132,6 +132,14 @@ export interface NodeMetrics {
     /** Whether failover is active, for each definition that has one. */
     readonly failovers: readonly FailoverState[];
   };
+  /** The protected services that use failed instances. */
+  readonly lastResorts: readonly {
+    readonly namespace: string;
+    readonly name: string;
+    readonly instances: number;
+  }[];
+  /** The number of restored splits that are suspended. */
+  readonly suspendedSplits: number;
   /** The number of instance leases; 0 unless this node is the leader. */
   readonly leases: number;
   readonly watches: {

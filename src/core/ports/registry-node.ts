@@ -95,6 +95,10 @@ export interface NodeOptions {
    * false.
    */
   readonly holdCommandLevel?: boolean;
+  /** As leader, protect all services unless the cluster already has a default. Default: false. */
+  readonly protectServices?: boolean;
+  /** Withhold empty services for a while if the cluster is new. Default: false. */
+  readonly replacesLostCluster?: boolean;
   /**
    * As leader, slow down removals when many instances miss their heartbeats at once. Default true.
    */

@@ -3,8 +3,10 @@
 import { defined } from '../../shared/lib/assert.ts';
 import { isCopyId, parseCopyId } from '../../shared/model/copy-id.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
+import { type AddressIndex, indexAddress, unindexAddress } from './address-index.ts';
 import { tagsOf } from './codec/body-scan.ts';
 import { agentOf } from './codec/origin-codec.ts';
+import { readCondition } from './codec/routing-fields.ts';
 import { maintenanceKey } from './holder.ts';
 import type { RecordHash } from './record-tracker.ts';
 import { cursorFrom, insert, remove, type SortedList, sortedList } from './sorted-list.ts';
@@ -28,6 +30,8 @@ export interface ServiceEntry {
   /** How many of them are copies. */
   copies: number;
   copyCost: number;
+  /** How many of the healthy ones are a last resort. */
+  lastResorts: number;
   /** Revision of the last change that touched the service. */
   revision: Revision;
   /**
@@ -66,6 +70,9 @@ export interface Catalog {
    * port), so that a restart with a new id inherits maintenance mode.
    */
   readonly inMaintenance: Map<string, Set<InstanceEntry>>;
+  readonly byAddress: AddressIndex<InstanceEntry>;
+  /** The number of instances with a `Failure`. */
+  failures: number;
   /** The number of registered instances, excluding copies made by service definitions. */
   instanceCount: number;
   /** The `recordCost` of all copies. */
@@ -80,6 +87,8 @@ export function emptyCatalog(): Catalog {
     namespaces: new Map(),
     sortedNamespaces: sortedList<NamespaceEntry>(nameOf),
     inMaintenance: new Map(),
+    byAddress: new Map(),
+    failures: 0,
     instanceCount: 0,
     copyCost: 0,
   };
@@ -105,6 +114,12 @@ export function countByStatus(service: ServiceEntry, status: Status): number {
   return service.byStatus.get(status)?.size ?? 0;
 }
 
+/** Whether the record, which may be a copy, is listed as healthy although its instance has failed. */
+export const isLastResort = (record: InstanceRecord): boolean =>
+  record.status === 'healthy' &&
+  (record.health?.failure !== undefined ||
+    (isCopyId(record.instanceId) && readCondition(record) === 'last_resort'));
+
 /** Adds an entry, creating its namespace and service if needed. Returns the service. */
 export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntry {
   const { namespace: name, instanceId } = entry.record;
@@ -127,7 +142,7 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
   moveToAgent(namespace, entry, '', agentOf(entry.record));
   const service = addToService(namespace, entry);
   if (isCopyId(instanceId)) indexCopy(catalog, namespace, entry, 1);
-  else catalog.instanceCount += 1;
+  else indexOriginal(catalog, entry, 1);
   return service;
 }
 
@@ -140,7 +155,7 @@ export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
   );
   namespace.instances.delete(record.instanceId);
   if (isCopyId(record.instanceId)) indexCopy(catalog, namespace, entry, -1);
-  else catalog.instanceCount -= 1;
+  else indexOriginal(catalog, entry, -1);
   unindexMaintenance(catalog, entry);
   moveToAgent(namespace, entry, agentOf(record), '');
   removeFromService(namespace, entry);
@@ -166,8 +181,13 @@ export function replaceInstance(
   unindexMaintenance(catalog, entry);
   indexMaintenance(catalog, entry, record);
   if (entry.member !== undefined) entry.member = undefined;
-  if (isCopyId(record.instanceId))
+  if (isCopyId(record.instanceId)) {
     addCopyCost(catalog, namespace, record, recordCost(record) - recordCost(entry.record));
+  } else if (record.generation !== entry.record.generation) {
+    unindexAddress(catalog.byAddress, entry, entry.record);
+    indexAddress(catalog.byAddress, entry, record);
+  }
+  catalog.failures += failuresOf(record) - failuresOf(entry.record);
   moveToAgent(namespace, entry, agentOf(entry.record), agentOf(record));
   const service = namespace.services.get(record.serviceName);
   if (record.serviceName !== entry.record.serviceName || service === undefined) {
@@ -175,7 +195,7 @@ export function replaceInstance(
     entry.record = record;
     return addToService(namespace, entry);
   }
-  countTags(service, entry.record, -1);
+  countRecord(service, entry.record, -1);
   if (record.status === entry.record.status) {
     entry.record = record;
   } else {
@@ -183,8 +203,16 @@ export function replaceInstance(
     entry.record = record;
     addToList(service, entry);
   }
-  countTags(service, record, 1);
+  countRecord(service, record, 1);
   return service;
+}
+
+const failuresOf = ({ health }: InstanceRecord): number => (health?.failure ? 1 : 0);
+
+function indexOriginal(catalog: Catalog, entry: InstanceEntry, difference: 1 | -1): void {
+  catalog.instanceCount += difference;
+  catalog.failures += difference * failuresOf(entry.record);
+  (difference > 0 ? indexAddress : unindexAddress)(catalog.byAddress, entry, entry.record);
 }
 
 /** What a record counts towards the limits of service definitions: 1 per KiB. */
@@ -269,6 +297,7 @@ function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceE
       total: 0,
       copies: 0,
       copyCost: 0,
+      lastResorts: 0,
       revision: revision(0),
       lastRemoval: undefined,
       tags: undefined,
@@ -278,7 +307,7 @@ function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceE
   }
   service.total += 1;
   addToList(service, entry);
-  countTags(service, entry.record, 1);
+  countRecord(service, entry.record, 1);
   return service;
 }
 
@@ -289,7 +318,7 @@ function removeFromService(namespace: NamespaceEntry, entry: InstanceEntry): voi
   );
   service.total -= 1;
   removeFromList(service, entry);
-  countTags(service, entry.record, -1);
+  countRecord(service, entry.record, -1);
   if (service.total === 0) {
     namespace.services.delete(service.name);
     remove(namespace.sortedServices, service.name);
@@ -313,7 +342,8 @@ function removeFromList(service: ServiceEntry, entry: InstanceEntry): void {
   remove(list, entry.record.instanceId);
 }
 
-function countTags(service: ServiceEntry, record: InstanceRecord, difference: 1 | -1): void {
+function countRecord(service: ServiceEntry, record: InstanceRecord, difference: 1 | -1): void {
+  if (isLastResort(record)) service.lastResorts += difference;
   const { tags } = service;
   if (tags === undefined || record.instanceId > tags.lastId) return;
   addTags(tags.counts, record, difference);

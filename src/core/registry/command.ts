@@ -91,6 +91,8 @@ export interface Deregister {
   /** 0 matches any generation. */
   readonly generation: Revision;
   readonly reason: string;
+  /** Not if that leaves a protected service without traffic. Since level 20. */
+  readonly isGuarded?: true;
 }
 export interface SetStatus {
   readonly kind: 'setStatus';
@@ -102,6 +104,8 @@ export interface SetStatus {
   /** Undefined means unchanged. */
   readonly maintenance: boolean | undefined;
   readonly reason: string;
+  /** Also if that leaves a protected service without traffic. Since level 20. */
+  readonly force?: true;
 }
 /** Sets the status of a reported check. Changes nothing if the status is the same. Since level 12. */
 export interface ReportCheck {
@@ -134,6 +138,8 @@ export interface SetAgentMaintenance {
   readonly reason: string | undefined;
   /** Only updates instances, to match the current flag. Has no `reason`. Since level 14. */
   readonly keepsFlag?: true;
+  /** Also if that leaves a protected service without traffic. Since level 20. */
+  readonly force?: true;
 }
 /** Identifies one registration. A reference to a generation that is not current is ignored. */
 export interface RegistrationRef {
@@ -237,6 +243,8 @@ export interface PutDefinition {
    * revision at which the search began. Not part of the fingerprint.
    */
   readonly scan: Scan;
+  /** Also if that leaves a protected service without traffic. Since level 20. */
+  readonly force?: true;
 }
 
 /** The leader continues work that earlier entries have deferred. Requires command level 16. */
@@ -262,6 +270,30 @@ export interface DeleteDefinition {
   readonly ifVersion?: number;
   /** Only with `ifVersion`, which otherwise leaves the call policy in place. */
   readonly withCallPolicy?: true;
+  /** The same for the protection. Since level 20. */
+  readonly withProtection?: true;
+  /** Also if that leaves a protected service without traffic. Since level 20. */
+  readonly force?: true;
+}
+/** Changes the cluster's default for protection. Since level 20, as are the next two. */
+export interface SetProtection {
+  readonly kind: 'setProtection';
+  /** Undefined means unchanged. */
+  readonly isOn: boolean | undefined;
+  /** 0 means unchanged. */
+  readonly lastResortMs: number;
+}
+/** Applies the leader's configuration, where no operator has set anything. */
+export interface StartProtection {
+  readonly kind: 'startProtection';
+  readonly turnsOn: boolean;
+  /** The cluster has its `own` data, or has replaced a lost one: `empty`, or from a `backup`. */
+  readonly origin: 'own' | 'empty' | 'backup';
+}
+export interface EndLastResort {
+  readonly kind: 'endLastResort';
+  readonly namespace: string;
+  readonly name: string;
 }
 export type CommandBody =
   | Register
@@ -280,7 +312,10 @@ export type CommandBody =
   | RevokeGrant
   | PutDefinition
   | DeleteDefinition
-  | ResolveDefinitions;
+  | ResolveDefinitions
+  | SetProtection
+  | StartProtection
+  | EndLastResort;
 /** The kind is a part of stored deduplication keys (record-codec.ts), so it cannot be renamed. */
 export type CommandKind = CommandBody['kind'];
 
@@ -312,6 +347,15 @@ export interface Replaced {
    * deduplication table.
    */
   readonly reported: readonly Holder[];
+}
+
+/** A service that a command would leave without traffic. */
+export interface EmptiedService {
+  readonly namespace: string;
+  readonly name: string;
+  /** The first of the instances that get its traffic, and the number of all of them. */
+  readonly instanceIds: readonly string[];
+  readonly count: number;
 }
 
 /**
@@ -346,6 +390,8 @@ export type ApplyResult =
       readonly revision: Revision;
       readonly current: Revision;
     }
+  /** The command was rejected, because the service is protected. Since level 20. */
+  | { readonly kind: 'wouldEmpty'; readonly revision: Revision; readonly service: EmptiedService }
   | { readonly kind: 'requestIdReused'; readonly revision: Revision }
   /** For `setAgentMaintenance`, too many agents are in maintenance mode. */
   | { readonly kind: 'tooManyInstances'; readonly revision: Revision; readonly limit: number }

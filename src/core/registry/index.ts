@@ -40,12 +40,14 @@ export {
   type Definition,
   type DefinitionStatus,
   type PortMap,
+  type Protection,
   type Subset,
   withEffectivePolicy,
 } from './definitions/definition.ts';
 export { maxDefinitions } from './definitions/defined-services.ts';
 export { MAX_MEMBERS_PER_DEFINITION } from './definitions/legacy/members.ts';
 export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
+export { isLastResort } from './catalog.ts';
 export { ownStatus, recordCondition } from './health/status.ts';
 export { findReportedCheck, hasMissedTtl } from './health/health.ts';
 export { heartbeatInterval, sharedInterval } from './heartbeat-interval.ts';

@@ -21,6 +21,7 @@ import {
   RANGE_KEY,
   type RecordKey,
 } from './codec/record-codec.ts';
+import { emptyProtection, loadProtectionRecord } from './protection/protection-state.ts';
 import { emptyTracker, hashLoadedRecord } from './record-tracker.ts';
 import { allocateRecord } from './record-memory.ts';
 import { currentHash, type RegistryState } from './registry-state.ts';
@@ -48,6 +49,7 @@ export function emptyState(): RegistryState {
     addresses: emptyAddresses(),
     grants: emptyGrants(),
     definitions: emptyDefinitions(),
+    protection: emptyProtection(),
     journal: emptyJournal(),
     tracker: emptyTracker(),
     revision: revision(0),
@@ -86,6 +88,7 @@ export function createRegistryLoader(): RegistryLoader {
     else if (key.type === 'f') loadDefinedService(state, rawKey, value);
     else if (key.type === 'h')
       loadLoggedChange(state.definitions.log, state.tracker, rawKey, value);
+    else if (key.type === 'p' || key.type === 'l') loadProtectionRecord(state, rawKey, value);
     else if (key.type === 'j') journal.add(rawKey, value);
     else if (rawKey === RANGE_KEY) addresses.addRange(value);
     else if (key.type === 'a') loadAccessRecord(state, rawKey, key.name, value);

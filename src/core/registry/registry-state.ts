@@ -26,6 +26,7 @@ import {
 } from './codec/record-codec.ts';
 import type { RoutingFields } from './codec/routing-fields.ts';
 import type { Definitions } from './definitions/defined-services.ts';
+import type { ProtectionState } from './protection/protection-state.ts';
 import {
   addRecord,
   type RecordHash,
@@ -55,6 +56,7 @@ export interface RegistryState {
   addresses: VirtualAddresses;
   grants: Grants;
   definitions: Definitions;
+  protection: ProtectionState;
   journal: Journal;
   tracker: RecordTracker;
   revision: Revision;

@@ -30,6 +30,7 @@ import { journalIndex } from './journal/journal-search.ts';
 import { markOpenBlockDirty } from './journal/journal.ts';
 import { namesIn, visibleNames } from './names.ts';
 import { type PinnedRevision, pinFromChanges } from './pinned-revision.ts';
+import { type ProtectionTable, protectionTable } from './protection/protection-table.ts';
 import { listInstances, listServices, onlyUnhealthy, type ServicePage } from './query.ts';
 import { takeDirtyRecords } from './record-tracker.ts';
 import { createRegistryLoader, emptyState, takeLoadedState } from './registry-loader.ts';
@@ -128,6 +129,7 @@ export interface Registry extends StateMachine {
   readonly agents: AgentTable;
   readonly grants: GrantTable;
   readonly definitions: DefinitionTable;
+  readonly protection: ProtectionTable;
   readonly journal: JournalIndex;
   /**
    * Rehashes the next `count` records and returns how many were corrupt. Differences are folded
@@ -154,7 +156,11 @@ export const registryDefaults: RegistryLimits = {
  * resultIfUnchanged and deduplicatedResult; apply uses the command's. Throws InvariantError if the
  * stored state's records do not match the hash in its metadata.
  */
-export function createRegistry(limits: RegistryLimits, contents?: StoredRegistry): Registry {
+export function createRegistry(
+  limits: RegistryLimits,
+  contents?: StoredRegistry,
+  replacesLostCluster = false,
+): Registry {
   const state = contents === undefined ? emptyState() : takeLoadedState(loadContents(contents));
   const scrub = scrubber(state);
   const at = (pinned: PinnedRevision): SteppedQueries => steppedQueries(state, pinned);
@@ -206,6 +212,7 @@ export function createRegistry(limits: RegistryLimits, contents?: StoredRegistry
     agents: agentTable(state),
     grants: grantTable(state),
     definitions: definitionTable(state),
+    protection: protectionTable(state, replacesLostCluster),
     scrub: (count) => scrub.scrub(count),
     get scrubPasses() {
       return scrub.passes;

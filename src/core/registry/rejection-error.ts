@@ -1,7 +1,9 @@
 // The errors for rejected instance writes, which nodes and the test registry both return.
 import { formatAddress } from '../../shared/lib/address.ts';
 import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
-import type { ApplyResult } from './command.ts';
+import { emptiedText } from '../../shared/model/protection.ts';
+import { canSee, type View } from './access/view.ts';
+import type { ApplyResult, EmptiedService } from './command.ts';
 
 /** A long retry delay, because capacity is freed only as fast as TTLs expire. */
 const TOO_MANY_INSTANCES_RETRY_MS = 10_000;
@@ -15,8 +17,19 @@ export const noSuchInstance = (): RegistryError =>
 export const noSuchInstanceAt = (revision: number | string): RegistryError =>
   new RegistryError('notFound', `no such instance at revision ${revision}`);
 
-/** Throws for a result that is no such rejection. */
-export function rejectionError(result: ApplyResult): RegistryError {
+function wouldEmptyError(service: EmptiedService, view: View | undefined): RegistryError {
+  const subject = canSee(view, service.namespace, service.name)
+    ? emptiedText(service)
+    : 'a service that you may not read';
+  return new RegistryError(
+    'failedPrecondition',
+    `protected: no instance would be left for ${subject}: add instances first, or use force`,
+    { condition: 'protected_service' },
+  );
+}
+
+/** Throws for a result that is no such rejection. `view` is the client's visible scope. */
+export function rejectionError(result: ApplyResult, view?: View): RegistryError {
   if (result.kind === 'notFound') return noSuchInstance();
   if (result.kind === 'generationNotCurrent') {
     const [rest, condition] =
@@ -34,6 +47,7 @@ export function rejectionError(result: ApplyResult): RegistryError {
       { field: 'instance_id' },
     );
   }
+  if (result.kind === 'wouldEmpty') return wouldEmptyError(result.service, view);
   if (result.kind === 'requestIdReused')
     return invalidArgument('request_id', 'was used for another request');
   if (result.kind === 'tooManyInstances') {

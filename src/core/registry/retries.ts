@@ -107,6 +107,7 @@ function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
     case 'tooManyInstances':
     case 'notGranted':
     case 'definitionRejected':
+    case 'wouldEmpty':
     case 'unknownCaller':
     case 'denied':
       return false;

@@ -9,6 +9,7 @@ import {
   storeAgentMaintenance,
   storeService,
 } from './codec/record-codec.ts';
+import { protectionRecords } from './protection/protection-state.ts';
 import { type RecordHash, verifyRecord } from './record-tracker.ts';
 import { slabCompactor, storedBytes } from './record-memory.ts';
 import type { RegistryState } from './registry-state.ts';
@@ -53,6 +54,7 @@ function* memoryRecords(state: RegistryState): Generator<MemoryRecord> {
   }
   yield* addressRecords(state.addresses);
   yield* grantRecords(state.grants);
+  yield* protectionRecords(state.protection);
   for (const logged of state.definitions.log) {
     yield { key: logged.key, hash: logged, stored: storeChange(logged.change) };
   }

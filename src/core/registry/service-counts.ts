@@ -105,8 +105,9 @@ function pageAfter(
       namespace,
       serviceName: name,
       starting: countByStatus(entry, 'starting'),
-      healthy: countByStatus(entry, 'healthy'),
-      unhealthy: countByStatus(entry, 'unhealthy'),
+      // A last resort is listed as healthy only so that callers use it.
+      healthy: countByStatus(entry, 'healthy') - entry.lastResorts,
+      unhealthy: countByStatus(entry, 'unhealthy') + entry.lastResorts,
       draining: countByStatus(entry, 'draining'),
     });
     if (page.length === STEP) break;

@@ -56,6 +56,21 @@ export interface Health {
    * Registry time from which failing checks count towards removal; undefined if none is failing.
    */
   readonly failingSinceMs: number | undefined;
+  /** Set while a member of a protected service fails. Since command level 20. */
+  readonly failure?: Failure | undefined;
+}
+
+/** The moment at which an instance left rotation involuntarily (protection/failures.ts). */
+export interface Failure {
+  /**
+   * `restored`: it has sent no heartbeat since a restore. `superseded`: another service has
+   * registered its address, so it is never a last resort.
+   */
+  readonly kind: 'failed' | 'restored' | 'superseded';
+  /** Registry time. */
+  readonly atMs: number;
+  /** How long the detection takes: its TTL, or one cycle of its check. */
+  readonly windowMs: number;
 }
 
 /** A registered instance in the catalogue. Immutable: a change creates a new record. */
@@ -103,8 +118,8 @@ export interface Change {
   readonly after: InstanceRecord | undefined;
   /**
    * The client's reason, or `deregistered`, `ttl_expired`, `checks_failed`, `checks_passed`,
-   * `silent` (missed its TTL) or `heard` (heartbeats resumed); '' for a registration or update
-   * without a reason.
+   * `silent` (missed its TTL), `heard` (heartbeats resumed), `last_resort`, `last_resort_ended` or
+   * `address_reused`; '' for a registration or update without a reason.
    */
   readonly reason: string;
   readonly actor: string;

@@ -104,10 +104,15 @@ export class ConsulResolver {
     return entry.exists ? toReply(hostRecords(type, entry.endpoints.healthy)) : NXDOMAIN;
   }
 
-  #serviceReply({ service, tag }: ServiceName, query: Query, nowMs: number): Reply | Pending {
+  #serviceReply(
+    { service, tag }: ServiceName,
+    query: Query,
+    nowMs: number,
+  ): Reply | 'failed' | Pending {
     const lookup = serviceLookup(service);
     const entry = this.#services.find(lookup.key, nowMs);
     if (entry === undefined) return { lookup };
+    if (entry.isUnknown === true) return 'failed';
     const { endpoints, updateId } = entry;
     const negative = negativeReply(endpoints, tag);
     if (negative !== undefined) return negative;

@@ -61,7 +61,7 @@ export class Resolver {
     services.onInvalidated = (name) => void this.#names.delete(name);
   }
 
-  find(query: Query, nowMs: number, scope: ClientScope): Reply | 'refused' | Pending {
+  find(query: Query, nowMs: number, scope: ClientScope): Reply | 'refused' | 'failed' | Pending {
     if (scope === 'denied') return 'refused';
     const { name, type } = query;
     // A client with a restricted scope bypasses the cache of parsed names. Otherwise the response
@@ -102,11 +102,12 @@ export class Resolver {
     { name, type }: Query,
     nowMs: number,
     view: View | undefined,
-  ): Reply | Pending {
+  ): Reply | 'failed' | Pending {
     const cached = this.#names.get(name) ?? newCachedName(qname);
     const entry = this.#services.find(cached.lookup.key, nowMs);
     if (entry === undefined) return { lookup: cached.lookup };
     if (view && entry.endpoints.size === 0 && hasHiddenChildren(qname, view)) return NODATA;
+    if (entry.isUnknown === true) return 'failed';
     const start = answerOffset(name);
     const reply = cached.byType.get(type) ?? toReply(type, answerOf(qname, entry, type, start));
     if (reply !== NXDOMAIN && CACHED_TYPES.has(type)) {

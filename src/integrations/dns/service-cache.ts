@@ -17,7 +17,7 @@ import type {
 import type { Zone } from './zone.ts';
 
 /** The cached state of one lookup. */
-export interface CacheEntry extends Pick<LookupResult, 'exists' | 'zoneOctets'> {
+export interface CacheEntry extends Pick<LookupResult, 'exists' | 'isUnknown' | 'zoneOctets'> {
   readonly endpoints: EndpointSet;
   readonly virtual?: VirtualAddress | undefined;
   /**

@@ -170,6 +170,10 @@ export class ServiceFeed {
       return;
     }
     const isService = lookup.kind === 'service' || lookup.kind === 'consulService';
+    if ('service' in lookup && registry.protection.isUnknown(lookup.namespace, lookup.service)) {
+      this.#updates.push({ kind: 'result', key: lookup.key, exists: false, isUnknown: true });
+      return;
+    }
     if (!isService || registry.countOf(lookup.namespace, lookup.service) === 0) {
       this.#updates.push({ kind: 'result', key: lookup.key, ...lookupResult(registry, lookup) });
       return;

@@ -38,6 +38,8 @@ export interface FeedListener {
 
 /** The limit on distinct targets on a node. */
 const MAX_FEEDS = 50_000;
+/** How often a service that is not known yet after a restore is checked again. */
+export const UNKNOWN_POLL_MS = 250;
 const LISTENERS_PER_STEP = 1024;
 const PAGE = { count: ITEMS_PER_STEP, bytes: Number.POSITIVE_INFINITY };
 
@@ -115,7 +117,8 @@ export class EndpointFeed {
     this.key = key;
     this.#context = context;
     this.#target = target;
-    if (context.node.registry.revisionOf(target.namespace, target.service) === undefined) {
+    const changedAt = context.node.registry.revisionOf(target.namespace, target.service);
+    if (changedAt === undefined && !this.#isUnknown) {
       this.current = ABSENT;
       context.absent.add(target, this);
     } else {
@@ -126,6 +129,11 @@ export class EndpointFeed {
   /** Whether `current` reflects the registry. */
   get isCurrent(): boolean {
     return this.#load === undefined && this.#changedIds === undefined;
+  }
+
+  get #isUnknown(): boolean {
+    const { namespace, service } = this.#target;
+    return this.#context.node.registry.protection.isUnknown(namespace, service);
   }
 
   /** For a client that has every change up to this revision from an earlier stream. */
@@ -184,6 +192,12 @@ export class EndpointFeed {
 
   #step(): boolean {
     if (this.#isClosed) return false;
+    // Without a response, a client keeps the endpoints that it has.
+    if (this.current === undefined && this.#isUnknown) {
+      this.#context.behind.delete(this);
+      this.#context.clock.after(UNKNOWN_POLL_MS, () => this.#isClosed || this.#schedule());
+      return false;
+    }
     if (this.#unnotified === undefined) {
       const subscription = this.#subscribe();
       const table = (this.#table ??= new EndpointTable(this.#target.portName, this.#target.client));

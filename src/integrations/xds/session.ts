@@ -10,7 +10,12 @@ import type { CallContext } from '../../api/auth/caller.ts';
 import type { ClusterFeeds, ClusterSubscription } from './cluster-feed.ts';
 import type { XdsCounters } from './counters.ts';
 import { encodeResponse, type Resource, sizeOf } from './encode.ts';
-import { type EndpointFeeds, type FeedTarget, tooManyTargets } from './endpoint-feed.ts';
+import {
+  type EndpointFeeds,
+  type FeedTarget,
+  tooManyTargets,
+  UNKNOWN_POLL_MS,
+} from './endpoint-feed.ts';
 import { EndpointSubscriptions } from './endpoint-subscriptions.ts';
 import type { DiscoveryRequest } from './request.ts';
 import {
@@ -109,6 +114,9 @@ export class XdsSession {
   #view: View | undefined;
   #allClusters: ClusterSubscription | undefined;
   #resumedAt: number | undefined;
+  /** Whether wildcard CDS has waited for the client's EDS names after a restore. */
+  #hasAwaitedNames = false;
+  #cancelPoll: (() => void) | undefined;
   #isPaused = false;
   #isClosed = false;
   #lastNonce = 0;
@@ -179,6 +187,7 @@ export class XdsSession {
 
   close(): void {
     this.#isClosed = true;
+    this.#cancelPoll?.();
     this.#resolver.close();
     this.#services.names.release(this.#namesClaim);
     this.#allClusters?.close();
@@ -275,6 +284,7 @@ export class XdsSession {
     state.isChanged = false;
     const names = new Set(state.names?.filter((name) => name !== WILDCARD));
     if (type === 'cds') this.#addWildcardClusters(names);
+    if (type === 'cds' && !this.#addUnknownClusters(names)) return undefined;
     const { sent, isResponseDue } = state;
     state.isResponseDue = false;
     const policies = new Map<string, CallPolicy>();
@@ -326,6 +336,31 @@ export class XdsSession {
       'resourceExhausted',
       `too many services for wildcard CDS, limit ${MAX_NAMES}: name the clusters, or use a token that reads fewer services`,
     );
+  }
+
+  /**
+   * After a restore, wildcard CDS keeps the clusters that the client uses and that are not known
+   * yet. Returns false while the client has not had time to name them.
+   */
+  #addUnknownClusters(names: Set<string>): boolean {
+    const { node, clock } = this.#services.context;
+    const { protection } = node.registry;
+    if (this.#allClusters === undefined || !protection.isRestoring) return true;
+    const used = this.#types.eds.names;
+    const { size } = names;
+    for (const name of used ?? []) {
+      const target = names.has(name) ? undefined : this.#resolver.targetOf(name, this.#view);
+      if (target && protection.isUnknown(target.namespace, target.service)) names.add(name);
+    }
+    const isReady = used !== undefined || this.#hasAwaitedNames;
+    if (isReady && names.size === size) return true;
+    this.#cancelPoll ??= clock.after(UNKNOWN_POLL_MS, () => {
+      this.#cancelPoll = undefined;
+      this.#hasAwaitedNames = true;
+      this.#types.cds.isChanged = true;
+      this.#wake();
+    });
+    return isReady;
   }
 
   #send(type: ResourceType, resources: Resource): void {

@@ -28,6 +28,7 @@ import type { CliContext } from './context.ts';
 import { listAllInstances } from './list-instances.ts';
 import { type ClientFlags, newRequestId, withClient } from './options/client-options.ts';
 import { type DrainFlags, pendingText } from './options/drain-option.ts';
+import { checkRemoval } from './options/force-option.ts';
 import { inNamespace, parseFile } from './options/instance-input.ts';
 import { warnOfIgnoredNamespace } from './options/namespace-warning.ts';
 import { referenceOf } from './options/qualified-id.ts';
@@ -38,6 +39,7 @@ import { jsonLine } from './output/json-output.ts';
 export interface DeregisterFlags extends ClientFlags, DrainFlags {
   readonly generation?: string;
   readonly reason?: string;
+  readonly force?: true;
 }
 
 export async function deregisterMany(
@@ -49,6 +51,7 @@ export async function deregisterMany(
   // The outcomes report the errors of the writes, so any other error is that of a read.
   const results = await withClient(flags, context, 'idempotent', async (client) => {
     const { targets, others } = await resolve(client, references);
+    if (isBulk(targets)) await checkRemoval(client, targets, flags.force === true, context);
     const outcomes = [...(await deregisterAll(client, targets, flags, context)), ...others];
     if (flags.json !== true && !outcomes.some(({ outcome }) => outcome === 'unknown')) {
       for (const hint of await absenceHints(client, outcomes)) context.warn(hint);
@@ -60,6 +63,9 @@ export async function deregisterMany(
   const failure = batchFailure(results);
   if (failure !== undefined) throw failure;
 }
+
+/** A single id may be that of a stop script, and an instance may always deregister itself. */
+const isBulk = (targets: readonly Target[]): boolean => targets.length > 1;
 
 /** Each hint costs a call, and the first few show a wrong namespace. */
 const MAX_HINTS = 5;
@@ -142,7 +148,7 @@ async function resolve(
 async function deregisterAll(
   client: RegistryClient,
   targets: readonly Target[],
-  { reason = '', drainMs }: DeregisterFlags,
+  { reason = '', drainMs, force }: DeregisterFlags,
   context: CliContext,
 ): Promise<readonly Outcome[]> {
   const requestIds = new Map(targets.map((one) => [keyOf(one), newRequestId(context)]));
@@ -150,6 +156,7 @@ async function deregisterAll(
     namespace: target.namespace,
     instance_id: target.instance_id,
     reason,
+    keep_last: isBulk(targets) && force !== true,
     request_id: requestIds.get(keyOf(target)) ?? '',
   });
   const outcomes = await changeAll(targets, async (target) =>

@@ -231,7 +231,14 @@ async function startNode(
 /** The node options that come straight from the configuration. */
 function settingsOf(config: NodeConfig) {
   const { heartbeatMs, electionMs, limits, holdCommandLevel, expiryBrake } = config;
-  const policies = { holdCommandLevel, expiryBrake, virtualRange: config.virtualRange };
+  const { virtualRange, protectServices, replacesLostCluster } = config;
+  const policies = {
+    holdCommandLevel,
+    expiryBrake,
+    virtualRange,
+    protectServices,
+    replacesLostCluster,
+  };
   return { heartbeatMs, electionMs, limits, retention: retentionOf(limits), ...policies };
 }
 

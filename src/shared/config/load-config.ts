@@ -71,6 +71,8 @@ export interface NodeConfig {
     | undefined;
   /** Remove instances gradually when many miss their heartbeats at once. */
   readonly expiryBrake: boolean;
+  readonly protectServices: boolean;
+  readonly replacesLostCluster: boolean;
   /** Allow-list for health check targets. If undefined, all but reserved addresses are allowed. */
   readonly checkTargets: readonly AddressRange[] | undefined;
   /** The range from which services get virtual addresses. */
@@ -289,6 +291,8 @@ function buildConfig(
     replica: parsed.replica,
     autopilot: autopilotOf(parsed),
     expiryBrake: parsed.expiry_brake,
+    protectServices: parsed.protect_services,
+    replacesLostCluster: parsed.replaces_lost_cluster,
     checkTargets: parsed.check_targets,
     virtualRange: parsed.virtual_cidr,
     repair: parsed.repair,

@@ -195,6 +195,22 @@ export const configSchema = z.strictObject({
       "them gradually; off: remove all at once. The leader's value applies, so use the same on " +
       'all nodes',
   ),
+  protect_services: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'protect all services, unless the cluster already has a default: rollcall protect --all ' +
+      "changes that later. The leader's value applies, so use the same on all nodes",
+  ),
+  replaces_lost_cluster: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'this new, empty cluster replaces a lost one: for two minutes, callers keep their lists of ' +
+      'the services that have not registered again. Set it on all nodes. No effect later',
+  ),
   repair: withHelp(
     oneOf(['auto', 'never']).prefault('auto'),
     'WHEN',

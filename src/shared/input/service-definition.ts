@@ -126,6 +126,22 @@ const readCallPolicy = messageReader<CallPolicy>({
   example: '{timeout_ms: 2s, max_attempts: 3}',
 });
 
+const PROTECT = oneOf(['ON', 'OFF', 'DEFAULT']);
+const PROTECT_ALIASES: ReadonlyMap<string, NonNullable<Definition['protect']>> = new Map([
+  ['true', 'ON'],
+  ['yes', 'ON'],
+  ['false', 'OFF'],
+  ['no', 'OFF'],
+  // As in exported definitions.
+  ['unspecified', 'UNSPECIFIED'],
+] as const);
+
+export const readProtect = reader(
+  { type: 'string', enum: ['on', 'off', 'default'] },
+  (path, value) =>
+    PROTECT_ALIASES.get(readText(path, value).trim().toLowerCase()) ?? PROTECT(path, value),
+);
+
 /**
  * Reads a definition. Its name is optional, because an HTTP request has it in the path. Throws
  * InputError.
@@ -140,6 +156,8 @@ export const readDefinition = messageReader<Definition>({
     failover: readNames,
     min_healthy: integerReader(0, 2 ** 32 - 1),
     call_policy: readCallPolicy,
+    protect: readProtect,
+    last_resort_ms: readMilliseconds,
     version: readVersion,
     // Set by the registry, and so present in exported definitions.
     status: reader({ type: 'object' }, () => undefined),
@@ -150,9 +168,11 @@ export const readDefinition = messageReader<Definition>({
     subsets: 'split',
     select: 'selector',
     policy: 'call_policy',
+    protected: 'protect',
+    protection: 'protect',
   },
   unknownHint:
-    'valid fields: namespace, name, selector, ports, split, failover, min_healthy, call_policy, version',
+    'valid fields: namespace, name, selector, ports, split, failover, min_healthy, call_policy, protect, last_resort_ms, version',
   example: '{name: payment, selector: {metadata: {app: payment}}}',
 });
 

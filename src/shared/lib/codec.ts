@@ -101,7 +101,7 @@ export const indexed = <const T>(values: readonly T[]): Codec<T> =>
   );
 
 interface Field<T> extends Codec<T> {
-  readonly trailing?: 'added' | 'optional';
+  readonly trailing?: 'added' | 'optional' | 'independent';
   readonly fallback?: unknown;
   /** The number of positions of an `inline` field. */
   readonly width?: number;
@@ -124,6 +124,12 @@ export const added = <T, const Fallback extends T | undefined>(
 export const optional = <T>(codec: Codec<T>): Field<T | undefined> => ({
   ...added(codec, undefined),
   trailing: 'optional',
+});
+
+/** Like `optional`, but also written after undefined fields, whose positions then hold nil. */
+export const independent = <T>(codec: Codec<T>): Field<T | undefined> => ({
+  ...added(codec, undefined),
+  trailing: 'independent',
 });
 
 /** A nested object whose fields are stored in its parent's array. Each takes one position. */
@@ -151,16 +157,23 @@ function row<T>(name: string, layout: object, tag?: number, kind?: string): Arra
     if (trailing === undefined) minLength = maxLength;
     return { key, what: `${name}.${key}`, at, encode, decode, trailing, fallback, width };
   });
+  const firstIndependent = slots.find(({ trailing }) => trailing === 'independent')?.at ?? Infinity;
   // Copying an array of the right size is faster than growing one.
   const template: Fields = Array.from({ length: minLength }, (_, at) => (at === 0 ? tag : null));
   return {
     encode(object) {
       const fields = template.slice();
       let length = minLength;
+      let hasGap = false;
       for (const { key, at, encode, trailing, fallback, width } of slots) {
         const value = (object as Record<string, unknown>)[key];
         if (trailing !== undefined) {
-          if (value === undefined) break;
+          hasGap ||= value === undefined;
+          if (value === undefined || (hasGap && trailing !== 'independent')) {
+            if (firstIndependent === Infinity) break;
+            fields[at] = null;
+            continue;
+          }
           if (value !== fallback) length = at + 1;
         }
         if (width === undefined) fields[at] = encode === identity ? value : encode(value);
@@ -172,9 +185,11 @@ function row<T>(name: string, layout: object, tag?: number, kind?: string): Arra
       const fields = asFields(wire, minLength, name, maxLength);
       const object: Record<string, unknown> = {};
       if (kind !== undefined) object['kind'] = kind;
+      const hasGaps = fields.length > firstIndependent;
       for (const { key, what, at, decode, trailing, fallback, width } of slots) {
+        const isGap = hasGaps && trailing !== undefined && fields[at] === null;
         if (width !== undefined) object[key] = decode(fields.slice(at, at + width), what);
-        else if (at < fields.length) object[key] = decode(fields[at], what);
+        else if (at < fields.length && !isGap) object[key] = decode(fields[at], what);
         else if (trailing === 'added') object[key] = fallback;
       }
       return object as T;

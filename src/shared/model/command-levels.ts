@@ -77,5 +77,10 @@ export const STORED_NODES_LEVEL = 18;
 /** An instance without a port does not reduce the share of its subset. */
 export const PORT_SHARES_LEVEL = 19;
 
+// 0.5.0
+
+/** Services can be protected. */
+export const PROTECTION_LEVEL = 20;
+
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 19;
+export const NEWEST_LEVEL = 20;

@@ -14,6 +14,7 @@ export const CONDITIONS = {
   starting: { category: 'starting', label: 'starting', exclusion: 'starting' },
   draining: { category: 'draining', label: 'draining', exclusion: 'draining' },
   maintenance: { category: 'maintenance', label: 'maintenance', exclusion: 'in maintenance' },
+  last_resort: { category: 'failing', label: 'last resort', exclusion: undefined },
   missed_heartbeats: { category: 'failing', label: 'failing', exclusion: 'without heartbeats' },
   failing: { category: 'failing', label: 'failing', exclusion: 'unhealthy' },
 } as const satisfies Record<
@@ -47,6 +48,8 @@ export interface InstanceState {
   readonly hasMissedTtl: boolean;
   /** The instance is healthy, but a traffic split reports it as starting. */
   readonly hasZeroShare: boolean;
+  /** The instance has failed, but a protected service reports it as healthy. */
+  readonly isLastResort?: boolean;
 }
 
 /** Maintenance comes first, in each of its three stored forms, because it is deliberate. */
@@ -56,6 +59,7 @@ export function deriveCondition(state: InstanceState): Condition {
   if (status === 'draining') return serviceMaintenanceOf(state.origin) ? 'maintenance' : status;
   if (status === 'starting') return state.hasZeroShare ? 'zero_share' : status;
   if (status !== 'healthy') return state.hasMissedTtl ? 'missed_heartbeats' : 'failing';
+  if (state.isLastResort === true) return 'last_resort';
   return checks.some(({ result }) => result?.status === 'warning') ? 'warning' : status;
 }
 
@@ -126,3 +130,6 @@ function inferCondition(instance: InstanceMessage): Condition {
 
 /** The reported check that `rollcall agent` adds to its instances, and renews while it runs. */
 export const LIVENESS_CHECK = 'rollcall-agent';
+
+/** The output of a reported check whose TTL has passed without a report. */
+export const TTL_EXPIRED = 'TTL expired';

@@ -45,6 +45,7 @@ export type ErrorCondition =
   | 'missing_permission'
   | 'no_such_check'
   | 'no_such_instance'
+  | 'protected_service'
   | 'tls_required'
   | 'version_mismatch';
 

@@ -45,7 +45,7 @@ export const definitionMutants: readonly Mutant[] = [
     'failover copies stay after a recovery',
     simulation,
     'core/registry/definitions/resolver.ts',
-    'this.#writer.remove(published.record, NO_LONGER_MATCHES);',
+    'this.#writer.remove(published.record, cause ?? NO_LONGER_MATCHES);',
     '',
   ),
   definitions(

@@ -73,6 +73,7 @@ function bodyOf(env: ClientContext, random: Random, change: Change): CommandBody
     definition: hasPolicy ? { ...definition, callPolicy: CALL_POLICY } : definition,
     ifVersion: condition < 0.2 ? (stored?.version ?? 1) : 0,
     ifAbsent: condition > 0.9,
+    ...(condition > 0.5 && condition <= 0.6 && { force: true as const }),
     memberLimit: MEMBER_LIMIT,
     scan: runSteps(definitions.scan(definition)),
   };

@@ -43,6 +43,9 @@ function rightsFor(body: CommandBody): readonly string[] {
     case 'revokeGrant':
     case 'putDefinition':
     case 'deleteDefinition':
+    case 'setProtection':
+    case 'startProtection':
+    case 'endLastResort':
       return [];
   }
 }

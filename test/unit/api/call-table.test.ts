@@ -20,7 +20,7 @@ test('every unary RPC has a row, except the hand-written hot paths', () => {
 });
 
 test('a decoder has the type of its message', () => {
-  expectTypeOf(decoderOf('DeregisterRequest')).returns.toEqualTypeOf<DeregisterInput>();
+  expectTypeOf(decoderOf('DeregisterRequest')).returns.toEqualTypeOf<Required<DeregisterInput>>();
   expectTypeOf(decoderOf('MemberRequest')).returns.not.toExtend<DeregisterInput>();
 });
 

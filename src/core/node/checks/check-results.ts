@@ -116,8 +116,11 @@ export class CheckResultQueue {
   }
 
   #propose(): void {
-    const { core, proposals } = this.#node;
-    const batch = [...this.#unproposed].slice(0, MAX_ITEMS);
+    const { core, proposals, registry } = this.#node;
+    const batch = registry.definitions.batchOf(
+      [...this.#unproposed].slice(0, MAX_ITEMS),
+      ([, item]) => registry.get(item.namespace, item.instanceId),
+    );
     for (const [key] of batch) this.#unproposed.delete(key);
     const items = batch.map(([, item]) => item);
     this.#proposedTerm = core.raftStatus?.term;

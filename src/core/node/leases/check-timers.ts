@@ -2,6 +2,7 @@
 // lease time, and expire only after a quorum round that began after the deadline (ARCHITECTURE.md,
 // "Life of a heartbeat"). An expiry fails the check; the instance stays registered. A failing check
 // has no timer.
+import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import type { Change, CheckResultItem, CheckState, InstanceRecord } from '../../registry/index.ts';
 import type { Proposals } from '../requests/proposals.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -158,14 +159,17 @@ export class CheckTimers {
     for (const timer of this.#overdue) {
       if (this.#keepIfOverdue(timer, byMs) && timers.push(timer) === MAX_ITEMS_PER_ENTRY) break;
     }
-    return timers;
+    const { registry } = this.#node;
+    return registry.definitions.batchOf(timers, ({ ref }) =>
+      registry.get(ref.namespace, ref.instanceId),
+    );
   }
 
   /** Applying the entry removes the timers. If it is not applied, they stay overdue. */
   #propose(timers: readonly Timer[]): void {
     const unixMs = this.#node.clock.unixNow();
     const times = { sinceMs: unixMs, checkedAtMs: unixMs };
-    const result = { status: 'unhealthy', output: 'TTL expired', ...times, nodeId: '' } as const;
+    const result = { status: 'unhealthy', output: TTL_EXPIRED, ...times, nodeId: '' } as const;
     for (const timer of timers) timer.isExpiring = true;
     const items = timers.map(({ ref }) => ({ ...ref, ...result }));
     this.#node.proposals.propose({ kind: 'recordChecks', items }, () => {

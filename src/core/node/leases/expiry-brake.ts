@@ -67,7 +67,7 @@ export class ExpiryBrake {
    */
   holdUntil(record: InstanceRecord): number | undefined {
     const { registry, registryTime } = this.#node;
-    if (!this.#isOn || registry.level < SILENCE_LEVEL || hasMissedTtl(record)) return undefined;
+    if (!this.#isOn || registry.level < SILENCE_LEVEL || isHeld(record)) return undefined;
     if (this.#heldCount === 0 && !this.#exceedsLimit(record)) {
       this.#expiries.add(keyOf(record), 1, this.#node.clock.now());
       return undefined;
@@ -82,13 +82,13 @@ export class ExpiryBrake {
    * The instance is counted again if it is still overdue.
    */
   undoExpiry(record: InstanceRecord): void {
-    if (hasMissedTtl(record)) return;
+    if (isHeld(record)) return;
     this.#expiries.add(keyOf(record), -1, this.#node.clock.now());
   }
 
   /** The remaining hold time of a silent instance, in milliseconds. */
   holdLeftMs({ health }: InstanceRecord): number {
-    if (!this.#isOn) return 0;
+    if (!this.#isOn && health?.failure === undefined) return 0;
     return Math.max(0, (health?.removeAtMs ?? 0) - this.#node.registryTime.now());
   }
 
@@ -97,10 +97,10 @@ export class ExpiryBrake {
     if (after === undefined && before !== undefined) {
       this.#removals.add(keyOf(before), 1, this.#node.clock.now());
     }
-    if (after !== undefined && hasMissedTtl(after)) this.#countHeld(after, 1);
-    if (before === undefined || !hasMissedTtl(before)) return;
+    if (after !== undefined && isHeld(after)) this.#countHeld(after, 1);
+    if (before === undefined || !isHeld(before)) return;
     if (after === undefined) this.#removed++;
-    else if (!hasMissedTtl(after)) this.#recovered++;
+    else if (!isHeld(after)) this.#recovered++;
     this.#countHeld(before, -1);
   }
 
@@ -180,5 +180,9 @@ export class ExpiryBrake {
     this.#lastDueMs = Math.max(this.#lastDueMs, record.health?.removeAtMs ?? 0);
   }
 }
+
+/** An instance that has missed its TTL is first retained for its protected service, if it has one. */
+const isHeld = (record: InstanceRecord): boolean =>
+  hasMissedTtl(record) && record.health?.failure === undefined;
 
 const keyOf = ({ namespace, serviceName }: InstanceRecord): string => `${namespace}/${serviceName}`;

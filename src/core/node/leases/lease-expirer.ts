@@ -1,17 +1,23 @@
 // Turns overdue leases into log entries (ARCHITECTURE.md, lease rule 2): only after a quorum round
 // that began after the deadline, with at most 1000 leases per entry and a few entries in flight. An
-// overdue instance is either removed, or kept as unhealthy ("silent") by the expiry brake. Also
-// proposes the recovery of silent instances that send a heartbeat again. All state is discarded
-// when the leadership ends.
+// overdue instance is either removed, or kept as unhealthy ("silent") for a protected service or by
+// the expiry brake. Also proposes the recovery of silent instances that send a heartbeat again. All
+// state is discarded when the leadership ends.
 import { assert } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import type { Expire, MarkMissedTtl, MissedTtlItem } from '../../registry/index.ts';
+import {
+  type Expire,
+  hasMissedTtl,
+  type MarkMissedTtl,
+  type MissedTtlItem,
+} from '../../registry/index.ts';
 import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Applier } from '../state/applier.ts';
 import type { Proposals } from '../requests/proposals.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
+import type { RegistryTime } from '../runtime/registry-time.ts';
 import type { LeaseTime } from './lease-time.ts';
 import type { LeaseWheel } from './lease-wheel.ts';
 import type { HeartbeatRounds } from './heartbeat-rounds.ts';
@@ -36,6 +42,7 @@ interface Context extends Pick<Environment, 'clock' | 'registry'> {
   readonly applier: Applier;
   readonly proposals: Proposals;
   readonly rounds: QuorumRounds;
+  readonly registryTime: RegistryTime;
 }
 
 /** An overdue lease, and the start of the later round that confirmed the leadership. */
@@ -55,6 +62,8 @@ interface ProposedLease {
 
 const MAX_ITEMS_PER_ENTRY = 1000;
 const MAX_ENTRIES_IN_FLIGHT = 4;
+/** How often the removal of a last resort is considered again. */
+const LAST_RESORT_POLL_MS = 5000;
 
 /**
  * Proposes expiries while this node leads in one term. Call `stop` when it steps down. Its queues
@@ -196,8 +205,19 @@ export class LeaseExpirer {
     const expired: number[] = [];
     const held: number[] = [];
     const items: MissedTtlItem[] = [];
+    const { registry, registryTime } = this.#node;
     for (const slot of overdue) {
-      const removeAtMs = this.#leadership.brake.holdUntil(this.#slots.record(slot));
+      const record = this.#slots.record(slot);
+      if (hasMissedTtl(record) && registry.protection.isInUse(record)) {
+        const { time, wheel } = this.#leadership;
+        this.#slots.setDeadline(slot, time.now() + Math.min(record.ttlMs, LAST_RESORT_POLL_MS));
+        wheel.arm(slot, this.#slots.deadline(slot));
+        continue;
+      }
+      // If the rest of its service follows within one TTL, the instance becomes a last resort.
+      const removeAtMs = registry.protection.retains(record)
+        ? registryTime.now() + record.ttlMs
+        : this.#leadership.brake.holdUntil(record);
       if (removeAtMs === undefined) {
         expired.push(slot);
       } else {

@@ -159,7 +159,8 @@ export class Leases {
     } else if (before?.generation === after.generation) {
       // A status change is not a heartbeat: update the record but keep the deadline.
       const slot = current.slots.put(after);
-      if (hasMissedTtl(before) !== hasMissedTtl(after)) arm(current, slot, this.#time.now());
+      if (before.health?.removeAtMs !== after.health?.removeAtMs)
+        arm(current, slot, this.#time.now());
     } else {
       grant(current, after, this.#time.now());
     }

@@ -1,13 +1,16 @@
-// Proposes the follow-up entries that finish the work on service definitions or stored nodes, one
-// at a time, so that other writes go between them.
+// Proposes the follow-up entries that finish the work on service definitions, last resorts or
+// stored nodes, one at a time, so that other writes go between them.
+import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { singleStep, type Steps } from '../../../shared/lib/time-slicing.ts';
 import type { CommandBody } from '../../registry/index.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
+import type { RegistryTime } from '../runtime/registry-time.ts';
 import type { Proposals } from './proposals.ts';
 
-interface Context extends Pick<Environment, 'registry' | 'limits' | 'slicer'> {
+interface Context extends Pick<Environment, 'registry' | 'limits' | 'slicer' | 'options'> {
+  readonly registryTime: RegistryTime;
   readonly core: RaftHandle;
   readonly proposals: Proposals;
 }
@@ -18,10 +21,10 @@ interface Work {
   prepare(): Steps<CommandBody | undefined>;
 }
 
-export function definitionWork({ limits, registry }: Context): Work {
+export function definitionWork({ limits, registry, registryTime }: Context): Work {
   const memberLimit = (): number => limits.maxDefinitionMembers ?? registry.definitions.limit;
   return {
-    isPending: () => registry.definitions.needsFollowUp(memberLimit()),
+    isPending: () => registry.definitions.needsFollowUp(memberLimit(), registryTime.now()),
     prepare: () => registry.definitions.prepareFollowUp(memberLimit()),
   };
 }
@@ -30,6 +33,23 @@ export const storedNodeWork = ({ registry }: Context): Work => ({
   isPending: () => registry.agents.needsFollowUp(),
   prepare: () => singleStep(() => registry.agents.nextFollowUp()),
 });
+
+/** Writes the configured protection to a cluster that has no such setting yet. */
+export function protectionWork({ registry, options }: Context): Work {
+  const { protectServices: turnsOn = false } = options;
+  const { protection } = registry;
+  return {
+    isPending: () =>
+      ((turnsOn && protection.isOn === undefined) || protection.awaitsRestore) &&
+      registry.level >= PROTECTION_LEVEL,
+    prepare: () =>
+      singleStep(() => ({
+        kind: 'startProtection',
+        turnsOn,
+        origin: protection.awaitsRestore ? 'empty' : 'own',
+      })),
+  };
+}
 
 export class FollowUps implements Component {
   readonly #node: Context;

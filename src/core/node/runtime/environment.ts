@@ -70,7 +70,11 @@ export function createEnvironment(options: NodeOptions, abort: () => void): Envi
     counters: new NodeCounters(),
     slicer: new Slicer(clock),
     // An empty store has nothing to load and no hash to verify.
-    registry: createRegistry(limits, atOpen.appliedIndex > 0 ? atOpen : undefined),
+    registry: createRegistry(
+      limits,
+      atOpen.appliedIndex > 0 ? atOpen : undefined,
+      options.replacesLostCluster,
+    ),
     lifecycle,
     fatal,
     crash,

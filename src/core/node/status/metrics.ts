@@ -45,6 +45,8 @@ export function nodeMetrics(node: Context): NodeMetrics {
     },
     virtual: registry.virtualIps,
     definitions: definitionMetrics(registry.definitions),
+    lastResorts: registry.protection.lastResorts(),
+    suspendedSplits: registry.protection.suspended().length,
     leases: leases.size,
     watches: hub.lag,
     failureTolerance: node.reachability.failureTolerance,

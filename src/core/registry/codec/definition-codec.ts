@@ -4,6 +4,8 @@ import {
   added,
   convert,
   flag,
+  independent,
+  indexed,
   list,
   maybe,
   optional,
@@ -63,6 +65,7 @@ export const definitionCodec = convert(
         ejectionMs: uint,
       }),
     ),
+    protection: independent(struct('protection', { isOn: maybe(flag), lastResortMs: uint })),
   }),
   (definition: Definition) => definition,
   (definition) => {
@@ -100,6 +103,11 @@ export interface StoredDefinition
   readonly scale: number;
   /** A tombstone: it has no rules, and stays until the service's records are restored. */
   readonly isDeleted: boolean;
+  /**
+   * Set from a restore until a put, or until the split has been seen to work. `suspended`: it would
+   * exclude every healthy member, so its shares of 0% are ignored. Since command level 20.
+   */
+  readonly restore?: 'unconfirmed' | 'suspended' | undefined;
 }
 
 export const { store: storeDefinition, load: loadDefinition } = versioned<StoredDefinition>(
@@ -113,6 +121,7 @@ export const { store: storeDefinition, load: loadDefinition } = versioned<Stored
     memberLimit: uint,
     scale: added(uint, DEFAULT_SCALE),
     isDeleted: added(flag, false),
+    restore: optional(indexed(['unconfirmed', 'suspended'])),
   },
 );
 

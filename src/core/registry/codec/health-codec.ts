@@ -4,6 +4,8 @@ import {
   added,
   type Codec,
   enumeration,
+  independent,
+  indexed,
   type Layout,
   list,
   maybe,
@@ -14,7 +16,7 @@ import {
 } from '../../../shared/lib/codec.ts';
 import { asList, asText } from '../../../shared/lib/positional.ts';
 import type { RegistrationRef } from '../command.ts';
-import type { CheckState, CheckStatus, Health, RecordedResult } from '../types.ts';
+import type { CheckState, CheckStatus, Failure, Health, RecordedResult } from '../types.ts';
 
 /** `warning` requires command level 12. */
 export const checkStatusField = enumeration<CheckStatus>({ healthy: 1, unhealthy: 2, warning: 3 });
@@ -70,4 +72,11 @@ export const healthCodec = struct<Health>('health', {
   removeAtMs: removalTimeField,
   checks: list(check),
   failingSinceMs: added(uint, undefined),
+  failure: independent(
+    struct<Failure>('failure', {
+      kind: indexed(['failed', 'restored', 'superseded']),
+      atMs: uint,
+      windowMs: uint,
+    }),
+  ),
 });

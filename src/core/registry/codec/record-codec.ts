@@ -6,8 +6,9 @@
 // - `m/<namespace>/<agent>`: maintenance flag of an agent
 // - `v/<namespace>/<service>`: virtual address
 // - `r/virtual/range`: virtual address range
-// Grants are in grant-codec.ts, service definitions in definition-codec.ts and the journal in
-// journal-codec.ts. Namespaces and kinds contain no slash, so keys parse unambiguously.
+// Grants are in grant-codec.ts, service definitions in definition-codec.ts, protection in
+// protection-codec.ts and the journal in journal-codec.ts.
+// Namespaces and kinds contain no slash, so keys parse unambiguously.
 import { assert, InvariantError } from '../../../shared/lib/assert.ts';
 import {
   added,
@@ -202,9 +203,10 @@ export function loadInstance(
     bodyLength: fields.bodyLength,
   };
   // With routing fields, the status cannot be derived: a copy has the status of its original, and a
-  // traffic split can report a healthy instance as starting.
+  // traffic split can report a healthy instance as starting. A failed one may be a last resort.
   try {
-    if (hasRouting(record)) record.status = readRouting(record).status ?? record.status;
+    if (hasRouting(record) || health?.failure)
+      record.status = readRouting(record).status ?? record.status;
   } catch {
     throw new InvariantError('the routing fields of an instance are malformed');
   }

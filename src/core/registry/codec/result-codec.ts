@@ -13,7 +13,7 @@ import {
   union,
 } from '../../../shared/lib/codec.ts';
 import { PERMISSIONS } from '../access/access-rule.ts';
-import type { ApplyResult, Holder, Replaced } from '../command.ts';
+import type { ApplyResult, EmptiedService, Holder, Replaced } from '../command.ts';
 import { definitionStatusCodec } from './definition-codec.ts';
 
 const revision = revisionField;
@@ -27,6 +27,12 @@ const holder = struct<Holder>('holder', {
   generation: revision,
 });
 const replaced = struct<Replaced>('replaced', { count: uint, reported: list(holder) });
+const emptied = struct<EmptiedService>('emptied service', {
+  namespace: text,
+  name: text,
+  instanceIds: list(text),
+  count: uint,
+});
 const grantRejection = enumeration({ alreadyBootstrapped: 0, taken: 1, full: 2 });
 const definitionRejection = indexed(['version', 'exists', 'definitions', 'members', 'capacity']);
 
@@ -48,4 +54,5 @@ export const resultCodec = union<ApplyResult>('result', {
   denied: [15, { revision, permission: indexed(PERMISSIONS), resource: text }],
   definitionWritten: [16, { revision, version: uint, status: definitionStatusCodec }],
   definitionRejected: [17, { revision, why: definitionRejection, version: uint }],
+  wouldEmpty: [18, { revision, service: emptied }],
 });

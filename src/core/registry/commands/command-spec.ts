@@ -12,6 +12,7 @@ import { followChanges } from '../definitions/follow-changes.ts';
 import * as legacy from '../definitions/legacy/follow-changes.ts';
 import { RecordWriter } from '../definitions/record-writer.ts';
 import { appendToJournal } from '../journal/journal.ts';
+import { followFailures, withSuperseded } from '../protection/follow-failures.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { changedNodes, followNodes } from '../agents/stored-nodes.ts';
 import type { Change, RevisionChanges } from '../types.ts';
@@ -73,7 +74,7 @@ export function updated({ revision }: RegistryState, count: number): ApplyResult
   return { kind: 'updated', revision, count };
 }
 
-/** Commits a command's own changes together with those that nodes and definitions derive from them. */
+/** Commits a command's own changes together with those that follow from them. */
 export function commitWrite(
   state: RegistryState,
   header: CommandHeader,
@@ -81,10 +82,12 @@ export function commitWrite(
   at: Revision,
 ): RevisionChanges {
   assert(own.length > 0, 'a write must produce a change');
-  let changes = withNodeChanges(state, header, own, at);
-  if (state.definitions.count > 0) {
+  let changes = withSuperseded(state, withNodeChanges(state, header, own, at), at);
+  const failing = followFailures(state, changes);
+  if (state.definitions.count > 0 || failing.length > 0) {
     const writer = new RecordWriter(state, at, header.actor, changes);
-    (state.level < FOLLOW_UP_LEVEL ? legacy.followChanges : followChanges)(state, writer);
+    if (state.level < FOLLOW_UP_LEVEL) legacy.followChanges(state, writer);
+    else followChanges(state, writer, failing);
     changes = writer.changes;
   }
   const group: RevisionChanges =
@@ -108,11 +111,22 @@ function withNodeChanges(
   );
 }
 
+/** Commits the changes that the resolver has made, if there are any. */
+export const commitDerived = (
+  state: RegistryState,
+  header: CommandHeader,
+  changes: readonly Change[],
+  at: Revision,
+): RevisionChanges | undefined =>
+  changes.length === 0
+    ? undefined
+    : commit(state, header, { revision: at, changes, isDerived: true });
+
 /**
  * Finishes a revision after its instance records are written: updates the virtual addresses and the
  * journal, and advances the revision.
  */
-export function commit(
+function commit(
   state: RegistryState,
   header: CommandHeader,
   group: RevisionChanges,

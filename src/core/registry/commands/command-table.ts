@@ -15,6 +15,7 @@ import type { CommandSpec } from './command-spec.ts';
 import * as grants from './grant-commands.ts';
 import * as health from './health-commands.ts';
 import * as instances from './instance-commands.ts';
+import * as protection from './protection-commands.ts';
 import * as registrations from './register-commands.ts';
 import * as routing from './routing-commands.ts';
 
@@ -26,6 +27,7 @@ const COMMANDS: {
   ...health,
   ...grants,
   ...routing,
+  ...protection,
 };
 
 /** The definition of the command. Pass its functions the same `body`. */

@@ -3,10 +3,12 @@
 import {
   AGENT_EXPIRY_LEVEL,
   CHECK_RESULTS_LEVEL,
+  PROTECTION_LEVEL,
   REPORTED_CHECKS_LEVEL,
   SILENCE_LEVEL,
   STORED_NODES_LEVEL,
 } from '../../../shared/model/command-levels.ts';
+import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
   type Codec,
@@ -22,6 +24,7 @@ import type { Revision } from '../../../shared/lib/ids.ts';
 import { deniedResult, denyChange, isHidden } from '../access/authorize.ts';
 import { allowsAllOf } from '../access/grant.ts';
 import { setAgentMaintenance as setAgentFlag, checkAgentMaintenance } from '../agents/agents.ts';
+import { instancesOfAgent } from '../catalog.ts';
 import { setHealth } from '../health/apply-health.ts';
 import {
   checkResultLayout,
@@ -46,6 +49,7 @@ import {
   type HealthChanges,
   missedTtlChanges,
 } from '../health/health.ts';
+import { guardRemoval } from '../protection/guard.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { followNodes } from '../agents/stored-nodes.ts';
 import { type CommandSpec, commitWrite, updated } from './command-spec.ts';
@@ -117,9 +121,11 @@ export const reportCheck: CommandSpec<ReportCheck> = {
     if (record && isFenced(record, body.generation)) return staleGeneration(state, record);
     const check = record && findReportedCheck(record, body.check);
     if (check === undefined) return { kind: 'notFound', revision: state.revision };
+    // An instance that reports a failure itself must not stay a last resort.
+    const replacesTimer = record?.health?.failure && check.result?.output === TTL_EXPIRED;
     const same =
       check.result?.status === body.status &&
-      (!body.updatesOutput || check.result.output === body.output);
+      (!(body.updatesOutput ?? replacesTimer) || check.result.output === body.output);
     return same ? { kind: 'statusSet', revision: state.revision } : undefined;
   },
   apply(state, header, { namespace, instanceId, check, status, output }, at) {
@@ -143,14 +149,22 @@ const change: Codec<Pick<SetAgentMaintenance, 'reason' | 'keepsFlag'>> = {
 };
 
 const agentFields = convert(
-  struct('setAgentMaintenance', { namespace: text, agent: text, change }),
-  (body: Omit<SetAgentMaintenance, 'kind'>) => ({ ...body, change: body }),
-  (fields) => ({ namespace: fields.namespace, agent: fields.agent, ...fields.change }),
+  struct('setAgentMaintenance', {
+    namespace: text,
+    agent: text,
+    change,
+    force: optional(literal(true)),
+  }),
+  (body: Omit<SetAgentMaintenance, 'kind'>) => ({ ...body, change: body, force: body.force }),
+  ({ change: fields, force, ...rest }) => ({ ...rest, ...fields, ...(force && { force }) }),
 );
 
 export const setAgentMaintenance: CommandSpec<SetAgentMaintenance> = {
   codec: [15, agentFields],
-  level: ({ keepsFlag }) => (keepsFlag ? AGENT_EXPIRY_LEVEL : REPORTED_CHECKS_LEVEL),
+  level({ keepsFlag, force }) {
+    if (force) return PROTECTION_LEVEL;
+    return keepsFlag ? AGENT_EXPIRY_LEVEL : REPORTED_CHECKS_LEVEL;
+  },
   sizeBytes: () => 1024,
   needsDiskSpace: true,
   authorize(state, grant, { namespace, reason }) {
@@ -160,7 +174,11 @@ export const setAgentMaintenance: CommandSpec<SetAgentMaintenance> = {
     if (allowsAllOf(grant, 'register', scope) || (mayEnd && reason === undefined)) return undefined;
     return deniedResult(state, 'register', `${namespace}/*`);
   },
-  dryRun: checkAgentMaintenance,
+  dryRun(state, body) {
+    const result = checkAgentMaintenance(state, body);
+    if (result !== undefined || body.reason === undefined || body.force) return result;
+    return guardRemoval(state, instancesOfAgent(state.catalog, body.namespace, body.agent));
+  },
   apply: (state, header, body, at) =>
     commitHealth(state, header, setAgentFlag(state, body, header.unixTimeMs), at),
 };

@@ -2,6 +2,7 @@
 import {
   FIRST_LEVEL,
   PERSISTENT_OVERRIDES_LEVEL,
+  PROTECTION_LEVEL,
   SILENCE_LEVEL,
 } from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
@@ -40,6 +41,7 @@ import {
   hasRetainedMaintenance,
   putOverride,
 } from '../health/overrides.ts';
+import { guardRemoval } from '../protection/guard.ts';
 import { type Cause, type RegistryState, removeRecord } from '../registry-state.ts';
 import { deriveStatus } from '../health/status.ts';
 import type { Change, InstanceRecord } from '../types.ts';
@@ -47,7 +49,6 @@ import { type CommandSpec, commitWrite } from './command-spec.ts';
 
 /** What the commands that name one instance by its id have in common. */
 const byId = {
-  level: () => FIRST_LEVEL,
   sizeBytes: ({ reason }) => 256 + reason.length,
   targetService: (state, body) => findRecord(state, body.namespace, body.instanceId)?.serviceName,
   canSeeResult: ({ view }, { namespace }, service) =>
@@ -56,7 +57,8 @@ const byId = {
 
 export const deregister: CommandSpec<Deregister> = {
   ...byId,
-  codec: [3, { ...refLayout, reason: text }],
+  codec: [3, { ...refLayout, reason: text, isGuarded: optional(literal(true)) }],
+  level: ({ isGuarded }) => (isGuarded ? PROTECTION_LEVEL : FIRST_LEVEL),
   needsDiskSpace: false,
   authorize(state, grant, { namespace, instanceId }) {
     const record = findRecord(state, namespace, instanceId);
@@ -66,7 +68,8 @@ export const deregister: CommandSpec<Deregister> = {
   dryRun(state, body) {
     const record = findRecord(state, body.namespace, body.instanceId);
     if (record === undefined) return notRegistered(state);
-    return isFenced(record, body.generation) ? staleGeneration(state, record) : undefined;
+    if (isFenced(record, body.generation)) return staleGeneration(state, record);
+    return body.isGuarded && guardRemoval(state, [record]);
   },
   apply(state, header, body, at) {
     const record = findRecord(state, body.namespace, body.instanceId);
@@ -136,7 +139,8 @@ const update = {
 
 export const setStatus: CommandSpec<SetStatus> = {
   ...byId,
-  codec: [4, { ...refLayout, ...update, reason: text }],
+  codec: [4, { ...refLayout, ...update, reason: text, force: optional(literal(true)) }],
+  level: ({ force }) => (force ? PROTECTION_LEVEL : FIRST_LEVEL),
   needsDiskSpace: true,
   authorize: denyStatus,
   dryRun: checkSetStatus,
@@ -186,7 +190,10 @@ function checkSetStatus(state: RegistryState, body: SetStatus): ApplyResult | un
   if (isFenced(record, body.generation)) return staleGeneration(state, record);
   const { lifecycle = record.lifecycle, maintenance = record.maintenance } = body;
   const same = lifecycle === record.lifecycle && maintenance === record.maintenance;
-  return same ? { kind: 'statusSet', revision: state.revision } : undefined;
+  if (same) return { kind: 'statusSet', revision: state.revision };
+  // The lifecycle is the instance's own decision, and is never rejected.
+  const isGuarded = maintenance && lifecycle === 'serving' && !body.force;
+  return isGuarded ? guardRemoval(state, [record]) : undefined;
 }
 
 /**

@@ -40,6 +40,7 @@ import { findReplaced, holderOf } from '../holder.ts';
 import { inheritsMaintenance } from '../health/maintenance.ts';
 import { dropOverride, hasRetainedMaintenance } from '../health/overrides.ts';
 import { healthOfRegistration } from '../health/registered-health.ts';
+import { withFailure } from '../protection/failures.ts';
 import { putRecord, type RegistryState } from '../registry-state.ts';
 import { deriveStatus } from '../health/status.ts';
 import type { Change } from '../types.ts';
@@ -257,7 +258,10 @@ function createRegistration(
   const maintenance = hadMaintenance || isInherited;
   dropOverride(state, item.namespace, item.instanceId);
   const { lifecycle } = item;
-  const health = healthOfRegistration(state, before, item, header.unixTimeMs);
+  let health = healthOfRegistration(state, before, item, header.unixTimeMs);
+  // An update keeps the results of its checks, and so stays a candidate for a last resort.
+  if (before?.health?.failure && before.serviceName === item.serviceName)
+    health = withFailure(state, before, health, header.unixTimeMs);
   const record = {
     // Reuse the catalogue's strings, so that each record does not retain its own copy.
     namespace: namespace?.name ?? item.namespace,

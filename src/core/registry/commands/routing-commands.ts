@@ -3,10 +3,12 @@ import {
   CALL_POLICY_LEVEL,
   DEFINITIONS_LEVEL,
   FOLLOW_UP_LEVEL,
+  PROTECTION_LEVEL,
   VIRTUAL_IP_LEVEL,
 } from '../../../shared/model/command-levels.ts';
 import {
   flag,
+  independent,
   inline,
   list,
   literal,
@@ -29,7 +31,7 @@ import { findDefined } from '../definitions/defined-services.ts';
 import { applyFollowUp } from '../definitions/follow-up.ts';
 import { RecordWriter } from '../definitions/record-writer.ts';
 import { allocate, needsAllocationCommand } from '../addresses/virtual-addresses.ts';
-import { type CommandSpec, commit, updated } from './command-spec.ts';
+import { type CommandSpec, commitDerived, updated } from './command-spec.ts';
 
 /** Approximate encoded size of the command. */
 const putBytes = ({ definition, scan }: PutDefinition): number =>
@@ -37,8 +39,7 @@ const putBytes = ({ definition, scan }: PutDefinition): number =>
 
 const apply: CommandSpec<DefinitionCommand>['apply'] = (state, header, body, at) => {
   const { result, changes } = applyDefinition(state, header, body, at);
-  if (changes.length === 0) return { result, group: undefined };
-  return { result, group: commit(state, header, { revision: at, changes, isDerived: true }) };
+  return { result, group: commitDerived(state, header, changes, at) };
 };
 
 const scanLayout = { revision: revisionField, instanceIds: list(text) };
@@ -47,9 +48,19 @@ const scan = inline('scan', scanLayout);
 export const putDefinition: CommandSpec<PutDefinition> = {
   codec: [
     12,
-    { definition: definitionCodec, ifVersion: uint, ifAbsent: flag, scan, memberLimit: uint },
+    {
+      definition: definitionCodec,
+      ifVersion: uint,
+      ifAbsent: flag,
+      scan,
+      memberLimit: uint,
+      force: optional(literal(true)),
+    },
   ],
-  level: ({ definition }) => (definition.callPolicy ? CALL_POLICY_LEVEL : DEFINITIONS_LEVEL),
+  level({ definition, force }) {
+    if (force || definition.protection) return PROTECTION_LEVEL;
+    return definition.callPolicy ? CALL_POLICY_LEVEL : DEFINITIONS_LEVEL;
+  },
   sizeBytes: putBytes,
   pendingBytes: putBytes,
   needsDiskSpace: true,
@@ -62,8 +73,21 @@ export const putDefinition: CommandSpec<PutDefinition> = {
 const ifVersion = optional(refine(uint, (version) => version > 0, 'must be omitted if 0'));
 
 export const deleteDefinition: CommandSpec<DeleteDefinition> = {
-  codec: [13, { namespace: text, name: text, ifVersion, withCallPolicy: optional(literal(true)) }],
-  level: ({ withCallPolicy }) => (withCallPolicy ? CALL_POLICY_LEVEL : DEFINITIONS_LEVEL),
+  codec: [
+    13,
+    {
+      namespace: text,
+      name: text,
+      ifVersion,
+      withCallPolicy: optional(literal(true)),
+      withProtection: independent(literal(true)),
+      force: independent(literal(true)),
+    },
+  ],
+  level({ withCallPolicy, withProtection, force }) {
+    if (withProtection || force) return PROTECTION_LEVEL;
+    return withCallPolicy ? CALL_POLICY_LEVEL : DEFINITIONS_LEVEL;
+  },
   sizeBytes: () => 256,
   needsDiskSpace: false,
   authorize(state, grant, body) {
@@ -94,10 +118,7 @@ export const resolveDefinitions: CommandSpec<ResolveDefinitions> = {
     const writer = new RecordWriter(state, at, header.actor, []);
     applyFollowUp(state, writer, body);
     const { changes } = writer;
-    const group =
-      changes.length === 0
-        ? undefined
-        : commit(state, header, { revision: at, changes, isDerived: true });
+    const group = commitDerived(state, header, changes, at);
     return { result: updated(state, changes.length), group };
   },
 };

@@ -1,10 +1,12 @@
 // Applies, previews and rejects the commands that put and delete service definitions.
 import { FOLLOW_UP_LEVEL, UNIQUE_VERSIONS_LEVEL } from '../../../shared/model/command-levels.ts';
+import { NO_POLICY } from '../../../shared/model/call-policy.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { sameBytes } from '../codec/body-scan.ts';
 import { encodeDefinition, type StoredDefinition } from '../codec/definition-codec.ts';
 import type { ApplyResult, CommandHeader, DeleteDefinition, PutDefinition } from '../command.ts';
 import { nextPosition } from '../journal/journal.ts';
+import { guardDefinition } from '../protection/guard.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { Change } from '../types.ts';
 import {
@@ -47,7 +49,7 @@ function checkPut(
   if (body.ifAbsent && existing !== undefined) return 'exists';
   if (existing === undefined && definitions.count >= maxDefinitions(level)) return 'definitions';
   if (existing !== undefined && isSame(existing.definition, definition))
-    return { ...existing, incomplete: false, memberLimit };
+    return { ...existing, incomplete: false, memberLimit, restore: undefined };
   const previous =
     existing === undefined && level >= UNIQUE_VERSIONS_LEVEL
       ? highestVersion(definitions.log, definition.namespace, definition.name)
@@ -73,9 +75,16 @@ function checkDelete(
   const existing = findStored(state.definitions, body.namespace, body.name);
   const version = existing?.version ?? 0;
   if ((body.ifVersion ?? version) !== version) return 'version';
-  // A client that does not know call policies deletes a definition when it removes the last rule.
-  if (existing?.definition.callPolicy && body.ifVersion !== undefined && !body.withCallPolicy) {
-    const put = { definition: withoutRules(body), ifVersion: version, ifAbsent: false };
+  // A client that does not know a setting deletes a definition when it removes the last rule.
+  const keepsPolicy = existing?.definition.callPolicy && !body.withCallPolicy;
+  const keepsProtection = existing?.definition.protection && !body.withProtection;
+  if ((keepsPolicy || keepsProtection) && body.ifVersion !== undefined) {
+    const definition = {
+      ...withoutRules(body),
+      ...(!keepsPolicy && { callPolicy: NO_POLICY }),
+      ...(!keepsProtection && { protection: { isOn: undefined, lastResortMs: 0 } }),
+    };
+    const put = { definition, ifVersion: version, ifAbsent: false };
     return checkPut(state, { ...put, memberLimit: existing.memberLimit }, author);
   }
   return {
@@ -106,6 +115,8 @@ export function previewPut(state: RegistryState, body: PutDefinition, author: Au
   const existing = findStored(state.definitions, body.definition.namespace, body.definition.name);
   const stored = checkPut(state, body, author);
   if (typeof stored === 'string') return rejected(state, stored, existing);
+  const rejection = body.force ? undefined : guardDefinition(state, stored, body.scan);
+  if (rejection !== undefined) return rejection;
   const preview = state.level < FOLLOW_UP_LEVEL ? legacy.previewStatus : previewStatus;
   const status = preview(state, stored, body.scan);
   if (typeof status === 'string') return rejected(state, status, existing);
@@ -126,13 +137,11 @@ export function applyDefinition(
   const existing = findStored(state.definitions, namespace, name);
   const stored = isPut ? checkPut(state, body, header) : checkDelete(state, body, header);
   if (typeof stored === 'string') return { result: rejected(state, stored, existing), changes };
+  const scan = isPut ? body.scan : { revision: at, instanceIds: [] };
+  const rejection = body.force ? undefined : guardDefinition(state, stored, scan);
+  if (rejection !== undefined) return { result: rejection, changes };
   const resolve = state.level < FOLLOW_UP_LEVEL ? legacy.resolveWrite : resolveWrite;
-  const status = resolve(
-    state,
-    writer,
-    stored,
-    isPut ? body.scan : { revision: at, instanceIds: [] },
-  );
+  const status = resolve(state, writer, stored, scan);
   if (typeof status === 'string') return { result: rejected(state, status, existing), changes };
   // The virtual ports may have changed.
   state.addresses.changes += 1;

@@ -17,8 +17,10 @@ import {
 } from '../record-tracker.ts';
 import type { Catalog } from '../catalog.ts';
 import type { DefinitionLog } from './definition-log.ts';
+import { withoutRules } from './definition.ts';
 import type { Member } from './legacy/member.ts';
 import { type Conditions, conditionsOf, SelectorIndex } from './selector-index.ts';
+import { DEFAULT_SCALE } from './weights.ts';
 import { WorkQueue } from './work-queue.ts';
 
 export interface DefinedService extends RecordHash {
@@ -121,6 +123,25 @@ export const findDefined = (
   namespace: string,
   name: string,
 ): DefinedService | undefined => namespaces.get(namespace)?.services.get(name);
+
+/** A service without a definition, in the form that the resolver needs. It is not stored. */
+export const undefinedService = (namespace: string, name: string): DefinedService => ({
+  key: definitionKey(namespace, name),
+  stored: {
+    definition: withoutRules({ namespace, name }),
+    version: 0,
+    updatedAtMs: 0,
+    updatedBy: '',
+    incomplete: false,
+    memberLimit: 0,
+    scale: DEFAULT_SCALE,
+    isDeleted: false,
+  },
+  conditions: undefined,
+  members: new Map(),
+  hashA: 0,
+  hashB: 0,
+});
 
 export const byKey = (one: DefinedService, other: DefinedService): number =>
   one.key < other.key ? -1 : 1;

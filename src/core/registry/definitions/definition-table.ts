@@ -7,6 +7,7 @@ import { copiesOf, findInstance, findService, recordCost } from '../catalog.ts';
 import type { DefinitionChange } from '../codec/definition-codec.ts';
 import type { ApplyResult, CommandHeader, PutDefinition, ResolveDefinitions } from '../command.ts';
 import { checkAccess } from '../commands/command-table.ts';
+import { isProtected, mayProtect } from '../protection/protection-state.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { InstanceRecord } from '../types.ts';
 import { previewPut } from './apply-definition.ts';
@@ -48,8 +49,11 @@ export interface DefinitionTable {
    * may not put the definition, so that its duration reveals nothing.
    */
   scan(definition: Definition, grant?: Revision, limit?: number): Steps<Scan>;
-  /** Whether the leader must propose a follow-up entry. `memberLimit` is its setting. */
-  needsFollowUp(memberLimit: number): boolean;
+  /**
+   * Whether the leader must propose a follow-up entry. `memberLimit` is its setting, and `nowMs` its
+   * registry time. Default: that of the last entry.
+   */
+  needsFollowUp(memberLimit: number, nowMs?: number): boolean;
   prepareFollowUp(memberLimit: number): Steps<ResolveDefinitions>;
   /** Whether the service, or one that fails over to it, waits for a follow-up entry. */
   isPending(namespace: string, name: string): boolean;
@@ -99,7 +103,8 @@ export function definitionTable(state: RegistryState): DefinitionTable {
       if (!mayDefine(state, definition, grant)) return { revision: revision(0), instanceIds: [] };
       return yield* scanNamespace(state, definition, { limit });
     },
-    needsFollowUp: (memberLimit) => needsFollowUp(state, memberLimit),
+    needsFollowUp: (memberLimit, nowMs = state.registryTimeMs) =>
+      needsFollowUp(state, memberLimit, nowMs),
     prepareFollowUp: (memberLimit) => prepareFollowUp(state, memberLimit),
     isPending(namespace, name) {
       const { definitions } = state;
@@ -110,7 +115,7 @@ export function definitionTable(state: RegistryState): DefinitionTable {
       return services.some((service) => service !== undefined && definitions.queue.has(service));
     },
     batchOf(items, recordOf) {
-      if (state.definitions.count === 0) return items;
+      if (!mayProtect(state)) return items;
       let work = 0;
       const last = items.findIndex(
         (item) => (work += removalWork(state, recordOf(item))) >= ENTRY_BUDGET,
@@ -134,13 +139,14 @@ function list(
     .filter(({ isDeleted }) => !isDeleted);
 }
 
-/** Each service that loses the instance may need a failover copy as well. */
-function removalWork(
-  { catalog, definitions }: RegistryState,
-  record: InstanceRecord | undefined,
-): number {
+/** Each service that loses the instance may need a failover copy as well, or a last resort. */
+function removalWork(state: RegistryState, record: InstanceRecord | undefined): number {
   if (record === undefined) return 0;
+  const { catalog, definitions } = state;
   const { namespace, instanceId, serviceName } = record;
   const own = findDefined(definitions, namespace, serviceName) === undefined ? 0 : 1;
-  return 2 * recordCost(record) * (own + copiesOf(catalog, namespace, instanceId).size);
+  const copies = copiesOf(catalog, namespace, instanceId).size;
+  const members = findService(catalog, namespace, serviceName)?.total ?? 0;
+  const lastResort = isProtected(state, namespace, serviceName) ? Math.min(members, 64) / 8 : 0;
+  return 2 * recordCost(record) * (own + copies) + lastResort;
 }

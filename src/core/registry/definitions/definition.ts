@@ -36,6 +36,15 @@ export interface Definition {
   readonly minHealthy: number;
   /** Never empty once stored. For a put, see `withEffectivePolicy`. */
   readonly callPolicy?: CallPolicy | undefined;
+  /** Like the call policy: never empty once stored, and kept by a put without it. */
+  readonly protection?: Protection | undefined;
+}
+
+export interface Protection {
+  /** Undefined: the cluster's default. */
+  readonly isOn: boolean | undefined;
+  /** 0: the cluster's default. */
+  readonly lastResortMs: number;
 }
 
 /** The result of a search for the instances that a selector matches (selection.ts). */
@@ -104,11 +113,19 @@ export const withoutRules = ({
   minHealthy: 1,
 });
 
-/** What a put stores: without a call policy it keeps the existing one, and an empty one removes it. */
+/**
+ * What a put stores. Without a call policy or protection it keeps the existing one, and an empty one
+ * removes it.
+ */
 export function withEffectivePolicy(
   sent: Definition,
   existing: Definition | undefined,
 ): Definition {
-  const { callPolicy = existing?.callPolicy, ...rules } = sent;
-  return hasSettings(callPolicy) ? { ...rules, callPolicy } : rules;
+  const { callPolicy = existing?.callPolicy, protection = existing?.protection, ...rules } = sent;
+  const hasProtection = protection?.isOn !== undefined || Boolean(protection?.lastResortMs);
+  return {
+    ...rules,
+    ...(hasSettings(callPolicy) && { callPolicy }),
+    ...(hasProtection && { protection }),
+  };
 }

@@ -4,8 +4,8 @@ import { findService, type InstanceEntry } from '../catalog.ts';
 import { instanceHash } from '../codec/journal-codec.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { findDefined } from './defined-services.ts';
-import { fallbackShares, sharesOf, withoutRules } from './definition.ts';
-import { isServing, type Member, membersOf } from './members.ts';
+import { type Definition, fallbackShares, sharesOf, withoutRules } from './definition.ts';
+import { isServing, type Member, type MemberView, membersOf } from './members.ts';
 
 /** The instances that are registered under a service's name and get traffic there. */
 export interface Source {
@@ -18,10 +18,16 @@ export interface Source {
 const UNDEFINED = withoutRules({ namespace: '', name: '' });
 
 export class FailoverSources {
+  /** Applies to every member that is computed from these sources. */
+  readonly view: MemberView;
   readonly #state: RegistryState;
+  readonly #proposed: Definition | undefined;
   readonly #sources = new Map<string, Source>();
 
-  constructor(state: RegistryState) {
+  /** `proposed` replaces the stored definition of its service. */
+  constructor(state: RegistryState, view: MemberView = (member) => member, proposed?: Definition) {
+    this.#proposed = proposed;
+    this.view = view;
     this.#state = state;
   }
 
@@ -34,10 +40,11 @@ export class FailoverSources {
 
   #collect(namespace: string, name: string): Source {
     const { catalog, definitions } = this.#state;
-    const definition = findDefined(definitions, namespace, name)?.stored.definition ?? UNDEFINED;
-    const own = membersOf(this.#state, definition, findService(catalog, namespace, name)).filter(
-      ({ role }) => role === 'own',
-    );
+    const stored = findDefined(definitions, namespace, name)?.stored.definition ?? UNDEFINED;
+    const definition = this.#proposed?.name === name ? this.#proposed : stored;
+    const own = membersOf(this.#state, definition, findService(catalog, namespace, name))
+      .filter(({ role }) => role === 'own')
+      .map(this.view);
     const stated = sharesOf(definition);
     const shares = own.some((member) => isServing(member, stated))
       ? stated

@@ -55,9 +55,16 @@ interface Update {
   budget: number;
 }
 
-/** Adds the changes that follow from those that the writer already has. */
-export function followChanges(state: RegistryState, writer: RecordWriter): void {
-  const affected = new Map<DefinedService, boolean>();
+/**
+ * Adds the changes that follow from those that the writer already has. `failing` are further
+ * services to resolve, which need not have a definition.
+ */
+export function followChanges(
+  state: RegistryState,
+  writer: RecordWriter,
+  failing: readonly DefinedService[],
+): void {
+  const affected = new Map(failing.map((service) => [service, false]));
   const scanning = new Exclusions<DefinedService>(
     (one) => one.stored.incomplete && affected.get(one) === true && listedHealthy(state, one) > 0,
   );

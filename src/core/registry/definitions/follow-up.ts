@@ -2,6 +2,9 @@
 import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import type { ResolveDefinitions } from '../command.ts';
+import { dueMs } from '../protection/last-resort.ts';
+import { findLastResort, resolvable } from '../protection/protection-state.ts';
+import { endRestoreIfDue, isRestoreDue } from '../protection/restore.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { findDefined, freeCapacity, saveDefinition } from './defined-services.ts';
 import { DEFINITION_CHANGED, type RecordWriter } from './record-writer.ts';
@@ -9,15 +12,29 @@ import { Resolver, type Task } from './resolver.ts';
 import { MAX_SCAN_IDS, scanNamespace } from './selection.ts';
 
 const MAX_SERVICES = 16;
+/**
+ * While a time limit runs, an entry records the registry time at least this often. A new leader
+ * continues from the last entry, so without them frequent elections would stop the clock.
+ */
+const CLOCK_INTERVAL_MS = 10_000;
 
-/** Also queues the services that have waited for capacity, if some is free. */
-export function needsFollowUp(state: RegistryState, memberLimit: number): boolean {
+/**
+ * Also queues the services that have waited for capacity, if some is free, and those whose last
+ * resort ends by the registry time `nowMs`.
+ */
+export function needsFollowUp(state: RegistryState, memberLimit: number, nowMs: number): boolean {
   if (state.level < FOLLOW_UP_LEVEL) return false;
   const { queue, incomplete } = state.definitions;
   for (const service of incomplete) {
     if (freeCapacity(state, service.stored.definition, memberLimit) > 0) queue.add(service);
   }
-  return !queue.isEmpty;
+  const { lastResorts, settings } = state.protection;
+  for (const { stored, standIn } of lastResorts.values()) {
+    if (nowMs >= dueMs(stored)) queue.add(resolvable(state, standIn.stored.definition));
+  }
+  const hasTimeLimit = lastResorts.size > 0 || settings.restore !== undefined;
+  const isClockDue = hasTimeLimit && nowMs >= state.registryTimeMs + CLOCK_INTERVAL_MS;
+  return !queue.isEmpty || isClockDue || isRestoreDue(state, nowMs);
 }
 
 export function* prepareFollowUp(
@@ -43,12 +60,18 @@ export function applyFollowUp(
   writer: RecordWriter,
   { services, memberLimit }: ResolveDefinitions,
 ): void {
+  endRestoreIfDue(state);
   const tasks = new Map<string, Task>();
   for (const { namespace, name, version, scan } of services) {
-    const service = findDefined(state.definitions, namespace, name);
+    const standIn = findLastResort(state, { namespace, name })?.standIn;
+    const service = findDefined(state.definitions, namespace, name) ?? standIn;
     if (service === undefined) continue;
+    // The service may have got a definition since it was queued.
+    if (standIn !== undefined && standIn !== service)
+      state.definitions.queue.endTurn(standIn, true);
     const { stored, key } = service;
-    if (stored.memberLimit !== memberLimit) saveDefinition(state, { ...stored, memberLimit });
+    if (service !== standIn && stored.memberLimit !== memberLimit)
+      saveDefinition(state, { ...stored, memberLimit });
     const isCurrent = stored.version === version && !stored.isDeleted;
     tasks.set(key, { service, reason: DEFINITION_CHANGED, scan: isCurrent ? scan : undefined });
   }

@@ -39,10 +39,13 @@ export interface Member {
   /** See `remoteSubsetOf`. */
   readonly remoteSubset: string;
   readonly registeredWeight: number;
-  /** The original's own status, regardless of any split. */
+  /** The original's own status, regardless of any split, unless a `MemberView` has replaced it. */
   readonly status: Status;
   readonly hasPort: boolean;
 }
+
+/** Lets a membership be computed as if some members had another status. */
+export type MemberView = (member: Member) => Member;
 
 /** `published` is the original itself, its copy, or undefined for an instance that may get one. */
 export function newMember(

@@ -5,9 +5,9 @@ import type { RegistryState } from '../registry-state.ts';
 import { freeCapacity } from './defined-services.ts';
 import { type Definition, fallbackShares, sharesOf } from './definition.ts';
 import { copyOrder, type FailoverSources, type Source } from './failover-sources.ts';
-import { isServing, type Member, membersOf, newMember } from './members.ts';
+import { isServing, type Member, type MemberView, membersOf, newMember } from './members.ts';
 
-export interface MembershipInput {
+interface MembershipInput {
   readonly stored: StoredDefinition;
   readonly sources: FailoverSources;
   /** The cost that new copies may have in this log entry. */
@@ -28,6 +28,11 @@ export class Membership {
   isDeferred = false;
   /** Either of them has kept one of the candidates out. */
   lacksCandidate = false;
+  /** The restored split would exclude every healthy member, so its shares of 0% are ignored. */
+  isSuspended = false;
+  readonly stored: StoredDefinition;
+  readonly sources: FailoverSources;
+  readonly #view: MemberView;
   readonly #state: RegistryState;
   readonly #definition: Definition;
   #allowance: number;
@@ -43,20 +48,29 @@ export class Membership {
     candidates: readonly InstanceEntry[],
   ) {
     const { definition } = stored;
+    this.stored = stored;
+    this.sources = sources;
+    this.#view = sources.view;
     this.#state = state;
     this.#definition = definition;
     this.#allowance = allowance;
     this.#capacity = freeCapacity(state, definition, stored.memberLimit);
     this.shares = sharesOf(definition);
-    for (const member of membersOf(state, definition)) {
+    for (const member of membersOf(state, definition).map(this.#view)) {
       if (member.role === 'failover') this.obsolete.set(member.original, member);
       else this.members.push(member);
     }
     this.examined = this.members.length + this.obsolete.size + candidates.length;
     if (candidates.length > 0) this.#select(candidates);
     this.#failOver(sources);
-    if (!this.isEmpty || this.shares.at(-1) !== 0) return;
-    this.shares = fallbackShares(this.shares);
+    if (this.isEmpty && this.shares.at(-1) === 0) {
+      this.shares = fallbackShares(this.shares);
+      this.#failOver(sources);
+    }
+    if (!this.isEmpty || !stored.restore) return;
+    if (!this.members.some(({ status }) => status === 'healthy')) return;
+    this.isSuspended = true;
+    this.shares = this.shares.map((share) => share || 100);
     this.#failOver(sources);
   }
 
@@ -69,7 +83,7 @@ export class Membership {
     const healthy = new Counts();
     for (const member of this.members) if (member.status === 'healthy') healthy.add(kindOf(member));
     for (const entry of candidates) {
-      const member = newMember(this.#state, this.#definition, entry);
+      const member = this.#view(newMember(this.#state, this.#definition, entry));
       const peers = member.status === 'healthy' ? healthy.add(kindOf(member)) : Infinity;
       if (!this.#admit(member, peers)) this.lacksCandidate = true;
     }
@@ -111,7 +125,7 @@ export class Membership {
       if (this.isDeferred && this.#callable >= minHealthy) return;
       if (copied.has(inSource.original)) continue;
       this.examined += 1;
-      const member = newMember(this.#state, this.#definition, inSource.original);
+      const member = this.#view(newMember(this.#state, this.#definition, inSource.original));
       if (qualifies(member)) this.#admit(member, count(member, inSource));
     }
   }

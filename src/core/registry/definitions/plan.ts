@@ -11,7 +11,7 @@ import {
   subsetName,
   unweightedListing,
 } from './members.ts';
-import type { Membership, MembershipInput } from './membership.ts';
+import type { Membership } from './membership.ts';
 import { assignWeights, chooseScale, DEFAULT_SCALE, sum } from './weights.ts';
 
 export interface Write {
@@ -37,11 +37,8 @@ interface Group extends Share {
   readonly name: string;
 }
 
-export function planWrites(
-  membership: Membership,
-  { stored, sources, allowance }: MembershipInput,
-): Plan {
-  const { members, obsolete, shares } = membership;
+export function planWrites(membership: Membership, allowance: number): Plan {
+  const { members, obsolete, shares, stored, sources } = membership;
   const subsets = shares.map((): Member[] => []);
   const idle: Member[] = [];
   for (const member of members)

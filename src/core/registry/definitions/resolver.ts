@@ -8,6 +8,13 @@ import {
   type InstanceEntry,
   recordCost,
 } from '../catalog.ts';
+import type { StoredDefinition } from '../codec/definition-codec.ts';
+import {
+  decideLastResort,
+  forgetLastResort,
+  lastResortReason,
+  lastResortView,
+} from '../protection/last-resort.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
 import {
@@ -48,6 +55,8 @@ export class Resolver {
   readonly #state: RegistryState;
   readonly #writer: RecordWriter;
   readonly #sources: FailoverSources;
+  /** The same with failed instances, by the start of a last resort. */
+  readonly #lastResortSources = new Map<number, FailoverSources>();
   #budget = ENTRY_BUDGET;
   #searches = 0;
   /** By namespace, the possible matches of each incomplete service. */
@@ -81,53 +90,82 @@ export class Resolver {
     const { service, scan, reason } = task;
     const { stored } = service;
     const { definition } = stored;
-    const input = { stored, sources: this.#sources, allowance };
-    const membershipWith = (entries: readonly InstanceEntry[]): Membership =>
+    const membershipWith = (
+      entries: readonly InstanceEntry[],
+      sources = this.#sources,
+    ): Membership =>
       new Membership(
         state,
-        input,
+        { stored, sources, allowance },
         entries.filter((one) => lacksCopy(state.catalog, definition, one)),
       );
     const hasUnknown = scan
       ? scan.instanceIds.length > MAX_SCAN_IDS
       : stored.incomplete && definition.selector !== undefined;
-    let membership = membershipWith(scan ? selectedEntries(state.catalog, definition, scan) : []);
+    let entries = scan ? selectedEntries(state.catalog, definition, scan) : [];
+    let healthy = membershipWith(entries);
     if (
       hasUnknown &&
-      membership.isEmpty &&
+      healthy.isEmpty &&
       (scan || task.hasHealthyChange || listedHealthy(state, service) > 0)
     ) {
-      membership = membershipWith(this.#search(service));
+      entries = this.#search(service);
+      healthy = membershipWith(entries);
     }
-    const { writes, scale, isDeferred } = planWrites(membership, input);
+    const membership = decideLastResort(state, service, healthy, (sinceMs) =>
+      membershipWith(entries, this.#sourcesSince(sinceMs)),
+    );
+    const { writes, scale, isDeferred } = planWrites(membership, allowance);
     this.#budget -= 1 + membership.examined / MEMBERS_PER_WRITE;
     for (const write of writes) this.#write(write, reason);
-    this.#save(service, scale, hasUnknown || membership.lacksCandidate || membership.isLimited);
+    const incomplete = hasUnknown || membership.lacksCandidate || membership.isLimited;
+    this.#save(service, { scale, incomplete, restore: this.#restoreOf(stored, membership) });
     // At the limit, another scan is of no use until capacity is free or the service changes.
     const needsScan = hasUnknown && !(scan && membership.isLimited);
     if (isDeferred || membership.isDeferred || needsScan) return false;
     if (stored.isDeleted) dropDefinition(state, service);
+    forgetLastResort(state, service);
     return true;
   }
 
-  #save({ stored }: DefinedService, scale: number, incomplete: boolean): void {
-    if (incomplete === stored.incomplete && scale === stored.scale) return;
-    saveDefinition(this.#state, { ...stored, incomplete, scale });
+  #sourcesSince(sinceMs: number): FailoverSources {
+    const sources =
+      this.#lastResortSources.get(sinceMs) ??
+      new FailoverSources(this.#state, lastResortView(sinceMs));
+    this.#lastResortSources.set(sinceMs, sources);
+    return sources;
+  }
+
+  /** A restored split is confirmed if it works once the instances have had time to register. */
+  #restoreOf({ restore }: StoredDefinition, membership: Membership): StoredDefinition['restore'] {
+    if (membership.isSuspended) return 'suspended';
+    const isInDoubt = membership.isEmpty || this.#state.protection.settings.restore !== undefined;
+    return restore && isInDoubt ? 'unconfirmed' : undefined;
+  }
+
+  #save(
+    { stored }: DefinedService,
+    next: Pick<StoredDefinition, 'scale' | 'incomplete' | 'restore'>,
+  ): void {
+    const { scale, incomplete, restore } = stored;
+    if (next.incomplete === incomplete && next.scale === scale && next.restore === restore) return;
+    saveDefinition(this.#state, { ...stored, ...next });
   }
 
   #write({ member, listing }: Write, reason: string): void {
     const { published, role, record, isOutdated } = member;
     this.#budget -= recordCost(record);
+    const cause = lastResortReason(member, listing?.status);
     if (listing !== undefined) {
       const why = role === 'failover' && published === undefined ? 'failover' : reason;
       this.#writer.put(
         member,
         listing,
-        why,
+        cause ?? why,
         !isOutdated && member.listing?.status === listing.status,
       );
     } else if (published !== undefined) {
-      this.#writer.remove(published.record, NO_LONGER_MATCHES);
+      this.#writer.remove(published.record, cause ?? NO_LONGER_MATCHES);
     }
   }
 

@@ -3,6 +3,7 @@ import type { Revision } from '../../../shared/lib/ids.ts';
 import { findInstance } from '../catalog.ts';
 import type { CommandHeader } from '../command.ts';
 import { hasMissedTtl } from './health.ts';
+import { withFailure } from '../protection/failures.ts';
 import { type Cause, putRecord, type RegistryState } from '../registry-state.ts';
 import { deriveStatus, ownStatus } from './status.ts';
 import type { Change, Health, InstanceRecord } from '../types.ts';
@@ -13,7 +14,7 @@ export function setHealth(
   header: CommandHeader,
   {
     before,
-    health,
+    health: observed,
     at,
   }: {
     readonly before: InstanceRecord;
@@ -21,6 +22,7 @@ export function setHealth(
     readonly at: Revision;
   },
 ): Change {
+  const health = withFailure(state, before, observed, header.unixTimeMs);
   const status = deriveStatus(before.lifecycle, before.maintenance, health);
   const resumed = hasMissedTtl(before) && health?.removeAtMs === undefined;
   const lastHeartbeatMs = resumed ? header.unixTimeMs : before.lastHeartbeatMs;

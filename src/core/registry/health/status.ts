@@ -1,5 +1,6 @@
 // Derives an instance's status from four independent inputs: lifecycle, maintenance override, lease
-// liveness and health check results. Only a traffic split overrides it (definitions/plan.ts).
+// liveness and health check results. Only a traffic split (definitions/plan.ts) and a last resort
+// (protection/last-resort.ts) override it.
 import { type Condition, deriveCondition } from '../../../shared/model/condition.ts';
 import { decodeWithoutMetadata } from '../codec/instance-codec.ts';
 import type { Health, InstanceRecord, Lifecycle, Status } from '../types.ts';
@@ -47,5 +48,6 @@ export function recordCondition(
     checks: health?.checks ?? [],
     hasMissedTtl: health?.removeAtMs !== undefined,
     hasZeroShare: status !== deriveStatus(lifecycle, maintenance, health),
+    isLastResort: health?.failure !== undefined,
   });
 }

@@ -10,11 +10,12 @@ import { lockDataDir } from '../data-dir/lock.ts';
 import { buildEpoch, type Epoch, type EpochPlan, installEpoch } from './epoch.ts';
 import { NEW_EPOCH_DIR } from '../data-dir/epoch-directory.ts';
 import { DataDirError } from '../errors.ts';
+import { prepareRestore, type RestoredState } from './restored-state.ts';
 import { stateFiles } from '../state/state-files.ts';
 
 export type RestorePlan = Omit<EpochPlan, 'source'>;
 
-export interface RestoreResult extends Epoch {
+export interface RestoreResult extends Epoch, Pick<RestoredState, 'definitions' | 'unconfirmed'> {
   readonly backup: BackupSummary;
   readonly access: AccessSummary;
 }
@@ -65,11 +66,12 @@ async function restoreFrom(
   try {
     await clearLeftovers(directory);
     const { meta } = summary.header;
-    const source = { meta, records: () => backup.records() };
+    const source = await prepareRestore({ meta, records: () => backup.records() }, plan.unixNowMs);
     const epoch = await buildEpoch(directory, { ...plan, source });
     const access = await summarizeAccess(backup.records());
     await installEpoch(directory);
-    return { ...epoch, backup: summary, access };
+    const { definitions, unconfirmed } = source;
+    return { ...epoch, backup: summary, access, definitions, unconfirmed };
   } finally {
     await lock.release();
   }

@@ -7,6 +7,7 @@ import { revision as toRevision } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import { canSee, canSeeAllIn, isInScope, type View } from '../../../core/registry/index.ts';
 import { isExpected } from '../../../api/handlers/failure.ts';
+import { requireKnownServices } from '../../../api/handlers/protection.ts';
 import { countUnread } from '../../../api/http/call.ts';
 import { HttpError } from '../../../api/http/status.ts';
 import {
@@ -75,6 +76,8 @@ export class BlockingQueries {
     this.#rejectIfOutdated(request);
     const hasQuorum = await this.barrier.pass(caller, consistency, index - 1);
     const { view, expiresAtMs } = accessOf(this.#context, caller);
+    if (query.service !== undefined)
+      requireKnownServices(this.#context, view, { ...query, services: [query.service] });
     const changedAt = this.reader.serviceRevision(query, view);
     if (index === 0 || (changedAt ?? 0) >= index || this.#waiting.isClosed) {
       this.#respond(request, query, {}, hasQuorum);

@@ -144,8 +144,13 @@ function registeredChecks(
 ): CheckFields[] {
   const isHealthy = instance.status === 'healthy';
   const assumed = { status: isHealthy ? 'healthy' : 'unhealthy', output: '' } as const;
-  const resultOf = (label: string): EntryResult['result'] =>
-    results?.find(({ name }) => name === label)?.result;
+  const resultOf = (label: string): EntryResult['result'] => {
+    const result = results?.find(({ name }) => name === label)?.result;
+    // Only a last resort is healthy with a failing check. Clients skip it unless all checks pass.
+    return isHealthy && result?.status === 'unhealthy'
+      ? { ...result, status: 'healthy', output: `In use as a last resort: ${result.output}` }
+      : result;
+  };
   // Some load balancers route while any check of the service passes.
   const isListed = ({ name }: EntryCheck): boolean =>
     name !== LIVENESS_CHECK ||

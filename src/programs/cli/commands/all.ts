@@ -23,6 +23,7 @@ import { addGet, addInstances, addServices } from './lists.ts';
 import { addMember, addMembers, addTransferLeader } from './members.ts';
 import { addMirror, addMirrors } from './mirror.ts';
 import { addNamespaces } from './namespaces.ts';
+import { addProtect } from './protect.ts';
 import { addProxy } from './proxy.ts';
 import { addRecover } from './recover.ts';
 import { addRegister } from './register.ts';
@@ -74,6 +75,7 @@ export function addAllCommands(program: Command, plainContext: CliContext): void
   addSplit(program, context);
   addFailover(program, context);
   addPolicy(program, context);
+  addProtect(program, context);
   addDefinitions(program, context);
   addUndefine(program, context);
   program.commandsGroup('Lookup:');

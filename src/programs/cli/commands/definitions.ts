@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import {
   ClientError,
   fetchAllPages,
+  hasProtection,
   type RegistryClient,
   updateDefinition,
   type UpdateResult,
@@ -45,11 +46,14 @@ import {
 } from '../options/read-options.ts';
 import { definitionDetails, definitionTable, qualifiedName } from '../output/definition-text.ts';
 import { definitionWarnings } from '../output/definition-warnings.ts';
+import { FORCE_HELP } from '../options/force-option.ts';
+import { withForceFlag } from '../output/field-names.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { POLICY_LIMITS, PROTOCOLS } from '../../../shared/model/call-policy.ts';
 
-interface WriteFlags extends ClientFlags {
+export interface WriteFlags extends ClientFlags {
   readonly dryRun?: true;
+  readonly force?: true;
 }
 
 interface RuleFlags extends WriteFlags {
@@ -58,9 +62,12 @@ interface RuleFlags extends WriteFlags {
 }
 
 const addWriteOptions = (command: Command): Command =>
-  addClientOptions(command.option('--dry-run', 'show the result without changing anything'), {
-    namespace: true,
-  });
+  addClientOptions(
+    command
+      .option('--dry-run', 'show the result without changing anything')
+      .option('--force', FORCE_HELP),
+    { namespace: true },
+  );
 
 export function addDefine(program: Command, context: CliContext): void {
   const command = program
@@ -206,7 +213,9 @@ export function addPolicy(program: Command, context: CliContext): void {
 export function addUndefine(program: Command, context: CliContext): void {
   const command = program
     .command('undefine')
-    .summary("remove a service's definition: its selector, ports, split, failover and policy")
+    .summary(
+      "remove a service's definition: its selector, ports, split, failover, policy and protection",
+    )
     .argument('<name>', 'service name', normalizeName);
   addWriteOptions(command).action((name: string, flags: WriteFlags) =>
     applyUpdates([flagUpdate(name, flags.namespace ?? '', () => ({}))], flags, context),
@@ -248,19 +257,20 @@ function lastChange({ version, status }: Definition__Output): string {
   return `version ${version} of ${timeText(status?.updated_at_ms ?? '0')}${author}`;
 }
 
-async function applyUpdates(
+export async function applyUpdates(
   updates: readonly UserUpdate[],
   flags: WriteFlags,
   context: CliContext,
 ): Promise<void> {
-  const dryRun = flags.dryRun === true;
+  const { dryRun = false, force = false } = flags;
   await withClient(flags, context, 'write', async (client) => {
     // Definitions are written one at a time, so validate all of them first.
     if (!dryRun && updates.length > 1) {
-      for (const update of updates) await sendUpdate(client, update, true, context);
+      for (const update of updates)
+        await sendUpdate(client, update, { dryRun: true, force }, context);
     }
     for (const update of updates) {
-      const result = await sendUpdate(client, update, dryRun, context);
+      const result = await sendUpdate(client, update, { dryRun, force }, context);
       context.print(
         flags.json === true ? jsonLine(result.response) : resultText(update, result, dryRun),
       );
@@ -274,17 +284,17 @@ async function applyUpdates(
 async function sendUpdate(
   client: RegistryClient,
   update: UserUpdate,
-  dryRun: boolean,
+  mode: { readonly dryRun: boolean; readonly force: boolean },
   context: CliContext,
 ): Promise<UpdateResult> {
   try {
-    const options = { dryRun, newRequestId: () => newRequestId(context) };
+    const options = { ...mode, newRequestId: () => newRequestId(context) };
     return await updateDefinition(client, update, options);
   } catch (error) {
     if (!(error instanceof ClientError) || error.unreachable) throw error;
     const { fate, status, reason } = error;
     const field = error.field?.replace(/^definition\./, '');
-    const message = withUserPath(error.message, update) + permissionHint(error, update);
+    const message = withUserPath(withForceFlag(error), update) + permissionHint(error, update);
     throw new ClientError(message, { fate, status, details: { reason, field }, cause: error });
   }
 }
@@ -311,13 +321,19 @@ function resultText(
 async function warningsOf(
   client: RegistryClient,
   { fileVersion = '0', source }: UserUpdate,
-  { outcome, before, response: { definition } }: UpdateResult,
+  { outcome, before, response: { definition, healthy } }: UpdateResult,
 ): Promise<readonly string[]> {
-  if (definition === null || outcome === 'removed') return [];
+  const emptied =
+    before?.status?.healthy && healthy === 0 ? ['no instance gets its traffic now'] : [];
+  if (definition === null || outcome === 'removed') return emptied;
   const isOutdated =
     outcome === 'updated' && fileVersion !== '0' && fileVersion !== before?.version;
   const losesPolicy = source !== '' && before?.call_policy && !definition.call_policy;
+  const losesProtection =
+    source !== '' && hasProtection(before ?? {}) && !hasProtection(definition);
   return [
+    ...emptied,
+    ...(losesProtection ? ['the file has no protect, and removes the stored setting'] : []),
     ...(losesPolicy ? ['the file has no call_policy, and removes the stored one'] : []),
     ...(isOutdated
       ? [`the file has version ${fileVersion}, and replaces version ${before?.version}`]

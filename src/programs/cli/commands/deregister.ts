@@ -12,6 +12,7 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import type { CliContext } from '../context.ts';
 import { type DeregisterFlags, deregisterMany } from '../deregister-many.ts';
 import { callWithDrain, drainOption, withDrainResult } from '../options/drain-option.ts';
+import { FORCE_HELP } from '../options/force-option.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { explainAbsence } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
@@ -33,6 +34,7 @@ export function addDeregister(program: Command, context: CliContext): void {
     )
     .addOption(generationOption())
     .option('--reason <text>', 'reason reported to watchers')
+    .option('--force', `with several instances: ${FORCE_HELP}`)
     .addOption(drainOption());
   addClientOptions(command, { namespace: true }).action(
     (ids: readonly string[], flags: DeregisterFlags) => {

@@ -27,6 +27,7 @@ import {
   rejectHostFlags,
 } from '../maintenance/host-command.ts';
 import { explainNotFound } from '../output/empty-list-hint.ts';
+import { checkRemoval } from '../options/force-option.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../../shared/lib/printable.ts';
@@ -34,6 +35,7 @@ import { printable } from '../../../shared/lib/printable.ts';
 interface StatusFlags extends ClientFlags, DrainFlags {
   readonly generation?: string;
   readonly reason?: string;
+  readonly force?: true;
 }
 
 interface ReportFlags extends ClientFlags {
@@ -165,7 +167,7 @@ export function addMaintenance(program: Command, context: CliContext): void {
         return maintainHost(mode, flags, context);
       }
       if (id === '') throw new ConfigError("missing required argument 'id', or --host");
-      rejectHostFlags(flags);
+      rejectHostFlags(mode, flags);
       const message = `maintenance of ${id} is ${mode}`;
       return setStatus({ maintenance: SWITCHES[mode] }, id, message, flags, context);
     },
@@ -181,8 +183,11 @@ async function setStatus(
 ): Promise<void> {
   await withClient(flags, context, 'write', async (client) => {
     const target = { namespace: flags.namespace ?? '', instance_id: id };
+    const force = flags.force === true;
+    if (change.maintenance === 'ON') await checkRemoval(client, [target], force, context);
     const request = {
       ...change,
+      force,
       ...target,
       generation: flags.generation ?? '0',
       reason: flags.reason ?? '',

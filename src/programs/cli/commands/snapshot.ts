@@ -100,7 +100,13 @@ async function restoreSnapshot(
       ? restoreBackup(path, dataDir, plan)
       : restoreStream(name, context.streamBytes(path), dataDir, plan),
   );
-  const { clusterUuid, incarnation, revision, backup, access } = restored;
+  const { clusterUuid, incarnation, revision, backup, access, unconfirmed } = restored;
+  const { rulesText } = await import('../../../core/explain/definition-text.ts');
+  const definitions = restored.definitions.map((one) => ({
+    namespace: one.namespace,
+    name: one.name,
+    rules: rulesText(one),
+  }));
   if (json === true) {
     const output = {
       ...summaryJson(backup),
@@ -113,6 +119,8 @@ async function restoreSnapshot(
       former_cluster_uuid: backup.header.clusterUuid,
       former_revision: String(backup.header.meta.revision),
       access_control: accessJson(access, plan.unixNowMs),
+      definitions,
+      unconfirmed_instances: unconfirmed,
     };
     context.print(JSON.stringify(output));
     return;
@@ -122,9 +130,30 @@ async function restoreSnapshot(
     `It starts at revision ${revision} from the backup: ${describeBackup(backup)}.`,
     'Writes acknowledged after the backup are lost. Resume and page tokens of the old cluster are recognized as stale.',
     ...accessReport(access, 'the backup', plan.unixNowMs),
+    ...routingReport(definitions, unconfirmed),
     'Start the node with the same settings. Start the other nodes with empty data directories, without --initial-members, and with --join (or join in their configuration files) set to this node.',
   ];
   context.print(lines.map(printable).join('\n'));
+}
+
+const MAX_DEFINITIONS_LISTED = 50;
+
+function routingReport(
+  definitions: readonly Readonly<Record<'namespace' | 'name' | 'rules', string>>[],
+  unconfirmed: number,
+): readonly string[] {
+  const { length } = definitions;
+  const more = length - MAX_DEFINITIONS_LISTED;
+  return [
+    length > 0 &&
+      `The backup brings back ${plural(length, 'service definition')}. Repeat any later changes:`,
+    ...definitions
+      .slice(0, MAX_DEFINITIONS_LISTED)
+      .map(({ namespace, name, rules }) => `  ${namespace}/${name}: ${rules}`),
+    more > 0 && `  and ${more} more: see rollcall definitions -A`,
+    unconfirmed > 0 &&
+      `Protected services use ${plural(unconfirmed, 'restored instance')} only as a last resort, until each sends a heartbeat.`,
+  ].filter((line) => typeof line === 'string');
 }
 
 async function saveSnapshot(file: string, flags: SaveFlags, context: CliContext): Promise<void> {

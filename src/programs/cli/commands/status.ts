@@ -21,6 +21,8 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { mirrorProblems, type MirrorSummary } from '../output/mirror-report.ts';
+import { protectionReport } from '../output/protection-report.ts';
+import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { warnOfAnonymousAdmins } from '../admin-grants.ts';
 import { bestEffort } from '../best-effort.ts';
 import {
@@ -107,8 +109,30 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
     }
     for (const { sentence } of mirrors) context.warn(printable(sentence));
     if (nodes.every(({ leader_id: leader }) => leader === '')) return;
-    await Promise.all([warnOfGrants(client, flags, context), warnOfSplits(client, context)]);
+    await Promise.all([
+      warnOfGrants(client, flags, context),
+      warnOfSplits(client, context),
+      reportProtection(client, nodes, context),
+    ]);
   });
+}
+
+async function reportProtection(
+  client: RegistryClient,
+  nodes: readonly StatusResponse[],
+  context: CliContext,
+): Promise<void> {
+  if (nodes.every(({ command_level: level }) => level < PROTECTION_LEVEL)) return;
+  const protection = await bestEffort(() =>
+    client.definitions.getProtection({}, { timeoutMs: ATTEMPT_TIMEOUT_MS }),
+  );
+  if (protection === undefined) return;
+  for (const line of protectionReport(protection, context.command)) context.warn(line);
+  if (protection.protect !== 'UNSPECIFIED' || !nodes.some((one) => Number(one.instances) > 0))
+    return;
+  context.warn(
+    `note: services are not protected by default: choose with ${context.command} protect --all, or protect --all --off`,
+  );
 }
 
 async function warnOfSplits(client: RegistryClient, context: CliContext): Promise<void> {

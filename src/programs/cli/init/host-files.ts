@@ -73,6 +73,8 @@ allow_remote_admin: true
 # A node that is cut off from the others returns errors instead of instances that may have stopped.
 dns_when_outdated: fail
 consul_when_outdated: fail
+# The last instances of a service stay in use when all fail. Change it with rollcall protect --all.
+protect_services: true
 `;
 }
 

@@ -15,6 +15,7 @@ import { batchFailure, keyOf, type Outcome } from '../batch.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { type ClientFlags, normalizeNames, withClient } from '../options/client-options.ts';
 import { type DrainFlags, pendingText } from '../options/drain-option.ts';
+import { FORCE_HELP } from '../options/force-option.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { endAgentFlags } from './agent-flags.ts';
 import { endMaintenance, type HostJob, type HostResult, startMaintenance } from './host-steps.ts';
@@ -39,7 +40,10 @@ export const addHostOptions = (command: Command): Command =>
     .option('--host <host>', 'name or address of the machine; may be repeated', hostsArg)
     .option('--no-resolve', 'with --host: compare names as text, without DNS lookups')
     .option('--ignore-not-found', 'with --host: succeed if the machine has no instances')
-    .option('--force', 'with off --host: also end maintenance that was set separately');
+    .option(
+      '--force',
+      `with on: ${FORCE_HELP}; with off --host: also end maintenance that was set separately`,
+    );
 
 const hostsArg = (text: string, previous: readonly string[] = []): readonly string[] => [
   ...previous,
@@ -52,9 +56,13 @@ const hostsArg = (text: string, previous: readonly string[] = []): readonly stri
 ];
 
 /** Throws ConfigError if a flag that needs --host is set. */
-export function rejectHostFlags({ force, ignoreNotFound, resolve, namespace }: HostFlags): void {
+export function rejectHostFlags(
+  mode: Mode,
+  { force, ignoreNotFound, resolve, namespace }: HostFlags,
+): void {
   if (namespace === '*') throw new ConfigError('-A: requires --host; for an id, use --namespace');
-  const flag = (force && '--force') ?? (ignoreNotFound && '--ignore-not-found');
+  const flag =
+    (force && mode === 'off' ? '--force' : undefined) ?? (ignoreNotFound && '--ignore-not-found');
   if (flag || !resolve) throw new ConfigError(`${flag ?? '--no-resolve'}: requires --host`);
 }
 
@@ -64,7 +72,6 @@ export async function maintainHost(
   context: CliContext,
 ): Promise<void> {
   const { host = [], reason = '', force = false, drainMs = DEFAULT_DRAIN_MS } = flags;
-  if (mode === 'on' && force) throw new ConfigError('--force: applies only to off');
   if (mode === 'off' && flags.drainMs) throw new ConfigError('--drain-ms: applies only to on');
   const machine = new Machine(host, flags.resolve, context);
   const namespace = flags.namespace || '*';
@@ -74,7 +81,7 @@ export async function maintainHost(
     const job = { client, context, machine, namespace, reason };
     const agents = mode === 'on' ? [] : await endAgentFlags(job, force);
     const result = await (mode === 'on'
-      ? startMaintenance(job, drainMs)
+      ? startMaintenance(job, drainMs, force)
       : endMaintenance(job, force));
     report(mode, job, { ...result, agents }, flags);
   });

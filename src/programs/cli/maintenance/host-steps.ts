@@ -15,6 +15,7 @@ import {
 import type { CliContext } from '../context.ts';
 import { listAllInstances } from '../list-instances.ts';
 import { newRequestId } from '../options/client-options.ts';
+import { checkRemoval } from '../options/force-option.ts';
 import { isOriginal, type Machine } from './machine.ts';
 import { addressKey, HOST_REASON, type Ownership, readOwnership } from './ownership.ts';
 
@@ -62,7 +63,11 @@ async function listRegistered({ client, machine }: HostJob): Promise<readonly In
 }
 
 /** Repeats until a list shows no instance on the machine that has not been drained. */
-export async function startMaintenance(job: HostJob, drainMs: number): Promise<HostResult> {
+export async function startMaintenance(
+  job: HostJob,
+  drainMs: number,
+  force: boolean,
+): Promise<HostResult> {
   const { client, machine } = job;
   const outcomes = new Map<string, Outcome>();
   let registered = await listRegistered(job);
@@ -80,7 +85,8 @@ export async function startMaintenance(job: HostJob, drainMs: number): Promise<H
         (!one.maintenance || outcomes.get(keyOf(one))?.watchers_pending !== 0),
     );
     if (remaining.length === 0) return result();
-    const drained = await drainInstances(job, remaining, untilMs);
+    if (pass === 0) await checkRemoval(client, remaining, force, job.context);
+    const drained = await drainInstances(job, remaining, { untilMs, force });
     for (const one of drained) outcomes.set(keyOf(one), one);
     if (drained.some(hasFailed)) return result();
     const pending = drained.filter(
@@ -105,7 +111,7 @@ export async function startMaintenance(job: HostJob, drainMs: number): Promise<H
 async function drainInstances(
   { client, context, reason }: HostJob,
   instances: readonly Instance__Output[],
-  untilMs: number,
+  { untilMs, force }: { readonly untilMs: number; readonly force: boolean },
 ): Promise<readonly Outcome[]> {
   const requestIds = new Map(instances.map((one) => [keyOf(one), newRequestId(context)]));
   const send = (
@@ -121,6 +127,7 @@ async function drainInstances(
         reason: reason === '' ? HOST_REASON : `${HOST_REASON}: ${reason}`,
         request_id: requestIds.get(keyOf(target)) ?? '',
         drain,
+        force,
       },
       call,
     );

@@ -9,6 +9,7 @@ import {
   splitShares,
 } from '../../../shared/model/rule-text.ts';
 import type { Definition__Output as Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
+import { protectionText } from '../../../shared/model/protection.ts';
 import { formatTable } from './table.ts';
 import { policyFrom } from '../../../shared/model/call-policy.ts';
 
@@ -24,6 +25,11 @@ const failoverText = ({ failover, status }: Definition): string =>
   failover
     .map((service) => (status?.active_failover.includes(service) ? `${service} (active)` : service))
     .join(', ');
+
+const protectText = ({ protect, last_resort_ms: lastResortMs }: Definition): string =>
+  protect === 'UNSPECIFIED'
+    ? ''
+    : protectionText({ isOn: protect === 'DEFAULT' ? undefined : protect === 'ON', lastResortMs });
 
 const INCOMPLETE =
   'some instances are not copied or reweighted yet: if this lasts, a limit was reached, and rollcall status gives the remedy';
@@ -45,6 +51,7 @@ export function definitionDetails(definition: Definition, state: string): string
     ['split', mayHaveStandbys ? 'others: 0%, on standby' : ''],
     ['failover', failover.length === 0 ? '' : `${failoverText(definition)}, ${below}`],
     ['policy', policyText(policyFrom(definition.call_policy))],
+    ['protect', protectText(definition)],
     ['incomplete', status?.incomplete === true ? INCOMPLETE : ''],
   ];
   const health =
@@ -60,8 +67,14 @@ export function definitionDetails(definition: Definition, state: string): string
 export function definitionTable(definitions: readonly Definition[], showScope: boolean): string {
   const headings = ['service', 'healthy', 'total', 'selector', 'ports', 'split', 'failover'];
   const showPolicy = definitions.some(({ call_policy }) => call_policy);
+  const showProtect = definitions.some((one) => protectText(one) !== '');
   return formatTable(
-    [...(showScope ? ['namespace'] : []), ...headings, ...(showPolicy ? ['policy'] : [])],
+    [
+      ...(showScope ? ['namespace'] : []),
+      ...headings,
+      ...(showPolicy ? ['policy'] : []),
+      ...(showProtect ? ['protect'] : []),
+    ],
     definitions.map((definition) => {
       const { namespace, name, selector, ports, status } = definition;
       return [
@@ -76,6 +89,7 @@ export function definitionTable(definitions: readonly Definition[], showScope: b
           .join(', '),
         failoverText(definition),
         ...(showPolicy ? [policyText(policyFrom(definition.call_policy))] : []),
+        ...(showProtect ? [protectText(definition)] : []),
       ];
     }),
   );

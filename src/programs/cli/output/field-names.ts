@@ -32,6 +32,10 @@ const REQUEST_FLAGS: Readonly<Record<string, string>> = {
   'member.client_address': 'client_addr',
 };
 
+/** The error's message, with the API's field `force` replaced by the flag. */
+export const withForceFlag = ({ condition, message }: DetailedError): string =>
+  condition === 'protected_service' ? message.replace(/\bforce$/, '--force') : message;
+
 /**
  * Replaces the field path at the start of an error with the matching flag, argument or field of
  * `file`.
@@ -41,6 +45,7 @@ export function withFlagName(error: DetailedError, file: string | undefined): st
   if (reason === 'already_exists' && fullPath === 'instance_id') {
     return `${file === undefined ? '--id' : `--file: ${file}`}: ${problemOf(error)}`;
   }
+  if (fullPath === '') return withForceFlag(error);
   if (fullPath === 'at_revision') return `--at-revision: ${problemOf(error)}`;
   const [path = ''] = fullPath.split('[');
   if (!message.startsWith(path)) return message;

@@ -24,8 +24,10 @@ test('a retry of a put that may still commit is not reported as failed', async (
     version: revision(0),
     status: undefined,
     callPolicy: undefined,
+    protect: 0,
+    lastResortMs: 0,
   };
-  const request = { definition, requestId: 'r', dryRun: false, ifAbsent: false };
+  const request = { definition, requestId: 'r', dryRun: false, ifAbsent: false, force: false };
   const context = adminContext({ node, clock: cluster.running(leader).clock });
   const attempt = () =>
     cluster.finish(

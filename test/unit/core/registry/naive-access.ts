@@ -57,6 +57,10 @@ export class NaiveAccess {
       case 'reportCheck':
       case 'setAgentMaintenance':
         throw new Error(`${body.kind} is modelled in reported-checks.test.ts`);
+      case 'setProtection':
+      case 'startProtection':
+      case 'endLastResort':
+        throw new Error(`${body.kind} is modelled in protection/`);
       case 'putDefinition':
       case 'deleteDefinition':
         if (grant === undefined) return unknown;

@@ -188,6 +188,7 @@ export class NaiveRegistry {
     }
     if (body.kind === 'reportCheck') return this.#report(body);
     if (body.kind === 'setAgentMaintenance') return this.#maintainAgent(body);
+    if (!('instanceId' in body)) throw new Error(`${body.kind} is modelled in protection/`);
     const key = `${body.namespace}/${body.instanceId}`;
     const instance = this.instances.get(key);
     if (instance === undefined) {

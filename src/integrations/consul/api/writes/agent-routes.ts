@@ -177,7 +177,8 @@ export async function setNodeMaintenance(
     // As in Consul, the first reason stays.
     const first = context.node.registry.agents.maintenanceOf(owner.namespace, owner.agent);
     const request = { ...owner, reason: reason === undefined ? undefined : (first ?? reason) };
-    return { submit: () => setAgentMaintenance(context, request, call.caller) };
+    const force = call.query.flag('force');
+    return { submit: () => setAgentMaintenance(context, { ...request, force }, call.caller) };
   });
   if (reason === undefined) await endInheritedMaintenance(context, call, owner);
 }

@@ -100,7 +100,8 @@ const contention = (): Error =>
   consulError(500, 'Other requests keep changing the service; nothing was written, try again');
 
 const isConflict = (error: unknown): boolean =>
-  hasCode(error, 'alreadyExists', 'failedPrecondition', 'notFound');
+  hasCode(error, 'alreadyExists', 'failedPrecondition', 'notFound') &&
+  error.condition !== 'protected_service';
 
 function isRetryable(error: unknown, isCurrent: boolean, isUncertain: boolean): boolean {
   if (isConflict(error) || hasCode(error, 'notLeader')) return true;

@@ -44,7 +44,10 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
       ],
     ],
   ],
-  deregister: [[3, ...ref, 'why']],
+  deregister: [
+    [3, ...ref, 'why'],
+    [3, ...ref, 'why', true],
+  ],
   setStatus: [0, 1, 2, 3].map((lifecycle) => [4, ...ref, lifecycle, (lifecycle + 1) % 3, 'why']),
   expire: [
     [5, [ref]],
@@ -69,16 +72,24 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
     [10, 'ci', [], [0]],
   ],
   revokeGrant: [[11, 'ci']],
-  putDefinition: [[12, definition, 20, true, 21, ['id'], 22]],
+  putDefinition: [
+    [12, definition, 20, true, 21, ['id'], 22],
+    [12, [...definition, null, [true, 23]], 20, true, 21, ['id'], 22, true],
+  ],
   deleteDefinition: [
     [13, 'ns', 'web'],
     [13, 'ns', 'web', 20],
+    [13, 'ns', 'web', 20, null, true],
+    [13, 'ns', 'web', null, null, null, true],
   ],
   reportCheck: [
     ...[1, 2, 3].map((status) => [14, ...ref, 'up', status, 'output']),
     [14, ...ref, 'up', 1, 'output', true],
   ],
   setAgentMaintenance: ['why', '', null, true].map((change) => [15, 'ns', 'agent', change]),
+  setProtection: [true, false, null].map((isOn) => [18, isOn, 20]),
+  startProtection: [0, 1, 2].map((origin) => [19, true, origin]),
+  endLastResort: [[20, 'ns', 'web']],
 };
 
 const RESULTS: Record<ApplyResult['kind'], readonly Fields[]> = {
@@ -92,6 +103,7 @@ const RESULTS: Record<ApplyResult['kind'], readonly Fields[]> = {
   notFound: [[5, 20]],
   generationNotCurrent: [[6, 20, 21]],
   requestIdReused: [[7, 20]],
+  wouldEmpty: [[18, 20, ['ns', 'web', ['id'], 21]]],
   tooManyInstances: [[8, 20, 21]],
   taken: [[9, 20, holder]],
   updated: [[10, 20, 21]],

@@ -1,0 +1,123 @@
+// Handlers for protected services.
+import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { checkCount, checkLabel, parseNamespace } from '../../shared/model/values/text.ts';
+import {
+  canSee,
+  type CommandBody,
+  type Selector,
+  type View,
+  visibleRegistry,
+} from '../../core/registry/index.ts';
+import type { MessageOf } from '../../shared/schema/messages.ts';
+import type { CallContext, Caller } from '../auth/caller.ts';
+import { authorizeRead, viewOf } from '../auth/principal.ts';
+import { parseProtection } from '../validation/definition.ts';
+import { parseCurrentRead } from '../validation/request.ts';
+import type { InputOf } from '../validation/request-types.ts';
+import { readOptions } from './lists.ts';
+import { submit, toError } from './registrations.ts';
+
+const MAX_LAST_RESORTS = 1000;
+/** The number of rollcall.v1.Definition.Protect.DEFAULT. */
+const DEFAULT = 3;
+
+export async function getProtection(
+  context: CallContext,
+  input: InputOf<'GetProtectionRequest'>,
+  caller: Caller,
+): Promise<MessageOf<'GetProtectionResponse'>> {
+  const read = readOptions(parseCurrentRead(input.read), caller);
+  const view = viewOf((await authorizeRead(context, read, caller)).principal);
+  const { protection, revision } = context.node.registry;
+  const all = protection.lastResorts().filter((one) => canSee(view, one.namespace, one.name));
+  return {
+    revision,
+    protect: protection.isOn === undefined ? 'unspecified' : protection.isOn ? 'on' : 'off',
+    lastResortMs: protection.lastResortMs,
+    lastResorts: all
+      .slice(0, MAX_LAST_RESORTS)
+      .map(({ isRecovering, ...one }) => ({ ...one, recovering: isRecovering })),
+    moreLastResorts: Math.max(0, all.length - MAX_LAST_RESORTS),
+    suspended: protection
+      .suspended()
+      .filter(({ namespace, name }) => canSee(view, namespace, name))
+      .map(({ namespace, name }) => `${namespace}/${name}`),
+  };
+}
+
+export async function setProtection(
+  context: CallContext,
+  input: InputOf<'SetProtectionRequest'>,
+  caller: Caller,
+): Promise<MessageOf<'SetProtectionResponse'>> {
+  const { isOn, lastResortMs } = parseProtection('', input);
+  if (input.protect === DEFAULT || (isOn === undefined && lastResortMs === 0))
+    throw invalidArgument('protect', 'is neither on nor off: set it, or last_resort_ms');
+  const { revision } = await write(context, { kind: 'setProtection', isOn, lastResortMs }, caller);
+  return { revision };
+}
+
+export async function endLastResort(
+  context: CallContext,
+  { name, ...input }: InputOf<'EndLastResortRequest'>,
+  caller: Caller,
+): Promise<MessageOf<'EndLastResortResponse'>> {
+  const { labelBytes } = context.limits;
+  checkLabel('name', name, labelBytes);
+  const namespace = parseNamespace('namespace', input.namespace, labelBytes);
+  const result = await write(context, { kind: 'endLastResort', namespace, name }, caller);
+  return { revision: result.revision, existed: result.count > 0 };
+}
+
+async function write(
+  context: CallContext,
+  command: CommandBody,
+  caller: Caller,
+): Promise<{ readonly revision: number; readonly count: number }> {
+  const { result, principal } = await submit(context, command, '', caller);
+  if (result.kind !== 'updated') throw toError(result, principal);
+  return result;
+}
+
+export async function previewRemoval(
+  context: CallContext,
+  input: InputOf<'PreviewRemovalRequest'>,
+  caller: Caller,
+): Promise<MessageOf<'PreviewRemovalResponse'>> {
+  const { node, limits } = context;
+  checkCount('instances', input.instances.length, 'instances', limits.beats);
+  const read = readOptions(parseCurrentRead(input.read), caller);
+  const view = viewOf((await authorizeRead(context, read, caller)).principal);
+  const { protection, revision } = node.registry;
+  const visible = visibleRegistry(node.registry, view);
+  const records = input.instances.flatMap(({ namespace, instanceId }, at) => {
+    const scope = parseNamespace(`instances[${at}].namespace`, namespace, limits.labelBytes);
+    return visible.get(scope, instanceId) ?? [];
+  });
+  const services = protection
+    .emptiedWithout(records)
+    .filter(({ namespace, name }) => canSee(view, namespace, name))
+    .map((one) => ({ ...one, protected: protection.isProtected(one.namespace, one.name) }));
+  return { revision, services };
+}
+
+/**
+ * Throws if none of the services is known yet after a restore. Callers keep their lists after an
+ * error, whereas they would act on an empty one.
+ */
+export function requireKnownServices(
+  { node }: Pick<CallContext, 'node'>,
+  view: View | undefined,
+  { namespace, services }: Pick<Selector, 'namespace' | 'services'>,
+): void {
+  const { protection } = node.registry;
+  if (!protection.isRestoring || namespace === '*' || services.length === 0) return;
+  // The error must reveal nothing about a hidden service.
+  const isUnknown = (name: string): boolean =>
+    canSee(view, namespace, name) && protection.isUnknown(namespace, name);
+  if (!services.every(isUnknown)) return;
+  throw new RegistryError(
+    'behind',
+    'the cluster was just restored, and waits for the instances of this service: retry',
+  );
+}

@@ -1,0 +1,138 @@
+// Finds the services that an operator's command would leave without traffic. Read-only. A command
+// that would do so to a protected service is rejected unless it is forced.
+import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import {
+  copiesOf,
+  countByStatus,
+  entriesOf,
+  findInstance,
+  findService,
+  type InstanceEntry,
+  type ServiceEntry,
+} from '../catalog.ts';
+import type { StoredDefinition } from '../codec/definition-codec.ts';
+import type { ApplyResult, EmptiedService } from '../command.ts';
+import { dependentsOf, findStored } from '../definitions/defined-services.ts';
+import type { Definition, Scan } from '../definitions/definition.ts';
+import { FailoverSources } from '../definitions/failover-sources.ts';
+import type { MemberView } from '../definitions/members.ts';
+import { Membership } from '../definitions/membership.ts';
+import { lacksCopy, selectedEntries } from '../definitions/selection.ts';
+import type { RegistryState } from '../registry-state.ts';
+import type { InstanceRecord } from '../types.ts';
+import { lastResortView } from './last-resort.ts';
+import { activeLastResort, isProtected, mayProtect, resolvable } from './protection-state.ts';
+
+/** The number of instances that a result names. Results stay in the deduplication table. */
+const MAX_NAMED = 5;
+
+const isGuarded = (state: RegistryState): boolean =>
+  state.level >= PROTECTION_LEVEL && mayProtect(state);
+
+/** The services whose traffic goes only to these instances, sorted by namespace and name. */
+export function emptiedWithout(
+  state: RegistryState,
+  records: Iterable<InstanceRecord>,
+  isWanted: (service: ServiceEntry) => boolean,
+): readonly EmptiedService[] {
+  const { catalog } = state;
+  const leaving = new Set<InstanceEntry>();
+  const losses = new Map<ServiceEntry, number>();
+  for (const { namespace, instanceId } of records) {
+    const entry = findInstance(catalog, namespace, instanceId);
+    if (entry === undefined || leaving.has(entry)) continue;
+    leaving.add(entry);
+    for (const { record } of [entry, ...copiesOf(catalog, namespace, instanceId)]) {
+      const service = findService(catalog, namespace, record.serviceName);
+      if (service !== undefined && record.status === 'healthy')
+        losses.set(service, (losses.get(service) ?? 0) + 1);
+    }
+  }
+  const wouldBeEmpty = emptinessTest(state, leaving);
+  return [...losses]
+    .filter(([service, count]) => count === countByStatus(service, 'healthy') && isWanted(service))
+    .map(([service]) => service)
+    .filter((service) => wouldBeEmpty(resolvable(state, service).stored))
+    .map(describe)
+    .toSorted((one, other) =>
+      `${one.namespace}/${one.name}` < `${other.namespace}/${other.name}` ? -1 : 1,
+    );
+}
+
+/** Returns the rejection of a command that takes these instances out of rotation, if any. */
+export function guardRemoval(
+  state: RegistryState,
+  records: Iterable<InstanceRecord>,
+): ApplyResult | undefined {
+  if (!isGuarded(state)) return undefined;
+  const [service] = emptiedWithout(state, records, ({ namespace, name }) =>
+    isProtected(state, namespace, name),
+  );
+  return service && { kind: 'wouldEmpty', revision: state.revision, service };
+}
+
+/** Returns the rejection of a command that stores this definition, if any. */
+export function guardDefinition(
+  state: RegistryState,
+  stored: StoredDefinition,
+  scan: Scan,
+): ApplyResult | undefined {
+  if (!isGuarded(state)) return undefined;
+  const { catalog, definitions, revision } = state;
+  const { namespace, name } = stored.definition;
+  const { definition } = stored;
+  const guarded = (serviceName: string): ServiceEntry | undefined => {
+    const service = findService(catalog, namespace, serviceName);
+    const hasTraffic = service !== undefined && countByStatus(service, 'healthy') > 0;
+    return hasTraffic && isProtected(state, namespace, serviceName) ? service : undefined;
+  };
+  const wouldBeEmpty = emptinessTest(state, NOTHING, definition);
+  const rejection = (service: ServiceEntry): ApplyResult => ({
+    kind: 'wouldEmpty',
+    revision,
+    service: describe(service),
+  });
+  const own = guarded(name);
+  const selected = own === undefined ? [] : selectedEntries(catalog, definition, scan);
+  const added = selected.filter((one) => lacksCopy(catalog, definition, one));
+  if (own !== undefined && wouldBeEmpty(stored, added)) return rejection(own);
+  // A split also decides which instances other services fail over to.
+  const previous = findStored(definitions, namespace, name)?.definition.split ?? [];
+  if (definition.split.length + previous.length === 0) return undefined;
+  for (const dependent of dependentsOf(definitions, namespace, name)) {
+    const service = guarded(dependent.stored.definition.name);
+    if (service?.copies && wouldBeEmpty(dependent.stored)) return rejection(service);
+  }
+  return undefined;
+}
+
+const NOTHING: ReadonlySet<InstanceEntry> = new Set();
+
+/**
+ * Returns a test of whether a service would be empty without the `leaving` instances and with the
+ * `proposed` definition. It counts failover and a last resort that has begun, but not a new one.
+ */
+function emptinessTest(
+  state: RegistryState,
+  leaving: ReadonlySet<InstanceEntry>,
+  proposed?: Definition,
+): (stored: StoredDefinition, candidates?: readonly InstanceEntry[]) => boolean {
+  const bySince = new Map<number, FailoverSources>();
+  return (stored, candidates = []) => {
+    const sinceMs = activeLastResort(state, stored.definition)?.stored.sinceMs ?? Infinity;
+    const withFailed = lastResortView(sinceMs);
+    const view: MemberView = (member) =>
+      leaving.has(member.original) ? { ...member, status: 'unhealthy' } : withFailed(member);
+    const sources = bySince.get(sinceMs) ?? new FailoverSources(state, view, proposed);
+    bySince.set(sinceMs, sources);
+    return new Membership(state, { stored, sources, allowance: 0 }, candidates).isEmpty;
+  };
+}
+
+function describe(service: ServiceEntry): EmptiedService {
+  const instanceIds: string[] = [];
+  for (const { record } of entriesOf(service, ['healthy']))
+    if (instanceIds.push(record.instanceId) === MAX_NAMED) break;
+  const { namespace, name } = service;
+  return { namespace, name, instanceIds, count: countByStatus(service, 'healthy') };
+}

@@ -1,0 +1,111 @@
+// Checks G27: recomputes from scratch which instances each service must use, and compares that with
+// what clients see. Follows docs/guides/protection.md and shares no code with the registry. Covers
+// one namespace whose instances fail by missing heartbeats, each at an address of its own.
+import { type DefinedState, type ModelInstance, resolveAll } from './definition-checker.ts';
+
+/** What the checker has observed of an instance that misses its heartbeats. */
+export interface ModelFailure {
+  readonly atMs: number;
+  /** Nothing else, such as maintenance, keeps it out of rotation. */
+  readonly isOnlyCause: boolean;
+}
+
+export interface ProtectedState extends DefinedState {
+  readonly nowMs: number;
+  /** The result of `resolveAll` for this state. */
+  readonly resolved: readonly ModelInstance[];
+  readonly failures: ReadonlyMap<string, ModelFailure>;
+  /** The failed instances that have sent a heartbeat in this command. */
+  readonly recovered: readonly string[];
+}
+
+interface Incident {
+  readonly sinceMs: number;
+  recoveredMs: number | undefined;
+}
+
+const serving = (instances: readonly ModelInstance[], name: string): readonly ModelInstance[] =>
+  instances.filter(({ serviceName, status }) => serviceName === name && status === 'healthy');
+const idsOf = (instances: readonly ModelInstance[]): string =>
+  instances
+    .map(({ instanceId }) => instanceId)
+    .toSorted()
+    .join(' ');
+const originalOf = ({ copyOf, instanceId }: ModelInstance): string => copyOf || instanceId;
+
+/** Follows one protected service. Call `check` after every command and its follow-up entries. */
+export class ProtectionChecker {
+  /** How often each situation was seen, so that a test can show that it was reached. */
+  readonly seen = { lastResort: 0, recovery: 0, timeLimit: 0 };
+  readonly #name: string;
+  readonly #ttlMs: number;
+  readonly #limitMs: number;
+  #incident: Incident | undefined;
+  #endedMs = -1;
+
+  constructor(name: string, ttlMs: number, limitMs: number) {
+    this.#name = name;
+    this.#ttlMs = ttlMs;
+    this.#limitMs = limitMs;
+  }
+
+  /** Returns a description of the violation, if there is one. */
+  check(state: ProtectedState): string | undefined {
+    const actual = serving(state.seen, this.#name);
+    const healthy = serving(state.resolved, this.#name);
+    const expected =
+      healthy.length > 0 ? this.#withHealthy(state, healthy, actual) : this.#withoutHealthy(state);
+    if (idsOf(actual) === idsOf(expected)) return undefined;
+    return `${this.#name} uses [${idsOf(actual)}] instead of [${idsOf(expected)}] at ${state.nowMs} ms`;
+  }
+
+  #withoutHealthy(state: ProtectedState): readonly ModelInstance[] {
+    const { nowMs, failures } = state;
+    if (this.#incident !== undefined && nowMs >= this.#incident.sinceMs + this.#limitMs) {
+      this.seen.timeLimit++;
+      this.#incident = undefined;
+      this.#endedMs = nowMs;
+    }
+    const sinceMs = this.#incident?.sinceMs ?? nowMs;
+    const expected = this.#withFailed(state, sinceMs);
+    const isNew = expected.some(
+      (one) => (failures.get(originalOf(one))?.atMs ?? 0) > this.#endedMs,
+    );
+    const isInUse = expected.length > 0 && (this.#incident !== undefined || isNew);
+    this.#incident = isInUse ? { sinceMs, recoveredMs: undefined } : undefined;
+    if (!isInUse) return [];
+    this.#endedMs = -1;
+    this.seen.lastResort++;
+    return expected;
+  }
+
+  /** Failed instances may stay beside healthy ones only within one TTL of the first recovery. */
+  #withHealthy(
+    state: ProtectedState,
+    healthy: readonly ModelInstance[],
+    actual: readonly ModelInstance[],
+  ): readonly ModelInstance[] {
+    const incident = this.#incident;
+    if (incident !== undefined && state.recovered.length > 0) incident.recoveredMs ??= state.nowMs;
+    const { sinceMs = 0, recoveredMs = Number.NEGATIVE_INFINITY } = incident ?? {};
+    const isOverLimit = incident !== undefined && state.nowMs >= sinceMs + this.#limitMs;
+    if (isOverLimit) this.#endedMs = state.nowMs;
+    const mayRecover = state.nowMs < recoveredMs + this.#ttlMs && !isOverLimit;
+    if (mayRecover && idsOf(actual) !== idsOf(healthy)) {
+      this.seen.recovery++;
+      return this.#withFailed(state, sinceMs);
+    }
+    this.#incident = undefined;
+    return healthy;
+  }
+
+  #withFailed(state: ProtectedState, sinceMs: number): readonly ModelInstance[] {
+    if (state.failures.size === 0) return serving(state.resolved, this.#name);
+    const registered = state.registered.map((one) => {
+      const failure = state.failures.get(one.instanceId);
+      const isCandidate = failure?.isOnlyCause === true && failure.atMs + this.#ttlMs >= sinceMs;
+      return isCandidate ? { ...one, status: 'healthy' } : one;
+    });
+    return serving(resolveAll(state.definitions, registered), this.#name);
+  }
+}

@@ -1,0 +1,101 @@
+// A registry with protected services and a clock, which applies follow-up entries as a leader would.
+import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
+import {
+  type ApplyResult,
+  type CommandBody,
+  type Definition,
+  isLastResort,
+  type Registry,
+} from '../../../../../src/core/registry/index.ts';
+import { MEMBER_LIMIT, newSession, put } from '../definitions/definition-fixture.ts';
+import {
+  type ItemFields,
+  NO_LIMIT,
+  register,
+  selectorOf,
+  type Session,
+  verdict,
+  verdicts,
+} from '../fixtures.ts';
+
+export const TTL_MS = 30_000;
+
+export class Protected {
+  readonly session: Session;
+  nowMs: number;
+  #lastPort = 0;
+
+  constructor(session?: Session) {
+    this.session = session ?? newSession();
+    this.nowMs = this.registry.registryTimeMs;
+    if (session === undefined) this.apply({ kind: 'setProtection', isOn: true, lastResortMs: 0 });
+  }
+
+  get registry(): Registry {
+    return this.session.registry;
+  }
+
+  /** Applies only this command. */
+  applyOne(body: CommandBody): ApplyResult {
+    return this.session.apply(body, { registryTimeMs: this.nowMs, unixTimeMs: this.nowMs }).result;
+  }
+
+  apply(body: CommandBody): ApplyResult {
+    const result = this.applyOne(body);
+    this.advance(0);
+    return result;
+  }
+
+  advance(ms: number): void {
+    this.nowMs += ms;
+    const { definitions } = this.registry;
+    for (let entries = 0; definitions.needsFollowUp(MEMBER_LIMIT, this.nowMs); entries++) {
+      if (entries === 1000) throw new Error('the follow-up entries do not end');
+      this.applyOne(runSteps(definitions.prepareFollowUp(MEMBER_LIMIT)));
+    }
+  }
+
+  /** Registers instances of `web`, each at its own address. */
+  add(ids: string, fields: ItemFields = {}): void {
+    for (const instanceId of ids.split(' '))
+      this.apply(register({ serviceName: 'web', instanceId, port: ++this.#lastPort, ...fields }));
+  }
+
+  define(fields: Partial<Definition>, force?: true): ApplyResult {
+    return this.apply({ ...put(this.registry, fields), ...(force && { force }) });
+  }
+
+  /** The command with which the leader records missed or resumed heartbeats. */
+  missedTtl(ids: readonly string[], hasMissed = true): CommandBody {
+    const removeAtMs = hasMissed ? this.nowMs + TTL_MS : undefined;
+    const records = ids.flatMap((id) => this.registry.get('default', id) ?? []);
+    const items = records.map(({ namespace, instanceId, generation }) => ({
+      namespace,
+      instanceId,
+      generation,
+      removeAtMs,
+    }));
+    return { kind: 'markMissedTtl', items };
+  }
+
+  miss(ids: string): void {
+    this.apply(this.missedTtl(ids.split(' ')));
+  }
+
+  beat(ids: string): void {
+    this.apply(this.missedTtl(ids.split(' '), false));
+  }
+
+  probe(id: string, status: 'healthy' | 'unhealthy'): void {
+    this.apply(verdicts(verdict(id, this.registry.get('default', id)?.generation ?? 0, status)));
+  }
+
+  /** The instances that get the service's traffic. A last resort has an asterisk. */
+  serving(service = 'web'): string {
+    const selector = selectorOf({ services: [service], statuses: ['healthy'] });
+    return this.registry
+      .list(selector, undefined, NO_LIMIT)
+      .records.map((record) => record.instanceId + (isLastResort(record) ? '*' : ''))
+      .join(' ');
+  }
+}

@@ -1,0 +1,5 @@
+// The first seeds of random-incidents.ts.
+import { test } from 'vitest';
+import { simulateSeeds } from './random-incidents.ts';
+
+test('G27: protected services use the instances that the rules give', () => simulateSeeds(1, 8));
