@@ -7,7 +7,7 @@ export interface Timing {
   readonly random: Random;
   /** Lets the present state last for `minMs`, and up to 3 s more by the seed. */
   readonly last: (minMs: number) => Promise<void>;
-  /** How long the SDK and the proxy can hide an empty service. 0 in a quick run. */
+  /** The SDK's probation, which can hide an empty service. Only every fifth seed outlasts it. */
   readonly probationMs: number;
 }
 

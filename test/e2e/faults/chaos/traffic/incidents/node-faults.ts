@@ -74,13 +74,13 @@ export const NODE_FAULTS = {
   }),
 
   'hosts-off': alsoUnprotected({
-    async run(fixture, { seed, last }) {
+    async run(fixture, { last }) {
       const { cluster } = fixture;
       await fixture.deploy(USUAL);
       await dropping(VOTERS, ['INPUT', 'OUTPUT'], async () => {
         await cluster.stop(VOTERS, 'SIGKILL');
-        // Either is long enough for the kernel's next SYN to be more than a TTL away.
-        await last(seed % 5 === 0 ? 100_000 : 45_000);
+        // By then, the kernel waits a minute between two SYNs of a connection attempt.
+        await last(100_000);
       });
       await cluster.start(VOTERS);
       await last(TTL_MS + REFRESH_MS);

@@ -26,7 +26,8 @@ async function runIncident(name: IncidentName): Promise<Result> {
   // An incident has the same timing whichever others run.
   const random = seededRandom(seed * INCIDENT_NAMES.length + INCIDENT_NAMES.indexOf(name));
   const last = (minMs: number): Promise<void> => delay(minMs + random.integer(0, JITTER_MS));
-  const timing = { seed, random, last, probationMs: isQuick ? 0 : PROBATION_MS };
+  const probationMs = !isQuick && seed % 5 === 1 ? PROBATION_MS : 0;
+  const timing = { seed, random, last, probationMs };
   workspace.note(`INCIDENT ${name}`);
   const startMs = monotonicMs();
   const errors = await INCIDENTS[name].run(fixture, timing).then(
