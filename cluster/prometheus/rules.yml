@@ -38,6 +38,13 @@ groups:
         annotations:
           summary: "The TLS certificate of {{ $labels.instance }} or of its CA expires soon"
           description: "`rollcall status` shows which certificate expires and when. At expiry the node loses its peers and clients."
+      - alert: RollcallClockOffset
+        expr: abs(rollcall_clock_offset_seconds) > 5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the majority's by {{ $value | humanizeDuration }}"
+          description: "Synchronize it with NTP. The node may reject valid tokens and certificates, or accept expired ones."
       - alert: RollcallLeaderChanges
         expr: max(increase(rollcall_leader_changes_total[1h])) > 3
         for: 0m

@@ -112,6 +112,8 @@ export class FakeClock implements Clock {
 
 /** One node's view of the shared clock, which can be paused as by SIGSTOP. */
 export class PausableClock implements Clock {
+  /** How far this node's wall clock is ahead of the shared one. */
+  wallOffsetMs = 0;
   readonly #base: Clock;
   #pending: (() => void)[] | undefined;
 
@@ -124,7 +126,7 @@ export class PausableClock implements Clock {
   }
 
   unixNow(): number {
-    return this.#base.unixNow();
+    return this.#base.unixNow() + this.wallOffsetMs;
   }
 
   after(delayMs: number, callback: () => void): () => void {

@@ -390,4 +390,6 @@ export const sampleFrames: readonly PeerFrame[] = [
     check: 'http',
   },
   { kind: 'probeResponse', id: 25, result: 'failed', output: 'connection refused' },
+  { kind: 'clockRequest', sentMs: 70_000 },
+  { kind: 'clockResponse', sentMs: 70_000, unixMs: 1_800_000_000_000 },
 ];

@@ -62,6 +62,11 @@ const GAUGES: readonly Row[] = [
     ({ metrics }) => metrics.failureTolerance ?? 0,
   ],
   [
+    'clock_offset_seconds',
+    "How far the node's wall clock is ahead of the majority of the voters; negative if behind",
+    ({ metrics }) => metrics.clockOffsetMs / 1000,
+  ],
+  [
     'tls_certificate_expiry_timestamp_seconds',
     "Expiry time of the node's certificate and of its CA; absent without TLS",
     ({ metrics }) =>

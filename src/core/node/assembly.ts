@@ -29,6 +29,7 @@ import { RegistryTime } from './runtime/registry-time.ts';
 import { QuorumRounds } from './runtime/rounds.ts';
 import { Ticker } from './loop/ticker.ts';
 import { Writes } from './loop/writes.ts';
+import { ClockOffset } from './members/clock-offset.ts';
 import { CommandLevels } from './members/command-levels.ts';
 import { MemberLabels } from './members/member-labels.ts';
 import { Members } from './members/members.ts';
@@ -190,6 +191,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     nodeFollowUps: new FollowUps(base, storedNodeWork(base)),
     protectionStart: new FollowUps(base, protectionWork(base)),
     reachability: new Reachability(base),
+    clockOffset: new ClockOffset(base),
     readmission: new Readmission(base),
     autopilot: autopilot?.(base),
     labels,
@@ -271,6 +273,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.dispatcher,
     node.members,
     node.reachability,
+    node.clockOffset,
     node.readmission,
     node.levels,
     node.labels,

@@ -150,6 +150,8 @@ export interface NodeMetrics {
   };
   /** How many more voters can fail; undefined unless this node is the leader. */
   readonly failureTolerance: number | undefined;
+  /** How far this node's wall clock is ahead of most voters'; negative if it is behind. */
+  readonly clockOffsetMs: number;
   /** Undefined without scheduled backups. */
   readonly backups: BackupState | undefined;
   /** Empty without TLS. */

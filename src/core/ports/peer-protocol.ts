@@ -17,7 +17,7 @@ import type { ProbeOutcome } from './prober.ts';
  */
 export const PROTOCOL_VERSION = 1;
 /** The highest frame type number in this protocol version (core/transport/frame-wire.ts). */
-export const NEWEST_FRAME = 25;
+export const NEWEST_FRAME = 27;
 
 /**
  * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
@@ -453,6 +453,18 @@ export interface ProbeResponse extends Pick<ProbeOutcome, 'result' | 'output'> {
   readonly id: number;
 }
 
+/** Asks a voter for its wall clock. Sent only to peers that support this frame. */
+export interface ClockRequest {
+  readonly kind: 'clockRequest';
+  /** The sender's monotonic time, which the response echoes. */
+  readonly sentMs: number;
+}
+export interface ClockResponse {
+  readonly kind: 'clockResponse';
+  readonly sentMs: number;
+  readonly unixMs: number;
+}
+
 export type PeerFrame =
   | { readonly kind: 'raft'; readonly message: Message }
   | FormationFrame
@@ -479,4 +491,6 @@ export type PeerFrame =
   | CheckResults
   | ShutdownNotice
   | ProbeRequest
-  | ProbeResponse;
+  | ProbeResponse
+  | ClockRequest
+  | ClockResponse;

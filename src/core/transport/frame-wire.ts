@@ -142,4 +142,6 @@ export const { encode: frameToArray, decode: frameFromArray } = union<PeerFrame>
   shutdownNotice: [23, {}],
   probeRequest: [24, { id, ...instance, generation: revision, check: text }],
   probeResponse: [25, { id, result: probeResult, output: text }],
+  clockRequest: [26, { sentMs: uint }],
+  clockResponse: [27, { sentMs: uint, unixMs: uint }],
 });

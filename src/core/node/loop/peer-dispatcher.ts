@@ -30,6 +30,7 @@ import type { HeartbeatRouter } from '../leases/heartbeat-router.ts';
 import type { Leases } from '../leases/lease-table.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
 import type { Writes } from './writes.ts';
+import type { ClockOffset } from '../members/clock-offset.ts';
 import type { MemberLabels } from '../members/member-labels.ts';
 import type { Members } from '../members/members.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
@@ -49,6 +50,7 @@ interface Context
   readonly router: HeartbeatRouter;
   readonly members: Members;
   readonly labels: MemberLabels;
+  readonly clockOffset: ClockOffset;
   readonly pendingWatchers: PendingWatchers;
   readonly barrier: Barrier;
   readonly peers: Peers;
@@ -229,6 +231,10 @@ export class PeerDispatcher implements Component {
       case 'probeResponse':
         if (!peers.isFromMember(from)) return;
         return checks.onFrame(from, frame, this.#reply(from));
+      case 'clockRequest':
+      case 'clockResponse':
+        if (!peers.isFromMember(from)) return;
+        return this.#node.clockOffset.onFrame(from, frame);
       case 'shutdownNotice':
         if (!peers.isFromMember(from)) return;
         return this.#node.labels.stops.onShutdownNotice(from);

@@ -102,6 +102,8 @@ function laneOf(frame: PeerFrame): Lane {
     case 'snapshotRequest':
     case 'logHold':
     case 'freshnessReport':
+    case 'clockRequest':
+    case 'clockResponse':
     case 'shutdownNotice':
     case 'probeRequest':
     case 'probeResponse':
@@ -140,6 +142,8 @@ export function frameBytes(frame: PeerFrame): number {
     case 'snapshotRequest':
     case 'logHold':
     case 'freshnessReport':
+    case 'clockRequest':
+    case 'clockResponse':
     case 'drainResponse':
     case 'shutdownNotice':
       return 128;

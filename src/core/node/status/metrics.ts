@@ -8,6 +8,7 @@ import type { HeartbeatRouter } from '../leases/heartbeat-router.ts';
 import type { Leases } from '../leases/lease-table.ts';
 import type { Applier } from '../state/applier.ts';
 import type { Writes } from '../loop/writes.ts';
+import type { ClockOffset } from '../members/clock-offset.ts';
 import type { Reachability } from '../members/reachability.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { NodeWatchHub } from '../watches/watch-publisher.ts';
@@ -21,6 +22,7 @@ interface Context extends Pick<Environment, 'options' | 'clock' | 'counters' | '
   readonly applier: Applier;
   readonly hub: NodeWatchHub;
   readonly reachability: Reachability;
+  readonly clockOffset: ClockOffset;
 }
 
 export function nodeMetrics(node: Context): NodeMetrics {
@@ -50,6 +52,7 @@ export function nodeMetrics(node: Context): NodeMetrics {
     leases: leases.size,
     watches: hub.lag,
     failureTolerance: node.reachability.failureTolerance,
+    clockOffsetMs: node.clockOffset.offsetMs,
     backups: node.options.backupState?.(),
     certificates: certificateExpiries(node),
     peers: core.isReadyLeader

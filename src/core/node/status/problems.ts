@@ -8,6 +8,7 @@ import type { AddressAllocator } from '../requests/allocations.ts';
 import type { MembershipMarker } from '../members/membership-marker.ts';
 import type { Autopilot } from '../members/autopilot.ts';
 import type { MemberLabels } from '../members/member-labels.ts';
+import type { ClockOffset } from '../members/clock-offset.ts';
 import type { Reachability } from '../members/reachability.ts';
 import type { Readmission } from '../members/readmission.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -34,6 +35,7 @@ interface Context
   readonly allocations: AddressAllocator;
   readonly labels: MemberLabels;
   readonly reachability: Reachability;
+  readonly clockOffset: ClockOffset;
   readonly autopilot: Autopilot | undefined;
 }
 
@@ -79,6 +81,7 @@ export class Problems {
       ...peers.problems(),
       ...this.#node.reachability.problems(this.#node.autopilot !== undefined),
       ...(this.#node.autopilot?.problems() ?? []),
+      this.#node.clockOffset.problem,
       ...certificateProblems(this.#node),
       this.#node.options.backupState?.()?.problem,
     ];

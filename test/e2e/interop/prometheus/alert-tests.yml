@@ -33,6 +33,17 @@ tests:
         eval_time: 5m
         exp_samples:
           - { labels: '{alertname="RollcallNodeDown",job="rollcall",instance="a"}', value: 1 }
+  - name: a clock differs from the majority's
+    interval: 30s
+    input_series:
+      - { series: 'rollcall_clock_offset_seconds{instance="a"}', values: 0x4 -7200x6 }
+      - { series: 'rollcall_clock_offset_seconds{instance="b"}', values: 0 60 1x9 }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 3m, exp_samples: [] }
+      - expr: 'count without (alertstate, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="RollcallClockOffset",instance="a"}', value: 1 }
   - name: no node knows a leader
     interval: 30s
     input_series:

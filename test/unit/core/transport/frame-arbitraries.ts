@@ -252,6 +252,8 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
   }),
   tagged('logHold', { index }),
   tagged('shutdownNotice', {}),
+  tagged('clockRequest', { sentMs: count }),
+  tagged('clockResponse', { sentMs: count, unixMs: count }),
   tagged('probeRequest', {
     id: count,
     namespace: fc.string(),
