@@ -12,6 +12,7 @@ import { type NodeId, nodeId } from '../../shared/lib/ids.ts';
 import type { Membership } from '../raft/index.ts';
 import { requireKnownLevel } from '../registry/index.ts';
 import type {
+  AbsentReplica,
   ClusterRecord,
   Hello,
   Member,
@@ -32,6 +33,7 @@ const VOTER = 'voter';
 /** Labels, which follow the role in a member's row. */
 const REPLICA = 'replica';
 const STOPPED = 'stopped';
+const DEMOTED = 'demoted';
 
 function memberRow(member: MemberIdentity): readonly string[] {
   return [member.nodeId, member.incarnation, member.peerAddress, member.clientAddress];
@@ -75,6 +77,25 @@ export function withRejoins(
   return { ...record, pendingRejoins: sorted };
 }
 
+/** Returns a copy with the given list of absent replicas. */
+export function withAbsentReplicas(
+  before: ClusterRecord,
+  absentReplicas: readonly AbsentReplica[],
+): ClusterRecord {
+  const { absentReplicas: _, ...record } = before;
+  return absentReplicas.length === 0 ? record : { ...record, absentReplicas };
+}
+
+/** Whether autopilot removed a read replica with this id and one of these incarnations. */
+export const isAbsentReplica = (
+  record: ClusterRecord | undefined,
+  id: NodeId,
+  incarnations: readonly string[],
+): boolean =>
+  record?.absentReplicas?.some(
+    (one) => one.nodeId === id && incarnations.includes(one.incarnation),
+  ) === true;
+
 /** Returns the record at the given command level. */
 export function withLevel(record: ClusterRecord, level: number): ClusterRecord {
   return level === clusterLevel(record) ? record : { ...record, level };
@@ -103,6 +124,7 @@ export function encodeMembership(record: ClusterRecord): Uint8Array {
     member.learner ? LEARNER : VOTER,
     ...(member.replica === true ? [REPLICA] : []),
     ...(member.stopped === true ? [STOPPED] : []),
+    ...(member.demoted === true ? [DEMOTED] : []),
   ]);
   const { clusterId, clusterUuid, pendingRejoins, level, intendedVoters } = record;
   const base = [clusterId, clusterUuid, rows];
@@ -112,7 +134,10 @@ export function encodeMembership(record: ClusterRecord): Uint8Array {
     // membership, it drops both, and the next leader that knows them records them again.
     const numbers = [clusterLevel(record), intendedVoters].map(String);
     const format = level === undefined ? MEMBERSHIP : WITH_LEVEL;
-    return Uint8Array.from(packr.pack([format, ...base, rejoinRows, ...numbers]));
+    // 0.4.0 likewise ignores and drops the absent replicas, whose removal is then final.
+    const absent = record.absentReplicas?.map((one) => [one.nodeId, one.incarnation]);
+    const rest = absent === undefined ? numbers : [...numbers, absent];
+    return Uint8Array.from(packr.pack([format, ...base, rejoinRows, ...rest]));
   }
   if (level !== undefined) {
     return Uint8Array.from(packr.pack([WITH_LEVEL, ...base, rejoinRows, String(level)]));
@@ -133,7 +158,7 @@ function rejoinRow({ member, lost, voter }: PendingRejoin): readonly string[] {
 export function decodeClusterRecord(bytes: Uint8Array): ClusterRecord {
   const row = tryUnpack(bytes);
   assert(Array.isArray(row) && Number.isSafeInteger(row[0]), 'the entry holds a cluster record');
-  const [format, clusterId, clusterUuid, rows, rejoinRows = [], level, intended] =
+  const [format, clusterId, clusterUuid, rows, rejoinRows = [], level, intended, absent = []] =
     row as readonly unknown[];
   if (format !== BOOTSTRAP && format !== MEMBERSHIP && format !== WITH_LEVEL) {
     const found = `cluster record format ${String(format)}`;
@@ -156,8 +181,9 @@ export function decodeClusterRecord(bytes: Uint8Array): ClusterRecord {
   assert(Array.isArray(rejoinRows), 'rejoining members are a list');
   const members = rows.map(decodeLabelledMember);
   const size = intended === undefined ? {} : { intendedVoters: decodeNumber(intended) };
+  assert(Array.isArray(absent), 'absent replicas are a list');
   const record = withRejoins(
-    { clusterId, clusterUuid, members, ...size },
+    withAbsentReplicas({ clusterId, clusterUuid, members, ...size }, absent.map(decodeAbsent)),
     rejoinRows.map(decodeRejoin),
   );
   return format === WITH_LEVEL ? withLevel(record, decodeLevel(level)) : record;
@@ -178,7 +204,14 @@ function decodeLabelledMember(row: unknown): Member {
     ...decodeMember(row, 5),
     ...(labels.includes(REPLICA) && { replica: true }),
     ...(labels.includes(STOPPED) && { stopped: true }),
+    ...(labels.includes(DEMOTED) && { demoted: true }),
   };
+}
+
+function decodeAbsent(row: unknown): AbsentReplica {
+  const [id, incarnation] = Array.isArray(row) ? row.map(String) : [];
+  assert(id !== undefined && incarnation !== undefined, 'an absent replica has a name');
+  return { nodeId: nodeId(id), incarnation };
 }
 
 function decodeRejoin(row: unknown): PendingRejoin {

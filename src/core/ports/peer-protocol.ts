@@ -44,6 +44,8 @@ export interface Member extends MemberIdentity {
   readonly replica?: true;
   /** A label in the cluster record: its process has ended, and its clients have had time to move. */
   readonly stopped?: true;
+  /** A label in the cluster record: a dead voter that autopilot made a learner until it returns. */
+  readonly demoted?: true;
 }
 
 /** Cluster identity and membership: the payload of bootstrap and membership entries. */
@@ -59,7 +61,11 @@ export interface ClusterRecord {
   readonly level?: number;
   /** The number of voters that autopilot maintains (docs/adr/0051). Absent until it records one. */
   readonly intendedVoters?: number;
+  /** The read replicas that autopilot removed and that may return, oldest first. */
+  readonly absentReplicas?: readonly AbsentReplica[];
 }
+
+export type AbsentReplica = Pick<MemberIdentity, 'nodeId' | 'incarnation'>;
 
 /**
  * A rejoin after log loss that is in progress. It begins when the lost incarnation is removed, and
@@ -387,7 +393,8 @@ export type MemberChange =
   | { readonly kind: 'transfer'; readonly nodeId: NodeId | '' }
   /**
    * Sent by a node that lost its log: `member` replaces the incarnations in `lost`. Completes once
-   * the lost incarnation is removed; the remaining steps follow automatically.
+   * the lost incarnation is removed; the remaining steps follow automatically. A member also sends
+   * it for an absent replica that has returned, with the replica's own incarnation in `lost`.
    */
   | {
       readonly kind: 'replace';

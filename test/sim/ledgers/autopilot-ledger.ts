@@ -92,7 +92,8 @@ export class AutopilotLedger {
         if (!isDown(member)) this.#fail(`${leader.id} unseated ${member.nodeId}, which was up`);
         const isReplaced = before.some((one) => one.learner && isStable(one));
         const isSurplus = voters.length > this.#sim.plan.parameters.nodes.length;
-        if (isOdd && !isSurplus && !isReplaced && !this.#isWiped(member))
+        const raisesTolerance = next !== undefined && voters.filter(isDead).length >= 2;
+        if (isOdd && !isSurplus && !isReplaced && !raisesTolerance && !this.#isWiped(member))
           this.#fail(`${leader.id} unseated ${member.nodeId} without a replacement`);
         if (toleranceOf(after, (one) => !isDown(one)) < toleranceOf(before, (one) => !isDown(one)))
           this.#fail(`unseating ${member.nodeId} lowered the failure tolerance`);

@@ -3,6 +3,7 @@
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { formedFrame } from '../members/first-boot.ts';
+import { isAbsentReplica } from '../../ports/cluster-record.ts';
 import type { FormationFrame, Hello, PeerFrame, Rejection } from '../../ports/peer-protocol.ts';
 import type { TransportHandlers } from '../../ports/ports.ts';
 import type { Component } from '../runtime/component.ts';
@@ -34,6 +35,8 @@ interface Context
 const MAX_UNSENT = 1024;
 /** The interval between checks for admitted peers that have since been removed. */
 const EVICTION_POLL_MS = 100;
+/** The timeout of a request to add an absent replica. Its next handshake repeats the request. */
+const READMISSION_MS = 3000;
 
 export class Streams implements Component {
   readonly #node: Context;
@@ -45,6 +48,8 @@ export class Streams implements Component {
    * before this node learns that the stream is open.
    */
   readonly #unsent = new Map<NodeId, PeerFrame[]>();
+  /** The absent replicas for which a request is in flight. */
+  readonly #readmitting = new Set<NodeId>();
   #connectDeferred = false;
   /** The leader when the set of streams was last updated. */
   #leader: NodeId | undefined;
@@ -154,6 +159,7 @@ export class Streams implements Component {
   #admit(hello: Hello): Rejection | undefined {
     const { peers, snapshotPull } = this.#node;
     const rejection = peers.admit(hello);
+    if (rejection?.reason === 'removed') this.#readmitAbsentReplica(hello);
     if (rejection !== undefined) return rejection;
     // A second hello from a connected peer means that it dialled a new stream, so its responses on
     // the old one are lost.
@@ -178,6 +184,24 @@ export class Streams implements Component {
     const member = { nodeId, incarnation, peerAddress, clientAddress, learner: true };
     const options = { origin: 'peer', deadlineMs: Number.POSITIVE_INFINITY } as const;
     members.submit({ kind: 'add', member }, options, () => undefined);
+  }
+
+  /**
+   * Any member asks, because the replica may not know the leader's address. The leader decides from
+   * its own record, in which an operator may have made the removal final (docs/adr/0051).
+   */
+  #readmitAbsentReplica({ nodeId, incarnation, peerAddress, clientAddress }: Hello): void {
+    const { membership, members, clock, log } = this.#node;
+    const lost = [incarnation];
+    if (!isAbsentReplica(membership.record, nodeId, lost) || this.#readmitting.has(nodeId)) return;
+    this.#readmitting.add(nodeId);
+    const member = { nodeId, incarnation, peerAddress, clientAddress };
+    const options = { origin: 'client', deadlineMs: clock.now() + READMISSION_MS } as const;
+    members.submit({ kind: 'replace', lost, member }, options, (outcome) => {
+      this.#readmitting.delete(nodeId);
+      if (outcome.kind === 'done') log.info({ event: 'replica_readmitted', member: nodeId });
+      else log.warn({ event: 'replica_not_readmitted', member: nodeId, detail: outcome.message });
+    });
   }
 
   /** Defers `connect`, which must not run during a handshake. */

@@ -16,13 +16,19 @@ export interface Observation {
   readonly healthOf: (nodeId: NodeId) => MemberHealth;
   /** Whether a node that requests to join needs this member's id or peer address. */
   readonly isClaimed: (member: Member) => boolean;
-  /** Whether a member was recently removed for a node that is yet to be added. */
+  /** Whether a node is about to be added in place of a member that is down or was just removed. */
   readonly expectsJoin: boolean;
 }
 
 export type AutopilotStep =
   | { readonly kind: 'promote'; readonly nodeId: NodeId }
-  | { readonly kind: 'demote' | 'remove'; readonly nodeId: NodeId; readonly reason: string }
+  | {
+      readonly kind: 'demote' | 'remove';
+      readonly nodeId: NodeId;
+      readonly reason: string;
+      /** The record keeps the member's place, however long it is away. */
+      readonly mayReturn: boolean;
+    }
   /** `learner` is ready, but `voter` is neither stable nor down. */
   | { readonly kind: 'wait'; readonly learner: NodeId; readonly voter: NodeId };
 
@@ -54,9 +60,11 @@ export function nextStep(
 
   const dead = voters.find(is('dead'));
   const down = voters.filter(is('down', 'dead'));
+  // While dead voters are demoted and not replaced, all of them may still return.
+  const awaitsVoters = surplus < 0 && members.some(({ demoted }) => demoted === true);
   const unseat = (reason: string): AutopilotStep | undefined => {
-    if (dead !== undefined) return remove(dead, reason);
-    return down[0] && { kind: 'demote', nodeId: down[0].nodeId, reason };
+    if (dead !== undefined && !awaitsVoters) return remove(dead, reason);
+    return down[0] && demote(dead ?? down[0], reason, awaitsVoters);
   };
   // From an odd number, a promotion enlarges the quorum, and the cluster might depend on the new
   // voter. Vacating the seat first keeps the quorum size, whenever the learner fails.
@@ -72,20 +80,32 @@ export function nextStep(
   const shrinksQuorum = down.length >= (isEven ? 1 : 2) && surplus >= (isEven ? 1 : 2);
   if (shrinksQuorum || (surplus > 0 && dead !== undefined))
     return unseat(`the cluster is meant to have ${intendedVoters} voters`);
+  // Two dead voters among an odd number cost one failure of tolerance, and are demoted in turn.
+  const raisesTolerance = isEven
+    ? awaitsVoters
+    : voters.filter(is('dead')).length >= 2 && !expectsJoin;
+  if (dead !== undefined && raisesTolerance) return demote(dead, TOLERATES_MORE, true);
   // A vacancy that is about to be filled does not make another voter redundant.
   const isFilling = expectsJoin || pendingRejoins.length > 0 || !candidates.every(is('dead'));
-  if (dead !== undefined && isEven && !isFilling)
-    return remove(dead, 'the other voters tolerate more failures');
+  if (dead !== undefined && isEven && !isFilling) return remove(dead, TOLERATES_MORE);
   // A learner that was announced has not started yet. While a voter does not respond, any other may
   // still return to replace it.
   const gone = learners
     .filter(({ incarnation, replica }) => incarnation !== '' && (replica === true || allRespond))
+    .filter(({ demoted }) => demoted !== true || !awaitsVoters)
     .find(is('dead'));
-  return gone && remove(gone, 'it is dead and has no vote');
+  return gone && remove(gone, 'it is dead and has no vote', gone.replica === true);
 }
 
-const remove = ({ nodeId }: Member, reason: string): AutopilotStep => ({
-  kind: 'remove',
-  nodeId,
-  reason,
-});
+const TOLERATES_MORE = 'the other voters tolerate more failures';
+
+const stepOf =
+  (kind: 'demote' | 'remove') =>
+  ({ nodeId }: Member, reason: string, mayReturn = false): AutopilotStep => ({
+    kind,
+    nodeId,
+    reason,
+    mayReturn,
+  });
+const demote = stepOf('demote');
+const remove = stepOf('remove');

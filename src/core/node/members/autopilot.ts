@@ -14,7 +14,14 @@ import type { Environment } from '../runtime/environment.ts';
 import type { MembershipView } from '../runtime/membership.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import { type AutopilotStep, type MemberHealth, nextStep } from './autopilot-plan.ts';
-import { countVoters, intendedFor, planChange, planDemotion } from './member-plan.ts';
+import {
+  countVoters,
+  intendedFor,
+  type MemberPlan,
+  planAbsence,
+  planChange,
+  planDemotion,
+} from './member-plan.ts';
 
 interface Context extends Pick<Environment, 'self' | 'clock' | 'log' | 'options'> {
   readonly membership: MembershipView;
@@ -23,6 +30,7 @@ interface Context extends Pick<Environment, 'self' | 'clock' | 'log' | 'options'
   readonly proposals: Proposals;
 }
 
+type Action = Exclude<AutopilotStep, { readonly kind: 'wait' }>;
 type Condition = 'caughtUp' | 'lagging' | 'inactive';
 
 /** How long a member has been in its current condition without interruption. */
@@ -58,6 +66,8 @@ export class Autopilot implements Component {
   #streaks = new Map<NodeId, Streak>();
   /** When a joining node last asked for the id or address of each member. */
   readonly #claimedAtMs = new Map<NodeId, number>();
+  /** When a joining node last asked for those of members that are at least down. */
+  #joinRequestedAtMs = Number.NEGATIVE_INFINITY;
   #observedAtMs = Number.NEGATIVE_INFINITY;
   #step: AutopilotStep | undefined;
   /** How long the cluster has had this number of voters, all of them responsive. */
@@ -84,7 +94,7 @@ export class Autopilot implements Component {
         intendedVoters,
         healthOf: (nodeId) => this.#healthOf(nodeId),
         isClaimed: ({ nodeId }) => nowMs - CLAIM_MS < (this.#claimedAtMs.get(nodeId) ?? -Infinity),
-        expectsJoin: [...this.#claimedAtMs.values()].some((atMs) => nowMs - JOIN_MS < atMs),
+        expectsJoin: nowMs - JOIN_MS < this.#joinRequestedAtMs,
       },
     );
     if (step === undefined && membership.mayIncludePreview) return;
@@ -96,6 +106,7 @@ export class Autopilot implements Component {
   onStepDown(): void {
     this.#streaks.clear();
     this.#claimedAtMs.clear();
+    this.#joinRequestedAtMs = Number.NEGATIVE_INFINITY;
     this.#step = undefined;
     this.#settled = { voters: 0, forMs: 0 };
   }
@@ -112,6 +123,8 @@ export class Autopilot implements Component {
     // Without an incarnation, the request comes from an operator and no node is running yet.
     if (owners.length === 0 || incarnation === '') return undefined;
     const ids = owners.map((owner) => owner.nodeId);
+    if (ids.every((id) => ['down', 'dead'].includes(this.#healthOf(id))))
+      this.#joinRequestedAtMs = clock.now();
     // Removing only one of two owners would not let the node join.
     if (ids.every((id) => this.#healthOf(id) === 'dead'))
       for (const id of ids) this.#claimedAtMs.set(id, clock.now());
@@ -128,11 +141,13 @@ export class Autopilot implements Component {
 
   /**
    * Growth and the first half of a replacement look the same, so a new number of voters counts only
-   * once it has lasted.
+   * once it has lasted. It does not while dead voters are only demoted.
    */
   #intendedVoters(record: ClusterRecord): number {
     const { voters, deadMs } = this.#options;
-    const hasSettled = this.#settled.forMs >= Math.min(deadMs, MAX_SETTLE_MS);
+    const hasSettled =
+      this.#settled.forMs >= Math.min(deadMs, MAX_SETTLE_MS) &&
+      !record.members.some(({ demoted }) => demoted === true);
     const recorded = hasSettled ? undefined : record.intendedVoters;
     return voters ?? recorded ?? intendedFor(countVoters(record));
   }
@@ -185,13 +200,10 @@ export class Autopilot implements Component {
    * The Raft core rejects the proposal if another change is pending or the new quorum does not
    * respond. The next observation then decides again.
    */
-  #propose(record: ClusterRecord, step: Exclude<AutopilotStep, { readonly kind: 'wait' }>): void {
+  #propose(record: ClusterRecord, step: Action): void {
     const { proposals, log } = this.#node;
     const { kind: action, nodeId: member } = step;
-    const plan =
-      action === 'demote'
-        ? planDemotion(record, member)
-        : planChange(record, { kind: action, nodeId: member });
+    const plan = planOf(record, step);
     if (plan.kind !== 'propose') return;
     proposals.proposeMembership(encodeMembership(plan.record), ({ kind }) => {
       if (kind !== 'applied') return;
@@ -201,4 +213,11 @@ export class Autopilot implements Component {
       else log.warn({ event: 'autopilot_removed', member, reason });
     });
   }
+}
+
+function planOf(record: ClusterRecord, step: Action): MemberPlan {
+  const { kind, nodeId } = step;
+  const mayReturn = step.kind !== 'promote' && step.mayReturn;
+  if (kind === 'demote') return planDemotion(record, nodeId, mayReturn);
+  return mayReturn ? planAbsence(record, nodeId) : planChange(record, { kind, nodeId });
 }

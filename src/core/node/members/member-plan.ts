@@ -1,7 +1,12 @@
 // Pure functions that plan a membership change against the current cluster record. The result is a
 // no-op, a new record to propose, or a rejection with its reason.
 import type { ErrorCode } from '../../../shared/model/registry-error.ts';
-import { withMembers, withRejoins } from '../../ports/cluster-record.ts';
+import {
+  isAbsentReplica,
+  withAbsentReplicas,
+  withMembers,
+  withRejoins,
+} from '../../ports/cluster-record.ts';
 import type {
   ClusterRecord,
   Member,
@@ -17,6 +22,7 @@ export type MemberPlan =
 
 /** Includes learners. */
 const MAX_MEMBERS = 32;
+const MAX_ABSENT_REPLICAS = 128;
 const DONE: MemberPlan = { kind: 'done' };
 
 /** Plans any change except a leadership transfer, which does not alter the record. */
@@ -63,9 +69,22 @@ export function planOperatorChange(...[record, change]: Parameters<typeof planCh
 }
 
 /** Makes a voter a learner. Unlike a removed member, it can return with its data directory. */
-export function planDemotion(record: ClusterRecord, nodeId: string): MemberPlan {
+export function planDemotion(record: ClusterRecord, nodeId: string, isKept = false): MemberPlan {
   const member = record.members.find((known) => known.nodeId === nodeId);
-  return member === undefined ? DONE : propose(record, { ...member, learner: true });
+  if (member === undefined) return DONE;
+  return propose(record, { ...member, learner: true, ...(isKept && { demoted: true }) });
+}
+
+/** Removes a read replica, and records that it may return. */
+export function planAbsence(record: ClusterRecord, nodeId: string): MemberPlan {
+  const member = record.members.find((known) => known.nodeId === nodeId);
+  const plan = planRemove(record, nodeId);
+  if (member === undefined || plan.kind !== 'propose') return plan;
+  const absent = [
+    ...(record.absentReplicas ?? []),
+    { nodeId: member.nodeId, incarnation: member.incarnation },
+  ];
+  return { ...plan, record: withAbsentReplicas(plan.record, absent.slice(-MAX_ABSENT_REPLICAS)) };
 }
 
 /** Plans the next step of a readmission: add the node as a learner, then promote it. */
@@ -122,7 +141,7 @@ function planPromote(record: ClusterRecord, nodeId: string): MemberPlan {
       `${nodeId} was announced but has not joined yet: start it with --join, then promote it`,
     );
   }
-  const { replica: _, ...unlabelled } = member;
+  const { replica: _, demoted: __, ...unlabelled } = member;
   return propose(dropReadmission(record, nodeId), { ...unlabelled, learner: false });
 }
 
@@ -130,8 +149,11 @@ function planRemove(record: ClusterRecord, nodeId: string): MemberPlan {
   const member = record.members.find((known) => known.nodeId === nodeId);
   const rest = dropReadmission(record, nodeId);
   if (member === undefined) {
-    // Cancels a pending readmission.
-    if (readmissionOf(record, nodeId) !== undefined) return { kind: 'propose', record: rest };
+    // Cancels a pending readmission, or makes the removal of an absent replica final.
+    const isKnown =
+      readmissionOf(record, nodeId) !== undefined ||
+      record.absentReplicas?.some((one) => one.nodeId === nodeId) === true;
+    if (isKnown) return { kind: 'propose', record: dropAbsence(rest, nodeId) };
     return rejectNonMember(nodeId);
   }
   const remaining = record.members.filter((known) => known !== member);
@@ -164,6 +186,8 @@ function planReplace(
     const next = { member, lost: existing.incarnation, voter };
     return { kind: 'propose', record: withMembers(withReadmission(record, next), remaining) };
   }
+  if (isAbsentReplica(record, nodeId, lost))
+    return planNewMember(record, { ...member, learner: true, replica: true });
   if (readmission === undefined) {
     return rejectPlan(
       'notFound',
@@ -180,7 +204,13 @@ function planReplace(
 
 function propose(record: ClusterRecord, member: Member): MemberPlan {
   const others = record.members.filter(({ nodeId }) => nodeId !== member.nodeId);
-  return { kind: 'propose', record: withMembers(record, [...others, member]) };
+  const rest = dropAbsence(record, member.nodeId);
+  return { kind: 'propose', record: withMembers(rest, [...others, member]) };
+}
+
+function dropAbsence(record: ClusterRecord, nodeId: string): ClusterRecord {
+  const others = (record.absentReplicas ?? []).filter((one) => one.nodeId !== nodeId);
+  return withAbsentReplicas(record, others);
 }
 
 /** All members and nodes being readmitted, except `nodeId`. */

@@ -60,10 +60,13 @@ export class Reachability implements Component {
         ? ''
         : ', but drains can last until their timeout';
     // Autopilot leaves a member that lost its log to readmission.ts.
-    const learnerRemedy = (peer: NodeId): string =>
-      hasAutopilot && !pendingRejoins.some(({ member }) => member.nodeId === peer)
-        ? `autopilot removes ${peer} after --autopilot-dead-ms if all voters respond`
-        : `restart or remove ${peer}`;
+    const learnerRemedy = (peer: NodeId): string => {
+      if (!hasAutopilot || pendingRejoins.some(({ member }) => member.nodeId === peer))
+        return `restart or remove ${peer}`;
+      return members.some(({ nodeId, demoted }) => nodeId === peer && demoted === true)
+        ? `autopilot demoted ${peer}, and promotes it if it returns: restart, replace or remove it`
+        : `autopilot removes ${peer} after --autopilot-dead-ms if all voters respond`;
+    };
     const voterRemedy = (peer: NodeId): string =>
       hasAutopilot
         ? `restart ${peer}, or start a new node for autopilot to replace it`

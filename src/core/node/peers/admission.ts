@@ -1,7 +1,7 @@
 // Peer admission: accepts or rejects a peer's handshake (`Hello`), on both inbound and outbound
 // streams. Each rejection message says how to fix the problem.
 import type { LogIndex, NodeId, Term } from '../../../shared/lib/ids.ts';
-import { peerLevel, clusterLevel } from '../../ports/cluster-record.ts';
+import { peerLevel, clusterLevel, isAbsentReplica } from '../../ports/cluster-record.ts';
 import {
   type ClusterRecord,
   type Hello,
@@ -196,10 +196,10 @@ function rejectNonMember(
     };
   }
   if (hello.clusterUuid !== '') {
-    return {
-      reason: 'removed',
-      message: `${nodeId} was removed from ${cluster}: to return, start it with an empty data directory and --join`,
-    };
+    const next = isAbsentReplica(record, nodeId, [hello.incarnation])
+      ? 'it was unreachable for too long, and is being added again'
+      : 'to return, start it with an empty data directory and --join';
+    return { reason: 'removed', message: `${nodeId} was removed from ${cluster}: ${next}` };
   }
   return {
     reason: 'notAMember',

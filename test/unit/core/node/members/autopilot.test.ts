@@ -13,6 +13,8 @@ const HEALTH: Readonly<Record<string, MemberHealth>> = {
   '?': 'unreachable',
   '-': 'down',
   x: 'dead',
+  X: 'dead',
+  D: 'stable',
 };
 
 const membersOf = (text: string, prefix: string) =>
@@ -22,10 +24,11 @@ const membersOf = (text: string, prefix: string) =>
     peerAddress: '',
     clientAddress: '',
     learner: prefix === 'l',
+    ...(/[XD]/.test(character) && { demoted: true as const }),
     health: HEALTH[character] ?? 'dead',
   }));
 
-/** One character per member. Voters are named v0, v1, and learners l0, l1. */
+/** One character per member. Voters are named v0, v1, and learners l0, l1. Capitals are demoted. */
 function decide(
   voters: string,
   learners: string,
@@ -70,7 +73,13 @@ describe('the next step', () => {
     ['+++x', 'x', 'remove v3'],
     ['+++x', '', 'remove v3'],
     ['+++?', '', 'nothing'],
-    ['+++xx', '', 'nothing'],
+    ['++++x', '', 'nothing'],
+    ['+++-x', '', 'nothing'],
+    ['+++xx', '', 'demote v3'],
+    ['+++x', 'X', 'demote v3'],
+    ['+++x', 'X~', 'demote v3'],
+    ['++++', 'X', 'nothing'],
+    ['+++++', 'X', 'remove l0'],
   ] as const)('with the voters %s and the learners "%s" is: %s', ([voters, learners, step]) => {
     expect(decide(voters, learners)).toBe(step);
   });
@@ -90,6 +99,19 @@ describe('the next step', () => {
     'with 3 voters intended, %s and the learners "%s" is: %s',
     ([voters, learners, step]) => {
       expect(decide(voters, learners, { intendedVoters: 3 })).toBe(step);
+    },
+  );
+
+  test.for([
+    ['+++++xx', '', 'demote v5'],
+    ['++++x', 'XX', 'nothing'],
+    ['++++x', 'DX', 'demote v4'],
+    ['+++xx', 'XX', 'demote v3'],
+    ['++x', 'XXXX', 'nothing'],
+  ] as const)(
+    'with 7 voters intended, %s and the learners "%s" is: %s',
+    ([voters, learners, step]) => {
+      expect(decide(voters, learners, { intendedVoters: 7 })).toBe(step);
     },
   );
 

@@ -43,11 +43,45 @@ test('demoted voters that return are promoted again', async () => {
   expect(cluster.members('n1')).toBe('n1 n2 n3 n4 n5');
 });
 
-test('five voters that have lasted keep their seats, even after a restart of all', async () => {
+test('five voters that have lasted stay members, even after a restart of all', async () => {
   const cluster = await grownToFive();
   await cluster.clock.advance(autopilot.deadMs);
   await restartAll(cluster);
-  expect(await loseTwo(cluster)).toBe('n1 n2 n3 n4 n5');
+  expect(await loseTwo(cluster)).toBe('n1? n2? n3 n4 n5');
+});
+
+async function withTwoDemoted(): Promise<MemoryCluster> {
+  const cluster = await MemoryCluster.elected({ autopilot, ids: ['n1', 'n2', 'n3', 'n4', 'n5'] });
+  await cluster.clock.advance(500);
+  expect(await loseTwo(cluster, autopilot.deadMs - 1000)).toBe('n1 n2 n3 n4 n5');
+  await cluster.clock.advance(4000);
+  expect(cluster.members('n4')).toBe('n1? n2? n3 n4 n5');
+  return cluster;
+}
+
+test('G26: three of five voters tolerate another failure, and the dead ones vote again later', async () => {
+  const cluster = await withTwoDemoted();
+  await restartAll(cluster);
+  await cluster.clock.advance(3 * autopilot.deadMs);
+  await cluster.crash('n3');
+  await cluster.settled();
+  await cluster.register('n4', 'with-two-voters');
+  // With their old configuration, these three would be a majority.
+  cluster.network.partition('n1 n2 n3 | n4 n5');
+  for (const id of ['n1', 'n2', 'n3']) await cluster.startNode(id);
+  await cluster.clock.advance(3000);
+  for (const id of ['n1', 'n2', 'n3']) expect(cluster.node(id).status().role).not.toBe('leader');
+  cluster.network.heal();
+  await cluster.clock.advance(5000);
+  expect(cluster.members('n1')).toBe('n1 n2 n3 n4 n5');
+  expect(cluster.node('n1').status()).toMatchObject({ instances: 1, problems: [] });
+});
+
+test('demoted voters are removed once new nodes have replaced them', async () => {
+  const cluster = await withTwoDemoted();
+  for (const id of ['n6', 'n7']) await cluster.join(id);
+  await cluster.clock.advance(3000);
+  expect(cluster.members('n4')).toBe('n3 n4 n5 n6 n7');
 });
 
 test('the setting overrides the number that has lasted', async () => {

@@ -42,6 +42,49 @@ test('a dead replica keeps its label when all voters restart, and autopilot remo
   expect(cluster.members('n1')).toBe('n1 n2 n3');
 });
 
+async function withAbsentReplica() {
+  const { cluster, leader } = await withReplica();
+  await cluster.clock.advance(300);
+  await cluster.crash('r1');
+  await cluster.clock.advance(autopilot.deadMs + 1000);
+  expect(cluster.members(leader)).toBe('n1 n2 n3');
+  return { cluster, leader };
+}
+
+test('a replica that autopilot removed returns with its data, also under another leader', async () => {
+  const { cluster, leader } = await withAbsentReplica();
+  await cluster.register(leader, 'while-away');
+  await cluster.crash(leader);
+  await cluster.startNode('r1');
+  await cluster.clock.advance(3000);
+  expect(cluster.members('r1')).toBe('n1 n2 n3 r1?');
+  expect(cluster.node('r1').status()).toMatchObject({ instances: 1, retirement: undefined });
+  await cluster.read('r1');
+});
+
+test('a replica that autopilot removed during a partition returns without a restart', async () => {
+  const { cluster, leader } = await withReplica();
+  cluster.network.partition('r1 | n1 n2 n3');
+  await cluster.clock.advance(autopilot.deadMs + 1000);
+  expect(cluster.members(leader)).toBe('n1 n2 n3');
+  cluster.network.heal();
+  await cluster.clock.advance(3000);
+  expect(cluster.members(leader)).toBe('n1 n2 n3 r1?');
+  await cluster.read('r1');
+});
+
+test.for(['before', 'after'])("an operator's removal %s the return is final", async (when) => {
+  const { cluster, leader } = await withAbsentReplica();
+  const remove = () => cluster.change(leader, { kind: 'remove', nodeId: nodeId('r1') });
+  if (when === 'before') await remove();
+  await cluster.startNode('r1');
+  await cluster.clock.advance(2000);
+  if (when === 'after') await remove();
+  await cluster.clock.advance(3000);
+  expect(cluster.members(leader)).toBe('n1 n2 n3');
+  expect(cluster.node('r1').status().retirement).toContain('was removed');
+});
+
 test('after a restart without the flag, only an operator promotes it', async () => {
   const { cluster, leader } = await withReplica();
   await cluster.clock.advance(300);
