@@ -161,8 +161,8 @@ export class LeaseExpirer {
 
   #propose(): void {
     while (this.#revived.length > 0 && this.#entriesInFlight < MAX_ENTRIES_IN_FLIGHT) {
-      const taken = this.#revived.slice(0, MAX_ITEMS_PER_ENTRY);
-      this.#revived = this.#revived.slice(MAX_ITEMS_PER_ENTRY);
+      const taken = this.#batchOf(this.#revived.slice(0, MAX_ITEMS_PER_ENTRY), (handle) => handle);
+      this.#revived = this.#revived.slice(taken.length);
       const slots = taken.flatMap((handle) => this.#slots.resolve(handle) ?? []);
       const items = slots.map((slot) => ({ ...this.#refTo(slot), removeAtMs: undefined }));
       this.#proposeEntry({ kind: 'markMissedTtl', items }, slots);
@@ -181,15 +181,20 @@ export class LeaseExpirer {
   #takeConfirmed(): readonly OverdueLease[] {
     const { index } = this.#node.applier;
     const next = this.#confirmed.slice(0, MAX_ITEMS_PER_ENTRY);
-    const taken = this.#node.registry.definitions.batchOf(
+    const taken = this.#batchOf(
       next.filter(({ logEnd }) => logEnd <= index),
-      ({ handle }) => {
-        const slot = this.#slots.resolve(handle);
-        return slot === undefined ? undefined : this.#slots.record(slot);
-      },
+      ({ handle }) => handle,
     );
     this.#confirmed = this.#confirmed.slice(taken.length);
     return taken;
+  }
+
+  /** The first items that one entry can change together with their derived work. */
+  #batchOf<T>(items: readonly T[], handleOf: (item: T) => LeaseHandle): readonly T[] {
+    return this.#node.registry.definitions.batchOf(items, (item) => {
+      const slot = this.#slots.resolve(handleOf(item));
+      return slot === undefined ? undefined : this.#slots.record(slot);
+    });
   }
 
   #expirable({ handle, roundBeganMs }: OverdueLease): number | undefined {
