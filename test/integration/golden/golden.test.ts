@@ -83,6 +83,7 @@ test('golden files exist for the first version, the first release and the curren
       'v16',
       'v17',
       'v18',
+      'v19',
       'a6967ec',
       // Written by 0.3.0 with byte order marks and lone surrogates; that release cannot open it.
       'a6967ec-text',

@@ -1,5 +1,6 @@
 // npm run suite -- golden --name v2: writes the golden files of this build, or of another commit,
 // into a new directory here. Existing ones are never rewritten: they represent users' data.
+import { rejects } from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
   cpSync,
@@ -18,6 +19,7 @@ import { defined } from '../../../src/shared/lib/assert.ts';
 import { setTokenFor } from '../../support/client-credentials.ts';
 import { definitionsClient, registryClient, rpc } from '../../support/grpc-client.ts';
 import { listenerAddress } from '../../support/listener-address.ts';
+import { pollUntil } from '../../support/poll.ts';
 import { ProcessCluster } from '../../support/process-cluster.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { MARKED_TEXT } from '../../support/unusual-text.ts';
@@ -118,6 +120,7 @@ async function runCluster(workspace: Workspace, name: string, count: number): Pr
     if (workspace.hasGrants) inheritMaintenance(workspace, cluster);
     if (workspace.hasGrants) await defineServices(cluster);
     if (workspace.hasGrants) await registerThroughConsul(cluster);
+    if (workspace.hasGrants) await startLastResort(cluster);
     if (workspace.hasGrants) await retryWithTokens(cluster, enableAccess(workspace, cluster));
     const hash = await cluster.waitForEqualHashes();
     if (count >= 100) {
@@ -215,6 +218,24 @@ async function registerThroughConsul({ nodes }: ProcessCluster): Promise<void> {
   await put('maintenance?enable=true&reason=golden');
   // Level 14: a flag that expires, because the agent has no instances in this namespace.
   await put(`maintenance?enable=true&ns=empty&reason=${encodeURIComponent(MARKED_TEXT)}`);
+}
+
+/** Level 20: the cluster's setting, a protected service with a last resort, and a rejection. */
+async function startLastResort({ endpoints }: ProcessCluster): Promise<void> {
+  const endpoint = defined(endpoints[0], 'an endpoint');
+  using registry = registryClient(endpoint);
+  using client = definitionsClient(endpoint);
+  await rpc(client, 'setProtection', { last_resort_ms: 600_000 }, TIMEOUT_MS);
+  const definition = { name: 'protected', protect: 'ON', last_resort_ms: 300_000 } as const;
+  await rpc(client, 'putDefinition', { definition, force: true }, TIMEOUT_MS);
+  const names = { service_name: 'protected', instance_id: 'protected-1' };
+  const instance = { ...names, host: '10.0.0.9', port: 7000, ttl_ms: 2000 };
+  await rpc(registry, 'register', { instance }, TIMEOUT_MS);
+  await pollUntil(async () => (await rpc(client, 'getProtection', {})).last_resorts.length > 0, {
+    what: 'a last resort',
+  });
+  const removal = { instance_id: 'protected-1', keep_last: true, request_id: 'golden-protected' };
+  await rejects(rpc(registry, 'deregister', removal, TIMEOUT_MS), /protected/);
 }
 
 /** Enables access control with one grant of each kind. Returns the directory of the tokens. */

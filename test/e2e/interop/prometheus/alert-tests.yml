@@ -227,6 +227,21 @@ tests:
               labels: '{alertname="RollcallServiceUnavailable",namespace="shop",service="payment"}',
               value: 1,
             }
+  - name: a last resort and a suspended split
+    interval: 30s
+    input_series:
+      - {
+          series: 'rollcall_last_resort_instances{instance="a",namespace="shop",service="payment"}',
+          values: _x4 3x6,
+        }
+      - { series: 'rollcall_suspended_splits{instance="a"}', values: 0x4 1x6 }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: [] }
+      - expr: 'count without (alertstate, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="RollcallLastResort",namespace="shop",service="payment"}', value: 1 }
+          - { labels: '{alertname="RollcallSplitSuspended"}', value: 1 }
   - name: services exceed the limit
     interval: 30s
     input_series:

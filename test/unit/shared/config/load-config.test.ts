@@ -64,6 +64,8 @@ describe('a configuration', () => {
       join: undefined,
       allowRemoteAdmin: false,
       holdCommandLevel: false,
+      protectServices: false,
+      replacesLostCluster: false,
       replica: false,
       expiryBrake: true,
       grpcServer: 'builtin',

@@ -1,0 +1,50 @@
+// G27 at the supported scale, on real processes: every instance of 2,000 protected services fails at
+// once, and then recovers.
+import { expect, test } from 'vitest';
+import { definitionsClient, registryClient, rpc } from '../support/grpc-client.ts';
+import { pollUntil } from '../support/poll.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+
+const [SERVICES, INSTANCES, BATCH] = [2000, 50_000, 1000];
+const TTL_MS = 60_000;
+const CALL_MS = 30_000;
+
+const instance = (at: number) => ({
+  service_name: `service-${at % SERVICES}`,
+  instance_id: `instance-${at}`,
+  host: `10.0.${at >> 8}.${at & 255}`,
+  port: 8080,
+  ttl_ms: TTL_MS,
+});
+
+test('50,000 instances become a last resort and recover without an election', async () => {
+  await using cluster = await ProcessCluster.start({ flags: ['--protect-services', 'true'] });
+  const leader = await cluster.waitForLeader();
+  using registry = registryClient(leader.clientAddress);
+  using definitions = definitionsClient(leader.clientAddress);
+  const protection = () => rpc(definitions, 'getProtection', {}, CALL_MS);
+  await pollUntil(async () => (await protection()).protect === 'ON', { what: 'protection' });
+  const batches = Array.from({ length: INSTANCES / BATCH }, (_, batch) =>
+    Array.from({ length: BATCH }, (__, at) => instance(batch * BATCH + at)),
+  );
+  for (const instances of batches) await rpc(registry, 'registerBatch', { instances }, CALL_MS);
+  const { term } = await leader.status();
+
+  const inUse = async (): Promise<number> => {
+    const { last_resorts: listed, more_last_resorts: more } = await protection();
+    return listed.every(({ instances }) => instances === INSTANCES / SERVICES)
+      ? listed.length + more
+      : -1;
+  };
+  await pollUntil(async () => (await inUse()) === SERVICES, {
+    what: 'all last resorts',
+    everyMs: 500,
+    timeoutMs: 2 * TTL_MS,
+  });
+  for (const beats of batches)
+    expect((await rpc(registry, 'heartbeat', { beats }, CALL_MS)).failures).toEqual([]);
+  await pollUntil(async () => (await inUse()) === 0, { what: 'the recovery', timeoutMs: TTL_MS });
+
+  expect(await leader.status()).toMatchObject({ term, instances: String(INSTANCES) });
+  await cluster.waitForEqualHashes();
+});
