@@ -40,6 +40,8 @@ type nodes struct {
 	options   []grpc.DialOption
 	log       *slog.Logger
 
+	addresses atomic.Int32 // The most that one endpoint has resolved to.
+
 	dialing  chan struct{} // A cancellable lock for the next three fields.
 	next     int
 	endpoint string
@@ -76,6 +78,9 @@ func newNodes(config Config) (*nodes, error) {
 		dialing:   make(chan struct{}, 1),
 	}, nil
 }
+
+// count is the number of attempts that reach every node.
+func (n *nodes) count() int { return len(n.endpoints) * max(1, int(n.addresses.Load())) }
 
 // acquire returns the current connection, which the caller must release.
 func (n *nodes) acquire(ctx context.Context) (*conn, error) {
@@ -126,6 +131,7 @@ func (n *nodes) dialNext(ctx context.Context) (*conn, error) {
 			n.untried = append(n.untried, net.JoinHostPort(ip, port))
 		}
 		shuffle(n.untried)
+		n.addresses.Store(max(n.addresses.Load(), int32(len(ips))))
 	}
 	address := n.untried[0]
 	n.untried = n.untried[1:]

@@ -59,7 +59,7 @@ func (c *Client) Register(ctx context.Context, instance Instance, options ...Reg
 	if err := r.start(ctx, instance, options); err != nil {
 		close(r.stopped)
 		// If this cleanup fails too, an attempt that was applied expires after its TTL.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 		defer cancel()
 		_ = r.Deregister(ctx)
 		return nil, fmt.Errorf("rollcall: register %s: %w", instance.Service, err)

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 )
@@ -22,13 +24,21 @@ type rpc struct {
 	request, response proto.Message
 	timeout           time.Duration // Of one attempt. Default: attemptTimeout.
 	address           string        // Set to the node of the last attempt.
+	maybeApplied      bool          // An attempt was sent, and got no definite response.
 }
 
 // call retries on one node after another, until a node accepts or rejects the call or ctx ends.
+// A node with a wrong clock rejects valid tokens, so that rejection counts once all had their turn.
 func (n *nodes) call(ctx context.Context, call *rpc) error {
 	_, isWrite := call.request.(interface{ GetRequestId() string })
+	denials := 0
 	for failures := 0; ; failures++ {
-		err := n.attempt(ctx, call)
+		err := n.attempt(ctx, call, failures == 0)
+		if status.Code(err) == codes.Unauthenticated {
+			if denials++; denials < n.count() && ctx.Err() == nil {
+				continue
+			}
+		}
 		switch {
 		case err == nil:
 			if failures > len(n.endpoints) {
@@ -38,11 +48,11 @@ func (n *nodes) call(ctx context.Context, call *rpc) error {
 		case isRejection(err):
 			// A denial does not show whether an earlier attempt was applied.
 			code := status.Code(err)
-			if failures == 0 || (code != codes.Unauthenticated && code != codes.PermissionDenied) {
+			if !call.maybeApplied || (code != codes.Unauthenticated && code != codes.PermissionDenied) {
 				return err
 			}
 		case sleep(ctx, retryDelay(failures, time.Second)):
-			if failures == len(n.endpoints) {
+			if failures == len(n.endpoints) && denials == 0 {
 				n.log.Warn("rollcall: the registry is unavailable, retrying", "method", call.method, "error", err)
 			}
 			continue
@@ -56,16 +66,23 @@ func (n *nodes) call(ctx context.Context, call *rpc) error {
 	}
 }
 
-func (n *nodes) attempt(ctx context.Context, call *rpc) error {
+func (n *nodes) attempt(ctx context.Context, call *rpc, isFirst bool) error {
 	c, err := n.acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.release()
 	call.address = c.address
-	attemptCtx, cancel := context.WithTimeout(ctx, cmp.Or(call.timeout, attemptTimeout))
+	timeout := cmp.Or(call.timeout, attemptTimeout)
+	if deadline, ok := ctx.Deadline(); ok && isFirst && call.timeout == 0 && n.count() > 1 {
+		// Leaves time for a second node.
+		timeout = min(timeout, max(time.Second, time.Until(deadline)/2))
+	}
+	attemptCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err = c.Invoke(attemptCtx, "/rollcall.v1."+call.method, call.request, call.response)
+	var node peer.Peer // Stays empty without a connection.
+	err = c.Invoke(attemptCtx, "/rollcall.v1."+call.method, call.request, call.response, grpc.Peer(&node))
+	call.maybeApplied = call.maybeApplied || (node.Addr != nil && !isRejection(err))
 	// New connections would add to the load of a cluster that is at a limit.
 	if dependsOnNode(err) && status.Code(err) != codes.ResourceExhausted && ctx.Err() != context.Canceled {
 		n.failOver(c)

@@ -32,13 +32,17 @@ type Service struct {
 	stop       context.CancelFunc
 
 	mu        sync.Mutex
-	byID      map[string]Instance // Nil before the first complete state.
-	table     *table              // Built on demand, so that a burst of changes is sorted once.
+	byID      map[string]Instance      // Nil before the first complete state.
+	lost      map[string]time.Duration // How much longer to keep each instance that the registry has lost.
+	table     *table                   // Built on demand, so that a burst of changes is sorted once.
 	inFlight  map[target]int
 	confirmed time.Time
 	err       error         // The last failure of the watch.
 	changed   chan struct{} // Closed and replaced when the list, err or an acknowledgement changes.
 }
+
+// Long enough for an instance to register again.
+const lostTimeout = 30 * time.Second
 
 // A target includes the address, because an ID may move while requests to it are in flight.
 type target struct {
@@ -178,10 +182,15 @@ func (s *Service) await(ctx context.Context, accept func(*table) bool) error {
 // does for the methods below.
 func (s *Service) apply(reset bool, changes []*wire.Change) {
 	if reset {
+		before := s.byID
 		s.byID = make(map[string]Instance, len(changes))
+		for id := range s.lost {
+			s.byID[id] = before[id]
+		}
 	}
 	for _, change := range changes {
 		instance := fromWire(change.Instance)
+		delete(s.lost, instance.ID)
 		if s.port != "" {
 			instance.Port = instance.Ports[s.port]
 		}
@@ -193,6 +202,32 @@ func (s *Service) apply(reset bool, changes []*wire.Change) {
 	}
 	s.table = nil
 	s.notify()
+}
+
+// markLost keeps the instances that the next complete state lacks, because it comes from a
+// registry that has lost its state.
+func (s *Service) markLost() {
+	s.lost = make(map[string]time.Duration, len(s.byID))
+	for id := range s.byID {
+		s.lost[id] = lostTimeout
+	}
+}
+
+func (s *Service) ageLost(elapsed time.Duration) {
+	for id := range s.lost {
+		if s.lost[id] -= elapsed; s.lost[id] <= 0 {
+			s.dropIfLost(id)
+		}
+	}
+}
+
+func (s *Service) dropIfLost(id string) {
+	if _, ok := s.lost[id]; ok {
+		delete(s.lost, id)
+		delete(s.byID, id)
+		s.table = nil
+		s.notify()
+	}
 }
 
 func (s *Service) currentTable() *table {

@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"testing"
+	"time"
 
 	"rollcall.local/rollcall/internal/wire"
 )
@@ -102,4 +104,31 @@ func TestUpdatesYieldLatestListUntilClosed(t *testing.T) {
 	if want := []string{"a", "c", ErrClosed.Error()}; !slices.Equal(seen, want) {
 		t.Errorf("got %v, want %v", seen, want)
 	}
+}
+
+func TestLostInstanceStaysUntilTimeoutOrFailure(t *testing.T) {
+	s := newService(t)
+	wantListed := func(want ...string) {
+		t.Helper()
+		if got := slices.Sorted(maps.Keys(s.byID)); !slices.Equal(got, want) {
+			t.Fatalf("listed: got %v, want %v", got, want)
+		}
+	}
+	replace(s, "a", 1)
+	s.markLost()
+	replace(s, "b", 1)
+	s.ageLost(lostTimeout - time.Second)
+	replace(s, "c", 1)
+	wantListed("a", "c")
+	s.ageLost(time.Second)
+	wantListed("c")
+
+	server := httptest.NewServer(nil)
+	server.Close()
+	replace(s, "stopped", server.Listener.Addr().(*net.TCPAddr).Port)
+	s.markLost()
+	s.apply(true, nil)
+	wantListed("stopped")
+	_, _ = (&http.Client{Transport: s.Transport(nil)}).Head("http://pay/")
+	wantListed()
 }

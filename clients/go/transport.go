@@ -54,6 +54,11 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.instances.RoundTrip(routed)
 	if err != nil {
 		done()
+		if ctx.Err() != context.Canceled {
+			t.service.mu.Lock()
+			defer t.service.mu.Unlock()
+			t.service.dropIfLost(instance.ID)
+		}
 		return nil, err
 	}
 	response.Request = request

@@ -2,10 +2,12 @@ package rollcall
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"rollcall.local/rollcall/internal/wire"
@@ -33,7 +35,10 @@ type watch struct {
 	active   *stream     // Nil while disconnected.
 	search   *time.Timer // Fires when it is time to try the next node.
 	failures int         // Since the last message from a current node.
+	denials  int         // The failures that rejected the token.
 	logged   error
+	revision uint64    // Of the last complete state.
+	received time.Time // When that state, or the last progress, arrived.
 }
 
 type stream struct {
@@ -110,7 +115,7 @@ func (w *watch) receive(message *wire.WatchResponse) {
 		if w.logged != nil {
 			w.client.log.Info("rollcall: watch has resumed", "service", w.service.name)
 		}
-		w.failures, w.logged = 0, nil
+		w.failures, w.denials, w.logged = 0, 0, nil
 		if age == 0 || message.More {
 			w.search.Reset(legacyIdleTimeout)
 		} else {
@@ -131,6 +136,14 @@ func (w *watch) receive(message *wire.WatchResponse) {
 	s := w.service
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if age <= staleAfter {
+		// A longer gap is an outage, in which no instance can register again.
+		s.ageLost(min(time.Since(w.received), idleTimeout))
+	}
+	if from.inReset && (message.Revision < w.revision || clusterOf(message.ResumeToken) != clusterOf(w.token)) {
+		s.markLost()
+	}
+	w.revision, w.received = message.Revision, time.Now()
 	if from.inReset || len(from.buffer) > 0 {
 		s.apply(from.inReset, from.buffer)
 		from.inReset, from.buffer, from.applied = false, nil, message.Revision
@@ -152,6 +165,12 @@ func (w *watch) fail(c *conn, err error) {
 	}
 	w.search.Reset(retryDelay(w.failures, staleAfter))
 	w.failures++
+	if status.Code(err) == codes.Unauthenticated {
+		// This node's clock may be wrong.
+		if w.denials++; w.denials < w.client.nodes.count() {
+			return
+		}
+	}
 	isNew := w.logged == nil && w.failures > len(w.client.nodes.endpoints)
 	if isRejection(err) {
 		// After a rotation, the first retry already has the new token.
@@ -227,4 +246,12 @@ func (st *stream) send(call grpc.ClientStream, s *Service, request *wire.WatchRe
 
 func ageOf(message *wire.WatchResponse) time.Duration {
 	return time.Duration(message.AgeMs) * time.Millisecond
+}
+
+// clusterOf returns the cluster's uuid, which every release puts after the first byte of a token.
+func clusterOf(token string) string {
+	if decoded, _ := base64.RawURLEncoding.DecodeString(token); len(decoded) > 16 {
+		return string(decoded[1:17])
+	}
+	return ""
 }

@@ -52,6 +52,10 @@ def from_grpc(error: RpcError, address: str) -> RollcallError:
     return UnavailableError(f"{address}: {error.details()}", error.code())
 
 
+def was_never_sent(error: RollcallError) -> bool:
+    return error.code is None or "failed to connect to all addresses" in str(error)
+
+
 def is_other_generation(error: RollcallError) -> bool:
     return error.code is StatusCode.FAILED_PRECONDITION and str(error).startswith("generation:")
 

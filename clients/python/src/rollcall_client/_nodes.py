@@ -26,6 +26,7 @@ from ._errors import (
     UnavailableError,
     depends_on_node,
     from_grpc,
+    was_never_sent,
 )
 
 log = logging.getLogger("rollcall_client")
@@ -73,6 +74,7 @@ class Nodes:
         if tls:
             load_tls(tls)
         self.count = len(endpoints)
+        self._addresses = 1  # The most that one endpoint has resolved to.
         self._tls = tls
         self._token = token
         self._candidates = _resolve_in_turn(endpoints, shuffle)
@@ -85,6 +87,11 @@ class Nodes:
     def inherited(self) -> bool:
         """Whether a client was used before this process was forked."""
         return self._pid not in (None, os.getpid())
+
+    @property
+    def round(self) -> int:
+        """The number of attempts that reach every node."""
+        return self.count * self._addresses
 
     def claim(self) -> None:
         """Binds the library to this process. Call it before taking a lock, which a fork copies."""
@@ -136,26 +143,39 @@ class Nodes:
         *,
         deadline: float = math.inf,
         stop: threading.Event | None = None,
-        attempt_timeout: float = ATTEMPT_TIMEOUT,
+        attempt_timeout: float | None = None,
     ) -> Response:
-        """Retries the same request, and so the same request id, on one node after another."""
+        """Retries the same request, and so the same request id, on one node after another.
+
+        A node with a wrong clock rejects valid tokens, so that rejection counts once all had their
+        turn.
+        """
         stop = stop or threading.Event()
-        failures = 0
+        failures = denials = 0
+        maybe_applied = False
         while True:
             try:
-                timeout = min(attempt_timeout, deadline - time.monotonic())
+                left = deadline - time.monotonic()
+                timeout = min(attempt_timeout or ATTEMPT_TIMEOUT, left)
+                if not (attempt_timeout or failures) and self.round > 1:
+                    timeout = min(timeout, max(1, left / 2))  # Leaves time for a second node.
                 result = response.FromString(self._attempt(method, request, timeout))
             except RollcallError as error:
+                if error.code is grpc.StatusCode.UNAUTHENTICATED:
+                    denials += 1
+                    if denials < self.round and time.monotonic() < deadline and not stop.is_set():
+                        continue
                 delay = retry_delay(failures, 1)
                 rejected = isinstance(error, RejectedError)
+                maybe_applied |= not rejected and not was_never_sent(error)
                 if rejected or time.monotonic() + delay >= deadline or stop.wait(delay):
                     # A denial does not show whether an earlier attempt was applied.
-                    unknown = not rejected or (failures > 0 and error.code in DENIALS)
+                    unknown = not rejected or (maybe_applied and error.code in DENIALS)
                     if unknown and hasattr(request, "request_id"):
                         message = f"{method} may have been applied: {error}"
                         raise OutcomeUnknownError(message, error.code) from error
                     raise
-                if failures == self.count:
+                if failures == self.count and not denials:
                     log.warning("the registry is unavailable, retrying %s: %s", method, error)
                 failures += 1
             else:
@@ -196,7 +216,8 @@ class Nodes:
             self.release(connection)
 
     def _dial_next(self) -> Connection:
-        endpoint, address = next(self._candidates)
+        endpoint, address, addresses = next(self._candidates)
+        self._addresses = max(self._addresses, addresses)
         if address is None:
             raise UnavailableError(f"{endpoint} cannot be resolved")
         self._address = address
@@ -211,8 +232,8 @@ class Nodes:
         return Connection(grpc.secure_channel(target, credentials, options), address)
 
 
-def _resolve_in_turn(endpoints: list[str], shuffle: bool) -> Iterator[tuple[str, str | None]]:
-    """Endlessly yields each endpoint with each of its addresses, or with None if it has none."""
+def _resolve_in_turn(endpoints: list[str], shuffle: bool) -> Iterator[tuple[str, str | None, int]]:
+    """Endlessly yields each endpoint with each of its addresses, or None, and their number."""
     if shuffle:
         rng.shuffle(endpoints)
     for endpoint in itertools.cycle(endpoints):
@@ -220,7 +241,7 @@ def _resolve_in_turn(endpoints: list[str], shuffle: bool) -> Iterator[tuple[str,
         try:
             ips = list({str(address[0]) for *_, address in socket.getaddrinfo(host, port)})
         except (OSError, UnicodeError):
-            yield endpoint, None
+            yield endpoint, None, 0
         else:
             rng.shuffle(ips)
-            yield from ((endpoint, join_address(ip, port)) for ip in ips)
+            yield from ((endpoint, join_address(ip, port), len(ips)) for ip in ips)

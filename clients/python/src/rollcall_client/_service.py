@@ -148,15 +148,17 @@ class Pick:
             self._instance = self._view.pick()
             return self._instance
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, *raised: object) -> None:
         with self._view.monitor:
             if self._instance:
                 self._view.release(self._instance)
+                if any(isinstance(one, Exception) for one in raised):
+                    self._view.drop_if_lost(self._instance.id)
             self._instance = None
 
     async def __aenter__(self) -> Instance:
         await self._service.ainstances(self._timeout)
         return self.__enter__()
 
-    async def __aexit__(self, *_: object) -> None:
-        self.__exit__()
+    async def __aexit__(self, *raised: object) -> None:
+        self.__exit__(*raised)

@@ -11,6 +11,8 @@ from ._errors import RollcallError
 from ._monitor import Monitor
 
 _MAX_IN_USE = 256
+# Long enough for an instance to register again.
+_LOST_TIMEOUT = 30.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +51,8 @@ class View:
         self.closed = False
         self._port_name = port_name
         self._by_id: dict[str, Instance] = {}
+        # How much longer to keep each instance that the registry has lost.
+        self._lost: dict[str, float] = {}
         self._sorted: tuple[Instance, ...] | None = None
         self._cumulative_weights: list[int] = []
         self._in_flight: Counter[Instance] = Counter()
@@ -67,8 +71,9 @@ class View:
 
     def apply(self, reset: bool, changes: Mapping[str, Instance | None]) -> None:
         if reset:
-            self._by_id = {}
+            self._by_id = {key: self._by_id[key] for key in self._lost}
         for key, instance in changes.items():
+            self._lost.pop(key, None)
             if instance:
                 self._by_id[key] = instance
             else:
@@ -76,6 +81,19 @@ class View:
         self._sorted = None
         self.version += 1
         self.monitor.notify_all()
+
+    def mark_lost(self) -> None:
+        """Keeps what the next complete state lacks, because the registry has lost its state."""
+        self._lost = dict.fromkeys(self._by_id, _LOST_TIMEOUT)
+
+    def age_lost(self, elapsed: float) -> None:
+        self._lost = {key: left - elapsed for key, left in self._lost.items()}
+        for key in [key for key, left in self._lost.items() if left <= 0]:
+            self.drop_if_lost(key)
+
+    def drop_if_lost(self, key: str) -> None:
+        if key in self._lost:
+            self.apply(False, {key: None})
 
     def pick(self) -> Instance:
         instances = self.instances

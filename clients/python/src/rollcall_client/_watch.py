@@ -1,5 +1,6 @@
 """Feeds a view from one watch stream after another."""
 
+import base64
 import threading
 import time
 from collections.abc import Iterator
@@ -21,6 +22,11 @@ _LEGACY_IDLE_TIMEOUT = 6.5
 _OVERLAP = 0.5
 # Leaves time to rotate a token.
 _REJECTION_DELAY = 5.0
+
+
+def _cluster_of(token: str) -> bytes:
+    """The cluster's uuid, which every release puts after the first byte of a token."""
+    return base64.urlsafe_b64decode(token[:24].ljust(24, "A"))[1:17]
 
 
 class _Stream:
@@ -93,6 +99,9 @@ class Watch:
         self._active: _Stream | None = None
         self._search_at = 0.0  # When to try the next node.
         self._failures = 0  # Since the last message from a current node.
+        self._denials = 0  # The failures that rejected the token.
+        self._revision = 0  # Of the last complete state.
+        self._received_at = 0.0  # When that state, or the last progress, arrived.
         self._logged: RollcallError | None = None
 
     def run(self) -> None:
@@ -158,8 +167,19 @@ class Watch:
             stream.in_reset, stream.buffer = True, {}
         stream.buffer |= view.decode(message.changes)
         if not message.more:
-            self._token = message.resume_token
+            is_lost = stream.in_reset and (
+                message.revision < self._revision
+                or _cluster_of(message.resume_token) != _cluster_of(self._token)
+            )
+            # A longer gap is an outage, in which no instance can register again.
+            elapsed = min(time.monotonic() - self._received_at, _IDLE_TIMEOUT)
+            self._token, self._revision = message.resume_token, message.revision
+            self._received_at = time.monotonic()
             with view.monitor:
+                if message.age_ms <= _STALE_AFTER_MS:
+                    view.age_lost(elapsed)
+                if is_lost:
+                    view.mark_lost()
                 view.error, view.confirmed_at = None, max(view.confirmed_at, confirmed_at)
                 if stream.in_reset or stream.buffer:
                     view.apply(stream.in_reset, stream.buffer)
@@ -168,7 +188,7 @@ class Watch:
         if message.age_ms <= _STALE_AFTER_MS:
             if self._logged:
                 log.info("watch of %s has resumed", self._selector.services[0])
-            self._failures, self._logged = 0, None
+            self._failures, self._denials, self._logged = 0, 0, None
             idle = _LEGACY_IDLE_TIMEOUT if message.more or not message.age_ms else _IDLE_TIMEOUT
             self._search_at = time.monotonic() + idle
         elif not self._failures:
@@ -185,6 +205,11 @@ class Watch:
             self._nodes.fail_over(connection)
         delay = retry_delay(self._failures, 3)
         self._failures += 1
+        if error.code is grpc.StatusCode.UNAUTHENTICATED:
+            self._denials += 1
+            if self._denials < self._nodes.round:  # This node's clock may be wrong.
+                self._search_at = 0
+                return
         is_new = not self._logged and self._failures > self._nodes.count
         if isinstance(error, RejectedError):
             # After a rotation, the first retry already has the new token.

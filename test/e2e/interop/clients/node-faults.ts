@@ -1,7 +1,9 @@
 // Clients keep their registrations and watches while nodes fail.
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
+import { status } from '@grpc/grpc-js';
 import { until } from '../../../support/poll.ts';
+import { ScriptedRegistry } from '../../../support/scripted-registry.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { Fixture, type Scenario } from './fixture.ts';
 
@@ -55,6 +57,37 @@ export const noQuorum: Scenario = async (setup) => {
   others[0]?.start();
   await fixture.put('pay', 'b');
   await clients.list(['a', 'b']);
+};
+
+export const lostState: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  const { first } = fixture;
+  using clients = fixture.drivers();
+  for (const id of ['a', 'b']) await fixture.put('pay', id);
+  await clients.watch('pay', ['a', 'b']);
+  await first.kill();
+  rmSync(first.dataDir, { recursive: true });
+  first.start();
+  await fixture.cluster.waitForLeader();
+  await fixture.put('pay', 'new');
+  await clients.list(['a', 'b', 'new']);
+  await fixture.put('pay', 'a');
+  await fixture.remove('a');
+  await clients.list(['b', 'new']);
+};
+
+export const rejectingNode: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  const expired = { code: status.UNAUTHENTICATED, details: 'the grant pay expired' };
+  await using skewed = await ScriptedRegistry.start(
+    () => ({ kind: 'error', ...expired }),
+    () => ({ messages: [], end: expired }),
+  );
+  const env = { ROLLCALL_ENDPOINTS: `${skewed.endpoint},${fixture.first.clientAddress}` };
+  using services = fixture.drivers(env);
+  await services.register('pay');
+  using callers = fixture.drivers(env);
+  await callers.watch('pay', services.names);
 };
 
 export const outage: Scenario = async (setup) => {
