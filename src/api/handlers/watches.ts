@@ -4,6 +4,7 @@ import type { Revision } from '../../shared/lib/ids.ts';
 import type { WatchCursor, WatchFormat, WatchOpenOptions } from '../../core/ports/watch-hub.ts';
 import { secretScope } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
+import { lostRead } from '../auth/lost-read.ts';
 import { type Principal, authorizeRead, ownerOf, viewOf } from '../auth/principal.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { notCurrent } from './health.ts';
@@ -52,6 +53,8 @@ export async function openWatch(
   const options = caller.cancellable();
   const { principal } = await authorizeRead(context, { ...read, ...options }, caller);
   if (options.signal.aborted) return undefined;
+  const denial = lostRead(context, principal.grant, selector);
+  if (denial !== undefined) throw denial;
   if (requireCurrent && !node.isCurrent) throw notCurrent();
   const view = viewOf(principal);
   requireKnownServices(context, view, selector);
@@ -81,6 +84,11 @@ export async function openWatch(
     : undefined;
   const unsubscribe = reauthorizeStream(context, caller, {
     onChanged(current) {
+      const lost = lostRead(context, current.grant, selector);
+      if (lost !== undefined) {
+        unsubscribe();
+        return end(lost);
+      }
       cursor.setFormat(formatFor(current));
       cursor.setView(viewOf(current));
     },

@@ -27,9 +27,9 @@ export interface WatchOptions {
   /** Falls back to a stale read once all endpoints have failed. Default: `retryForever`. */
   readonly acceptsStale?: boolean;
   /**
-   * Called when an established watch fails authentication, as after a token revocation; the watch
-   * then retries. The watch throws instead if this callback is unset or the access token cannot be
-   * reloaded.
+   * Called when an established watch fails authentication, as after a token revocation, or loses
+   * its permission; the watch then retries. It throws instead if this callback is unset, or if a
+   * rejected token cannot be reloaded.
    */
   readonly onAuthFailure?: (reason: string) => void;
   /**
@@ -81,7 +81,7 @@ export async function* watch(
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       if (signal.aborted) return;
-      if (isAuthRejection(error)) rejection = error;
+      if (isAuthRejection(error) || error.condition === 'missing_permission') rejection = error;
       else if (error.fate === 'final') throw error;
       // This error is retryable only if the access token was rotated, which is not an outage.
       else if (error.status === 'UNAUTHENTICATED') continue;
@@ -90,7 +90,8 @@ export async function* watch(
       if (rejection !== undefined) {
         if (!isRoundOver) continue;
         const { onAuthFailure } = options;
-        if (!hasReceivedMessage || !client.canRotateCredentials || !onAuthFailure) throw rejection;
+        const mayPass = client.canRotateCredentials || !isAuthRejection(rejection);
+        if (!hasReceivedMessage || !mayPass || !onAuthFailure) throw rejection;
         onAuthFailure(rejection.message);
         rejection = undefined;
         rounds.reset();

@@ -50,7 +50,7 @@ const MAX_OPENING = 4;
 const MERGE_AFTER_MS = 1000;
 /** Retry delay after a rejection: permissions may change. */
 const REJECTED_BACKOFF_MS = 30_000;
-/** Retry delay after an authentication failure: the token file may be about to be rotated. */
+/** Retry delay after a lost token or permission, which an operator may be about to restore. */
 const AUTH_BACKOFF_MS = 5000;
 const LOOKUP_TIMEOUT_MS = 2000;
 
@@ -305,7 +305,7 @@ export class WatchStreams {
       this.#emit({ kind: 'refused', service: only.name, reason: error.message });
     }
     only.reject(error);
-    const isAuthError = error.status === 'UNAUTHENTICATED';
+    const isAuthError = error.status === 'UNAUTHENTICATED' || error.permission === 'read';
     const pauseMs = isAuthError ? AUTH_BACKOFF_MS : REJECTED_BACKOFF_MS;
     await this.#api.runtime.sleep(pauseMs, this.#closed.signal);
     this.#open([only]);

@@ -18,6 +18,7 @@ export {
 export { registerItems, requiredLevel, specOf } from './commands/command-table.ts';
 export { isDnsRule, type Rule } from './access/access-rule.ts';
 export {
+  apiViewOf,
   allows,
   allowsAllOf,
   dnsViewOf,

@@ -8,7 +8,7 @@ import type { Call } from '../../shared/net/grpc/call.ts';
 import { createThrottledLog, type ThrottledLog } from '../../shared/telemetry/throttled-log.ts';
 import { AccessError } from '../../api/auth/access-error.ts';
 import { Credentials } from '../../api/auth/credentials.ts';
-import { authorizeRead, ownerOf, viewOf } from '../../api/auth/principal.ts';
+import { authorizeRead, ownerOf } from '../../api/auth/principal.ts';
 import { reauthorizeStream } from '../../api/auth/stream-reauthorization.ts';
 import { isAuthenticated } from '../../api/grpc/authenticate.ts';
 import { checkMessageSize, failCall, streamCaller } from '../../api/grpc/call.ts';
@@ -150,17 +150,18 @@ class AdsStream {
     const events = {
       onNack: this.#onNack,
       onInvalidName: this.#onInvalidName,
+      onLostRead: (denial: Error) => this.#logRejection(denial, this.#call.connection.peer),
       onError: this.#fail,
     };
     const { userAgent, zone, clusters } = first;
-    const client = { owner, view: viewOf(principal), userAgent, zone, clusters };
+    const client = { owner, grant: principal.grant, userAgent, zone, clusters };
     const session = new XdsSession(this.#services, this.#call, events, client);
     this.#session = session;
     counters.streams++;
     this.#cleanups.push(() => counters.streams--);
     this.#cleanups.push(
       reauthorizeStream(context, caller, {
-        onChanged: (current) => session.setView(viewOf(current)),
+        onChanged: (current) => session.setGrant(current.grant),
         onLost: this.#fail,
       }),
     );
@@ -232,15 +233,18 @@ class AdsStream {
     });
   };
 
+  /** Clients retry forever, and most do not show why. */
+  #logRejection({ message }: Error, peer: string): void {
+    const fields = { xdsNode: this.#nodeId, detail: forLog(message) };
+    this.#services.warn('xds_rejected', peer, fields);
+  }
+
   /** Ends the stream with an error. A property because it is passed as a callback. */
   readonly #fail = (error: unknown): void => {
     if (this.#isClosed) return;
     this.#close();
-    // Clients retry forever, and most do not show why.
-    if (error instanceof AccessError || (error instanceof RegistryError && isClientFault(error))) {
-      const fields = { xdsNode: this.#nodeId, detail: forLog(error.message) };
-      this.#services.warn('xds_rejected', this.#call.connection.socket.remoteAddress ?? '', fields);
-    }
+    if (error instanceof AccessError || (error instanceof RegistryError && isClientFault(error)))
+      this.#logRejection(error, this.#call.connection.socket.remoteAddress ?? '');
     failCall(this.#services.context, this.#call, error);
     if (!(error instanceof RegistryError && NODE_FAULTS.has(error.code))) return;
     const { connection } = this.#call;

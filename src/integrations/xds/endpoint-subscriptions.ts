@@ -21,6 +21,8 @@ interface Entry extends FeedListener {
   readonly name: string;
   /** Undefined if the name is invalid or the service is hidden. */
   feed: EndpointFeed | undefined;
+  /** The client can no longer read the service, and keeps its endpoints. Nothing is sent. */
+  isFrozen: boolean;
   /** What was sent last. */
   assignment: Assignment | undefined;
   /** The oldest state that the client may use. Its hold also covers all later ones. */
@@ -55,10 +57,14 @@ export class EndpointSubscriptions {
     return this.#completeRevision;
   }
 
-  /** `resumedAt` is set if the client has these endpoints, as of a revision, from an earlier stream. */
+  /**
+   * `resumedAt` is set if the client has these endpoints, as of a revision, from an earlier stream.
+   * `isLost` tells whether the client's grant can no longer read a service.
+   */
   *update(
     names: ReadonlySet<string>,
     targetOf: (name: string) => FeedTarget | undefined,
+    isLost: (name: string) => boolean,
     resumedAt?: number,
   ): Steps<void> {
     let count = 0;
@@ -68,7 +74,11 @@ export class EndpointSubscriptions {
     }
     for (const name of names) {
       const entry = this.#entries.get(name) ?? this.#add(name);
-      this.#bind(entry, targetOf(name), 1 + names.size - this.#entries.size);
+      const target = targetOf(name);
+      const hasEndpoints = entry.isFrozen || entry.feed !== undefined || resumedAt !== undefined;
+      this.#bind(entry, target, 1 + names.size - this.#entries.size);
+      entry.isFrozen = target === undefined && hasEndpoints && isLost(name);
+      if (entry.isFrozen) this.#forget(entry, SETTLE_MS);
       if (resumedAt !== undefined) entry.oldest ??= entry.feed?.holdResumed(resumedAt);
       if (++count % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
@@ -82,7 +92,7 @@ export class EndpointSubscriptions {
   /** Sends the endpoints again, even if they are unchanged. */
   resend(name: string): void {
     const entry = this.#entries.get(name);
-    if (entry !== undefined && !this.#waiting.has(entry)) this.#unsent.add(entry);
+    if (entry?.isFrozen === false && !this.#waiting.has(entry)) this.#unsent.add(entry);
   }
 
   /**
@@ -164,6 +174,7 @@ export class EndpointSubscriptions {
       name,
       claim: this.#claim,
       feed: undefined,
+      isFrozen: false,
       assignment: undefined,
       oldest: undefined,
       sent: undefined,
@@ -188,11 +199,16 @@ export class EndpointSubscriptions {
 
   #remove(entry: Entry, usedForMs: number): void {
     this.#entries.delete(entry.name);
+    this.#forget(entry, usedForMs);
+    if (entry.feed !== undefined) this.#feeds.unsubscribe(entry.feed, entry);
+  }
+
+  /** Cancels what is due, and releases the holds. */
+  #forget(entry: Entry, usedForMs: number): void {
     for (const set of [this.#waiting, this.#unsent, this.#rejected]) set.delete(entry);
     entry.oldest?.release(usedForMs);
     entry.sent?.release(usedForMs);
     entry.oldest = entry.sent = undefined;
-    if (entry.feed !== undefined) this.#feeds.unsubscribe(entry.feed, entry);
   }
 }
 

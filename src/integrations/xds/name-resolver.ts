@@ -2,8 +2,9 @@
 import { type CallPolicy, NO_POLICY } from '../../shared/model/call-policy.ts';
 import { parseXdsDnsName, parseXdsName, type XdsTarget } from '../../shared/model/xds-name.ts';
 import type { Subscription } from '../../core/ports/watch-hub.ts';
-import { canSee, type Definition, type View } from '../../core/registry/index.ts';
+import { canSee, type Definition, type Grant, type View } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';
+import { lostRead } from '../../api/auth/lost-read.ts';
 
 interface Events {
   /** Names may now resolve differently. */
@@ -34,6 +35,12 @@ export class NameResolver {
       ({ port }, at) => at > 0 && port === number,
     );
     return mapped ? { ...target, portName: mapped.name } : target;
+  }
+
+  /** The denial for a service that the grant can no longer read. */
+  lostRead(name: string, grant: Grant | undefined): Error | undefined {
+    const target = grant?.view && this.#parse(name, grant.view);
+    return target && lostRead(this.#context, grant, { ...target, services: [target.service] });
   }
 
   policyOf(name: string, view: View | undefined): CallPolicy {

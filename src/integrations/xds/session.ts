@@ -5,7 +5,7 @@ import type { Claim, FairLimit, Owner } from '../../shared/lib/fair-limit.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { Steps } from '../../shared/lib/time-slicing.ts';
 import type { Call } from '../../shared/net/grpc/call.ts';
-import type { View } from '../../core/registry/index.ts';
+import type { Grant, View } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';
 import type { ClusterFeeds, ClusterSubscription } from './cluster-feed.ts';
 import type { XdsCounters } from './counters.ts';
@@ -43,12 +43,14 @@ export interface XdsServices {
 
 interface SessionClient extends Pick<DiscoveryRequest, 'userAgent' | 'zone' | 'clusters'> {
   readonly owner: Owner;
-  readonly view: View | undefined;
+  readonly grant: Grant | undefined;
 }
 
 export interface SessionEvents {
   onNack(type: ResourceType, message: string): void;
   readonly onInvalidName: (name: string) => void;
+  /** The client keeps the endpoints of a service, but gets no updates for it. */
+  readonly onLostRead: (denial: Error) => void;
   /** The stream must end. */
   onError(error: unknown): void;
 }
@@ -111,7 +113,7 @@ export class XdsSession {
   readonly #listedClusters: readonly string[];
   /** Whether a cluster has depended on the number of its endpoints. */
   #countsEndpoints = false;
-  #view: View | undefined;
+  #grant: Grant | undefined;
   #allClusters: ClusterSubscription | undefined;
   #resumedAt: number | undefined;
   /** Whether wildcard CDS has waited for the client's EDS names after a restore. */
@@ -127,12 +129,12 @@ export class XdsSession {
     services: XdsServices,
     call: Call,
     events: SessionEvents,
-    { owner, view, userAgent, zone, clusters }: SessionClient,
+    { owner, grant, userAgent, zone, clusters }: SessionClient,
   ) {
     this.#services = services;
     this.#call = call;
     this.#events = events;
-    this.#view = view;
+    this.#grant = grant;
     this.#namesClaim = { owner, evict: () => events.onError(tooManyNames()) };
     const claim = { owner, evict: () => events.onError(tooManyTargets()) };
     this.#endpoints = new EndpointSubscriptions(services.endpoints, claim, userAgent, () => {
@@ -162,9 +164,13 @@ export class XdsSession {
     this.#wake();
   }
 
-  setView(view: View | undefined): void {
-    if (view?.key === this.#view?.key) return;
-    this.#view = view;
+  get #view(): View | undefined {
+    return this.#grant?.view;
+  }
+
+  setGrant(grant: Grant | undefined): void {
+    if (grant?.view?.key === this.#view?.key) return;
+    this.#grant = grant;
     this.#allClusters?.close();
     this.#allClusters = undefined;
     this.#refresh();
@@ -261,7 +267,12 @@ export class XdsSession {
         const target = this.#resolver.targetOf(name, view);
         return target && { ...target, client: this.#traits };
       };
-      yield* this.#endpoints.update(new Set(eds.names), targetOf, resumedAt);
+      const isLost = (name: string): boolean => {
+        const denial = this.#resolver.lostRead(name, this.#grant);
+        if (denial !== undefined) this.#events.onLostRead(denial);
+        return denial !== undefined;
+      };
+      yield* this.#endpoints.update(new Set(eds.names), targetOf, isLost, resumedAt);
       this.#types.cds.isChanged ||= this.#countsEndpoints;
     }
     for (const type of RESOURCE_TYPES) {
@@ -290,7 +301,8 @@ export class XdsSession {
     const policies = new Map<string, CallPolicy>();
     const changed = new Set<string>();
     for (const name of names) {
-      const policy = this.#policyOf(type, name);
+      const kept = this.#resolver.lostRead(name, this.#grant) && sent.get(name);
+      const policy = kept ?? this.#policyOf(type, name);
       if (!isDeepStrictEqual(policy, sent.get(name))) changed.add(name);
       if (policies.set(name, policy).size % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }

@@ -75,7 +75,7 @@ export class BlockingQueries {
     const { caller, consistency, index } = request;
     this.#rejectIfOutdated(request);
     const hasQuorum = await this.barrier.pass(caller, consistency, index - 1);
-    const { view, expiresAtMs } = accessOf(this.#context, caller);
+    const { view, expiresAtMs } = accessOf(this.#context, caller, query);
     if (query.service !== undefined)
       requireKnownServices(this.#context, view, { ...query, services: [query.service] });
     const changedAt = this.reader.serviceRevision(query, view);
@@ -196,7 +196,7 @@ export class BlockingQueries {
     try {
       this.#rejectIfOutdated(request);
       if (request.consistency === 'consistent' && !this.barrier.knownLeader) throw noLeader();
-      const { view } = accessOf(this.#context, request.caller);
+      const { view } = accessOf(this.#context, request.caller, query);
       if (batch.shared?.viewKey !== viewKey(view)) {
         batch.shared = { viewKey: viewKey(view), result: this.reader.read(query, view) };
       }

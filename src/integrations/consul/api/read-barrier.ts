@@ -2,8 +2,9 @@
 import { revision } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { Consistency as NodeConsistency } from '../../../core/ports/registry-node.ts';
-import type { View } from '../../../core/registry/index.ts';
+import type { Grant, View } from '../../../core/registry/index.ts';
 import { AccessError } from '../../../api/auth/access-error.ts';
+import { lostRead } from '../../../api/auth/lost-read.ts';
 import { principalOf } from '../../../api/auth/principal.ts';
 import type { CallContext, Caller } from '../../../api/auth/caller.ts';
 import { badRequest, consulError } from './errors.ts';
@@ -28,15 +29,28 @@ export interface Access {
 const NO_ACCESS: Access = { view: { scopes: [], key: '' }, expiresAtMs: 0 };
 const FULL_ACCESS: Access = { view: undefined, expiresAtMs: 0 };
 
-/** A client without a token sees nothing. Throws AccessError for an invalid token. */
-export function accessOf(context: CallContext, caller: Caller): Access {
+/**
+ * A client without a token sees nothing. Throws AccessError for an invalid token, and if `query`
+ * names a service that the client can no longer read.
+ */
+export function accessOf(
+  context: CallContext,
+  caller: Caller,
+  query?: { readonly namespace: string; readonly service?: string | undefined },
+): Access {
   if (!context.node.registry.grants.enabled) return FULL_ACCESS;
+  let grant: Grant | undefined;
   try {
-    return principalOf(context, caller).grant ?? FULL_ACCESS;
+    ({ grant } = principalOf(context, caller));
   } catch (error) {
     if (error instanceof AccessError && caller.credentials.token.kind === 'none') return NO_ACCESS;
     throw error;
   }
+  if (query?.service !== undefined) {
+    const denial = lostRead(context, grant, { ...query, services: [query.service] });
+    if (denial !== undefined) throw denial;
+  }
+  return grant ?? FULL_ACCESS;
 }
 
 export const viewKey = (view: View | undefined): string => view?.key ?? '*';

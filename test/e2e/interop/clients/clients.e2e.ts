@@ -81,6 +81,7 @@ const THIS_RELEASE = Object.entries({
   'a partitioned node costs no registration and no change': faults.partitionedNode,
   'a watch keeps the instances that the registry has lost': faults.lostState,
   'a token that one node rejects is tried on the next': faults.rejectingNode,
+  'a watch that loses its permission keeps its list': settings.lostPermission,
   'a watch leaves a stale node behind a load balancer': faults.staleNodeBehindBalancer,
   'the servers of the guides and FastAPI drain before their port closes': examples.guides,
   'a write keeps its request id across retries, and only then': registration.requestIds,

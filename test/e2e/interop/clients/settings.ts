@@ -44,6 +44,23 @@ export const credentials: Scenario = async (setup) => {
   await literal.register('pay');
 };
 
+export const lostPermission: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  const path = (name: string): string => join(fixture.cluster.directory, name);
+  const admin = { ROLLCALL_TOKEN_FILE: path('admin.token') };
+  await fixture.put('pay', 'a');
+  await fixture.rollcall('token bootstrap --out admin.token');
+  await fixture.rollcall('token create shop --allow read:default/pay --out shop.token', admin);
+  using clients = fixture.drivers({ ROLLCALL_TOKEN_FILE: path('shop.token') });
+  await clients.watch('pay', ['a']);
+  await fixture.rollcall('token change shop --allow read:default/ledger', admin);
+  await clients.each(({ program }) => program.prints('no permission to read default/pay'));
+  await clients.list(['a']);
+  await fixture.rollcall('token change shop --allow read:default/pay', admin);
+  await fixture.rollcall('deregister a', admin);
+  await clients.list([]);
+};
+
 export const untrustedNode: Scenario = async (setup) => {
   using certificates = new Certificates();
   using other = new Certificates();

@@ -241,6 +241,20 @@ describe('a stream', () => {
     expect(got.code).toBe(status.UNAUTHENTICATED);
   });
 
+  test('of a service that its grant can no longer read is denied, not emptied', async () => {
+    const admin = await bootstrap();
+    const token = await create(admin, { name: 'x', allow: ['read:default/pay'] });
+    const lost = openWatch(token, { services: ['pay'] });
+    const hidden = openWatch(token, { services: ['other'] });
+    await until('the states', () => lost.messages.length + hidden.messages.length === 2, 5000);
+    await rpc(access(admin), 'changeGrant', { name: 'x', allow: ['read:default/ledger'] });
+    const again = openWatch(token, { services: ['pay'] });
+    await until('the denials', () => lost.code !== undefined && again.code !== undefined, 5000);
+    const denied = status.PERMISSION_DENIED;
+    expect([lost.code, again.code, hidden.code]).toEqual([denied, denied, undefined]);
+    expect([lost.messages.length, again.messages.length]).toEqual([1, 0]);
+  });
+
   test('without a token ends when access control is enabled', async () => {
     const got = openWatch('');
     await until('the state', () => got.messages.length === 1, 5000);

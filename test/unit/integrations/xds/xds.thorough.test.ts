@@ -291,11 +291,19 @@ test('access control applies to the header and to the metadata token, also after
 
   await rpc(admin, 'changeGrant', { name: 'app', allow: ['read:default/secret'] });
   expect((await envoy.accept('cds')).names).toEqual(['secret.default']);
-  const endpoints = {};
-  while (Object.keys(endpoints).length < 2) {
-    Object.assign(endpoints, (await grpc.accept('eds')).endpoints);
-  }
-  expect(endpoints).toEqual({ open: [], secret: ['10.0.0.1 8080 100/100'] });
+  // A client that has the endpoints of `open` keeps them, also on a new stream.
+  const secret = ['10.0.0.1 8080 100/100'];
+  const { endpoints, version: versionInfo } = await grpc.accept('eds');
+  expect(endpoints).toEqual({ secret });
+  using resumed = new AdsClient(cluster.address);
+  resumed.subscribe('eds', ['open', 'secret'], { node: { id: 'a', metadata }, versionInfo });
+  expect((await resumed.accept('eds')).endpoints).toEqual({ secret });
+  expect(JSON.stringify(cluster.logged)).toContain('app has no permission to read default/open');
+  using fresh = new AdsClient(cluster.address);
+  fresh.subscribe('eds', ['open'], { node: { id: 'b', metadata } });
+  expect((await fresh.accept('eds')).endpoints).toEqual({ open: [] });
+  await rpc(admin, 'changeGrant', { name: 'app', allow: ['read:default/*'] });
+  expect((await grpc.accept('eds')).endpoints['open']).toHaveLength(1);
 
   await rpc(admin, 'revokeGrant', { name: 'app' });
   for (const { ended } of [envoy, grpc]) expect((await ended).code).toBe(status.UNAUTHENTICATED);

@@ -119,6 +119,17 @@ test('a client sees only its own services, and nothing once its token is revoked
     expect([reply.status, reply.text]).toEqual([403, 'ACL not found']);
   }
   expect(JSON.stringify(api.logged)).not.toContain(token);
+
+  const created = await native.send('POST', '/v1/tokens', grant, asAdmin);
+  const narrowed = created.json['token'] as string;
+  const before = await service('quiet', `token=${narrowed}`);
+  const blocking = service('quiet', `index=${indexOf(before)}&token=${narrowed}`);
+  await blocked(api, 1);
+  await native.send('PUT', '/v1/tokens/reader', { allow: 'read:default/other' }, asAdmin);
+  for (const { status, text } of [await blocking, await service('quiet', `token=${narrowed}`)]) {
+    expect([status, text]).toEqual([403, expect.stringContaining('to read default/quiet')]);
+  }
+  expect((await service('fresh', `token=${narrowed}`)).json, 'never visible').toEqual([]);
 });
 
 test('without a quorum, reads use local state unless they are consistent or ahead of it', async () => {
