@@ -392,4 +392,17 @@ export const sampleFrames: readonly PeerFrame[] = [
   { kind: 'probeResponse', id: 25, result: 'failed', output: 'connection refused' },
   { kind: 'clockRequest', sentMs: 70_000 },
   { kind: 'clockResponse', sentMs: 70_000, unixMs: 1_800_000_000_000 },
+  {
+    kind: 'grantUseRequest',
+    id: 26,
+    name: 'ci',
+    mayRead: [{ namespace: 'a', service: '*' }],
+    mayRegister: [],
+  },
+  {
+    kind: 'grantUseResponse',
+    id: 26,
+    instances: [{ namespace: 'a', service: 'b', count: 2, names: ['c'] }],
+    watches: [],
+  },
 ];

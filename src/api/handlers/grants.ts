@@ -20,14 +20,10 @@ import type { MessageOf } from '../../shared/schema/messages.ts';
 import { AccessError } from '../auth/access-error.ts';
 import { isAdminHost } from '../auth/cluster-access.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
+import { impactOf, mayManageGrants } from './grant-impact.ts';
 import { toError } from './registrations.ts';
 import { digestOfToken, TOKEN_BYTES, deriveToken, formatToken } from '../auth/credentials.ts';
-import {
-  authorizeRead,
-  submitAsClient,
-  type Principal,
-  resolvePrincipal,
-} from '../auth/principal.ts';
+import { authorizeRead, submitAsClient, type Principal } from '../auth/principal.ts';
 import type { ChangeGrantInput, CreateGrantInput, InputOf } from '../validation/request-types.ts';
 import {
   checkDnsRules,
@@ -132,21 +128,21 @@ export async function changeGrant(
   if (change.rules?.some(isDnsRule)) {
     // Only a principal that may change grants may learn from the error whether this is a network
     // grant.
-    const { grant } = await resolvePrincipal(context, caller);
-    const mayChange = grant === undefined || allowsAllOf(grant, 'operate', ADMIN_RULE);
+    const mayChange = await mayManageGrants(context, caller);
     const known = context.node.registry.grants.byName(change.name);
     if (mayChange && known !== undefined) checkDnsRules(change.rules, known.credential);
   }
   const { requestId } = input;
   const command = { kind: 'changeGrant', ...change } as const;
   const fingerprint = fingerprintOf({ ...command, expiresAtMs: rawExpiry(input) });
+  const impact = change.rules && (await impactOf(context, change.name, change.rules, caller));
   const { revision, grant } = await submitGrant(
     context,
     command,
     { requestId, fingerprint },
     caller,
   );
-  return { revision, grant: grantMessage(grant), token: '' };
+  return { revision, grant: grantMessage(grant), token: '', impact };
 }
 
 export async function revokeGrant(
@@ -159,6 +155,7 @@ export async function revokeGrant(
   const name = parseGrantName(input.name);
   requireAdminHost(context, caller);
   const command = { kind: 'revokeGrant', name } as const;
+  const impact = await impactOf(context, name, [], caller);
   const { result, principal } = await submitAsClient(
     context,
     { command, requestId },
@@ -167,7 +164,7 @@ export async function revokeGrant(
   );
   if (result.kind !== 'revoked') throw rejectionOf(result, principal);
   await waitForMembers(context, result.revision);
-  return result;
+  return { ...result, impact: result.existed ? impact : undefined };
 }
 
 /** Request fields for a new grant. An undefined `credential` means a new token. */
@@ -199,7 +196,7 @@ async function create(
   const stored = grant.credential;
   const hasOtherToken =
     credential.kind === 'token' && stored.kind === 'token' && stored.digest !== credential.digest;
-  if (!hasOtherToken) return { revision, grant: grantMessage(grant), token };
+  if (!hasOtherToken) return { revision, grant: grantMessage(grant), token, impact: undefined };
   throw new RegistryError(
     'alreadyExists',
     `name: an earlier attempt of this call created the grant, and only its response contained the token: if the token is lost, revoke ${name} and create it again`,

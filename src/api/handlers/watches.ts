@@ -6,6 +6,7 @@ import { secretScope } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { lostRead } from '../auth/lost-read.ts';
 import { type Principal, authorizeRead, ownerOf, viewOf } from '../auth/principal.ts';
+import { scopesOf, watchUser } from '../auth/watch-user.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { notCurrent } from './health.ts';
 import { requireKnownServices } from './protection.ts';
@@ -65,6 +66,7 @@ export async function openWatch(
     sink: watcher.sink,
     connection: caller.socket,
     owner: ownerOf(context, caller),
+    user: watchUser(context, caller, () => scopesOf(selector)),
     format: formatFor(principal),
     selector: scoped,
     resumeToken,

@@ -60,6 +60,7 @@ import { StateFlusher } from './state/state-flusher.ts';
 import { StateScrub } from './state/state-scrub.ts';
 import { Supervisor } from './lifecycle/supervisor.ts';
 import { copiedDataDirDetector, watchHousekeeping } from './status/housekeeping.ts';
+import { GrantUseSearch } from './watches/grant-uses.ts';
 import { NodeWatchHub } from './watches/watch-publisher.ts';
 
 export type NodeParts = ReturnType<typeof withLoop>;
@@ -196,6 +197,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     autopilot: autopilot?.(base),
     labels,
     levels: new CommandLevels(base),
+    grantUses: new GrantUseSearch({ ...base, leases, hub }),
     lastHour: new LastHour({ ...base, hub }),
   };
 }
@@ -292,6 +294,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.pendingWatchers,
     node.barrier,
     node.checks,
+    node.grantUses,
     node.lastHour,
     watchHousekeeping(node),
     node.memoryScrub,

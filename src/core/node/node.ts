@@ -12,10 +12,11 @@ import { assemble, type AssemblyOptions, type NodeParts } from './assembly.ts';
 import type { Slicer } from '../../shared/lib/time-slicing.ts';
 import { nodeMetrics } from './status/metrics.ts';
 import type { NodeMetrics, HourStats } from '../ports/node-metrics.ts';
-import type { Beat, Member, MemberChange } from '../ports/peer-protocol.ts';
+import type { Beat, GrantNarrowing, Member, MemberChange } from '../ports/peer-protocol.ts';
 import type {
   BackupOptions,
   CallOptions,
+  ClusterGrantUses,
   DrainBarrier,
   HeartbeatResult,
   HistoryPage,
@@ -121,6 +122,11 @@ class Node implements RegistryNode {
       credentials,
       options.deadline ?? Number.POSITIVE_INFINITY,
     );
+  }
+
+  async grantUses(narrowing: GrantNarrowing): Promise<ClusterGrantUses> {
+    throwIfStopping(this.#parts);
+    return this.#parts.grantUses.inCluster(narrowing);
   }
 
   async changeMembers(change: MemberChange, options: CallOptions): Promise<readonly Member[]> {

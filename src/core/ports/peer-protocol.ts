@@ -9,6 +9,7 @@ import type {
   PresentedCredentials,
   Authentication,
   CheckResultItem,
+  RuleScope,
 } from '../registry/index.ts';
 import type { ProbeOutcome } from './prober.ts';
 
@@ -17,7 +18,7 @@ import type { ProbeOutcome } from './prober.ts';
  */
 export const PROTOCOL_VERSION = 1;
 /** The highest frame type number in this protocol version (core/transport/frame-wire.ts). */
-export const NEWEST_FRAME = 27;
+export const NEWEST_FRAME = 29;
 
 /**
  * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
@@ -472,6 +473,34 @@ export interface ClockResponse {
   readonly unixMs: number;
 }
 
+/** A grant, and the scopes in which it keeps each permission. Both are empty for a revocation. */
+export interface GrantNarrowing {
+  readonly name: string;
+  readonly mayRead: readonly RuleScope[];
+  readonly mayRegister: readonly RuleScope[];
+}
+/** See the message GrantUse in access.proto. */
+export interface GrantUse extends RuleScope {
+  readonly count: number;
+  readonly names: readonly string[];
+}
+export interface GrantUses {
+  readonly instances: readonly GrantUse[];
+  readonly watches: readonly GrantUse[];
+}
+/**
+ * Asks a member which of its heartbeats and watches need a permission that the grant loses. Sent
+ * only to peers that support this frame.
+ */
+export interface GrantUseRequest extends GrantNarrowing {
+  readonly kind: 'grantUseRequest';
+  readonly id: number;
+}
+export interface GrantUseResponse extends GrantUses {
+  readonly kind: 'grantUseResponse';
+  readonly id: number;
+}
+
 export type PeerFrame =
   | { readonly kind: 'raft'; readonly message: Message }
   | FormationFrame
@@ -500,4 +529,6 @@ export type PeerFrame =
   | ProbeRequest
   | ProbeResponse
   | ClockRequest
-  | ClockResponse;
+  | ClockResponse
+  | GrantUseRequest
+  | GrantUseResponse;

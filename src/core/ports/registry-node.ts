@@ -26,6 +26,8 @@ import type {
   Member,
   MemberChange,
   MemberIdentity,
+  GrantNarrowing,
+  GrantUses,
 } from './peer-protocol.ts';
 import type { Clock, Fatal, LogStore, PeerTransport, StateStore } from './ports.ts';
 import type { Prober } from './prober.ts';
@@ -415,6 +417,8 @@ export interface RegistryNode {
     credentials: PresentedCredentials,
     options: CallOptions,
   ): Promise<Authentication | undefined>;
+  /** Asks every member what depends on the permissions that a grant is about to lose. */
+  grantUses(narrowing: GrantNarrowing): Promise<ClusterGrantUses>;
   /**
    * Changes membership or transfers leadership; works on any node. Resolves with the members once
    * the change is committed. Rejects with failedPrecondition (naming the violated rule),
@@ -456,4 +460,9 @@ export interface RegistryNode {
    * Graceful shutdown: rejects new calls with shuttingDown, ends watches resumably, and flushes.
    */
   stop(options: { readonly graceMs: number }): Promise<void>;
+}
+
+export interface ClusterGrantUses extends GrantUses {
+  /** The members that did not respond in time, or whose version cannot. */
+  readonly uncheckedNodes: readonly string[];
 }

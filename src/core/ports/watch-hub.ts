@@ -10,6 +10,7 @@ import type {
   PinnedRevision,
   PinScope,
   RevisionChanges,
+  RuleScope,
   Selector,
   View,
 } from '../registry/index.ts';
@@ -71,6 +72,14 @@ export interface WatchSink {
   end(error: Error): void;
 }
 
+/** Describes a watch when called, because its client's grant and its services can change. */
+export type WatchUser = () => {
+  readonly owner: Owner;
+  /** The client's address. */
+  readonly from: string;
+  readonly scopes: Iterable<RuleScope>;
+};
+
 /**
  * Options for opening a watch. The hub parses the resume token and throws invalidArgument if it is
  * invalid.
@@ -86,6 +95,7 @@ export interface WatchOpenOptions {
   readonly sink: WatchSink;
   /** The client that the watch limit counts the watch for. Default: an anonymous one. */
   readonly owner?: Owner;
+  readonly user?: WatchUser;
   /** The watcher acknowledges the revisions that it has applied, and drains wait for it. */
   readonly acknowledges: boolean;
   /** The watcher also gets a progress notification at the start, and after this idle time. */
@@ -167,7 +177,7 @@ export interface WatchHub {
    * result once, when the wait ends. Throws resourceExhausted at the watch limit. `evict` must end
    * the request, whose slot has gone to another client.
    */
-  reserve(owner: Owner, evict: (error: RegistryError) => void): () => void;
+  reserve(owner: Owner, evict: (error: RegistryError) => void, user?: WatchUser): () => void;
   readonly count: number;
   /**
    * Returns the changes after `revision`, oldest first, as an undo list for reading the state at

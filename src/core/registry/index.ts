@@ -16,7 +16,8 @@ export {
   fingerprintOf,
 } from './codec/command-codec.ts';
 export { registerItems, requiredLevel, specOf } from './commands/command-table.ts';
-export { isDnsRule, type Rule } from './access/access-rule.ts';
+export { isDnsRule, type Rule, type RuleScope } from './access/access-rule.ts';
+export { losesAccess, removedRules, scopesWith } from './access/narrowing.ts';
 export {
   apiViewOf,
   allows,

@@ -24,6 +24,7 @@ import {
 import type {
   Beat,
   BeatFailure,
+  GrantUse,
   HeartbeatOutcome,
   PeerFrame,
   WriteOutcome,
@@ -35,6 +36,7 @@ import {
   commandBodyCodec,
   loadGrant,
   resultCodec,
+  type RuleScope,
   storeGrant,
 } from '../registry/index.ts';
 import { failureLayout } from './failure-wire.ts';
@@ -110,6 +112,9 @@ const principal = { actor: text, from: added(text, ''), grant: optional(revision
 const credentials = inline('credentials', { digest: text, actor: text, from: text });
 const assignment = { term: uint, number: uint };
 const checkers = list(nodeIdField);
+const scope = { namespace: text, service: text };
+const scopes = list(struct<RuleScope>('scope', scope));
+const grantUses = list(struct<GrantUse>('grant use', { ...scope, count: uint, names: list(text) }));
 const probeResult = enumeration({ passed: 0, warning: 1, failed: 2, unknown: 3 });
 
 export const { encode: frameToArray, decode: frameFromArray } = union<PeerFrame>('frame', {
@@ -144,4 +149,6 @@ export const { encode: frameToArray, decode: frameFromArray } = union<PeerFrame>
   probeResponse: [25, { id, result: probeResult, output: text }],
   clockRequest: [26, { sentMs: uint }],
   clockResponse: [27, { sentMs: uint, unixMs: uint }],
+  grantUseRequest: [28, { id, name: text, mayRead: scopes, mayRegister: scopes }],
+  grantUseResponse: [29, { id, instances: grantUses, watches: grantUses }],
 });

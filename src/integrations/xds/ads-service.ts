@@ -9,6 +9,7 @@ import { createThrottledLog, type ThrottledLog } from '../../shared/telemetry/th
 import { AccessError } from '../../api/auth/access-error.ts';
 import { Credentials } from '../../api/auth/credentials.ts';
 import { authorizeRead, ownerOf } from '../../api/auth/principal.ts';
+import { watchUser } from '../../api/auth/watch-user.ts';
 import { reauthorizeStream } from '../../api/auth/stream-reauthorization.ts';
 import { isAuthenticated } from '../../api/grpc/authenticate.ts';
 import { checkMessageSize, failCall, streamCaller } from '../../api/grpc/call.ts';
@@ -146,7 +147,8 @@ class AdsStream {
     // A failure here ends only this stream; in a feed's step it would end the process.
     loadSchema();
     const owner = ownerOf(context, caller);
-    this.#cleanups.push(context.node.watches.reserve(owner, this.#fail));
+    const user = watchUser(context, caller, () => this.#session?.services() ?? []);
+    this.#cleanups.push(context.node.watches.reserve(owner, this.#fail, user));
     const events = {
       onNack: this.#onNack,
       onInvalidName: this.#onInvalidName,

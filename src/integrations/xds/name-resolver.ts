@@ -26,7 +26,7 @@ export class NameResolver {
 
   /** Undefined if the name is invalid or the service is hidden. */
   targetOf(name: string, view: View | undefined): XdsTarget | undefined {
-    const target = this.#parse(name, view);
+    const target = this.parse(name, view);
     if (target === undefined) this.#events.onInvalidName(name);
     if (target === undefined || !canSee(view, target.namespace, target.service)) return undefined;
     if (target.portName !== '') return target;
@@ -39,7 +39,7 @@ export class NameResolver {
 
   /** The denial for a service that the grant can no longer read. */
   lostRead(name: string, grant: Grant | undefined): Error | undefined {
-    const target = grant?.view && this.#parse(name, grant.view);
+    const target = grant?.view && this.parse(name, grant.view);
     return target && lostRead(this.#context, grant, { ...target, services: [target.service] });
   }
 
@@ -61,7 +61,7 @@ export class NameResolver {
   }
 
   /** `a.b.svc` is a DNS name, unless a namespace that is named `svc` has the service `b`. */
-  #parse(name: string, view: View | undefined): XdsTarget | undefined {
+  parse(name: string, view: View | undefined): XdsTarget | undefined {
     const { node, dnsZone } = this.#context;
     const [short, dns] = [parseXdsName(name), parseXdsDnsName(name, dnsZone)];
     if (short === undefined || dns === undefined) return short ?? dns;

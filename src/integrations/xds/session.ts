@@ -5,7 +5,7 @@ import type { Claim, FairLimit, Owner } from '../../shared/lib/fair-limit.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { Steps } from '../../shared/lib/time-slicing.ts';
 import type { Call } from '../../shared/net/grpc/call.ts';
-import type { Grant, View } from '../../core/registry/index.ts';
+import type { Grant, RuleScope, View } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';
 import type { ClusterFeeds, ClusterSubscription } from './cluster-feed.ts';
 import type { XdsCounters } from './counters.ts';
@@ -162,6 +162,15 @@ export class XdsSession {
     // Names count even with a stale nonce: the client may have dropped and re-added one.
     if (!isSameList(request.names, state.names)) this.#subscribe(type, request.names);
     this.#wake();
+  }
+
+  /** The services whose endpoints the client has subscribed to. */
+  *services(): Iterable<RuleScope> {
+    for (const name of this.#types.eds.names ?? []) {
+      if (this.#isClosed) return;
+      const target = this.#resolver.parse(name, this.#view);
+      if (target !== undefined) yield { namespace: target.namespace, service: target.service };
+    }
   }
 
   get #view(): View | undefined {

@@ -234,6 +234,7 @@ export class HeartbeatRounds {
     const { generation, ttlMs } = this.#slots.record(slot);
     if (beat.generation !== 0 && beat.generation !== generation) return NONE;
     this.#grace.onHeartbeat(slot, call.arrivedMs);
+    this.#slots.setGrant(slot, beat.grant);
     this.#renew(slot, ttlMs, call);
     return this.#slots.handle(slot);
   }

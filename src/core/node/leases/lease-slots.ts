@@ -20,6 +20,8 @@ export class LeaseSlots {
   #capacity: number;
   #deadlines: Float64Array;
   #heartbeats: Float64Array;
+  /** The number of the grant that last registered or renewed each lease; 0 if unknown. */
+  #grants: Float64Array;
   #reuses: Uint32Array;
   #pendingProposals: Uint8Array;
   #awaited: Uint8Array;
@@ -34,6 +36,7 @@ export class LeaseSlots {
     this.#capacity = capacity;
     this.#deadlines = new Float64Array(capacity);
     this.#heartbeats = new Float64Array(capacity);
+    this.#grants = new Float64Array(capacity);
     this.#reuses = new Uint32Array(capacity);
     this.#pendingProposals = new Uint8Array(capacity);
     this.#awaited = new Uint8Array(capacity);
@@ -77,6 +80,7 @@ export class LeaseSlots {
     this.#reuses[slot] = ((this.#reuses[slot] ?? 0) + 1) % REUSE_SPAN;
     this.#pendingProposals[slot] = 0;
     this.#awaited[slot] = 0;
+    this.#grants[slot] = 0;
     this.#free.push(slot);
     this.#size--;
   }
@@ -135,11 +139,20 @@ export class LeaseSlots {
     this.#awaited[slot] = isAwaited ? 1 : 0;
   }
 
+  setGrant(slot: number, grant = 0): void {
+    this.#grants[slot] = grant;
+  }
+
+  recordsOfGrant(grant: number): readonly InstanceRecord[] {
+    return this.#records.filter((_, slot): _ is InstanceRecord => this.#grants[slot] === grant);
+  }
+
   #grow(): void {
     const capacity = this.#capacity * 2;
     assert(capacity <= SLOT_SPAN, 'a lease handle addresses at most 2^24 slots');
     this.#deadlines = copyInto(new Float64Array(capacity), this.#deadlines);
     this.#heartbeats = copyInto(new Float64Array(capacity), this.#heartbeats);
+    this.#grants = copyInto(new Float64Array(capacity), this.#grants);
     this.#reuses = copyInto(new Uint32Array(capacity), this.#reuses);
     this.#pendingProposals = copyInto(new Uint8Array(capacity), this.#pendingProposals);
     this.#awaited = copyInto(new Uint8Array(capacity), this.#awaited);

@@ -163,6 +163,7 @@ export class Leases {
         arm(current, slot, this.#time.now());
     } else {
       grant(current, after, this.#time.now());
+      this.noteGrant(after, this.#node.registry.grants.byName(change.actor)?.number);
     }
   }
 
@@ -181,6 +182,23 @@ export class Leases {
     extend(slots, slot, this.#time.now());
     slots.setLastHeartbeat(slot, this.#node.clock.unixNow());
     return areChecksRenewed;
+  }
+
+  /** Records the grant with which a client has registered an instance or reported its check. */
+  noteGrant(
+    { namespace, instanceId }: Pick<InstanceRecord, 'namespace' | 'instanceId'>,
+    grantNumber: number | undefined,
+  ): void {
+    if (grantNumber === undefined) return;
+    const slot = this.#current?.slots.find(namespace, instanceId);
+    if (slot !== undefined) this.#current?.slots.setGrant(slot, grantNumber);
+  }
+
+  /** The instances with a TTL that were last renewed with this grant, under this leader. */
+  renewedBy(grantNumber: number): readonly InstanceRecord[] {
+    return (this.#current?.slots.recordsOfGrant(grantNumber) ?? []).filter(
+      ({ ttlMs, health }) => ttlMs > 0 || health?.checks.some((one) => one.ttlMs !== undefined),
+    );
   }
 
   /** Like `renew`, for the TTL of one reported check. */

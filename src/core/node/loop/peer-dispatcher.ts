@@ -4,7 +4,11 @@
 import type { NodeId, Revision } from '../../../shared/lib/ids.ts';
 import type {
   AuthRequest,
+  ClockRequest,
+  ClockResponse,
   DrainRequest,
+  GrantUseRequest,
+  GrantUseResponse,
   LastHeartbeatRequest,
   MemberRequest,
   PeerFrame,
@@ -40,6 +44,7 @@ import type { DiskSpaceReports } from '../disk/disk-space-reports.ts';
 import type { HashReports } from '../state/hash-reports.ts';
 import type { LogRetention } from '../snapshots/log-retention.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
+import type { GrantUseSearch } from '../watches/grant-uses.ts';
 import type { SnapshotSource } from '../snapshots/snapshot-source.ts';
 
 interface Context
@@ -51,6 +56,7 @@ interface Context
   readonly members: Members;
   readonly labels: MemberLabels;
   readonly clockOffset: ClockOffset;
+  readonly grantUses: GrantUseSearch;
   readonly pendingWatchers: PendingWatchers;
   readonly barrier: Barrier;
   readonly peers: Peers;
@@ -233,8 +239,9 @@ export class PeerDispatcher implements Component {
         return checks.onFrame(from, frame, this.#reply(from));
       case 'clockRequest':
       case 'clockResponse':
-        if (!peers.isFromMember(from)) return;
-        return this.#node.clockOffset.onFrame(from, frame);
+      case 'grantUseRequest':
+      case 'grantUseResponse':
+        return this.#onDiagnostic(from, frame);
       case 'shutdownNotice':
         if (!peers.isFromMember(from)) return;
         return this.#node.labels.stops.onShutdownNotice(from);
@@ -256,6 +263,17 @@ export class PeerDispatcher implements Component {
         this.#appliedProbes.resolve(frame.id, true);
         return barrier.onResponse(from, frame);
     }
+  }
+
+  #onDiagnostic(
+    from: NodeId,
+    frame: ClockRequest | ClockResponse | GrantUseRequest | GrantUseResponse,
+  ): void {
+    const { peers, clockOffset, grantUses } = this.#node;
+    if (!peers.isFromMember(from)) return;
+    if (frame.kind === 'grantUseRequest') void grantUses.serve(frame, this.#reply(from));
+    else if (frame.kind === 'grantUseResponse') grantUses.onResponse(frame);
+    else clockOffset.onFrame(from, frame);
   }
 
   /**

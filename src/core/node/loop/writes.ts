@@ -260,6 +260,7 @@ export class Writes implements Writer, Component {
     if (body.kind === 'reportCheck') {
       const result = registry.resultIfUnchanged(body, grant);
       const isRejected = result !== undefined && result.kind !== 'statusSet';
+      if (!isRejected) leases.noteGrant(body, grant);
       return isRejected || leases.renewCheck(body.namespace, body.instanceId, body.check);
     }
     const ifGeneration = body.kind === 'register' ? body.ifGeneration : ANY_GENERATION;
@@ -272,6 +273,7 @@ export class Writes implements Writer, Component {
       // which must not expire before that entry is applied.
       if (result !== undefined && result.kind !== 'registered') return all;
       const { namespace, instanceId } = item;
+      leases.noteGrant(item, grant);
       const isKept = checks.renew(namespace, instanceId);
       return leases.renew(namespace, instanceId) && isKept && all;
     }, true);

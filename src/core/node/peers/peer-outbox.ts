@@ -87,6 +87,7 @@ function laneOf(frame: PeerFrame): Lane {
       return 'bulk';
     case 'writeRequest':
     case 'checkResults':
+    case 'grantUseResponse':
       return frameBytes(frame) > SMALL_WRITE_BYTES ? 'bulk' : 'urgent';
     case 'formation':
     case 'writeResponse':
@@ -104,6 +105,7 @@ function laneOf(frame: PeerFrame): Lane {
     case 'freshnessReport':
     case 'clockRequest':
     case 'clockResponse':
+    case 'grantUseRequest':
     case 'shutdownNotice':
     case 'probeRequest':
     case 'probeResponse':
@@ -152,6 +154,10 @@ export function frameBytes(frame: PeerFrame): number {
       return 1024;
     case 'checkResults':
       return bodyBytes({ kind: 'recordChecks', items: frame.items });
+    case 'grantUseRequest':
+      return 256 + (frame.mayRead.length + frame.mayRegister.length) * 128;
+    case 'grantUseResponse':
+      return 64 + (frame.instances.length + frame.watches.length) * 1536;
     case 'snapshotChunk':
       return 128 + frame.data.length;
     case 'drainRequest':

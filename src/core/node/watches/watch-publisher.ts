@@ -22,6 +22,7 @@ import type {
   WatchHub,
   WatchOpenOptions,
   WatchPublisher,
+  WatchUser,
 } from '../../ports/watch-hub.ts';
 import type { NodeMetrics } from '../../ports/node-metrics.ts';
 import { WatchMessages } from './watch-messages.ts';
@@ -89,6 +90,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   readonly #slots: FairLimit;
   /** Each watcher, with the function that releases its slot. */
   readonly #watchers = new Map<Watcher, () => void>();
+  readonly #users = new Set<WatchUser>();
   readonly #byConnection = new SetMap<object, Watcher>();
   /** Watchers whose resume token is ahead of this node's revision. */
   readonly #waiting = new Set<Watcher>();
@@ -148,7 +150,11 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     const { selector, resumeToken, format, sink, acknowledges, progressMs } = options;
     if (this.#endError !== undefined) throw this.#endError;
     const resumeAt = this.#resumeAt(resumeToken, selector);
-    const release = this.reserve(options.owner ?? anonymousOwner(), (error) => watcher.end(error));
+    const release = this.reserve(
+      options.owner ?? anonymousOwner(),
+      (error) => watcher.end(error),
+      options.user,
+    );
     // After the reservation, which may evict the group's last watcher.
     const watcherGroup = this.#watcherGroups.groupFor(selector, this.#ring.last);
     const watcher: Watcher = new Watcher({
@@ -175,10 +181,19 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     return watcher;
   }
 
-  reserve(owner: Owner, evict: (error: RegistryError) => void): () => void {
+  reserve(owner: Owner, evict: (error: RegistryError) => void, user?: WatchUser): () => void {
     const claim = { owner, evict: () => evict(this.#limitError()) };
     if (!this.#slots.acquire(claim)) throw this.#limitError();
-    return () => this.#slots.release(claim);
+    if (user !== undefined) this.#users.add(user);
+    return () => {
+      this.#slots.release(claim);
+      if (user !== undefined) this.#users.delete(user);
+    };
+  }
+
+  /** The open watches, blocking queries and xDS streams. */
+  watchUsers(): readonly WatchUser[] {
+    return [...this.#users];
   }
 
   #limitError(): RegistryError {

@@ -36,7 +36,7 @@ const WILDCARD: NamePattern = '*';
 export const ALL_SERVICES: RuleScope = { namespace: WILDCARD, service: WILDCARD };
 
 /** Whether `pattern` matches every name that `other` matches. */
-const coversPattern = (pattern: NamePattern, other: NamePattern): boolean =>
+export const coversPattern = (pattern: NamePattern, other: NamePattern): boolean =>
   other.endsWith('*')
     ? pattern.endsWith('*') && other.startsWith(prefixOf(pattern))
     : coversName(pattern, other);

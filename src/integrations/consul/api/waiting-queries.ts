@@ -5,6 +5,7 @@ import type { SlicedTask } from '../../../shared/lib/time-slicing.ts';
 import type { ServiceScope, Subscription } from '../../../core/ports/watch-hub.ts';
 import type { Change } from '../../../core/registry/index.ts';
 import { ownerOf } from '../../../api/auth/principal.ts';
+import { scopesOf, watchUser } from '../../../api/auth/watch-user.ts';
 import type { CallContext, Caller } from '../../../api/auth/caller.ts';
 
 export interface Waiter<Shared> {
@@ -86,9 +87,11 @@ export class WaitingQueries<Shared> {
     waiter: Waiter<Shared>,
   ): () => void {
     const { node, clock } = this.#context;
-    const release = node.watches.reserve(ownerOf(this.#context, waiter.caller), (error) => {
+    const evict = (error: Error): void => {
       if (this.#remove(waiting)) waiter.fail(error);
-    });
+    };
+    const user = scope && watchUser(this.#context, waiter.caller, () => scopesOf(scope));
+    const release = node.watches.reserve(ownerOf(this.#context, waiter.caller), evict, user);
     const group = this.#groups.get(key) ?? this.#createGroup(key, scope);
     const wake = (): void => this.enqueue(this.#resumeEach([waiting]));
     const limitMs = node.isCurrent ? waitMs : Math.min(waitMs, STALE_WAIT_MS);

@@ -35,6 +35,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { adoptionFields, adoptOption } from '../options/adopted-secret.ts';
 import { shellGlobError } from '../options/shell-glob.ts';
+import { impactLines } from '../output/grant-impact.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { formatTable } from '../output/table.ts';
 import { printable } from '../../../shared/lib/printable.ts';
@@ -330,6 +331,8 @@ async function changeGrant(
     warnOfAnonymousAdmins(result.grant === null ? [] : [result.grant], context);
     const message = printable(describeGrant(result.grant));
     context.print(flags.json === true ? jsonLine(result) : message);
+    if (flags.json !== true)
+      for (const line of impactLines(name, result.impact)) context.warn(line);
   });
 }
 
@@ -396,6 +399,8 @@ async function revokeAll(
       if (result === undefined) continue;
       if (flags.json === true) context.print(jsonLine(result));
       else if (result.existed) context.print(`revoked ${name}`);
+      if (flags.json !== true)
+        for (const line of impactLines(name, result.impact)) context.warn(line);
     }
     warnIfNoAdminLeft(before, names, context);
     if (unknown.length === 0) return;

@@ -166,6 +166,12 @@ const verdictItem: fc.Arbitrary<CheckResultItem> = fc.record({
   nodeId: text,
 });
 
+const scope = { namespace: fc.string(), service: fc.string() };
+const scopes = fc.array(fc.record(scope), { maxLength: 3 });
+const grantUses = fc.array(fc.record({ ...scope, count, names: fc.array(fc.string()) }), {
+  maxLength: 3,
+});
+
 export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
   { arbitrary: tagged('raft', { message }), weight: 4 },
   tagged('formation', {
@@ -252,6 +258,8 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
   }),
   tagged('logHold', { index }),
   tagged('shutdownNotice', {}),
+  tagged('grantUseRequest', { id: count, name: fc.string(), mayRead: scopes, mayRegister: scopes }),
+  tagged('grantUseResponse', { id: count, instances: grantUses, watches: grantUses }),
   tagged('clockRequest', { sentMs: count }),
   tagged('clockResponse', { sentMs: count, unixMs: count }),
   tagged('probeRequest', {

@@ -114,7 +114,9 @@ test('a client sees only its own services, and nothing once its token is revoked
   await blocked(api, 2);
   const hidden = { service_name: 'fresh', instance_id: 'f2', host: '127.0.0.2', port: 1 };
   expect((await native.send('POST', '/v1/register', hidden, asAdmin)).status).toBe(200);
-  await native.send('DELETE', '/v1/tokens/reader', undefined, asAdmin);
+  const revoked = await native.send('DELETE', '/v1/tokens/reader', undefined, asAdmin);
+  const watches = [{ namespace: 'default', service: '*', count: 1, names: ['127.0.0.1'] }];
+  expect(revoked.json).toMatchObject({ impact: { watches, unchecked_nodes: [] } });
   for (const reply of await Promise.all(waiting)) {
     expect([reply.status, reply.text]).toEqual([403, 'ACL not found']);
   }
