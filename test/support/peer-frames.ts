@@ -405,4 +405,5 @@ export const sampleFrames: readonly PeerFrame[] = [
     instances: [{ namespace: 'a', service: 'b', count: 2, names: ['c'] }],
     watches: [],
   },
+  { kind: 'pinnedReport', count: 2 },
 ];

@@ -6,6 +6,7 @@ import { type Component, Components } from './runtime/component.ts';
 import { Barrier } from './drains/barrier.ts';
 import { StateHolders } from './watches/holders.ts';
 import { PendingWatchers } from './drains/pending-watchers.ts';
+import { PinnedWatchers } from './drains/pinned-watchers.ts';
 import { createEnvironment, type Environment } from './runtime/environment.ts';
 import { Freshness } from './runtime/freshness.ts';
 import { GrantEvents } from './runtime/grant-events.ts';
@@ -177,6 +178,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
   const holders = new StateHolders(base, base.logStore.atOpen.lastIndex > 0);
   const hub = new NodeWatchHub({ ...base, holders }, base.limits);
   const pendingWatchers = new PendingWatchers({ ...base, holders, hub });
+  const pinnedWatchers = new PinnedWatchers({ ...base, holders });
   const labels = new MemberLabels(base);
   return {
     ...base,
@@ -185,7 +187,8 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     holders,
     hub,
     pendingWatchers,
-    barrier: new Barrier({ ...base, holders, hub, pendingWatchers, labels }),
+    pinnedWatchers,
+    barrier: new Barrier({ ...base, holders, hub, pendingWatchers, pinnedWatchers, labels }),
     checks: new Checks(base),
     allocations: new AddressAllocator(base),
     followUps: new FollowUps(base, definitionWork(base)),
@@ -291,6 +294,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.reserve,
     node.diskReports,
     node.holders,
+    node.pinnedWatchers,
     node.pendingWatchers,
     node.barrier,
     node.checks,

@@ -18,7 +18,7 @@ import type { ProbeOutcome } from './prober.ts';
  */
 export const PROTOCOL_VERSION = 1;
 /** The highest frame type number in this protocol version (core/transport/frame-wire.ts). */
-export const NEWEST_FRAME = 29;
+export const NEWEST_FRAME = 30;
 
 /**
  * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
@@ -438,6 +438,12 @@ export interface DrainResponse {
   readonly pending: number;
 }
 
+/** The number of the sender's watchers that know no other node (docs/adr/0079). */
+interface PinnedReport {
+  readonly kind: 'pinnedReport';
+  readonly count: number;
+}
+
 /** The sender has ended its watches and is about to exit. Sent only to peers that support it. */
 interface ShutdownNotice {
   readonly kind: 'shutdownNotice';
@@ -526,6 +532,7 @@ export type PeerFrame =
   | CheckAssignment
   | CheckResults
   | ShutdownNotice
+  | PinnedReport
   | ProbeRequest
   | ProbeResponse
   | ClockRequest

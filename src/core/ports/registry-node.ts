@@ -360,6 +360,11 @@ export interface DrainBarrier {
    */
   admit(): void;
   /**
+   * Counts a watcher that knows no other node, until the returned function is called. If this node
+   * stops before that, drains on the others wait for the watcher's return.
+   */
+  addPinnedWatcher(): () => void;
+  /**
    * Resolves with 0 once no watcher can still consider the instance healthy. On timeout or
    * shutdown, resolves with the number of watchers that still can. Never rejects.
    */

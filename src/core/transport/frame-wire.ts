@@ -151,4 +151,5 @@ export const { encode: frameToArray, decode: frameFromArray } = union<PeerFrame>
   clockResponse: [27, { sentMs: uint, unixMs: uint }],
   grantUseRequest: [28, { id, name: text, mayRead: scopes, mayRegister: scopes }],
   grantUseResponse: [29, { id, instances: grantUses, watches: grantUses }],
+  pinnedReport: [30, { count: uint }],
 });

@@ -1,5 +1,6 @@
 // The gRPC method of Envoy's Aggregated Discovery Service. A stream waits for its first request and
 // for the node to catch up, is authorized like a watch, and is then served by an XdsSession.
+import { formatAddress } from '../../shared/lib/address.ts';
 import { FairLimit } from '../../shared/lib/fair-limit.ts';
 import { revision } from '../../shared/lib/ids.ts';
 import { type ErrorCode, RegistryError } from '../../shared/model/registry-error.ts';
@@ -159,6 +160,7 @@ class AdsStream {
     const client = { owner, grant: principal.grant, userAgent, zone, clusters };
     const session = new XdsSession(this.#services, this.#call, events, client);
     this.#session = session;
+    if (this.#isPinned(userAgent)) this.#cleanups.push(context.node.drains.addPinnedWatcher());
     counters.streams++;
     this.#cleanups.push(() => counters.streams--);
     this.#cleanups.push(
@@ -169,6 +171,19 @@ class AdsStream {
     );
     this.#receive(session, first);
     this.#call.resume();
+  }
+
+  /**
+   * A gRPC client that dials this node's own address will use no other. grpc-js is excluded, because
+   * it also reports the first address of a list.
+   */
+  #isPinned(userAgent: string): boolean {
+    if (!userAgent.startsWith('gRPC') || userAgent.startsWith('gRPC Node')) return false;
+    const { nodeId, members } = this.#services.context.node.status();
+    const { localAddress = '', localPort: port = 0 } = this.#call.connection.socket;
+    const local = formatAddress({ host: localAddress.replace(/^::ffff:/, ''), port });
+    const advertised = members.find((one) => one.nodeId === nodeId)?.clientAddress;
+    return [local, advertised].includes(this.#call.header(':authority') ?? '');
   }
 
   /** gRPC's bootstrap file cannot set a header, so the token may be in the node's metadata. */

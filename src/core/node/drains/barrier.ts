@@ -22,6 +22,7 @@ interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId' | 'regi
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
   readonly pendingWatchers: PendingWatchers;
+  readonly pinnedWatchers: { add(): () => void };
   readonly holders: StateHolders;
 }
 
@@ -125,6 +126,10 @@ export class Barrier implements DrainBarrier, Component {
     const { registry, hub } = this.#node;
     const history = buildHistory(target, revision, hub.recent, registry.get(namespace, instanceId));
     return history.isVisibleIn(view) ? target : { ...target, instanceId: '' };
+  }
+
+  addPinnedWatcher(): () => void {
+    return this.#node.pinnedWatchers.add();
   }
 
   onResponse(from: NodeId, { id, pending }: Omit<DrainResponse, 'kind'>): void {

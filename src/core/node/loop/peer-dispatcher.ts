@@ -58,6 +58,7 @@ interface Context
   readonly clockOffset: ClockOffset;
   readonly grantUses: GrantUseSearch;
   readonly pendingWatchers: PendingWatchers;
+  readonly pinnedWatchers: { onReport(from: NodeId, count: number): void };
   readonly barrier: Barrier;
   readonly peers: Peers;
   readonly streams: { onFormation(from: NodeId, frame: FormationFrame): void };
@@ -242,6 +243,9 @@ export class PeerDispatcher implements Component {
       case 'grantUseRequest':
       case 'grantUseResponse':
         return this.#onDiagnostic(from, frame);
+      case 'pinnedReport':
+        if (!peers.isFromMember(from)) return;
+        return this.#node.pinnedWatchers.onReport(from, frame.count);
       case 'shutdownNotice':
         if (!peers.isFromMember(from)) return;
         return this.#node.labels.stops.onShutdownNotice(from);

@@ -107,6 +107,7 @@ function laneOf(frame: PeerFrame): Lane {
     case 'clockResponse':
     case 'grantUseRequest':
     case 'shutdownNotice':
+    case 'pinnedReport':
     case 'probeRequest':
     case 'probeResponse':
     case 'memberRequest':
@@ -148,6 +149,7 @@ export function frameBytes(frame: PeerFrame): number {
     case 'clockResponse':
     case 'drainResponse':
     case 'shutdownNotice':
+    case 'pinnedReport':
       return 128;
     case 'probeRequest':
     case 'probeResponse':

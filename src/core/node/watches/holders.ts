@@ -27,11 +27,11 @@ export interface StateHolder {
  */
 const GRACE_MS = 5000;
 
-/** Stands in for the watchers from before a restart, whose selectors and states are unknown. */
-const FORMER_WATCHERS: StateHolder = {
+/** Stands in for watchers whose selectors and states are unknown, such as before a restart. */
+export const unknownWatchers = (): StateHolder => ({
   selector: selectAll('*'),
   oldestRevisionInUse: UNKNOWN_STATE,
-};
+});
 
 /** Receives changes to the set of holders. */
 export interface HoldersListener {
@@ -60,7 +60,7 @@ export class StateHolders implements Component {
    */
   constructor(node: Context, restarted: boolean) {
     this.#node = node;
-    if (restarted) this.#startGrace(FORMER_WATCHERS, GRACE_MS);
+    if (restarted) this.#startGrace(unknownWatchers(), GRACE_MS);
   }
 
   listen(listener: HoldersListener): void {

@@ -82,6 +82,7 @@ export class GrpcJsCall implements Call, OpenCall {
   }
 
   header(name: string): string | undefined {
+    if (name === ':authority') return this.#parts.inner.getHost();
     const values = this.#metadata?.get(name) ?? [];
     return values.length === 0 ? undefined : values.join(', ');
   }

@@ -260,6 +260,7 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
   tagged('shutdownNotice', {}),
   tagged('grantUseRequest', { id: count, name: fc.string(), mayRead: scopes, mayRegister: scopes }),
   tagged('grantUseResponse', { id: count, instances: grantUses, watches: grantUses }),
+  tagged('pinnedReport', { count }),
   tagged('clockRequest', { sentMs: count }),
   tagged('clockResponse', { sentMs: count, unixMs: count }),
   tagged('probeRequest', {

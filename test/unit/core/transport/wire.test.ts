@@ -204,8 +204,8 @@ describe('the wire format', () => {
 
   test('announces the highest frame number, so that peers know what they may send', () => {
     // A new frame kind does not compile without its own number, and this is the last sample.
-    const newest = encodeOne({ kind: 'grantUseResponse', id: 1, instances: [], watches: [] });
-    expect(newest.subarray(2)).toEqual(Buffer.from([0x92, 2, 0x94, NEWEST_FRAME, 1, 0x90, 0x90]));
+    const newest = encodeOne({ kind: 'pinnedReport', count: 1 });
+    expect(newest.subarray(2)).toEqual(Buffer.from([0x92, 2, 0x92, NEWEST_FRAME, 1]));
     expect(() => decodeMessage(messageOf([2, [NEWEST_FRAME + 1]]))).toThrow('unknown enum value');
   });
 

@@ -63,6 +63,34 @@ test.for([
   expect(await drain(cluster, 'n1', 12_000)).toMatchObject({ pending: 1 });
 });
 
+test('G19: a watcher that knows only the stopped member is waited for until it returns', async () => {
+  const cluster = await withReplica();
+  const end = cluster.node('r1').drains.addPinnedWatcher();
+  await cluster.clock.advance(1000);
+  expect(await drain(cluster, 'n1', 1000)).toMatchObject({ pending: 0 });
+  end();
+  await shutDown(cluster, 'r1');
+  expect((await drain(cluster, 'n1', 8000)).pending).toBeGreaterThan(0);
+  await cluster.startNode('r1');
+  await cluster.clock.advance(1000);
+  expect((await drain(cluster, 'r1', 6000)).pending).toBeGreaterThan(0);
+  cluster.node('r1').drains.addPinnedWatcher();
+  expect(await drain(cluster, 'n1', 2000)).toMatchObject({ pending: 0 });
+
+  await cluster.crash('r1');
+  await cluster.startNode('r1');
+  await cluster.clock.advance(151_000);
+  expect(await drain(cluster, 'n1', 2000), 'it has exited').toMatchObject({ pending: 0 });
+});
+
+test('a watcher that left long before its node stopped is not waited for', async () => {
+  const cluster = await withReplica();
+  cluster.node('r1').drains.addPinnedWatcher()();
+  await cluster.clock.advance(11_000);
+  await shutDown(cluster, 'r1');
+  expect(await drain(cluster, 'n1', 15_000)).toEqual({ pending: 0, seconds: 6 });
+});
+
 test('a stopped member that has returned is waited for again', async () => {
   const cluster = await withReplica();
   await shutDown(cluster, 'r1');
