@@ -4,8 +4,8 @@ import { logIndex, nodeId, revision, term } from '../../src/shared/lib/ids.ts';
 import type { Hello, Member, PeerFrame } from '../../src/core/ports/peer-protocol.ts';
 import { PROTOCOL_VERSION } from '../../src/core/ports/peer-protocol.ts';
 import type { Message } from '../../src/core/raft/index.ts';
-import type { CommandBody, RegisterItem } from '../../src/core/registry/index.ts';
 import { viewOf } from '../../src/core/registry/access/view.ts';
+import { key, sampleBodies } from './sample-commands.ts';
 
 const credentials = { digest: 'ab'.repeat(32), actor: 'ann', from: '10.0.0.7' };
 
@@ -82,46 +82,6 @@ const sampleMessages: readonly Message[] = [
   { kind: 'readIndexRequest', term: term(8), context: 77 },
   { kind: 'readIndexResponse', term: term(8), context: 77, readIndex: logIndex(43) },
   { kind: 'readIndexResponse', term: term(8), context: 78, readIndex: undefined },
-];
-
-const key = { namespace: 'default', instanceId: 'payments-1' };
-
-const item: RegisterItem = {
-  namespace: 'default',
-  serviceName: 'payments',
-  instanceId: 'payments-1',
-  lifecycle: 'serving',
-  ttlMs: 10_000,
-  body: bytes(10, 4, 20, 5),
-};
-
-const sampleBodies: readonly CommandBody[] = [
-  { kind: 'register', item, ifGeneration: revision(0) },
-  {
-    kind: 'registerBatch',
-    items: [item, { ...item, instanceId: 'payments-2', lifecycle: 'starting' }],
-  },
-  { kind: 'deregister', ...key, generation: revision(12), reason: 'scaled in' },
-  {
-    kind: 'setStatus',
-    ...key,
-    generation: revision(12),
-    lifecycle: 'draining',
-    maintenance: undefined,
-    reason: '',
-  },
-  {
-    kind: 'setStatus',
-    ...key,
-    generation: revision(0),
-    lifecycle: undefined,
-    maintenance: true,
-    reason: 'disk swap',
-  },
-  {
-    kind: 'expire',
-    items: [{ ...key, generation: revision(12) }],
-  },
 ];
 
 const member = {

@@ -439,7 +439,7 @@ export interface DrainResponse {
 }
 
 /** The number of the sender's watchers that know no other node (docs/adr/0079). */
-interface PinnedReport {
+export interface PinnedReport {
   readonly kind: 'pinnedReport';
   readonly count: number;
 }

@@ -218,17 +218,21 @@ export function createRegistry(
       return scrub.passes;
     },
     replace: (loaded) => {
-      const { corruption } = state.tracker;
-      const { addresses, grants } = state;
-      // Replace the fields in place, so that no closure retains the old state.
-      Object.assign(state, takeLoadedState(loaded));
-      // Corrupt bytes may already have been served, and a snapshot does not undo that.
-      state.tracker.corruption = corruption;
-      state.addresses.changes += addresses.changes + 1;
-      state.grants.changes += grants.changes + 1;
+      replaceState(state, loaded);
       scrub.restart();
     },
   };
+}
+
+function replaceState(state: RegistryState, loaded: Parameters<Registry['replace']>[0]): void {
+  const { corruption } = state.tracker;
+  const { addresses, grants } = state;
+  // Replace the fields in place, so that no closure retains the old state.
+  Object.assign(state, takeLoadedState(loaded));
+  // Corrupt bytes may already have been served, and a snapshot does not undo that.
+  state.tracker.corruption = corruption;
+  state.addresses.changes += addresses.changes + 1;
+  state.grants.changes += grants.changes + 1;
 }
 
 const steppedQueries = (state: RegistryState, pinned: PinnedRevision): SteppedQueries => ({

@@ -1,7 +1,8 @@
 // The settings under their public names, for comparing and reporting configurations.
 import { REDACTED, redactSecrets } from '../model/redact-secrets.ts';
 import { isInlinePem } from '../lib/pem.ts';
-import { fields, type ParsedConfig } from './schema.ts';
+import { fields } from './fields.ts';
+import { type ParsedConfig } from './schema.ts';
 
 export interface EffectiveSetting {
   /** The key in the configuration file, such as `limits.tags`. */

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { parseDuration } from '../model/values/duration.ts';
 import { backupFields } from './backup-settings.ts';
 import { consulFields } from './consul-settings.ts';
-import { type FieldHelp, oneOf, withHelp } from './field-help.ts';
+import { oneOf, withHelp } from './field-help.ts';
 import { limitNames, limitSpecs } from './limits.ts';
 import {
   addressRanges,
@@ -33,7 +33,7 @@ import {
 } from './value-schemas.ts';
 import { DEFAULT_VIRTUAL_CIDR, virtualRange } from './virtual-range.ts';
 
-const limitFields = Object.fromEntries(
+export const limitFields = Object.fromEntries(
   limitNames.map((name) => {
     const { min, max, unit, help, default: defaultValue } = limitSpecs[name];
     const parseTime = unit === 'milliseconds' ? parseDuration : noDuration;
@@ -373,37 +373,4 @@ export type ParsedConfig = z.output<typeof configSchema>;
 /** Converts `maxInstances` to the file key `max_instances`. */
 export function snakeCase(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-}
-
-export interface Field {
-  /** File key; nested keys are dotted, as in `limits.tags`. */
-  readonly key: string;
-  readonly flag: string;
-  readonly variable: string;
-  /** The default value as text, if there is one. */
-  readonly defaultText: string | undefined;
-  readonly notes: FieldHelp;
-}
-
-/** Every field with its file key, flag and variable, in schema order. */
-export const fields: readonly Field[] = [
-  ...Object.entries(configSchema.shape)
-    .filter(([key]) => key !== 'limits')
-    .map(([key, schema]) => describe(key, key, schema)),
-  ...Object.entries(limitFields).map(([key, schema]) =>
-    describe(`limits.${key}`, `limit_${key}`, schema),
-  ),
-];
-
-/** `baseName` is the snake_case name from which the flag and the variable are derived. */
-function describe(key: string, baseName: string, schema: z.ZodType): Field {
-  const defaultText = schema instanceof z.ZodPrefault ? schema.def.defaultValue : undefined;
-  return {
-    key,
-    flag: `--${baseName.replaceAll('_', '-')}`,
-    variable: `ROLLCALL_${baseName.toUpperCase()}`,
-    defaultText:
-      defaultText === undefined ? undefined : `${defaultText as string | number | boolean}`,
-    notes: schema.meta() as unknown as FieldHelp,
-  };
 }

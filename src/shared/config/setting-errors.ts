@@ -2,7 +2,7 @@
 import type { z } from 'zod';
 import { REDACTED, redactSecrets } from '../model/redact-secrets.ts';
 import { ConfigError } from './config-error.ts';
-import { fields } from './schema.ts';
+import { fields } from './fields.ts';
 
 export interface Setting {
   readonly value: unknown;

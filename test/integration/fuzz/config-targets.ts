@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { ConfigError } from '../../../src/shared/config/config-error.ts';
 import { loadConfig } from '../../../src/shared/config/load-config.ts';
-import { fields } from '../../../src/shared/config/schema.ts';
+import { fields } from '../../../src/shared/config/fields.ts';
 import { mutated } from './mutation.ts';
 import { type Target, target, unlessRejected } from './target.ts';
 

@@ -7,7 +7,7 @@ import { BlockingQueries } from '../../../src/integrations/consul/api/blocking-q
 import { consulRoutes } from '../../../src/integrations/consul/api/server.ts';
 import { addAllCommands } from '../../../src/programs/cli/commands/all.ts';
 import { EXIT } from '../../../src/shared/lib/exit-codes.ts';
-import { fields } from '../../../src/shared/config/schema.ts';
+import { fields } from '../../../src/shared/config/fields.ts';
 import { metricsServer } from '../../../src/programs/proxy/metrics.ts';
 import type { Proxy } from '../../../src/programs/proxy/proxy.ts';
 import { PUBLIC_FILES } from '../../../src/shared/schema/proto-options.ts';

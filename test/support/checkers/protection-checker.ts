@@ -4,7 +4,7 @@
 import { type DefinedState, type ModelInstance, resolveAll } from './definition-checker.ts';
 
 /** What the checker has observed of an instance that misses its heartbeats. */
-export interface ModelFailure {
+interface ModelFailure {
   readonly atMs: number;
   /** Nothing else, such as maintenance, keeps it out of rotation. */
   readonly isOnlyCause: boolean;

@@ -12,6 +12,7 @@ import type {
   LastHeartbeatRequest,
   MemberRequest,
   PeerFrame,
+  PinnedReport,
   WriteOutcome,
   WriteRequest,
   FormationFrame,
@@ -242,10 +243,8 @@ export class PeerDispatcher implements Component {
       case 'clockResponse':
       case 'grantUseRequest':
       case 'grantUseResponse':
-        return this.#onDiagnostic(from, frame);
       case 'pinnedReport':
-        if (!peers.isFromMember(from)) return;
-        return this.#node.pinnedWatchers.onReport(from, frame.count);
+        return this.#onDiagnostic(from, frame);
       case 'shutdownNotice':
         if (!peers.isFromMember(from)) return;
         return this.#node.labels.stops.onShutdownNotice(from);
@@ -271,12 +270,13 @@ export class PeerDispatcher implements Component {
 
   #onDiagnostic(
     from: NodeId,
-    frame: ClockRequest | ClockResponse | GrantUseRequest | GrantUseResponse,
+    frame: ClockRequest | ClockResponse | GrantUseRequest | GrantUseResponse | PinnedReport,
   ): void {
-    const { peers, clockOffset, grantUses } = this.#node;
+    const { peers, clockOffset, grantUses, pinnedWatchers } = this.#node;
     if (!peers.isFromMember(from)) return;
     if (frame.kind === 'grantUseRequest') void grantUses.serve(frame, this.#reply(from));
     else if (frame.kind === 'grantUseResponse') grantUses.onResponse(frame);
+    else if (frame.kind === 'pinnedReport') pinnedWatchers.onReport(from, frame.count);
     else clockOffset.onFrame(from, frame);
   }
 

@@ -87,6 +87,8 @@ function checkCycleMs({ encoded, bodyLength }: InstanceRecord, health: Health): 
   return Math.max(0, ...cycles);
 }
 
+const keyOf = ({ namespace, instanceId }: InstanceRecord): string => `${namespace}/${instanceId}`;
+
 /** The instances of other services at the record's host and port, sorted by namespace and id. */
 export function othersAtAddress(
   { catalog }: RegistryState,
@@ -95,7 +97,6 @@ export function othersAtAddress(
   const entries = entriesAt(catalog.byAddress, record);
   if (entries.size < 2 || entries.size > MAX_AT_ADDRESS) return [];
   const own = holderOf(record);
-  const keyOf = ({ namespace, instanceId }: InstanceRecord): string => `${namespace}/${instanceId}`;
   return Array.from(entries, (entry) => entry.record)
     .filter((one) => {
       const { namespace, serviceName, host, port } = holderOf(one);

@@ -1,7 +1,7 @@
 // `rollcall server`: runs a node. The flags are generated from the configuration schema.
 import type { Command } from 'commander';
 import { loadConfig, type LoadedConfig } from '../../../shared/config/load-config.ts';
-import { type Field, fields } from '../../../shared/config/schema.ts';
+import { type Field, fields } from '../../../shared/config/fields.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { explicitFlags } from '../options/explicit-flags.ts';
 

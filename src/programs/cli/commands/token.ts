@@ -14,7 +14,6 @@ import { withSecretFile } from '../../../core/storage/data-dir/access-proof.ts';
 import { parseExpiry } from '../../../shared/input/expiry.ts';
 import { parseAddressRange } from '../../../shared/lib/address-range.ts';
 import { unquote } from '../../../shared/lib/unquote.ts';
-import { expiresSoon, utcMinute } from '../../../shared/model/grant-expiry.ts';
 import { nearestWord } from '../../../shared/lib/nearest-word.ts';
 import {
   addClientOptions,
@@ -36,10 +35,9 @@ import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { adoptionFields, adoptOption } from '../options/adopted-secret.ts';
 import { shellGlobError } from '../options/shell-glob.ts';
 import { impactLines } from '../output/grant-impact.ts';
+import { grantTable, timeText } from '../output/grant-table.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { formatTable } from '../output/table.ts';
 import { printable } from '../../../shared/lib/printable.ts';
-import { durationText } from '../../../shared/lib/time-text.ts';
 import { openSecretFile } from '../secret-file.ts';
 import { addTokenHistory } from './token-history.ts';
 
@@ -300,8 +298,6 @@ const describeGrant = (grant: Grant__Output | null): string =>
 const expiryText = ({ expires_at_ms: expiry }: Grant__Output): string =>
   expiry === '0' ? '' : ` until ${timeText(expiry)}`;
 
-const timeText = (unixMs: string): string => (unixMs === '0' ? '-' : utcMinute(Number(unixMs)));
-
 function expiryFields({ expires }: PermissionFlags, context: CliContext): object {
   if (expires === undefined) return {};
   const lifetime = parseExpiry(expires, context.runtime.unixNow());
@@ -348,28 +344,6 @@ async function listGrants(flags: ClientFlags, context: CliContext): Promise<void
     }
   });
 }
-
-function expiryNote(grant: Grant__Output, nowMs: number): string {
-  const lifetime = {
-    createdAtMs: Number(grant.created_at_ms),
-    expiresAtMs: Number(grant.expires_at_ms),
-  };
-  if (lifetime.expiresAtMs !== 0 && lifetime.expiresAtMs <= nowMs) return ', expired';
-  return expiresSoon(lifetime, nowMs) ? `, in ${durationText(lifetime.expiresAtMs - nowMs)}` : '';
-}
-
-const grantTable = (grants: readonly Grant__Output[], nowMs: number): string =>
-  formatTable(
-    ['name', 'credential', 'permissions', 'created', 'created by', 'expires'],
-    grants.map((grant) => [
-      grant.name,
-      grant.networks.length > 0 ? grant.networks.join(',') : grant.proof.toLowerCase(),
-      grant.allow.join(' '),
-      timeText(grant.created_at_ms),
-      grant.created_by === '' ? '-' : grant.created_by,
-      timeText(grant.expires_at_ms) + expiryNote(grant, nowMs),
-    ]),
-  );
 
 /** Returns undefined for an invalid name, so that the remaining names are still revoked. */
 async function revokeOne(

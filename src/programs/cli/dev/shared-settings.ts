@@ -1,7 +1,7 @@
 // Server settings shared by all development nodes: everything except a node's identity and
 // addresses.
 import { loadConfig, type NodeConfig } from '../../../shared/config/load-config.ts';
-import { fields } from '../../../shared/config/schema.ts';
+import { fields } from '../../../shared/config/fields.ts';
 import type { CliContext } from '../context.ts';
 
 /** Prefixes of the keys that differ per node or that `rollcall dev` sets itself. */

@@ -3,7 +3,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { loadConfig } from '../../../shared/config/load-config.ts';
-import { fields } from '../../../shared/config/schema.ts';
+import { fields } from '../../../shared/config/fields.ts';
 import { type Address, formatAddress } from '../../../shared/lib/address.ts';
 import type { CliContext } from '../context.ts';
 

@@ -1,5 +1,5 @@
 // Recognizes which command a file is meant for, by its field names.
-import { fields } from '../../../shared/config/schema.ts';
+import { fields } from '../../../shared/config/fields.ts';
 import { INSTANCE_READERS } from '../../../shared/input/instance-definition.ts';
 import { protoName } from '../../../shared/input/named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawValue } from '../../../shared/input/raw-value.ts';

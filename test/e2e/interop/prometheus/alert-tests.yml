@@ -240,7 +240,10 @@ tests:
       - expr: 'count without (alertstate, severity) (ALERTS{alertstate="firing"})'
         eval_time: 5m
         exp_samples:
-          - { labels: '{alertname="RollcallLastResort",namespace="shop",service="payment"}', value: 1 }
+          - {
+              labels: '{alertname="RollcallLastResort",namespace="shop",service="payment"}',
+              value: 1,
+            }
           - { labels: '{alertname="RollcallSplitSuspended"}', value: 1 }
   - name: services exceed the limit
     interval: 30s

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fields } from '../../../../src/shared/config/schema.ts';
+import { fields } from '../../../../src/shared/config/fields.ts';
 import type { KubernetesCluster } from '../../../support/kubernetes.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';

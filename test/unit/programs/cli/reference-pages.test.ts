@@ -5,7 +5,8 @@ import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { addAllCommands } from '../../../../src/programs/cli/commands/all.ts';
 import { limitNames, limitSpecs } from '../../../../src/shared/config/limits.ts';
-import { fields, snakeCase } from '../../../../src/shared/config/schema.ts';
+import { fields } from '../../../../src/shared/config/fields.ts';
+import { snakeCase } from '../../../../src/shared/config/schema.ts';
 import { FakeContext } from '../../../support/cli-context.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 

@@ -3,7 +3,6 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { AdsClient } from '../../../support/ads-client.ts';
 import { run as runLine } from '../../../support/cli-run.ts';
 import { tempDirForAll } from '../../../support/hooks.ts';
 import { type ServerFixture, newestLevel, startFixture } from '../../api/grpc/server-fixture.ts';
@@ -45,27 +44,6 @@ beforeAll(async () => {
 afterAll(() => env[Symbol.asyncDispose]());
 
 describe('rollcall token', () => {
-  test('change and revoke name the permissions, instances and watches that are affected', async () => {
-    const secret = (await token('create shop --allow register:default/cart', admin())).out;
-    const line = 'register cart 127.0.0.1:1 --id cart-1 --ttl 60s';
-    expect((await run(line.split(' '), { ROLLCALL_TOKEN: secret })).exitCode).toBe(0);
-    using xds = new AdsClient(env.address, { authorization: `Bearer ${secret}` });
-    xds.subscribe('eds', ['cart']);
-    await xds.accept('eds');
-    expect(await token('change shop --allow read:default/cart', admin())).toEqual({
-      exitCode: 0,
-      out: 'the grant shop allows read:default/cart',
-      err: 'shop has lost register:default/cart\n  1 instance of default/cart can no longer send heartbeats: cart-1',
-    });
-    expect(JSON.parse((await token('revoke shop --json', admin())).out).impact).toEqual({
-      removed: ['read:default/cart'],
-      instances: [],
-      watches: [{ namespace: 'default', service: 'cart', count: 1, names: ['127.0.0.1'] }],
-      unchecked_nodes: [],
-    });
-    await run(['deregister', 'cart-1'], admin());
-  });
-
   test('an empty list says whether the token covers the service', async () => {
     const out = inDirectory('narrow');
     await token(`create narrow --allow read:default/pay* --allow backup:* --out ${out}`, admin());

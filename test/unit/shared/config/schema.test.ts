@@ -1,6 +1,6 @@
 // The table of settings: its descriptions and derived names.
 import { describe, expect, test } from 'vitest';
-import { fields } from '../../../../src/shared/config/schema.ts';
+import { fields } from '../../../../src/shared/config/fields.ts';
 
 describe('the schema', () => {
   test('gives every field a unit, a range, a description and unique names', () => {

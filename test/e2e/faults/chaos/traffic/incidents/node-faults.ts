@@ -110,10 +110,12 @@ export const NODE_FAULTS = {
       // If it does not return, the callers show that.
       await cluster.untilCurrent([REPLICA], REJOIN_MS).catch(() => undefined);
       const old = fleet.instances;
-      await fixture.untilUsed(await fleet.add(USUAL.flags, USUAL.count)).finally(async () => {
+      try {
+        await fixture.untilUsed(await fleet.add(USUAL.flags, USUAL.count));
+      } finally {
         await fleet.stop(old);
         await last(2000);
-      });
+      }
     },
   }),
 } as const satisfies Record<string, Incident>;

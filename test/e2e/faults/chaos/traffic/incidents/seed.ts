@@ -61,7 +61,7 @@ async function runSequence(options: SequenceOptions): Promise<readonly Result[]>
     log(`${incident} ${verdict} in ${(durationMs / 1000).toFixed(0)} s`);
     for (const problem of problems) log(`  ${problem}`);
   };
-  const [file = '', ...args] = [...ISOLATION, process.execPath, PROGRAM, JSON.stringify(options)];
+  const [file, ...args] = [...ISOLATION, process.execPath, PROGRAM, JSON.stringify(options)];
   // The user's proxies and Rollcall settings must not apply.
   const env = { PATH: process.env['PATH'] };
   const child = spawn(file, args, { env, stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });

@@ -14,6 +14,8 @@ const SELECTED: Release = {
   flags: `--service pods --meta app=payment --ttl-ms ${TTL_MS}`,
 };
 
+const failures = ({ program }: Instance): number => program.count('heartbeat failed');
+
 function untilChecksFail(instances: readonly Instance[], status: number): Promise<void> {
   const hasFailed = ({ program }: Instance) => program.count(`: ${status}\n`) >= CHECK_FAILURES;
   return pollUntil(() => instances.every(hasFailed), { what: 'failed checks', everyMs: 250 });
@@ -41,7 +43,6 @@ export const SERVICE_FAULTS = {
     async run(fixture, { last, probationMs }) {
       const { cluster, fleet } = fixture;
       await fixture.deploy(USUAL);
-      const failures = ({ program }: Instance): number => program.count('heartbeat failed');
       const before = fleet.instances.map(failures);
       await cluster.command('token revoke services');
       await last(TTL_MS + probationMs + REFRESH_MS);

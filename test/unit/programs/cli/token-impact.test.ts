@@ -1,0 +1,30 @@
+// What `token change` and `token revoke` say about the clients of a grant.
+import { expect, test } from 'vitest';
+import { AdsClient } from '../../../support/ads-client.ts';
+import { newestLevel, startFixture } from '../../api/grpc/server-fixture.ts';
+import { runAt } from './live-cli.ts';
+
+test('they name the permissions, instances and watches that are affected', async () => {
+  await using env = await startFixture();
+  await newestLevel(env.node);
+  const admin = (await runAt(env.address, 'token bootstrap')).out;
+  const rollcall = (line: string, token = admin) =>
+    runAt(env.address, line, { environment: { ROLLCALL_TOKEN: token } });
+  const secret = (await rollcall('token create shop --allow register:default/cart')).out;
+  const registered = await rollcall('register cart 127.0.0.1:1 --id cart-1 --ttl 60s', secret);
+  expect(registered.exitCode).toBe(0);
+  using xds = new AdsClient(env.address, { authorization: `Bearer ${secret}` });
+  xds.subscribe('eds', ['cart']);
+  await xds.accept('eds');
+  expect(await rollcall('token change shop --allow read:default/cart')).toEqual({
+    exitCode: 0,
+    out: 'the grant shop allows read:default/cart',
+    err: 'shop has lost register:default/cart\n  1 instance of default/cart can no longer send heartbeats: cart-1',
+  });
+  expect(JSON.parse((await rollcall('token revoke shop --json')).out).impact).toEqual({
+    removed: ['read:default/cart'],
+    instances: [],
+    watches: [{ namespace: 'default', service: 'cart', count: 1, names: ['127.0.0.1'] }],
+    unchecked_nodes: [],
+  });
+});
