@@ -22,11 +22,19 @@ function formerViewsOf({ node }: CallContext, grant: Grant): readonly (View | un
   return views;
 }
 
+interface Services {
+  readonly namespace: string;
+  readonly services: readonly string[];
+}
+
+export const readsNone = (grant: Grant | undefined, { namespace, services }: Services): boolean =>
+  !services.some((service) => canSee(grant?.view, namespace, service));
+
 /** The denial for the first of these services that the grant can no longer read, if any. */
 export function lostRead(
   context: CallContext,
   grant: Grant | undefined,
-  { namespace, services }: { readonly namespace: string; readonly services: Iterable<string> },
+  { namespace, services }: Services,
 ): AccessError | undefined {
   if (grant?.view === undefined || namespace === '*') return undefined;
   for (const service of services) {

@@ -4,7 +4,7 @@ import type { Revision } from '../../shared/lib/ids.ts';
 import type { WatchCursor, WatchFormat, WatchOpenOptions } from '../../core/ports/watch-hub.ts';
 import { secretScope } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
-import { lostRead } from '../auth/lost-read.ts';
+import { lostRead, readsNone } from '../auth/lost-read.ts';
 import { type Principal, authorizeRead, ownerOf, viewOf } from '../auth/principal.ts';
 import { scopesOf, watchUser } from '../auth/watch-user.ts';
 import type { ApiLimits } from '../listener/limits.ts';
@@ -54,7 +54,11 @@ export async function openWatch(
   const options = caller.cancellable();
   const { principal } = await authorizeRead(context, { ...read, ...options }, caller);
   if (options.signal.aborted) return undefined;
-  const denial = lostRead(context, principal.grant, selector);
+  const denialOf = ({ grant }: Principal): Error | undefined =>
+    input.requireRead === true || readsNone(grant, selector)
+      ? lostRead(context, grant, selector)
+      : undefined;
+  const denial = denialOf(principal);
   if (denial !== undefined) throw denial;
   if (requireCurrent && !node.isCurrent) throw notCurrent();
   const view = viewOf(principal);
@@ -86,7 +90,7 @@ export async function openWatch(
     : undefined;
   const unsubscribe = reauthorizeStream(context, caller, {
     onChanged(current) {
-      const lost = lostRead(context, current.grant, selector);
+      const lost = denialOf(current);
       if (lost !== undefined) {
         unsubscribe();
         return end(lost);

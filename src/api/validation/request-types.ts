@@ -66,7 +66,7 @@ export type ReadInput = InputOf<'ReadOptions'>;
 export type SelectorInput = InputOf<'Selector'>;
 export type WatchInput = Optional<
   InputOf<'WatchRequest'>,
-  'partial' | 'requireCurrent' | 'progressIntervalMs'
+  'partial' | 'requireCurrent' | 'requireRead' | 'progressIntervalMs'
 >;
 export type CreateGrantInput = Optional<
   InputOf<'CreateGrantRequest'>,

@@ -11,7 +11,10 @@ import type { RegistryClient } from './registry-client.ts';
 
 export interface StreamOptions {
   readonly endpoint: string;
-  readonly request: Pick<WatchRequest, 'selector' | 'resume_token' | 'read' | 'acknowledges'>;
+  readonly request: Pick<
+    WatchRequest,
+    'selector' | 'resume_token' | 'read' | 'acknowledges' | 'require_read'
+  >;
   readonly inUse: InstancesInUse | undefined;
   readonly signal: AbortSignal;
   readonly onStale: ((reason: string, allFailed: boolean) => void) | undefined;

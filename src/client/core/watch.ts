@@ -19,6 +19,8 @@ export interface WatchOptions {
    * Default: false.
    */
   readonly acknowledges?: boolean;
+  /** Fails as soon as one of the named services can no longer be read. Default: false. */
+  readonly requireRead?: boolean;
   /** Instances whose drains wait for this watcher even after it has applied their removal. */
   readonly inUse?: InstancesInUse;
   readonly signal: AbortSignal;
@@ -120,8 +122,8 @@ async function* follow(
   const end = (): void => ended.abort();
   options.signal.addEventListener('abort', end, { once: true });
   const open = (endpoint: string): WatchStream => {
-    const read = { consistency };
-    const request = { selector, resume_token: position.resumeToken, read, acknowledges };
+    const fields = { read: { consistency }, require_read: options.requireRead === true };
+    const request = { selector, resume_token: position.resumeToken, acknowledges, ...fields };
     return new WatchStream(client, { endpoint, request, inUse, onStale, signal: ended.signal });
   };
   let stream = open(position.endpoint);

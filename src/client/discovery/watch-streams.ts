@@ -155,6 +155,7 @@ export class WatchStreams {
         selector: { namespace, services: services.map(({ name }) => name) },
         resumeToken: '',
         acknowledges: true,
+        requireRead: true,
         inUse: stream.inUse,
         retryForever: true,
         signal: stop.signal,

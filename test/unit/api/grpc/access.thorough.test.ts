@@ -253,6 +253,8 @@ describe('a stream', () => {
     const denied = status.PERMISSION_DENIED;
     expect([lost.code, again.code, hidden.code]).toEqual([denied, denied, undefined]);
     expect([lost.messages.length, again.messages.length]).toEqual([1, 0]);
+    const shared = openWatch(token, { services: ['pay', 'ledger'] });
+    await until('the state of the readable service', () => shared.messages.length === 1, 5000);
   });
 
   test('without a token ends when access control is enabled', async () => {

@@ -4,7 +4,8 @@ import { status } from '@grpc/grpc-js';
 import { rollcall, type Service } from '../../../../src/client/sdk.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
-import { instance, startFixture } from '../../api/grpc/server-fixture.ts';
+import { instance, newestLevel, startFixture } from '../../api/grpc/server-fixture.ts';
+import { runAt } from '../../programs/cli/live-cli.ts';
 import { pollUntil, until } from '../../../support/poll.ts';
 import { type Reply, ScriptedRegistry } from '../../../support/scripted-registry.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
@@ -48,6 +49,24 @@ describe('services', () => {
     expect(peak).toBeLessThan(64);
     await client.close();
     await relay[Symbol.asyncDispose]();
+  });
+
+  test('keep the list of one that may no longer be read, while the others follow', async () => {
+    await using own = await startFixture();
+    await newestLevel(own.node);
+    const admin = {
+      environment: { ROLLCALL_TOKEN: (await runAt(own.address, 'token bootstrap')).out },
+    };
+    const command = async (line: string) => (await runAt(own.address, line, admin)).out;
+    await command('register --service pay --host 127.0.0.1 --port 1');
+    const token = await command('token create shop --allow read:default/*');
+    await using client = rollcall({ endpoints: own.address, token });
+    const [pay, ledger] = [client.service('pay'), client.service('ledger')];
+    await until('both lists', () => pay.freshness.live && ledger.freshness.live);
+    await command('token change shop --allow read:default/ledger');
+    await command('register --service ledger --host 127.0.0.1 --port 2');
+    await until('the change', () => ledger.instances.length === 1);
+    expect([pay.instances.length, pay.freshness.live]).toEqual([1, false]);
   });
 
   test('miss no change during a merge', async () => {

@@ -15,6 +15,7 @@ import {
   sliceObject,
 } from '../../../support/kubernetes-objects.ts';
 import { pollUntil, until } from '../../../support/poll.ts';
+import { runAt } from '../../programs/cli/live-cli.ts';
 import { record, startSite } from '../mirror/mirror-fixture.ts';
 import { ApiStandIn, respond } from './api-stand-in.ts';
 
@@ -238,11 +239,18 @@ test('slices stay while the token may not read their service', async () => {
   const { server, site, source } = mirror;
   const { access } = site.client;
   await access.create({ name: 'local', proof: 'NETWORK', networks: ['any'], allow: ['all:*'] });
-  await access.bootstrap({});
+  const admin = { environment: { ROLLCALL_TOKEN: (await access.bootstrap({})).token } };
   await access.change({ name: 'local', allow: ['register,deregister:default/rollcall-mirror'] });
-  await until('the report', () => source.denial.includes('allow read:default/payment'));
+  await until('the denial', () => source.denial.includes('permission to read default/payment'));
   await until('the status', async () => (await site.mirror())?.state === 'lagging');
-  expect(server.writes).toBe(1);
+  // A service that the token may read is still imported.
+  const allow = '--allow register,deregister:default/rollcall-mirror --allow all:default/ledger';
+  await runAt(site.address, `token change local ${allow}`, admin);
+  await site.put(vm(9, 'ledger'));
+  server.put(serviceObject('ledger', IMPORTED));
+  await until('the report', () => source.denial.includes('allow read:default/payment'));
+  await until('the new slice', () => server.slices().length === 2);
+  expect(server.writes).toBe(2);
 });
 
 test('slices stay while instances register again with an empty registry', async () => {
