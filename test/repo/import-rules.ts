@@ -24,7 +24,7 @@ const INTEGRATION_IMPORTS: Readonly<Record<string, string>> = {
 export const FOLDERS: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   Object.entries({
     'programs/cli': `server proxy agent consul/format consul/mirror kubernetes mirror client probes
-      storage registry schema net/tls config input telemetry lib`,
+      storage explain registry schema net/tls config input telemetry lib`,
     'programs/server': `consul consul/api dns xds api client transport storage probes node ports
       registry net/tls config telemetry lib`,
     'programs/agent': 'consul/format client ports registry schema config input lib',

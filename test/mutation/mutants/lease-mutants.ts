@@ -79,7 +79,7 @@ export const leaseMutants: readonly Mutant[] = [
     'the expiry brake holds an instance forever',
     tests('unit/core/node/leases/expiry-brake.thorough.test.ts'),
     'core/node/leases/expiry-brake.ts',
-    'registry.level < SILENCE_LEVEL || hasMissedTtl(record)',
+    'registry.level < SILENCE_LEVEL || isHeld(record)',
     'registry.level < SILENCE_LEVEL',
   ),
   leases(

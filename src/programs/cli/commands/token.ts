@@ -34,7 +34,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { adoptionFields, adoptOption } from '../options/adopted-secret.ts';
 import { shellGlobError } from '../options/shell-glob.ts';
-import { impactLines } from '../output/grant-impact.ts';
+import { impactLines, isUnused } from '../output/grant-impact.ts';
 import { grantTable, timeText } from '../output/grant-table.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../../shared/lib/printable.ts';
@@ -373,7 +373,7 @@ async function revokeAll(
       if (result === undefined) continue;
       if (flags.json === true) context.print(jsonLine(result));
       else if (result.existed) context.print(`revoked ${name}`);
-      if (flags.json !== true)
+      if (flags.json !== true && !isUnused(result.impact))
         for (const line of impactLines(name, result.impact)) context.warn(line);
     }
     warnIfNoAdminLeft(before, names, context);

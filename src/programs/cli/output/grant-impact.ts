@@ -6,6 +6,11 @@ import type { GrantUse__Output } from '../../../shared/schema/gen/rollcall/v1/Gr
 
 const MAX_LINES = 20;
 
+/** A revocation takes all permissions, so it is only worth a report if it has affected a client. */
+export const isUnused = (impact: GrantImpact__Output | null): boolean =>
+  impact === null ||
+  impact.instances.length + impact.watches.length + impact.unchecked_nodes.length === 0;
+
 export function impactLines(name: string, impact: GrantImpact__Output | null): readonly string[] {
   if (impact === null) return [];
   const { removed, instances, watches, unchecked_nodes: unchecked } = impact;

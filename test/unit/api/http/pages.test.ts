@@ -30,6 +30,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'delete /agents/{agent}/maintenance',
     'delete /definitions/{name}',
     'delete /instances/{instance_id}',
+    'delete /last-resorts/{name}',
     'delete /tokens/{name}',
     'get /agents/maintenance',
     'get /cluster',
@@ -41,6 +42,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'get /history',
     'get /instances/{instance_id}',
     'get /prometheus/sd',
+    'get /protection',
     'get /services',
     'get /services/{service_name}/explain',
     'get /services/{service_name}/instances',
@@ -54,6 +56,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'put /heartbeat/{instance_id}',
     'put /instances/{instance_id}/checks/{check}',
     'put /instances/{instance_id}/status',
+    'put /protection',
     'put /tokens/{name}',
   ]);
   const ids = Object.values(paths).flatMap((methods) =>

@@ -11,8 +11,8 @@ test('they name the permissions, instances and watches that are affected', async
   const rollcall = (line: string, token = admin) =>
     runAt(env.address, line, { environment: { ROLLCALL_TOKEN: token } });
   const secret = (await rollcall('token create shop --allow register:default/cart')).out;
-  const registered = await rollcall('register cart 127.0.0.1:1 --id cart-1 --ttl 60s', secret);
-  expect(registered.exitCode).toBe(0);
+  const line = 'register --service cart --host 127.0.0.1 --port 1 --id cart-1 --ttl-ms 60s';
+  expect((await rollcall(line, secret)).exitCode).toBe(0);
   using xds = new AdsClient(env.address, { authorization: `Bearer ${secret}` });
   xds.subscribe('eds', ['cart']);
   await xds.accept('eds');

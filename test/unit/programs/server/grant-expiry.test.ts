@@ -7,9 +7,8 @@ import { logGrantExpiry } from '../../../../src/programs/server/grant-expiry.ts'
 import { systemClock } from '../../../../src/programs/server/system-clock.ts';
 import { run as runLine } from '../../../support/cli-run.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
-import { startFixture } from '../../api/grpc/server-fixture.ts';
+import { newestLevel, startFixture } from '../../api/grpc/server-fixture.ts';
 import { FakeContext } from '../../../support/cli-context.ts';
-import { pollUntil } from '../../../support/poll.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -30,8 +29,8 @@ async function run(cmd: string, token = '', days = 0) {
 
 const env = disposeAfterAll(await startFixture());
 beforeAll(async () => {
-  const { node } = env;
-  await pollUntil(() => node.status().commandLevel >= 6, { what: 'level 6' });
+  await newestLevel(env.node);
+  await run('protect --all --off');
   admin = (await run('token bootstrap')).out;
   const make = 'token create --allow all:default/pay --expires';
   payment = (await run(`${make} 90d --name payment`, admin)).out;
