@@ -57,6 +57,12 @@ const RETRY_ADVICE = 'Nothing was changed: run the command again';
 const FIRST_INDEX = logIndex(1);
 const FIRST_SEGMENT_BYTES = 1 << 20;
 
+export const changedData = (detail: string): DataDirError =>
+  new DataDirError(
+    EXIT.damagedData,
+    `The data changed after it was verified: ${detail}. ${RETRY_ADVICE}`,
+  );
+
 /**
  * Builds the epoch next to the existing data; `installEpoch` installs it. It is durable and
  * verified when this resolves. Removes the leftovers of an interrupted call first, and its own
@@ -119,13 +125,8 @@ async function metaAt({ meta, records }: EpochSource, revision: Revision): Promi
   for await (const batch of records()) for (const record of batch) hasher.add(record);
   const { hash: expected, ...fields } = meta;
   const hash = hasher.hash(fields);
-  if (hash !== expected) {
-    const detail = `the records have the hash ${hash} instead of ${expected}`;
-    throw new DataDirError(
-      EXIT.damagedData,
-      `The data changed after it was verified: ${detail}. ${RETRY_ADVICE}`,
-    );
-  }
+  if (hash !== expected)
+    throw changedData(`the records have the hash ${hash} instead of ${expected}`);
   const next = { ...fields, revision };
   return { ...next, hash: hasher.hash(next) };
 }

@@ -2,7 +2,6 @@
 // backup (docs/adr/0078). The changes are ordinary commands, applied before the epoch is written.
 import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
-import { defined } from '../../../shared/lib/assert.ts';
 import { logIndex } from '../../../shared/lib/ids.ts';
 import { runSteps } from '../../../shared/lib/time-slicing.ts';
 import {
@@ -15,7 +14,7 @@ import {
   registryDefaults,
   type StoredRecord,
 } from '../../registry/index.ts';
-import type { EpochSource } from './epoch.ts';
+import { changedData, type EpochSource } from './epoch.ts';
 
 export interface RestoredState extends EpochSource {
   /** The definitions that the restore brings back, sorted by namespace and name. */
@@ -57,7 +56,8 @@ export async function prepareRestore(
 async function load({ meta, records }: EpochSource): Promise<Registry> {
   const loader = createRegistryLoader();
   for await (const batch of records()) loader.add(batch);
-  const loaded = defined(loader.finish(meta), 'a verified backup matches its hash');
+  const loaded = loader.finish(meta);
+  if (loaded === undefined) throw changedData('the records do not match their hash');
   return createRegistry(registryDefaults, { appliedIndex: logIndex(0), meta, records: [], loaded });
 }
 
