@@ -212,8 +212,10 @@ export class WatchStreams {
     }
     for (const service of stream.services) {
       // While two streams cover a service, one may lag behind the other. Only a later snapshot on
-      // the same stream may lower the revision: it means that the registry has lost state.
-      const isStale = revision < service.revision && snapshot?.isFirst !== false;
+      // the same stream, or one from another cluster, may lower the revision.
+      const hasLostState =
+        snapshot !== undefined && (!snapshot.isFirst || service.isOtherCluster(snapshot.token));
+      const isStale = revision < service.revision && !hasLostState;
       const serviceChanges = byName.get(service.name) ?? [];
       service.watchStatus = stream;
       if (stream.live) service.markOnline();

@@ -152,6 +152,11 @@ export class WatchedService {
     if (!this.#isExpiring) void this.#expireProbations();
   }
 
+  /** Whether the token is from another cluster than the records, so revisions do not compare. */
+  isOtherCluster(resumeToken: string): boolean {
+    return this.#cluster !== undefined && this.#cluster !== clusterOfToken(resumeToken);
+  }
+
   /** Applies a full snapshot. Unchanged instances keep their object identity. */
   applySnapshot(revision: number, changes: readonly Change__Output[], resumeToken = ''): void {
     // Records from the cache file have no influence on the first snapshot.
@@ -162,9 +167,8 @@ export class WatchedService {
       gone.delete(instance.instance_id);
       this.#put(instance, reason);
     }
-    const cluster = clusterOfToken(resumeToken);
-    const hasLostState = revision < this.revision || cluster !== (this.#cluster ?? cluster);
-    this.#cluster = cluster;
+    const hasLostState = revision < this.revision || this.isOtherCluster(resumeToken);
+    this.#cluster = clusterOfToken(resumeToken);
     const why = hasLostState ? FORGOTTEN : GONE;
     for (const { instance } of gone.values()) this.#remove(instance.id, why);
     this.revision = revision;

@@ -136,6 +136,21 @@ test('a list is not live after its watch is rejected', async () => {
   expect(service.explain()).toMatch(/^the registry rejected the watch/);
 });
 
+test('a new cluster that rejects the token at first is followed from its lower revision', async () => {
+  const stateOf = (cluster: number, revision: number) => ({
+    ...state(revision, record('a', revision)),
+    resume_token: Buffer.alloc(40, cluster).toString('base64url'),
+  });
+  let opened = 0;
+  await using registry = await ScriptedRegistry.start(noCalls, () => {
+    const end = { code: status.UNAUTHENTICATED, details: 'unauthenticated: another cluster' };
+    return ++opened === 1 ? { messages: [stateOf(1, 100)], end } : { messages: [stateOf(2, 3)] };
+  });
+  await using client = rollcall({ endpoints: registry.endpoint });
+  const service = client.service('a');
+  await until('the new cluster', () => service.freshness.revision === '3', 20_000);
+});
+
 test('an unchanged instance keeps its identity across snapshots', async () => {
   let opened = 0;
   await using registry = await ScriptedRegistry.start(noCalls, () => {
