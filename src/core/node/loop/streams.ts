@@ -159,7 +159,9 @@ export class Streams implements Component {
   #admit(hello: Hello): Rejection | undefined {
     const { peers, snapshotPull } = this.#node;
     const rejection = peers.admit(hello);
-    if (rejection?.reason === 'removed') this.#readmitAbsentReplica(hello);
+    // A replica that was removed before it got any state is `notAMember`.
+    if (rejection?.reason === 'removed' || rejection?.reason === 'notAMember')
+      this.#readmitAbsentReplica(hello);
     if (rejection !== undefined) return rejection;
     // A second hello from a connected peer means that it dialled a new stream, so its responses on
     // the old one are lost.

@@ -195,15 +195,16 @@ function rejectNonMember(
       message: `${nodeId} is a member of ${cluster} with another data directory (incarnation ${shortId(existing.incarnation)}, not ${shortId(hello.incarnation)}): start it with its old data directory; if that is lost it cannot vote under the old name: remove the member (rollcall member remove ${nodeId}) and start it with an empty data directory and --join`,
     };
   }
+  const returning =
+    isAbsentReplica(record, nodeId, [hello.incarnation]) &&
+    'it was unreachable for too long, and is being added again';
   if (hello.clusterUuid !== '') {
-    const next = isAbsentReplica(record, nodeId, [hello.incarnation])
-      ? 'it was unreachable for too long, and is being added again'
-      : 'to return, start it with an empty data directory and --join';
+    const next = returning || 'to return, start it with an empty data directory and --join';
     return { reason: 'removed', message: `${nodeId} was removed from ${cluster}: ${next}` };
   }
   return {
     reason: 'notAMember',
-    message: `${nodeId} is not a member of ${cluster}: start it with an empty data directory and --join`,
+    message: `${nodeId} is not a member of ${cluster}: ${returning || 'start it with an empty data directory and --join'}`,
   };
 }
 

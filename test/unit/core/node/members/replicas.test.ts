@@ -73,6 +73,19 @@ test('a replica that autopilot removed during a partition returns without a rest
   await cluster.read('r1');
 });
 
+test('a replica that autopilot removed before it got any state joins once it is reachable', async () => {
+  const cluster = await MemoryCluster.elected({ autopilot });
+  cluster.replicas.add('r1');
+  cluster.network.partition('r1 | n1 n2 n3');
+  await cluster.startNode('r1', { join: true });
+  for (const members of ['n1 n2 n3 r1?', 'n1 n2 n3'])
+    await cluster.clock.until(() => cluster.members('n1') === members, members);
+  cluster.network.heal();
+  await cluster.clock.advance(3000);
+  expect(cluster.members('r1')).toBe('n1 n2 n3 r1?');
+  await cluster.read('r1');
+});
+
 test.for(['before', 'after'])("an operator's removal %s the return is final", async (when) => {
   const { cluster, leader } = await withAbsentReplica();
   const remove = () => cluster.change(leader, { kind: 'remove', nodeId: nodeId('r1') });
