@@ -23,7 +23,11 @@ import { combine, summaryOf, type Verdict } from './verdict.ts';
 
 const COMMAND = 'npm run suite -- traffic';
 const QUICK: readonly FaultName[] = ['isolateFollower', 'removeMember'];
-const QUICK_INCIDENTS: readonly IncidentName[] = [];
+const QUICK_INCIDENTS: readonly IncidentName[] = [
+  'node-frozen',
+  'split-to-zero',
+  'checks-fail-everywhere',
+];
 
 interface Options {
   readonly only?: RegExp;

@@ -68,7 +68,7 @@ const throughPort =
 async function bootstrap(setup: CallerSetup, name: string, flags: string): Promise<string> {
   const variables = Object.entries(environmentOf(setup)).map((pair) => pair.join('='));
   const command = setup.workspace.rollcall(`xds bootstrap ${flags}`.trim());
-  return setup.workspace.write(name, await run('env', [...variables, ...command]));
+  return setup.workspace.write(name, await run('env', [...variables, ...command], '', TIMEOUT_MS));
 }
 
 const withDriver =
