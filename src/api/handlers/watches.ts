@@ -55,7 +55,7 @@ export async function openWatch(
   const { principal } = await authorizeRead(context, { ...read, ...options }, caller);
   if (options.signal.aborted) return undefined;
   const denialOf = ({ grant }: Principal): Error | undefined =>
-    input.requireRead === true || readsNone(grant, selector)
+    input.requireRead || readsNone(grant, selector)
       ? lostRead(context, grant, selector)
       : undefined;
   const denial = denialOf(principal);
@@ -63,7 +63,6 @@ export async function openWatch(
   if (requireCurrent && !node.isCurrent) throw notCurrent();
   const view = viewOf(principal);
   requireKnownServices(context, view, selector);
-  const scoped = { ...selector, view };
   const formatFor = ({ grant }: Principal): WatchFormat =>
     redactingFormat(watcher.format, secretScope(grant, selector));
   const cursor = node.watches.open({
@@ -72,13 +71,10 @@ export async function openWatch(
     owner: ownerOf(context, caller),
     user: watchUser(context, caller, () => scopesOf(selector)),
     format: formatFor(principal),
-    selector: scoped,
+    selector: { ...selector, view },
     resumeToken,
     acknowledges,
-    progressMs:
-      progressIntervalMs === 0
-        ? undefined
-        : Math.min(MAX_PROGRESS_MS, Math.max(MIN_PROGRESS_MS, progressIntervalMs)),
+    progressMs: progressMsOf(progressIntervalMs),
   });
   cursor.acknowledge(...acknowledgement);
   const end = (error: Error): void => {
@@ -113,3 +109,6 @@ export async function openWatch(
     },
   };
 }
+
+const progressMsOf = (requested: number): number | undefined =>
+  requested === 0 ? undefined : Math.min(MAX_PROGRESS_MS, Math.max(MIN_PROGRESS_MS, requested));

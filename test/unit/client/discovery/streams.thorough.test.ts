@@ -136,11 +136,12 @@ test('a list is not live after its watch is rejected', async () => {
   expect(service.explain()).toMatch(/^the registry rejected the watch/);
 });
 
+const stateOf = (cluster: number, revision: number) => ({
+  ...state(revision, record('a', revision)),
+  resume_token: Buffer.alloc(40, cluster).toString('base64url'),
+});
+
 test('a new cluster that rejects the token at first is followed from its lower revision', async () => {
-  const stateOf = (cluster: number, revision: number) => ({
-    ...state(revision, record('a', revision)),
-    resume_token: Buffer.alloc(40, cluster).toString('base64url'),
-  });
   let opened = 0;
   await using registry = await ScriptedRegistry.start(noCalls, () => {
     const end = { code: status.UNAUTHENTICATED, details: 'unauthenticated: another cluster' };
