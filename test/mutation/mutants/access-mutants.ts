@@ -33,8 +33,8 @@ export const accessMutants: readonly Mutant[] = [
     'a watch ignores the visible scope',
     tenants,
     'api/handlers/watches.ts',
-    'const scoped = { ...selector, view };',
-    'const scoped = { ...selector, view: view && undefined };',
+    'selector: { ...selector, view },',
+    'selector: { ...selector, view: view && undefined },',
   ),
   access(
     'the journal ignores the visible scope',
