@@ -19,6 +19,8 @@ const EMITTER_FOLDERS = ['src/api/', 'src/core/transport/', 'src/client/adapters
  * randomness, and inject them elsewhere.
  */
 const ENTRY_POINTS = ['src/programs/cli/', 'src/client/core/process.ts'];
+/** Reads the variables of OpenSSL and Node, which apply to a whole process. */
+const TRUST_STORE = 'src/shared/lib/trust.ts';
 
 /**
  * Modules that must use an injected Clock. The APIs and the client compute gRPC deadlines from the
@@ -117,7 +119,7 @@ function checkLanguage(node: SyntaxNode): Violation | undefined {
 }
 
 function checkGlobals(path: string, node: SyntaxNode): Violation | undefined {
-  if (!path.startsWith('src/')) return undefined;
+  if (!path.startsWith('src/') || path === TRUST_STORE) return undefined;
   if (ENTRY_POINTS.some((prefix) => path.startsWith(prefix))) return undefined;
   if (node.type !== 'MemberExpression') return undefined;
   const member = `${nameOf(node['object'])}.${nameOf(node['property'])}`;

@@ -1,5 +1,5 @@
 // A test CA and its certificates in a separate directory, as `rollcall certs` creates them.
-import { createPrivateKey, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -80,6 +80,17 @@ export class Certificates implements Disposable {
     writeFileSync(this.path(`${file}.key`), key);
   }
 
+  /** Turns ca.crt into an intermediate CA, whose root nobody has. */
+  makeIntermediate(): void {
+    using other = new Certificates();
+    other.issue('root');
+    const parsed = AsnConvert.parse(this.#ca.certificate.raw, Certificate);
+    const { subject } = AsnConvert.parse(other.read('root').raw, Certificate).tbsCertificate;
+    const { tbsCertificate: content, signatureAlgorithm } = parsed;
+    content.issuer = subject;
+    writeFileSync(this.path('ca.crt'), signedPem(content, signatureAlgorithm, other.#ca.key));
+  }
+
   /** TLS files with the certificate of `name`, or without a certificate. */
   files(name?: string, events?: TlsEvents): TlsFiles {
     const file = (path: string) => ({ sourceName: '--tls', from: this.path(path) });
@@ -126,16 +137,24 @@ export class Certificates implements Disposable {
       content.extensions = new Extensions(others);
     }
     const key = selfSigned ? createPrivateKey(ownKey) : this.#ca.key;
-    const bytes = sign('sha256', Buffer.from(AsnConvert.serialize(content)), key);
-    const signed = new Certificate({
-      tbsCertificate: content,
-      signatureAlgorithm,
-      signatureValue: Uint8Array.from(bytes).buffer,
-    });
-    return new X509Certificate(Buffer.from(AsnConvert.serialize(signed))).toString();
+    return signedPem(content, signatureAlgorithm, key);
   }
 
   [Symbol.dispose](): void {
     rmSync(this.directory, { recursive: true, force: true });
   }
+}
+
+function signedPem(
+  content: Certificate['tbsCertificate'],
+  signatureAlgorithm: Certificate['signatureAlgorithm'],
+  key: KeyObject,
+): string {
+  const bytes = sign('sha256', Buffer.from(AsnConvert.serialize(content)), key);
+  const signed = new Certificate({
+    tbsCertificate: content,
+    signatureAlgorithm,
+    signatureValue: Uint8Array.from(bytes).buffer,
+  });
+  return new X509Certificate(Buffer.from(AsnConvert.serialize(signed))).toString();
 }

@@ -3,6 +3,7 @@
 import { connect, isIP, type LookupFunction, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { checkServerIdentity, connect as connectTls, TLSSocket } from 'node:tls';
 import { isSelfConnection } from '../../shared/lib/self-connection.ts';
+import { anchorsOf, hostContext } from '../../shared/lib/trust.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { TlsSettings } from '../registry/index.ts';
 import { CertificateError } from './failure-messages.ts';
@@ -150,7 +151,8 @@ function openTls(options: TcpNetConnectOpts, tls: TlsOptions): TLSSocket {
     ALPNProtocols: [tls.protocol],
     // SNI does not allow IP addresses (RFC 6066, section 3).
     ...(isIP(name) === 0 ? { servername: name } : {}),
-    ...(tls.tlsCa === '' ? {} : { ca: tls.tlsCa, allowPartialTrustChain: true }),
+    ...(tls.tlsVerify &&
+      (tls.tlsCa === '' ? { secureContext: hostContext() } : { ca: anchorsOf(tls.tlsCa) })),
   });
 }
 

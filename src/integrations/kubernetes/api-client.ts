@@ -4,6 +4,7 @@ import { Agent, type IncomingMessage } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConnectionOptions } from 'node:tls';
+import { withTrust } from '../../shared/lib/trust.ts';
 import { ClientError } from '../../client/index.ts';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';
 import { exchange, readText } from '../mirror/http-exchange.ts';
@@ -31,8 +32,8 @@ export interface KubernetesAccess {
   /** Returns the current TLS settings. */
   readonly tls?: () => Pick<
     ConnectionOptions,
-    'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'
-  >;
+    'cert' | 'key' | 'servername' | 'rejectUnauthorized'
+  > & { readonly ca?: string };
 }
 
 /** The objects of one resource that match a label selector. */
@@ -242,7 +243,7 @@ export class KubernetesClient {
       ...(token !== '' && { authorization: `Bearer ${token}` }),
     };
     const options = {
-      ...this.#access.tls?.(),
+      ...withTrust(this.#access.url, this.#access.tls?.()),
       ...issued?.keyPair,
       agent: this.#agent,
       method: METHODS[verb],

@@ -12,6 +12,7 @@ import {
 import { request as httpsRequest } from 'node:https';
 import { unescape } from 'node:querystring';
 import { pipeline } from 'node:stream';
+import { hostContext } from '../../../shared/lib/trust.ts';
 import { TOKEN_PREFIX } from '../../../api/auth/credentials.ts';
 import type { OpenStreams } from '../../../api/handlers/open-streams.ts';
 import { PLAIN_TEXT } from './errors.ts';
@@ -81,7 +82,8 @@ export function upstreamForwarder(
 type Forward = (request: IncomingMessage, response: ServerResponse, session?: Buffer) => void;
 
 function forwarder(origin: string, streams: OpenStreams): Forward {
-  const send = origin.startsWith('https:') ? httpsRequest : httpRequest;
+  const trust = origin.startsWith('https:') && { secureContext: hostContext() };
+  const send = trust ? httpsRequest : httpRequest;
   return (request, response, session) => {
     const [type] = request.headersDistinct['content-type'] ?? [];
     const upstream = send(origin, {
@@ -95,6 +97,7 @@ function forwarder(origin: string, streams: OpenStreams): Forward {
       timeout: IDLE_TIMEOUT_MS,
       // A pooled connection that Consul has closed would fail a write, which cannot be retried.
       agent: false,
+      ...trust,
     });
     const fail = (problem: string): void => {
       upstream.destroy();

@@ -1,6 +1,7 @@
 // A client of Consul's HTTP API. It follows no redirects, so the token goes to one address only.
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
+import { withTrust } from '../../../shared/lib/trust.ts';
 import { ClientError } from '../../../client/index.ts';
 import { FILTERED_HEADER, LISTENER_HEADER, MIRROR_HEADER } from '../format/mirror-headers.ts';
 import { errorCode, messageOf } from '../../../shared/lib/errors.ts';
@@ -109,7 +110,7 @@ export class ConsulClient {
   #exchange({ method, path, body, signal, timeoutMs }: Call, token: string) {
     const url = new URL(this.url);
     const options = {
-      ...this.#access.tls?.(),
+      ...withTrust(this.#access.url, this.#access.tls?.()),
       agent: this.#agent,
       method,
       // Not part of the URL, which would resolve the dots in a service named `..`.

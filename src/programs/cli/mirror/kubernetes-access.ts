@@ -121,7 +121,7 @@ function clusterInfo(server: string, cluster: KubeconfigEntry): object {
     server,
     'tls-server-name': servername,
     'insecure-skip-tls-verify': rejectUnauthorized === false,
-    'certificate-authority-data': ca && Buffer.from(String(ca)).toString('base64'),
+    'certificate-authority-data': ca && Buffer.from(ca).toString('base64'),
     config: extension?.['extension'],
   };
 }

@@ -1,6 +1,7 @@
 // Outgoing mTLS connections, with verification of the server's identity.
 import { isIP } from 'node:net';
 import { checkServerIdentity, connect, type PeerCertificate, type TLSSocket } from 'node:tls';
+import { anchorsOf } from '../../lib/trust.ts';
 import { ExpiryWatch } from './expiry.ts';
 import { subjectProblem } from './subject.ts';
 import type { TlsFiles } from './tls-files.ts';
@@ -42,7 +43,7 @@ export function connectSecurely(
   const socket = connect({
     host,
     port,
-    ca,
+    ca: anchorsOf(ca),
     ...keyPair,
     ALPNProtocols: ['h2'],
     checkServerIdentity: identityCheck(host, expected),

@@ -1,5 +1,6 @@
 // An mTLS server that accepts certificates issued by the CA, and rotates its own without a restart.
 import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
+import { anchorsOf } from '../../lib/trust.ts';
 import type { TlsFiles } from './tls-files.ts';
 
 export function createTlsServer(
@@ -23,7 +24,7 @@ export const clientAuthOptions = (needsCertificate: boolean): TlsOptions => ({
 /** Keeps the server's certificate and CA in sync with the files until the server closes. */
 export function syncCertificate(server: Server, files: TlsFiles): void {
   const unsubscribe = files.subscribe(({ ca, keyPair }) =>
-    server.setSecureContext({ ca, ...keyPair }),
+    server.setSecureContext({ ca: anchorsOf(ca), ...keyPair }),
   );
   server.once('close', unsubscribe);
 }

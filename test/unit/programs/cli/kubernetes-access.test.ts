@@ -22,6 +22,8 @@ import { record, startSite } from '../../integrations/mirror/mirror-fixture.ts';
 import { runAt } from './live-cli.ts';
 
 const files = new Certificates();
+// As kubectl does, the mirror must accept it without its root.
+files.makeIntermediate();
 files.issue('server', { hosts: ['kubernetes.test'] });
 files.issue('user', { kind: 'client' });
 afterAll(() => files[Symbol.dispose]());
