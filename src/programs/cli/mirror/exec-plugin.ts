@@ -5,11 +5,12 @@ import { basename, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { ClientError } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
+import { printable } from '../../../shared/lib/printable.ts';
 import type { CredentialPlugin, Credentials } from '../../../integrations/kubernetes/api-client.ts';
 import type { CliContext } from '../context.ts';
 import { isMapping, type KubeconfigEntry, textField } from './kubeconfig.ts';
 
-type Context = Pick<CliContext, 'environment' | 'runtime'>;
+type Context = Pick<CliContext, 'environment' | 'runtime' | 'warn'>;
 type Fields = KubeconfigEntry['fields'];
 
 const API_VERSION = /^client\.authentication\.k8s\.io\/v1(?:beta1)?$/;
@@ -28,6 +29,7 @@ export class ExecPlugin implements CredentialPlugin {
   readonly #file: string;
   readonly #environment: NodeJS.ProcessEnv;
   readonly #runtime: Context['runtime'];
+  readonly #warn: Context['warn'];
   /** The last run, which all requests share. */
   #result: Promise<Credentials> | undefined;
   #issued: Credentials | undefined;
@@ -59,8 +61,10 @@ export class ExecPlugin implements CredentialPlugin {
     this.#exec = exec;
     this.#file = basename(command) === command ? command : resolve(directory, command);
     this.#runtime = context.runtime;
+    this.#warn = (line) => context.warn(line);
     this.#environment = {
       ...context.environment,
+      ROLLCALL_TOKEN: undefined,
       ...Object.fromEntries(variables),
       KUBERNETES_EXEC_INFO: JSON.stringify({ apiVersion, kind: 'ExecCredential', spec }),
     };
@@ -92,7 +96,12 @@ export class ExecPlugin implements CredentialPlugin {
     } as const;
     try {
       const running = promisify(execFile)(this.#file, args, options);
-      running.child.stdin?.end();
+      const { stdin, stderr } = running.child;
+      stdin?.end();
+      // It may show a sign-in code, without a final newline, and then wait.
+      stderr?.on('data', (text: string) => {
+        for (const line of text.trimEnd().split(/\r?\n/)) this.#warn(printable(line));
+      });
       return (await running).stdout;
     } catch (error) {
       if (signal.aborted)

@@ -26,7 +26,7 @@ export interface KubernetesAccessFlags {
   readonly from?: string;
 }
 
-type Context = Pick<CliContext, 'environment' | 'runtime'>;
+type Context = Pick<CliContext, 'environment' | 'runtime' | 'warn'>;
 
 const SERVICE_ACCOUNT_DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount';
 const USE_PROXY = 'run kubectl proxy and set --from 127.0.0.1:8001';

@@ -17,6 +17,7 @@ import {
   serviceObject,
   sliceObject,
 } from '../../../support/kubernetes-objects.ts';
+import { until } from '../../../support/poll.ts';
 import { ApiStandIn, respond } from '../../integrations/kubernetes/api-stand-in.ts';
 import { record, startSite } from '../../integrations/mirror/mirror-fixture.ts';
 import { runAt } from './live-cli.ts';
@@ -45,8 +46,10 @@ users: [{name: main, user: {${user}}}]`;
 
 let nowMs = 0;
 const runtime = { ...systemRuntime, now: () => nowMs };
+const warnings: string[] = [];
+const warn = (line: string): void => void warnings.push(line);
 const access = (flags: KubernetesAccessFlags, environment = {}) =>
-  kubernetesAccess(flags, { environment, runtime }, files.directory);
+  kubernetesAccess(flags, { environment, runtime, warn }, files.directory);
 
 test('the files of KUBECONFIG are merged, and paths are relative to their own file', () => {
   const first = write(
@@ -194,7 +197,7 @@ function withPlugin(script: string, url?: string) {
   };
   const cluster = 'certificate-authority: ca.crt, tls-server-name: kubernetes.test';
   const kubeconfig = write('exec', config(cluster, `exec: ${JSON.stringify(exec)}`, url));
-  const api = new KubernetesClient(access({ kubeconfig }));
+  const api = new KubernetesClient(access({ kubeconfig }, { ROLLCALL_TOKEN: 'secret' }));
   return {
     probe: () => api.probe(SERVICES, '*', new AbortController().signal),
     [Symbol.dispose]: () => api.close(),
@@ -227,3 +230,14 @@ test.for([
     await expect(api.probe()).rejects.toThrow(problem);
   },
 );
+
+test("a plugin's prompt is shown while it waits, and it gets no Rollcall token", async () => {
+  const file = write('credential', '');
+  const script = `process.stderr.write("code " + process.env.ROLLCALL_TOKEN);
+    while (!fs.readFileSync(process.env.FILE).length);`;
+  using api = withPlugin(script);
+  const probed = api.probe().catch(String);
+  await until('the prompt', () => warnings.includes('code undefined'));
+  writeFileSync(file, 'signed in');
+  expect(await probed).toContain('printed no JSON');
+});
