@@ -13,7 +13,8 @@ export interface CacheEntry<Value = unknown> {
 
 export type CacheEntries = Map<string, CacheEntry>;
 
-const FORMAT = 'rollcall-cache 1';
+const MAGIC = 'rollcall-cache ';
+const FORMAT = `${MAGIC}1`;
 export const MAX_CACHE_BYTES = 4 * 1024 * 1024;
 /** Leaves space for the first line and the brackets. */
 const MAX_ENTRY_BYTES = MAX_CACHE_BYTES - 128;
@@ -32,6 +33,15 @@ async function regularFile(path: string): Promise<Stats | undefined> {
   });
   if (stats?.isFile() === false) throw new Error('it is not a regular file');
   return stats;
+}
+
+/** A mistaken path must not destroy a file. A truncated cache file may be replaced. */
+async function rejectOtherContent(path: string): Promise<void> {
+  const file = await open(path);
+  const read = file.read(Buffer.alloc(MAGIC.length));
+  const { buffer, bytesRead } = await read.finally(() => file.close());
+  if (!MAGIC.startsWith(buffer.toString('latin1', 0, bytesRead)))
+    throw new Error('it has other content, and is left unchanged: choose another path');
 }
 
 /** A missing file has no entries. Rejects with the reason if the file must not be used. */
@@ -66,7 +76,7 @@ export async function writeEntries(path: string, entries: CacheEntries): Promise
     }
   }
   const json = `[${texts.join(',')}]`;
-  await regularFile(path);
+  if ((await regularFile(path)) !== undefined) await rejectOtherContent(path);
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const temporary = `${path}.${randomHex(8)}.tmp`;
   try {

@@ -103,3 +103,10 @@ test('missing directories are created, and abandoned temporary files removed', a
   await save('a', 2);
   expect(fs.readdirSync(join(directory, 'new')).toSorted()).toEqual(['cache', 'cache.other']);
 });
+
+test('a file of another kind is left unchanged', async () => {
+  fs.writeFileSync(path, 'a token\n');
+  await save('a', 1);
+  expect(fs.readFileSync(path, 'utf8')).toBe('a token\n');
+  expect(problems.at(-1)).toContain('choose another path');
+});
