@@ -70,7 +70,7 @@ export function addRun(rootCommand: Command, context: CliContext): void {
     )
     .option(
       '--port-wait <time>',
-      'make the instance healthy after this long even if its port refuses connections (default: never)',
+      'make the instance healthy after this long even if its port refuses connections; raise it for a program that starts slowly (default: 30s)',
       duration,
     )
     .option(

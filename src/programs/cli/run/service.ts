@@ -132,7 +132,7 @@ export class ServiceLifecycle {
     const instances = await this.#instances();
     const {
       context: { runtime },
-      portWaitMs = Infinity,
+      portWaitMs = PORT_WAIT_MS,
     } = this.#options;
     const startMs = runtime.now();
     const closed: InstanceSpec[] = [];
@@ -142,7 +142,7 @@ export class ServiceLifecycle {
       const isStarting = state === 'closed' && portWaitMs > PORT_WAIT_MS && wouldServe(instance);
       if (isStarting) closed.push(instance);
       log(
-        `${describe(instance)} is not accepting connections; ${isStarting ? 'it stays starting until it does: limit the wait with --port-wait' : 'registering it anyway'}`,
+        `${describe(instance)} is not accepting connections; ${isStarting ? 'it stays starting until it does, or --port-wait ends' : `registering it anyway${state === 'closed' ? ': if it starts slowly, raise --port-wait' : ''}`}`,
       );
     }
     if (stop.aborted) return;

@@ -194,7 +194,7 @@ describe('rollcall run', () => {
   });
 
   test.for([
-    ['late', ''],
+    ['late', '--port-wait 20m'],
     ['limited', '--port-wait 10m'],
   ] as const)('keeps a program starting while its port is closed: %s', async ([id, flags]) => {
     const run = new Run(id, flags);
@@ -209,10 +209,25 @@ describe('rollcall run', () => {
     };
     await run.logged(`registered ${id}`);
     expect(registered(id)?.status).toBe('starting');
-    if (flags === '') state = 'open';
+    if (id === 'late') state = 'open';
     else skippedMs = 600_000;
     await run.logged('is serving');
     expect(registered(id)?.status).toBe('healthy');
+    run.host.end(0);
+    await run.exitCode;
+  });
+
+  test('makes a program healthy after 30 s, because its port may be redirected', async () => {
+    const run = new Run('redirected');
+    let skippedMs = 0;
+    const runtime = { ...systemRuntime, now: () => systemRuntime.now() + skippedMs };
+    Object.assign(run.context, { runtime });
+    run.host.probePort = () => {
+      skippedMs = 31_000;
+      return Promise.resolve('closed');
+    };
+    await run.logged('registered redirected');
+    expect(registered('redirected')?.status).toBe('healthy');
     run.host.end(0);
     await run.exitCode;
   });
