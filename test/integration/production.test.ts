@@ -23,7 +23,6 @@ const STAND_INS = {
       [[ $1 == restart ]] || exit 0
       pid=$(<"$ROOT/pid"); kill "$pid"; flock "$ROOT/running" true
     fi
-    $(sed -n 's/^ExecStartPre=//p' "$ROOT/etc/rollcall/rollcall.service") || exit
     exec 9>"$ROOT/running"; flock 9
     $(sed -n 's/^ExecStart=//p' "$ROOT/etc/rollcall/rollcall.service") >"$ROOT/log" 2>&1 </dev/null & echo $! >"$ROOT/pid"`,
 };

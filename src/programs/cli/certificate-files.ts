@@ -42,12 +42,16 @@ export function writeCertAndKey(
     key: `${paths.key}.new`,
   };
   withPathInErrors(directory, () => {
-    mkdirSync(directory, { recursive: true });
+    mkdirSync(directory, { recursive: true, mode: 0o755 });
     try {
       for (const tempPath of [tempPaths.key, tempPaths.certificate])
         rmSync(tempPath, { force: true });
       writeFileSync(tempPaths.key, pair.key, { mode: 0o600, flag: 'wx', flush: true });
-      writeFileSync(tempPaths.certificate, pair.certificate, { flag: 'wx', flush: true });
+      writeFileSync(tempPaths.certificate, pair.certificate, {
+        mode: 0o644,
+        flag: 'wx',
+        flush: true,
+      });
       const existing = replace ? undefined : existingFile(paths);
       if (existing !== undefined) throw new Error(`${existing} exists`);
       renamePair(tempPaths, paths);

@@ -8,6 +8,10 @@ import { softwareVersion } from '../../shared/lib/software-version.ts';
 // terminates the process. Log rotation scripts send both. `rollcall run` adds listeners that
 // forward them to its program.
 for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => undefined);
+// These commands reload on SIGHUP. While they are still loading, it would terminate them, which
+// systemd takes for a clean exit.
+if (['server', 'proxy', 'agent', 'mirror'].includes(process.argv[2] ?? ''))
+  process.on('SIGHUP', () => undefined);
 
 const { runProgram } = await import('./program.ts');
 void runProgram(process.argv.slice(2), processContext(), softwareVersion()).then((code) => {

@@ -64,7 +64,7 @@ async function bind(spec: ListenSpec, conflict = ''): Promise<Binding> {
     } catch (error) {
       await bound.release();
       if (address.port === 0 && attempt < MAX_ATTEMPTS) continue;
-      throw new ConfigError(`${name}: ${formatAddress(address)} ${listenProblem(error)} for UDP`);
+      throw bindError(`${name}: ${formatAddress(address)} ${listenProblem(error)} for UDP`, error);
     }
   }
 }
@@ -84,10 +84,19 @@ async function bindTcp({ address, name }: ListenSpec, conflict: string): Promise
     return { address: bound, name, release: () => listener.close() };
   } catch (error) {
     const taken = errorCode(error) === 'EADDRINUSE' && conflict !== '';
-    const reason = taken ? `is in use by ${conflict}` : listenProblem(error);
-    throw new ConfigError(`${name}: ${formatAddress(address)} ${reason}`);
+    const subject = `${name}: ${formatAddress(address)}`;
+    if (taken) throw new ConfigError(`${subject} is in use by ${conflict}`);
+    throw bindError(`${subject} ${listenProblem(error)}`, error);
   }
 }
+
+/** The same address may work later. */
+export class AddressUnavailable extends ConfigError {}
+
+const TEMPORARY = new Set(['EADDRINUSE', 'EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN']);
+
+const bindError = (message: string, cause: unknown): ConfigError =>
+  TEMPORARY.has(errorCode(cause)) ? new AddressUnavailable(message) : new ConfigError(message);
 
 const BIND_ERROR_TEXTS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'is already in use',

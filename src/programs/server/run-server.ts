@@ -31,6 +31,7 @@ import {
   loadListeners,
   resolveEndpoints,
 } from './listeners.ts';
+import { waitForAddresses } from './listen-wait.ts';
 import { logGrantExpiry } from './grant-expiry.ts';
 import { pollMembersWhileStale } from './member-poll.ts';
 import { trackValidity, openNodeTls, warnOfPlaintextListeners } from './node-tls.ts';
@@ -108,6 +109,7 @@ export async function runServer(
     const tls = openNodeTls(config, log);
     const active: ActiveSettings = new Map(settings.map((one) => [one.name, one]));
     context.onHangup(() => void reload({ active, readConfig, tlsFiles: tls?.files, log }));
+    if (config.waitForListen && !(await waitForAddresses(config, log, ended))) return EXIT.done;
     running = await start(config, log, fatal, tls, active);
     announceReady(running, config, log);
     warnOfPlaintextListeners(running.endpoints, config, log);

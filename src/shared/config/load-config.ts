@@ -74,6 +74,7 @@ export interface NodeConfig {
   readonly expiryBrake: boolean;
   readonly protectServices: boolean;
   readonly replacesLostCluster: boolean;
+  readonly waitForListen: boolean;
   /** Allow-list for health check targets. If undefined, all but reserved addresses are allowed. */
   readonly checkTargets: readonly AddressRange[] | undefined;
   /** The range from which services get virtual addresses. */
@@ -294,6 +295,7 @@ function buildConfig(
     expiryBrake: parsed.expiry_brake,
     protectServices: parsed.protect_services,
     replacesLostCluster: parsed.replaces_lost_cluster,
+    waitForListen: parsed.wait_for_listen,
     checkTargets: parsed.check_targets,
     virtualRange: parsed.virtual_cidr,
     repair: parsed.repair,

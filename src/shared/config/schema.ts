@@ -211,6 +211,14 @@ export const configSchema = z.strictObject({
     'this new, empty cluster replaces a lost one: for two minutes, callers keep their lists of ' +
       'the services that have not registered again. Set it on all nodes. No effect later',
   ),
+  wait_for_listen: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'wait while a listen address is not yet assigned, does not resolve or is in use, instead of ' +
+      'exiting with 2',
+  ),
   repair: withHelp(
     oneOf(['auto', 'never']).prefault('auto'),
     'WHEN',

@@ -1,5 +1,6 @@
 // The directory of `rollcall init`: the CA, the operator's settings, and a subdirectory per host.
 import {
+  chmodSync,
   copyFileSync,
   existsSync,
   mkdirSync,
@@ -35,7 +36,13 @@ import {
   SYSTEMD_UNIT,
 } from './host-files.ts';
 
-const writeNew = (path: string, text: string): void => writeFileSync(path, text, { flag: 'wx' });
+const PUBLIC_MODE = 0o644;
+
+/** Whatever the umask: root runs some of these files, and the node's group owns them. */
+function writeNew(path: string, text: string): void {
+  writeFileSync(path, text, { flag: 'wx', mode: PUBLIC_MODE });
+  chmodSync(path, PUBLIC_MODE);
+}
 
 const numbered = (hosts: readonly string[], after: number): readonly PlannedNode[] =>
   hosts.map((host, at) => ({ host, id: `n${after + at + 1}` }));

@@ -75,6 +75,8 @@ dns_when_outdated: fail
 consul_when_outdated: fail
 # The last instances of a service stay in use when all fail. Change it with rollcall protect --all.
 protect_services: true
+# At boot, the host may get its address after the node has started.
+wait_for_listen: true
 `;
 }
 
@@ -88,8 +90,6 @@ User=rollcall
 StateDirectory=rollcall rollcall-backups
 StateDirectoryMode=0700
 Environment=MALLOC_ARENA_MAX=1
-# systemctl does not wait for the server, so this makes it report an invalid configuration.
-ExecStartPre=/usr/bin/env rollcall validate ${INSTALLED}/${CONFIG_FILE}
 ExecStart=/usr/bin/env rollcall server --config ${INSTALLED}/${CONFIG_FILE}
 ExecReload=/usr/bin/env rollcall validate ${INSTALLED}/${CONFIG_FILE}
 ExecReload=/bin/kill -HUP $MAINPID
@@ -110,7 +110,7 @@ set -eu
 cd ${INSTALLED}
 id rollcall >/dev/null 2>&1 || useradd --system --user-group --shell /usr/sbin/nologin rollcall
 chown -R root:rollcall .
-chmod -R g+rX .
+chmod -R g+rX,go-w .
 # As the node's user, which must be able to run the program.
 runuser -u rollcall -- rollcall validate ${CONFIG_FILE}
 systemctl enable --now ${INSTALLED}/rollcall.service

@@ -127,3 +127,26 @@ test.concurrent('dev starts without the Consul API if its port is in use', async
   expect(dev.output()).toContain(`n1 starts without the Consul API: 127.0.0.1:${port + 3} `);
   expect(dev.output()).not.toContain('Consul API: http');
 });
+
+test.concurrent('a node survives SIGHUP while it loads, and waits for its address', async ({
+  expect,
+}) => {
+  using certificates = new Certificates();
+  const addrs = await allocateAddresses(certificates.directory, 'n1');
+  const [host, port] = addrs.clientAddress.split(':');
+  const holder = createServer().listen(Number(port), host);
+  await once(holder, 'listening');
+  // Sends the signal as soon as the entry point has handled its first one.
+  const hook = certificates.path('hook.cjs');
+  writeFileSync(
+    hook,
+    `process.on('newListener', (name) => name === 'SIGUSR1' &&
+      queueMicrotask(() => process.kill(process.pid, 'SIGHUP')));`,
+  );
+  const [program = '', ...args] = serverCommand(addrs);
+  const flags = [`--initial-members=n1=${addrs.peerAddress}`, '--wait-for-listen=true'];
+  await using node = start([program, '--require', hook, ...args, ...flags]);
+  await node.printed('is already in use: waiting for it').finally(() => holder.close());
+  await node.printed('"ready"');
+  expect(node.child.exitCode).toBeNull();
+});

@@ -1,9 +1,11 @@
 // `rollcall init`: its files are valid, private and never overwritten.
+import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../../support/cli-run.ts';
 import { tempDirForEach } from '../../../support/hooks.ts';
+import { repositoryRoot } from '../../../support/repository-root.ts';
 import { runAt } from './live-cli.ts';
 
 const dir = tempDirForEach('init');
@@ -51,4 +53,19 @@ test.for([
 ] as const)('%s is rejected before anything is written', async ([line, problem]) => {
   expect((await init(line)).err).toContain(problem);
   expect(readdirSync(dir)).toEqual([]);
+});
+
+test('only the owner can write to the files, whatever the umask', () => {
+  const main = join(repositoryRoot(), 'dist/cli/main.js');
+  const script = 'umask 000; exec "$0" "$1" init a b c --dir "$2"';
+  execFileSync('sh', ['-c', script, process.execPath, main, dir], { stdio: 'ignore' });
+  const names = readdirSync(dir, { recursive: true, encoding: 'utf8' });
+  expect(names).toContain('a/install.sh');
+  expect(names.filter((name) => (statSync(join(dir, name)).mode & 0o022) !== 0)).toEqual([]);
+});
+
+test('the unit starts only the server, whose exit code can prevent a restart', async () => {
+  await init('a b c');
+  expect(read('a/rollcall.service').match(/^Exec(?!Reload)\w+/gm)).toEqual(['ExecStart']);
+  expect(read('a/rollcall.yaml')).toContain('wait_for_listen: true');
 });
