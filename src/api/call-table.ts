@@ -120,9 +120,14 @@ export const unaryCalls: readonly UnaryCall[] = [
     'DELETE /last-resorts/:name': 'Ends the last resort of a service.',
   }),
   row(definitions, 'PreviewRemoval', previewRemoval),
-  row(cluster, 'Status', async (context, _input, caller) => statusFor(context, caller), {
-    'GET /cluster': 'Returns the status of this node and the members that it knows.',
-  }),
+  row(
+    cluster,
+    'Status',
+    async (context, input, caller) => statusFor(context, caller, input.withUuid),
+    {
+      'GET /cluster': 'Returns the status of this node and the members that it knows.',
+    },
+  ),
   row(cluster, 'Diagnostics', diagnostics),
   row(cluster, 'AddMember', addMember),
   row(cluster, 'PromoteMember', promoteMember),

@@ -54,6 +54,7 @@ export interface Secrets {
 export interface Caller {
   /** Set for the calls that a backup-only grant may make: SaveSnapshot and ListGrants. */
   readonly acceptsBackupOnly?: true;
+  readonly isHttp?: true;
   /** The credentials that the client presented. */
   readonly credentials: Credentials;
   /** The connection of the call, if it has one. */

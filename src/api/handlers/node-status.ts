@@ -2,6 +2,8 @@
 // balancers send no token and must keep working once access control is enabled. The member list
 // requires authentication, and registry-wide figures require read access to all services.
 import type { Member } from '../../core/ports/peer-protocol.ts';
+import { clusterDigest } from '../../shared/model/cluster-digest.ts';
+import { PROTECTION_LEVEL } from '../../shared/model/command-levels.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import { AccessError, missingPermission } from '../auth/access-error.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
@@ -35,18 +37,24 @@ export const memberMessage = (member: Member): MessageOf<'Member'> => ({
   replica: member.replica === true,
 });
 
-export function statusFor(context: StatusContext, caller: Caller): VisibleStatus {
+export function statusFor(context: StatusContext, caller: Caller, withUuid = false): VisibleStatus {
+  const principal = principalIfAny(context, caller);
+  const readsAll = principal !== undefined && viewOf(principal) === undefined;
+  // Nodes of earlier releases compare the value with their own UUID.
+  const showsUuid =
+    context.node.registry.level < PROTECTION_LEVEL ||
+    (readsAll && (withUuid || caller.isHttp === true || principal.grant === undefined));
   const { learner, role, members, ...others } = context.node.status();
   const status: VisibleStatus = {
     ...others,
+    clusterUuid: showsUuid ? others.clusterUuid : clusterDigest(others.clusterUuid),
     version: context.version,
     diskFreeBytes: others.diskFreeBytes ?? 0,
     role: learner ? 'learner' : role === 'preCandidate' ? 'candidate' : role,
     members: members.map(memberMessage),
     withheld: [],
   };
-  const principal = principalIfAny(context, caller);
-  if (principal !== undefined && viewOf(principal) === undefined) return status;
+  if (readsAll) return status;
   const zeroed = { instances: null, watches: null, checkedInstances: null, held: undefined };
   const visible = { ...status, ...zeroed, stateHash: '', problems: [], commandLevelAwaits: [] };
   if (principal !== undefined) return { ...visible, withheld: GLOBAL_FIELDS };

@@ -248,6 +248,7 @@ function callerOf(
     origin: () => clientOriginOf(request.socket),
     credentials: new Credentials(() => tokenOf(request)),
     socket: request.socket,
+    isHttp: true,
     shortWaitOptions,
     peer: () => `${request.socket.remoteAddress ?? ''}:${request.socket.remotePort ?? 0}`,
     cancellable() {

@@ -1,5 +1,6 @@
 // Selects the node that a client uses: finds one that is current, learns the members' addresses,
 // and returns to the client's first choice after a failover (docs/adr/0057).
+import { isSameCluster } from '../../shared/model/cluster-digest.ts';
 import { STALE_AFTER_MS } from '../../shared/model/freshness.ts';
 import type { StatusResponse__Output } from '../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import { hasHostName, nodesBehind, tryConnect } from './addresses.ts';
@@ -190,7 +191,7 @@ export class NodeSelector {
       const status = await this.#probe(endpoint);
       if (status === undefined) return false;
       statuses.set(endpoint, status);
-      return isCurrent(status) && ['', status.cluster_uuid].includes(this.#cluster.uuid);
+      return isCurrent(status) && (this.#cluster.uuid === '' || this.#isOwn(status));
     });
   }
 
@@ -200,7 +201,11 @@ export class NodeSelector {
     if (this.#list.trusted.includes(endpoint)) return status(endpoint, 'anonymous');
     if ((await tryConnect(endpoint, PROBE_TIMEOUT_MS)) !== 'accepted') return undefined;
     const response = await status(endpoint, 'anonymous');
-    return response?.cluster_uuid === this.#cluster.uuid ? response : undefined;
+    return response && this.#isOwn(response) ? response : undefined;
+  }
+
+  #isOwn(status: Status): boolean {
+    return isSameCluster(status.cluster_uuid, this.#cluster.uuid);
   }
 
   #adopt(endpoint: string): string {
@@ -225,12 +230,11 @@ export class NodeSelector {
     if (status === undefined) return void this.#indexes.delete(endpoint);
     const { cluster_uuid: uuid, members, withheld } = status;
     const membershipIndex = Number(status.membership_index);
-    const isKnown =
-      uuid === this.#cluster.uuid
-        ? membershipIndex >= this.#cluster.membershipIndex
-        : uuid !== '' && this.#list.trusted.includes(endpoint);
+    const isKnown = this.#isOwn(status)
+      ? membershipIndex >= this.#cluster.membershipIndex
+      : uuid !== '' && this.#list.trusted.includes(endpoint);
     if (!isKnown) return;
-    if (uuid !== this.#cluster.uuid) this.#fallback = undefined;
+    if (!this.#isOwn(status)) this.#fallback = undefined;
     this.#cluster = { uuid, membershipIndex };
     if (withheld.includes('members') || this.#options.usesProxy) return;
     const addresses = members.map((one) => one.client_address).filter((one) => one !== '');

@@ -122,7 +122,8 @@ export class RegistryClient {
   /** Fetches the status of one node, without failover. */
   status(endpoint: string, timeoutMs: number): Promise<StatusResponse__Output> {
     const { Status } = clusterMethods();
-    return this.#callOnce(this.clusterStub(endpoint), endpoint, Status, {}, timeoutMs, undefined);
+    const stub = this.clusterStub(endpoint);
+    return this.#callOnce(stub, endpoint, Status, { with_uuid: true }, timeoutMs, undefined);
   }
 
   /** Fetches the settings and metrics of one node, without failover. */

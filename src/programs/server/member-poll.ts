@@ -1,5 +1,6 @@
 // Finds out whether another member is current while this node is not. The peer port cannot show
 // that, because a node that is cut off from its peers sees the same as the last node of a cluster.
+import { isSameCluster } from '../../shared/model/cluster-digest.ts';
 import type { RegistryClient } from '../../client/index.ts';
 import type { NodeTls } from '../../shared/net/tls/acceptor.ts';
 import type { NodeStatus, RegistryNode } from '../../core/ports/registry-node.ts';
@@ -59,7 +60,7 @@ function askMembers(node: RegistryNode, client: RegistryClient): void {
       (status) => {
         // Just after a quorum is lost, the nodes stop being current up to a second apart.
         const hasLeader = status.current && status.leader_id !== '';
-        if (hasLeader && status.cluster_uuid === clusterUuid) node.markOutdated();
+        if (hasLeader && isSameCluster(status.cluster_uuid, clusterUuid)) node.markOutdated();
       },
       // An unreachable member proves nothing.
       () => undefined,

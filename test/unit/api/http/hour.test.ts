@@ -1,11 +1,13 @@
 // /v1/cluster/hour on a node that has just started: all series have the same length.
-import { credentials } from '@grpc/grpc-js';
+import { credentials, Metadata } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { newestLevel } from '../grpc/server-fixture.ts';
 import { startHttpFixture } from './http-fixture.ts';
+import { closing } from '../../../support/disposable.ts';
+import { runAt } from '../../programs/cli/live-cli.ts';
 
 test('reports the leader history and every documented series', async () => {
   await using http = await startHttpFixture();
@@ -57,4 +59,30 @@ test('cluster-wide statistics require unrestricted read access', async () => {
   // The console shows only the buttons that the rules of this grant allow.
   const own = (await http.fetch('/v1/tokens', auth(token))).json;
   expect(own).toMatchObject({ caller: 'bootstrap', grants: [{}, {}] });
+});
+
+test("with access control, only a reader of everything who asks gets the cluster's UUID", async () => {
+  await using http = await startHttpFixture();
+  await newestLevel(http.env.node);
+  const { clusterUuid } = http.env.node.status();
+  const overHttp = async (token = '') => (await http.fetch('/v1/cluster', auth(token))).text;
+  expect(await overHttp()).toContain(clusterUuid);
+  const token = (await runAt(http.env.address, 'token bootstrap')).out;
+  using cluster = closing(
+    new (clientConstructors().Cluster)(http.env.address, credentials.createInsecure()),
+  );
+  const overGrpc = (request: object, bearer?: string) => {
+    const metadata = Metadata.fromHttp2Headers(bearer ? auth(bearer).headers : {});
+    return new Promise((resolve) =>
+      cluster.status(request, metadata, (_, status) => resolve(status?.cluster_uuid)),
+    );
+  };
+  const digest = await overGrpc({ with_uuid: true });
+  expect(digest).toMatch(/^[0-9a-f]{32}$/);
+  expect(digest).not.toBe(clusterUuid);
+  // The SDK of 0.4.0 compares these two before it sends its token to a discovered member.
+  expect(await overGrpc({}, token)).toBe(digest);
+  expect(await overGrpc({ with_uuid: true }, token)).toBe(clusterUuid);
+  expect(await overHttp()).toContain(digest);
+  expect(await overHttp(token)).toContain(clusterUuid);
 });
