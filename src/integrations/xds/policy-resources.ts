@@ -25,6 +25,11 @@ const GRPC_BACKOFF_MS = 40;
 const GRPC_INTERVAL_MS_PER_FAILURE = 125;
 /** gRPC's C core ends a call 1 to 2 s before a configured timeout (grpc/grpc#40633). */
 const C_CORE_EARLY_MS = 2000;
+/**
+ * Envoy's timeout starts only when the request ends, so streams need a limit of their own. It comes
+ * later, so that a unary call still ends with the timeout's status.
+ */
+const ENVOY_STREAM_EXTRA_MS = 500;
 
 export interface ClientKind {
   readonly isGrpc: boolean;
@@ -35,6 +40,10 @@ const uint = (value: number): object => ({ value });
 const duration = (ms: number): object => ({
   seconds: Math.floor(ms / 1000),
   nanos: (ms % 1000) * 1e6,
+});
+
+const streamLimit = (ms: number): object => ({
+  max_stream_duration: { max_stream_duration: duration(ms) },
 });
 
 const typed = (type: string, fields?: object): object => ({
@@ -56,7 +65,7 @@ function listener(
   const limitMs = timeoutMs + (isCCore ? C_CORE_EARLY_MS : 0);
   const route = {
     cluster: name,
-    ...(timeoutMs > 0 && { max_stream_duration: { max_stream_duration: duration(limitMs) } }),
+    ...(timeoutMs > 0 && streamLimit(limitMs)),
     ...(maxAttempts > 1 && {
       retry_policy: {
         retry_on: 'unavailable',
@@ -85,6 +94,7 @@ function envoyRoutes(name: string, { timeoutMs, maxAttempts }: CallPolicy): Reso
     route: {
       cluster: name,
       timeout: duration(timeoutMs),
+      ...('grpc' in match && timeoutMs > 0 && streamLimit(timeoutMs + ENVOY_STREAM_EXTRA_MS)),
       retry_policy: {
         ...elsewhere,
         retry_on: [UNSENT_RETRY.on, ...conditions].join(),
@@ -101,7 +111,9 @@ function envoyRoutes(name: string, { timeoutMs, maxAttempts }: CallPolicy): Reso
             route({ headers: [header] }, retries, 'gateway-error'),
           ),
         ]
-      : [];
+      : timeoutMs > 0
+        ? [route({ grpc: {} }, UNSENT_RETRY.count)]
+        : [];
   return resourceOf(
     'rds',
     encode('RouteConfiguration', routeConfig(name, [...retrying, route({}, UNSENT_RETRY.count)])),

@@ -170,6 +170,9 @@ export function addFailover(program: Command, context: CliContext): void {
   });
 }
 
+/** With 30 % ordinary errors, 9 of this many calls fail in about one interval of 7000. */
+const MIN_GRPC_SAMPLE = 10;
+
 export function addPolicy(program: Command, context: CliContext): void {
   const command = program
     .command('policy')
@@ -205,9 +208,19 @@ export function addPolicy(program: Command, context: CliContext): void {
       durationArg('milliseconds', 0, POLICY_LIMITS.ejection_ms),
     )
     .option('--off', 'remove the call policy');
-  addWriteOptions(command).action((name: string, flags: WriteFlags & PolicyFlags) =>
-    applyUpdates([flagUpdate(name, flags.namespace ?? '', policyFromFlags(flags))], flags, context),
-  );
+  addWriteOptions(command).action((name: string, flags: WriteFlags & PolicyFlags) => {
+    const { namespace = '', ejectionFailures = 0, protocol = '' } = flags;
+    if (
+      ejectionFailures > 0 &&
+      ejectionFailures < MIN_GRPC_SAMPLE &&
+      !protocol.startsWith('http')
+    ) {
+      context.warn(
+        `warning: gRPC clients count every status other than OK, so ordinary errors can eject a healthy instance: use --ejection-failures ${MIN_GRPC_SAMPLE} or more`,
+      );
+    }
+    return applyUpdates([flagUpdate(name, namespace, policyFromFlags(flags))], flags, context);
+  });
 }
 
 export function addUndefine(program: Command, context: CliContext): void {

@@ -46,6 +46,7 @@ async function onlyInstance({ cluster, clients, backends }: Fixture): Promise<vo
   await clients.reach('single', 'only', 'other');
   await cluster.rollcall('deregister other --drain-ms 30000');
   backend.mode = 'holding';
+  await assertStreamEnds(clients);
   // Without the policy's timeout, the calls would then succeed.
   const timer = setTimeout(() => backend.release(), CALL_TIMEOUT_MS - 2000);
   for (let round = 0; round < 2; round++) {
@@ -58,6 +59,17 @@ async function onlyInstance({ cluster, clients, backends }: Fixture): Promise<vo
   clearTimeout(timer);
   backend.release();
   await clients.reach('single', 'only');
+}
+
+/** Envoy's route timeout starts only when the request ends. */
+async function assertStreamEnds(clients: Clients): Promise<void> {
+  const envoy = defined(clients.envoys[0], 'Envoy');
+  const session = connect(`http://127.0.0.1:${envoy.portOf('single')}`);
+  const headers = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
+  const stream = session.request(headers);
+  const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
+  const [response] = await once(stream, 'response', { signal }).finally(() => session.destroy());
+  assert.equal(response['grpc-status'], '4');
 }
 
 async function protocol({ cluster, clients }: Fixture): Promise<void> {

@@ -114,6 +114,13 @@ test('the C core, whose timeouts end up to 2 s early, gets that much longer', as
   }
 });
 
+test('a sample that ordinary errors can fill gets a warning', async () => {
+  const errorOf = async (failures: number) =>
+    (await runAt(env.address, `policy sampled --ejection-failures ${failures}`)).err;
+  expect(await errorOf(2)).toContain('can eject a healthy instance');
+  expect(await errorOf(10)).not.toContain('eject');
+});
+
 test('a cluster has no call limit, and gRPC cannot eject the only endpoint', async () => {
   await add('ejecting', 1);
   await add('ejecting', 2);
