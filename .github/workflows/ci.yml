@@ -18,13 +18,13 @@ jobs:
       matrix:
         stage: [static, unit, integration, faults, upgrade, interop, package]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The upgrade stage builds earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 20.19.6
-      - uses: mamba-org/setup-micromamba@v2
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v3
       # Fault injection needs root.
       - run: sudo env "PATH=$PATH" CI=true .ci/run ${{ matrix.stage }}

@@ -22,15 +22,15 @@ jobs:
       TEST_SEED: ${{ github.run_number }}
       PROGRESS_KEY: extended-${{ matrix.stage }}-${{ github.run_id }}-
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # Some stages build earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 20.19.6
-      - uses: mamba-org/setup-micromamba@v2
-      - uses: actions/cache/restore@v4
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v3
+      - uses: actions/cache/restore@v5
         with:
           path: .tmp/extended-progress.tsv
           key: ${{ env.PROGRESS_KEY }}${{ github.run_attempt }}
@@ -38,7 +38,7 @@ jobs:
       # Fault injection needs root. The timeout leaves time to save the progress.
       - run: sudo env "PATH=$PATH" CI=true "TEST_SEED=$TEST_SEED" .ci/extended ${{ matrix.stage }}
         timeout-minutes: 345
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v5
         if: always()
         with:
           path: .tmp/extended-progress.tsv

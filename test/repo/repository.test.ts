@@ -67,15 +67,18 @@ describe('this repository', () => {
     expect(checkStyle(files).map(describeFinding)).toEqual([]);
   });
 
-  test('all dependencies support the minimum Node version', () => {
+  test('all dependencies support the minimum of each Node line', () => {
     // Only fastify depends on light-my-request. package.json pins it to the last version whose
     // dependencies support that Node version.
     const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
       readonly packages: Readonly<Record<string, LockedPackage>>;
     };
-    const lowest = minVersion(packages['']?.engines?.node ?? '') ?? '';
+    const lines = (packages['']?.engines?.node ?? '').split('||');
+    // Only platforms without a native binding install the WebAssembly runtime.
     const unsupported = Object.entries(packages).filter(
-      ([, { engines }]) => !satisfies(lowest, engines?.node ?? '*'),
+      ([path, { engines }]) =>
+        !path.includes('wasm') &&
+        lines.some((line) => !satisfies(minVersion(line) ?? '', engines?.node ?? '*')),
     );
     expect(unsupported.map(([path]) => path)).toEqual([]);
   });
