@@ -191,7 +191,7 @@ export const kubernetes: Workload = {
   run: async (target, { inFlight: total, seconds }) => {
     // Both sides are new in each round, so that the first sync starts from the same state.
     await using cluster = await KubernetesCluster.start(installKubernetes());
-    const ca = readFileSync(cluster.caFile);
+    const ca = readFileSync(cluster.caFile, 'utf8');
     using api = closing(
       new KubernetesClient({ url: cluster.url, token: () => cluster.token, tls: () => ({ ca }) }),
     );

@@ -57,7 +57,7 @@ export class Witness implements AsyncDisposable {
     { kubernetes }: Environment,
     { service, address }: LiveEndpoints,
   ): Promise<void> {
-    const ca = readFileSync(kubernetes.caFile);
+    const ca = readFileSync(kubernetes.caFile, 'utf8');
     const api = new KubernetesClient({
       url: kubernetes.url,
       token: () => kubernetes.token,

@@ -9,6 +9,7 @@ import {
 import { KubernetesClient } from '../../../../src/integrations/kubernetes/api-client.ts';
 import { SERVICES } from '../../../../src/integrations/kubernetes/objects.ts';
 import { systemRuntime } from '../../../../src/programs/server/system-clock.ts';
+import { anchorsOf } from '../../../../src/shared/lib/trust.ts';
 import { Certificates } from '../../../support/certificates.ts';
 import { run } from '../../../support/cli-run.ts';
 import {
@@ -142,7 +143,7 @@ test.for([
 });
 
 test('a dry run over mTLS lists the changes of both sides and makes none', async () => {
-  const tls = { ca: read('ca.crt'), cert: read('server.crt'), key: read('server.key') };
+  const tls = { ca: anchorsOf(read('ca.crt')), cert: read('server.crt'), key: read('server.key') };
   using server = await ApiStandIn.start({ ...tls, requestCert: true });
   await using site = await startSite();
   server.put(serviceObject('payment', IMPORTED));

@@ -66,6 +66,7 @@ describe('a configuration', () => {
       holdCommandLevel: false,
       protectServices: false,
       replacesLostCluster: false,
+      waitForListen: false,
       replica: false,
       expiryBrake: true,
       grpcServer: 'builtin',

@@ -35,7 +35,7 @@ test("without a configured CA, the host's trust store counts", async () => {
   const corrupt = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
   writeFileSync(certs.path('store/bundle'), corrupt + read('ca.crt'));
   const main = `${repositoryRoot()}/dist/cli/main.js`;
-  const args = [main, 'mirror', 'consul', '--from', from, '--dry-run'];
+  const args = [main, 'mirror', 'consul', from, '--dry-run'];
   const errorWith = (env: NodeJS.ProcessEnv): Promise<string> =>
     promisify(execFile)(process.execPath, args, { env }).then(String, String);
   const stores = [
