@@ -3,7 +3,7 @@
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import type { RegisterItem } from '../../core/registry/index.ts';
 import type { CamelCase, Protos } from '../../shared/schema/messages.ts';
-import type { BodyInput } from '../../shared/model/instance/instance-rules.ts';
+import type { InstanceInput } from '../../shared/model/instance/instance-rules.ts';
 
 /**
  * A request as a handler receives it: camelCase names, enums as numbers, and absent fields as 0, ''
@@ -46,12 +46,6 @@ export type InputOf<Name extends keyof Protos> = Input<Protos[Name]>;
 
 /** Lets code that builds an input leave out fields that are rarely set. */
 type Optional<T, Name extends keyof T> = Omit<T, Name> & Partial<Pick<T, Name>>;
-
-/** An Instance without the output-only fields, which the decoder skips. */
-export interface InstanceInput extends BodyInput {
-  readonly status: number;
-  readonly lifecycle: number;
-}
 
 /** AddMemberRequest.member, without the fields that the call ignores. */
 export type MemberInput = Omit<InputOf<'Member'>, 'learner' | 'httpAddress' | 'replica'>;

@@ -4,15 +4,17 @@ import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
 import { invalidArgument } from '../../shared/model/registry-error.ts';
 import type { Steps } from '../../shared/lib/time-slicing.ts';
 import type { Consistency } from '../../core/ports/registry-node.ts';
-import type {
-  Deregister,
-  Register,
-  RegisterBatch,
-  RegisterItem,
-  ReportCheck,
-  Selector,
-  SetStatus,
-  Status,
+import {
+  type Deregister,
+  lifecycleOfStatus,
+  parseInstance,
+  type Register,
+  type RegisterBatch,
+  type RegisterItem,
+  type ReportCheck,
+  type Selector,
+  type SetStatus,
+  type Status,
 } from '../../core/registry/index.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import type {
@@ -26,7 +28,6 @@ import type {
   SetStatusInput,
 } from './request-types.ts';
 import { parseCheckStatus } from '../../shared/model/instance/check-rules.ts';
-import { lifecycleOfStatus, parseInstance } from './instance.ts';
 import {
   ALL_NAMESPACES,
   checkCount,

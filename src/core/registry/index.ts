@@ -62,6 +62,7 @@ export {
   type EndpointFields,
   withLastHeartbeat,
 } from './codec/instance-codec.ts';
+export { lifecycleOfStatus, parseInstance } from './commands/register-item.ts';
 export { withValidText } from './codec/valid-text.ts';
 export { BLOCK_CHANGES } from './journal/journal.ts';
 export { instanceBefore, type JournalEntry, loadBlockEntries } from './codec/journal-codec.ts';

@@ -2,7 +2,7 @@
 import { deepStrictEqual } from 'node:assert';
 import * as fc from 'fast-check';
 import { instanceInput } from '../../../src/integrations/consul/api/writes/instance-writes.ts';
-import { parseInstance } from '../../../src/api/validation/instance.ts';
+import { parseInstance } from '../../../src/core/registry/index.ts';
 import { healthEntry } from '../../../src/integrations/consul/format/entries.ts';
 import {
   instanceOf,

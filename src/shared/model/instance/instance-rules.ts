@@ -21,7 +21,13 @@ import type { RecordLimits } from './record-limits.ts';
 import type { HealthCheck } from './stored-check.ts';
 import { problemOf } from '../error-catalogue.ts';
 
-export type BodyInput = RequestedBody & { readonly checks: readonly HealthCheckInput[] };
+type BodyInput = RequestedBody & { readonly checks: readonly HealthCheckInput[] };
+
+/** An Instance without the output-only fields, which the decoder skips. */
+export interface InstanceInput extends BodyInput {
+  readonly status: number;
+  readonly lifecycle: number;
+}
 
 /** Throws invalidArgument, with a field path below `path`. */
 export function parseBody(path: string, input: BodyInput, limits: RecordLimits): InstanceBody {

@@ -7,8 +7,7 @@ import { defaultLimits } from '../../../support/default-limits.ts';
 import { decode } from '../../../support/request-decoders.ts';
 import { readInstanceFast } from '../../../../src/api/grpc/plain-instance.ts';
 import type { ApiLimits } from '../../../../src/api/listener/limits.ts';
-import { parseInstance } from '../../../../src/api/validation/instance.ts';
-import type { RegisterItem } from '../../../../src/core/registry/index.ts';
+import { parseInstance, type RegisterItem } from '../../../../src/core/registry/index.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 
 const { service } = clientConstructors().Registry;

@@ -10,10 +10,10 @@ import {
   type CheckStatus,
   findReportedCheck,
   type InstanceRecord,
+  parseInstance,
 } from '../../../../core/registry/index.ts';
 import { deregister, register, reportCheck } from '../../../../api/handlers/registrations.ts';
-import { parseInstance } from '../../../../api/validation/instance.ts';
-import type { InstanceInput } from '../../../../api/validation/request-types.ts';
+import type { InstanceInput } from '../../../../shared/model/instance/instance-rules.ts';
 import { isDueForCatalog, rememberNote } from '../check-notes.ts';
 import { badRequest } from '../errors.ts';
 import type { ConsulCall, ConsulContext } from '../route.ts';

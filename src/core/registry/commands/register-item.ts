@@ -1,22 +1,19 @@
 // Turns a requested instance into the item of a register command. The rules for its fields are in
 // model/instance.
-import { invalidArgument } from '../../shared/model/registry-error.ts';
-import {
-  summarizeBody,
-  type InstanceBody,
-  type Lifecycle,
-  type RegisterItem,
-} from '../../core/registry/index.ts';
-import { encodeBody } from '../../core/registry/codec/instance-codec.ts';
 import {
   MAX_REPEATED_TAG_BYTES,
   parseDetails,
   repeatedTagBytes,
-} from '../../shared/model/consul/details.ts';
-import type { ApiLimits } from '../listener/limits.ts';
-import type { InstanceInput } from './request-types.ts';
-import { checkCount } from '../../shared/model/values/text.ts';
-import { parseBody } from '../../shared/model/instance/instance-rules.ts';
+} from '../../../shared/model/consul/details.ts';
+import type { InstanceBody } from '../../../shared/model/instance/instance-fields.ts';
+import { type InstanceInput, parseBody } from '../../../shared/model/instance/instance-rules.ts';
+import type { RecordLimits } from '../../../shared/model/instance/record-limits.ts';
+import { invalidArgument } from '../../../shared/model/registry-error.ts';
+import { checkCount } from '../../../shared/model/values/text.ts';
+import { encodeBody } from '../codec/instance-codec.ts';
+import { summarizeBody } from '../command-level.ts';
+import type { RegisterItem } from '../command.ts';
+import type { Lifecycle } from '../types.ts';
 
 /** Enum values of rollcall.v1.Status. */
 const STATUS = {
@@ -35,7 +32,11 @@ const LIFECYCLES: readonly (Lifecycle | undefined)[] = [
 ];
 
 /** Throws invalidArgument, with a field path below `path`. */
-export function parseInstance(path: string, input: InstanceInput, limits: ApiLimits): RegisterItem {
+export function parseInstance(
+  path: string,
+  input: InstanceInput,
+  limits: RecordLimits,
+): RegisterItem {
   const body = parseBody(path, input, limits);
   const lifecycle = parseLifecycle(path, input);
   const encoded = encodeBody(body);
@@ -53,7 +54,7 @@ function checkRepeatedTags(
   field: string,
   { origin, tags }: InstanceBody,
   freeBytes: number,
-  limits: ApiLimits,
+  limits: RecordLimits,
 ): void {
   const positions = origin?.agent ? parseDetails(origin)?.tags : undefined;
   if (positions === undefined) return;
