@@ -13,6 +13,7 @@ import { CheckRunner, type RunCheck } from './check-runner.ts';
 import type { AgentConfig } from './config-dir.ts';
 import { isOptional, requireStoredNodes, staleNodeAdvice } from './host-node.ts';
 import { configDirOf, type HostService, type LocalCheck } from './host-service.ts';
+import { rejectionOf } from './registry-rules.ts';
 import { deregister, ServiceSync, type SyncContext, type SyncScope } from './service-sync.ts';
 import {
   eachInstance,
@@ -266,8 +267,5 @@ function describeRejection(error: ClientError, services: readonly HostService[])
     : services.find(
         ({ instance: one }) => error.resource === `${one.namespace}/${one.service_name}`,
       );
-  if (service === undefined) return error.message;
-  const problem = error.message.replace(/instances\[\d+\]/, 'instance');
-  const note = error.field?.endsWith('.checks') ? ', including the one that the agent adds' : '';
-  return `${service.file}: ${service.instance.instance_id}: ${problem}${note}`;
+  return service === undefined ? error.message : rejectionOf(service, error);
 }

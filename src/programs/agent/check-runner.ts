@@ -67,7 +67,9 @@ export class CheckRunner {
   async #repeat(running: Running, delayMs: number): Promise<void> {
     const { check, stop } = running;
     const { intervalMs, failuresToUnhealthy, successesToHealthy } = check.definition;
-    let [failures, successes] = [0, 0];
+    let [failures, successes] = check.appliesFirstResult
+      ? [failuresToUnhealthy, successesToHealthy]
+      : [0, 0];
     await this.#runtime.sleep(delayMs, stop.signal);
     while (!stop.signal.aborted) {
       const startMs = this.#runtime.now();

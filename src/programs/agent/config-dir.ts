@@ -5,13 +5,21 @@ import { ConfigError } from '../../shared/config/config-error.ts';
 import { decodeText } from '../../shared/input/decode-text.ts';
 import { parseHcl } from './hcl.ts';
 import { protoName } from '../../shared/input/named-fields.ts';
-import { isRawMap, parseRawDocuments, type RawValue } from '../../shared/input/raw-value.ts';
+import {
+  isRawMap,
+  parseRawDocuments,
+  parseRawJson,
+  type RawMap,
+  type RawValue,
+} from '../../shared/input/raw-value.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 import { fileErrorText } from '../../shared/lib/unquote.ts';
 import { type ConsulFile, consulServices, readConsulConfig } from './consul-files.ts';
 import { hostNodes, type NodeFlags } from './host-node.ts';
-import { type HostService, hostService } from './host-service.ts';
+import { type DefinedService, type HostService, hostService } from './host-service.ts';
 import { readNativeFile } from './native-file.ts';
+import { checkBatch, WIDEST_LIMITS } from './registry-rules.ts';
+import { programsOf, type TrustedPath, worldWritable } from './writable-files.ts';
 
 export interface ConfigOptions extends NodeFlags {
   /** An absolute path. */
@@ -19,6 +27,7 @@ export interface ConfigOptions extends NodeFlags {
   readonly namespace: string;
   readonly ttlMs: number;
   readonly allowsCommands: boolean;
+  readonly rejectsWritableFiles?: boolean;
   /** Chooses the host's address, given the one in the files, if any. */
   readonly addressOf: (configured: string | undefined) => Promise<string>;
   readonly warn: (line: string) => void;
@@ -34,8 +43,28 @@ export interface AgentConfig {
 const MAX_SERVICES = 900;
 const INSTANCE_KEYS = new Set(['instances', 'instance', 'service_name', 'name', 'host', 'port']);
 
-const isNative = (document: RawValue): boolean =>
-  !isRawMap(document) || Object.keys(document).some((key) => INSTANCE_KEYS.has(protoName(key)));
+const isConsul = (document: RawValue): document is RawMap =>
+  isRawMap(document) && !Object.keys(document).some((key) => INSTANCE_KEYS.has(protoName(key)));
+
+/** In Consul's JSON, the last value of a repeated key applies. An instance file may repeat none. */
+function parseDocuments(text: string): readonly RawValue[] {
+  try {
+    return parseRawDocuments(text);
+  } catch (error) {
+    const document = withLastValues(text);
+    if (!isConsul(document)) throw error;
+    return [document];
+  }
+}
+
+/** Null if the text is not JSON. */
+function withLastValues(text: string): RawValue {
+  try {
+    return parseRawJson(JSON.stringify(JSON.parse(text)));
+  } catch {
+    return null;
+  }
+}
 
 async function inFile<T>(file: string, read: () => T | Promise<T>): Promise<T> {
   try {
@@ -46,9 +75,11 @@ async function inFile<T>(file: string, read: () => T | Promise<T>): Promise<T> {
   }
 }
 
+type FileText = readonly [file: string, text: string];
+
 /** Like Consul, reads the files in lexical order, and no subdirectories. */
-async function readDocuments(directory: string): Promise<readonly [string, RawValue][]> {
-  const texts: [file: string, text: string][] = [];
+async function readTexts(directory: string): Promise<readonly FileText[]> {
+  const texts: FileText[] = [];
   for (const name of (await inFile(directory, () => readdir(directory))).toSorted()) {
     if (!/^[^.].*\.(?:json|hcl|ya?ml)$/i.test(name)) continue;
     const file = join(directory, name);
@@ -56,6 +87,13 @@ async function readDocuments(directory: string): Promise<readonly [string, RawVa
       if ((await stat(file)).isFile()) texts.push([file, decodeText(await readFile(file))]);
     });
   }
+  return texts;
+}
+
+async function parseTexts(
+  directory: string,
+  texts: readonly FileText[],
+): Promise<readonly [string, RawValue][]> {
   // HCL includes JSON.
   const hcl = texts.filter(([file, text]) => /\.hcl$/i.test(file) && !/^\s*\{/.test(text));
   const parsed = await inFile(directory, () => parseHcl(hcl.map(([, text]) => text)));
@@ -68,8 +106,7 @@ async function readDocuments(directory: string): Promise<readonly [string, RawVa
       if (/^\s*\/[/*]/.test(text) && !hcl.includes(entry))
         throw new Error('begins with a comment that only HCL allows: remove it');
       const fromHcl = parsed[hcl.indexOf(entry)];
-      for (const one of fromHcl ? [fromHcl()] : parseRawDocuments(text))
-        documents.push([file, one]);
+      for (const one of fromHcl ? [fromHcl()] : parseDocuments(text)) documents.push([file, one]);
     });
   }
   return documents;
@@ -78,9 +115,11 @@ async function readDocuments(directory: string): Promise<readonly [string, RawVa
 /** Throws ConfigError, naming the file. */
 export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
   const { configDir, namespace } = options;
-  const documents = await readDocuments(configDir);
+  const texts = await readTexts(configDir);
+  const documents = await parseTexts(configDir, texts);
   const consul: ConsulFile[] = [];
-  for (const [file, document] of documents.filter(([, one]) => !isNative(one))) {
+  for (const [file, document] of documents) {
+    if (!isConsul(document)) continue;
     const warn = (problem: string): void => options.warn(`${file}: ${problem}`);
     consul.push(await inFile(file, () => readConsulConfig(file, document, warn)));
   }
@@ -88,12 +127,12 @@ export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
     consul.findLast((one) => one[key] !== '')?.[key];
   const address = await options.addressOf(last('advertiseAddress') ?? last('bindAddress'));
   const defined = [...(await inFile('', () => consulServices(consul, address, namespace)))];
-  for (const [file, document] of documents.filter(([, one]) => isNative(one))) {
+  for (const [file, document] of documents.filter(([, one]) => !isConsul(one))) {
     defined.push(...(await inFile(file, () => readNativeFile(file, document, address, namespace))));
   }
   const withCommand =
     consul.find(({ checks }) => checks.some(({ command }) => command)) ??
-    defined.find(({ commands }) => commands.some(Boolean));
+    defined.find(({ local }) => local.some(({ command }) => command));
   if (withCommand !== undefined && !options.allowsCommands) {
     const fix = 'start the agent with --enable-command-checks';
     throw new ConfigError(`${withCommand.file}: a check runs a command: ${fix}`);
@@ -104,18 +143,42 @@ export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
     );
   }
   const services = new Map<string, HostService>();
-  for (const one of defined) {
+  const add = async (one: DefinedService): Promise<HostService> => {
     const subject = `${one.file}: ${one.instance.instance_id}`;
     const service = await inFile(subject, () => hostService(one, { ...options, address }));
     const other = services.get(service.key);
     if (other) throw new ConfigError(`${subject} is also defined in ${other.file}: change one id`);
     services.set(service.key, service);
-  }
+    return service;
+  };
+  for (const one of defined) await add(one);
   const list = [...services.values()];
   const namespaces = new Set(list.map(({ instance }) => instance.namespace));
   if (namespaces.size === 0) namespaces.add(namespace);
-  const nodes = hostNodes(consul, options, address, namespaces).map((one) =>
-    inFile(one.file, () => hostService(one, { ...options, address })),
+  const nodes: HostService[] = [];
+  for (const one of hostNodes(consul, options, address, namespaces)) nodes.push(await add(one));
+  const batch = [...nodes, ...list];
+  checkBatch(configDir, batch, WIDEST_LIMITS);
+  await checkPermissions(options, texts, batch);
+  return { address, nodes, services: list };
+}
+
+/** Covers the files without a command too, because a command can be added before the next reload. */
+async function checkPermissions(
+  { configDir, allowsCommands, rejectsWritableFiles, warn }: ConfigOptions,
+  texts: readonly FileText[],
+  services: readonly HostService[],
+): Promise<void> {
+  if (!allowsCommands && !rejectsWritableFiles) return;
+  const programs = services.flatMap(({ file, checks }) =>
+    checks.flatMap(({ command = [] }) =>
+      programsOf(command).map((one): TrustedPath => [one, file]),
+    ),
   );
-  return { address, nodes: await Promise.all(nodes), services: list };
+  const files = texts.map(([file]): TrustedPath => [file, file]);
+  const directory = [configDir, texts[0]?.[0] ?? configDir] as const;
+  for (const problem of await worldWritable([...files, directory, ...programs])) {
+    if (rejectsWritableFiles) throw new ConfigError(problem);
+    warn(problem);
+  }
 }

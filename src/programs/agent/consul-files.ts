@@ -6,9 +6,18 @@ import {
   checkFields,
   readAgentCheck,
 } from '../../integrations/consul/format/check-definition.ts';
-import { itemsOf } from '../../integrations/consul/format/definition-file.ts';
+import {
+  checksOf,
+  servicesOf,
+  withPlainBlocks,
+} from '../../integrations/consul/format/definition-file.ts';
 import { instanceMessage } from '../../integrations/consul/format/instance-message.ts';
-import { Fields, objectSpec, readText } from '../../integrations/consul/format/json-fields.ts';
+import {
+  Fields,
+  normalize,
+  objectSpec,
+  readText,
+} from '../../integrations/consul/format/json-fields.ts';
 import { CONSUL_SOURCE } from '../../shared/model/consul/names.ts';
 import {
   registeredCheck,
@@ -28,6 +37,7 @@ import { readCommand } from './native-file.ts';
 
 interface FileCheck extends CheckDefinition {
   readonly command?: readonly string[];
+  readonly container?: string;
 }
 
 export interface ConsulFile {
@@ -55,7 +65,7 @@ function extract(path: string, value: RawValue, names: readonly string[]): [RawM
   if (!isRawMap(value)) throw new InputError(path, 'must be an object');
   const named: [string, RawValue][] = [];
   const others = Object.entries(value).filter(([key, item]) => {
-    const name = key.toLowerCase().replaceAll('_', '');
+    const name = normalize(key);
     if (names.includes(name) && item !== null && item.length !== 0) named.push([name, item]);
     return !names.includes(name);
   });
@@ -63,8 +73,8 @@ function extract(path: string, value: RawValue, names: readonly string[]): [RawM
 }
 
 /** Throws InputError. */
-export function readConsulConfig(file: string, document: RawValue, warn: Warn): ConsulFile {
-  const [definitions, settings] = extract('', document, DEFINITIONS);
+export function readConsulConfig(file: string, document: RawMap, warn: Warn): ConsulFile {
+  const [definitions, settings] = extract('', withPlainBlocks(document), DEFINITIONS);
   const [nodeSettings, ignored] = extract('', settings, [...NODE.names.keys()]);
   const keys = Object.keys(ignored);
   for (const key of keys.filter((one) => one !== 'server')) {
@@ -72,10 +82,10 @@ export function readConsulConfig(file: string, document: RawValue, warn: Warn): 
     if (meant !== undefined) throw new InputError(key, `unknown field: use ${meant}`);
   }
   if (keys.length > 0) warn(`ignored settings: ${keys.join(', ')}`);
-  const services = itemsOf(definitions, 'service').flatMap(([path, value]) =>
+  const services = servicesOf(definitions).flatMap(([path, value]) =>
     readService(path, value, warn),
   );
-  const separate = itemsOf(definitions, 'check').map(([path, value]) => {
+  const separate = checksOf(definitions).map(([path, value]) => {
     const check = readCheck(path, value);
     const id = check.id || check.name;
     if (id === undefined) throw new InputError(`${path}.name`, 'is missing: name the check');
@@ -110,8 +120,8 @@ function readService(
   }
   if (own['connect']) warn(`${path}.connect: ignored, because the service mesh is not supported`);
   if (own['token']) warn(`${path}.token: ignored: the agent uses its own, from --token-file`);
-  const service = readAgentService(path, others);
-  const checks = itemsOf(own, 'check')
+  const service = readAgentService(path, others, 'file');
+  const checks = checksOf(own)
     .filter(([, item]) => !isRawMap(item) || Object.keys(item).length > 0)
     .map(([at, item], position, all) => {
       const check = readCheck(`${path}.${at}`, item);
@@ -141,6 +151,7 @@ function readCheck(path: string, value: RawValue): FileCheck {
     type: container ? 'docker' : 'script',
     timeoutMs: check.timeoutMs || COMMAND_TIMEOUT_MS,
     command: container ? ['docker', 'exec', container, ...command] : command,
+    ...(container && { container }),
   };
 }
 
@@ -182,5 +193,10 @@ export function withChecks(
   });
   const message = instanceMessage({ ...registration, checks });
   const instance = { ...message, instance_id: registration.body.instanceId };
-  return { file, instance, commands: own.map(({ command }) => command) };
+  const local = own.map(({ command, container }) => ({
+    command,
+    container,
+    appliesFirstResult: true,
+  }));
+  return { file, instance, local };
 }

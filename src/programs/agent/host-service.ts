@@ -32,21 +32,29 @@ export const LIMITS = Object.fromEntries(
 /** A command check has this port in a TCP check, and so gets the defaults and rules of a probe. */
 export const COMMAND_PORT = '1';
 
+/** The settings of a check that an instance has no field for. */
+interface LocalSettings {
+  readonly command?: readonly string[] | undefined;
+  /** Set if the command is `docker exec` in this container. */
+  readonly container?: string | undefined;
+  /** As in Consul, the thresholds apply only from the second result on. */
+  readonly appliesFirstResult?: boolean;
+}
+
 /** A service as its file defines it. */
 export interface DefinedService {
   readonly file: string;
   readonly instance: InstanceSpec;
   /** By the position of the check. */
-  readonly commands: readonly (readonly string[] | undefined)[];
+  readonly local: readonly LocalSettings[];
 }
 
-export interface LocalCheck {
+export interface LocalCheck extends LocalSettings {
   /** The instance that owns the check; '' for a check of the host, which runs once for all namespaces. */
   readonly owner: string;
   readonly definition: HealthCheck;
   readonly host: string;
   readonly port: number;
-  readonly command: readonly string[] | undefined;
 }
 
 export interface HostService {
@@ -71,7 +79,7 @@ export const configDirOf = ({ origin }: InstanceSpec): string | undefined =>
 
 /** Throws RegistryError for an invalid instance. */
 export function hostService(
-  { file, instance, commands }: DefinedService,
+  { file, instance, local }: DefinedService,
   { address, configDir, ttlMs: defaultTtlMs }: HostSettings,
 ): HostService {
   const body = parseBody('instance', decodeInstance(instanceBytes(instance)), LIMITS);
@@ -84,7 +92,7 @@ export function hostService(
     if (definition.target.kind === 'reported') return [];
     const owner = isNode ? '' : key;
     const [host, port] = [definition.address || body.host, definition.target.port || body.port];
-    return [{ owner, definition, host, port, command: commands[at] }];
+    return [{ owner, definition, host, port, ...local[at] }];
   });
   const reported = body.checks.map(({ target, ...check }) =>
     checkMessage({

@@ -37,7 +37,7 @@ export function readNativeFile(
     const read = readInstance(path, isRawMap(item) ? Object.fromEntries(fields) : item);
     const instance_id = read.instance_id ?? defaultInstanceId(read, 'agent');
     const instance = { ...read, instance_id, namespace: read.namespace || namespace };
-    return { file, instance, commands };
+    return { file, instance, local: Array.from(commands, (command) => ({ command })) };
   });
 }
 

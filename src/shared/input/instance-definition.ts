@@ -65,13 +65,23 @@ export const REQUIRED_FIELDS = {
   port: 'the port that clients connect to',
 } as const;
 
+/** The names of rollcall.v1.Status and Instance.Lifecycle, by number. */
+export const STATUS_NAMES = [
+  'STATUS_UNSPECIFIED',
+  'STARTING',
+  'HEALTHY',
+  'UNHEALTHY',
+  'DRAINING',
+] as const;
+export const LIFECYCLE_NAMES = ['UNSPECIFIED', 'SERVING', 'STARTING', 'DRAINING'] as const;
+
 const READER_BY_TYPE = {
   ...READERS,
   // The only counts of an instance are its weights.
   count: integerReader(0, MAX_WEIGHT),
   host: readHost,
-  status: oneOf(['STATUS_UNSPECIFIED', 'STARTING', 'HEALTHY', 'UNHEALTHY', 'DRAINING']),
-  lifecycle: oneOf(['UNSPECIFIED', 'SERVING', 'STARTING', 'DRAINING']),
+  status: oneOf(STATUS_NAMES),
+  lifecycle: oneOf(LIFECYCLE_NAMES),
   textList: listOf(readText),
   portMap: mapOf(readPort),
   // Parsed last, because checks refer to the instance's host and port.

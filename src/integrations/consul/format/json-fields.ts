@@ -6,7 +6,7 @@ import { nearestWord } from '../../../shared/lib/nearest-word.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import { parseGoDuration } from './go-duration.ts';
 
-const normalize = (key: string): string => key.toLowerCase().replaceAll('_', '');
+export const normalize = (key: string): string => key.toLowerCase().replaceAll('_', '');
 
 const MAX_SHOWN_LENGTH = 64;
 

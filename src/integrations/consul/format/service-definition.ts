@@ -75,18 +75,22 @@ export interface AgentServiceDefinition extends ServiceDefinition {
   readonly checks: readonly CheckDefinition[];
 }
 
-/** Throws InputError. `path` is '' for a request's body. */
+/**
+ * Throws InputError. `path` is '' for a request's body. Consul reads a file differently from a
+ * request: each weight defaults to 1, and `checks` is numbered before `check`.
+ */
 export function readAgentService(
   path: string,
   value: RawValue | undefined,
+  source: 'request' | 'file' = 'request',
 ): AgentServiceDefinition {
   const fields = new Fields(path, value, AGENT_SERVICE);
   const name = fields.requiredText('Name', 'name the service');
-  const service = readService(fields, name, readWeights(fields));
+  const service = readService(fields, name, readWeights(fields, source === 'file' ? 1 : 0));
   if (service.weights.Passing === 0) {
     throw new InputError(fields.pathTo('Weights.Passing'), 'must be at least 1');
   }
-  const checks = readChecks(fields, (at, item) => readAgentCheck(checkFields(at, item)));
+  const checks = readChecks(fields, (at, item) => readAgentCheck(checkFields(at, item)), source);
   const named = checks.map((check, at) => {
     const suffix = checks.length === 1 ? '' : `:${at + 1}`;
     return { ...check, id: check.id || `service:${service.id}${suffix}` };
@@ -101,14 +105,16 @@ const MAX_CHECKS_READ = 64;
 export function readChecks(
   fields: Pick<Fields<'Check' | 'Checks'>, 'value' | 'list' | 'pathTo'>,
   read: (path: string, value: RawValue) => CheckDefinition,
+  source: 'request' | 'file' = 'request',
 ): readonly CheckDefinition[] {
   const listed = fields.value('Checks');
   if (Array.isArray(listed) && listed.length > MAX_CHECKS_READ) {
     throw new InputError(fields.pathTo('Checks'), `${listed.length} checks are too many`);
   }
   const single = fields.value('Check');
-  const first = single === undefined ? [] : [read(fields.pathTo('Check'), single)];
-  return [...first, ...fields.list('Checks', read)];
+  const one = single === undefined ? [] : [read(fields.pathTo('Check'), single)];
+  const others = fields.list('Checks', read);
+  return source === 'file' ? [...others, ...one] : [...one, ...others];
 }
 
 export const lastOfEachId = (checks: readonly CheckDefinition[]): readonly CheckDefinition[] =>
@@ -118,17 +124,16 @@ export function readCatalogService(path: string, value: RawValue): ServiceDefini
   const fields = new Fields(path, value, CATALOG_SERVICE);
   const name = fields.requiredText('Service', 'name the service');
   // Go's client sends zero weights if the application sets none.
-  const weights = readWeights(fields);
+  const weights = readWeights(fields, 0);
   return readService(fields, name, weights.Passing === 0 ? DEFAULT_WEIGHTS : weights);
 }
 
-function readWeights(fields: ServiceFields): Weights {
+function readWeights(fields: ServiceFields, absent: number): Weights {
   const weights = fields.object('Weights', WEIGHTS);
   if (weights === undefined) return DEFAULT_WEIGHTS;
-  return {
-    Passing: weights.integer('Passing', MAX_UINT16),
-    Warning: weights.integer('Warning', MAX_UINT16),
-  };
+  const read = (name: keyof Weights): number =>
+    weights.text(name) === '' ? absent : weights.integer(name, MAX_UINT16);
+  return { Passing: read('Passing'), Warning: read('Warning') };
 }
 
 function readService(fields: ServiceFields, name: string, weights: Weights): ServiceDefinition {

@@ -2,9 +2,12 @@
 import { resolve } from 'node:path';
 import { Agent } from '../../agent/agent.ts';
 import type { RunCheck } from '../../agent/check-runner.ts';
-import { type AgentConfig, type ConfigOptions, loadConfig } from '../../agent/config-dir.ts';
+import { type ConfigOptions, loadConfig } from '../../agent/config-dir.ts';
 import type { NodeFlags } from '../../agent/host-node.ts';
+import type { HostService } from '../../agent/host-service.ts';
+import { checkBatch } from '../../agent/registry-rules.ts';
 import { advertisedHost, ClientError, type RegistryClient } from '../../../client/index.ts';
+import { defaultLimits, type Limits } from '../../../shared/config/limits.ts';
 import { formatAddress } from '../../../shared/lib/address.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
@@ -13,22 +16,32 @@ import { systemLookup } from '../../../core/probes/host-addresses.ts';
 import { createProber } from '../../../core/probes/prober.ts';
 import { systemClock } from '../../server/system-clock.ts';
 import type { CliContext } from '../context.ts';
-import { type ClientFlags, newRequestId, withClient } from '../options/client-options.ts';
+import {
+  type ClientFlags,
+  createClient,
+  newRequestId,
+  withClient,
+} from '../options/client-options.ts';
 import { type ProxyLog, proxyLog } from '../proxy/proxy-log.ts';
 import { runCommandCheck } from './command-check.ts';
+import { runContainerCheck } from './container-check.ts';
 
 export interface AgentFlags extends ClientFlags, NodeFlags {
   readonly configDir: string;
   readonly host?: string;
   readonly ttlMs: number;
   readonly enableCommandChecks?: true;
+  readonly rejectWritableFiles?: true;
   readonly deregisterOnExit?: true;
   readonly dryRun?: true;
+  readonly clusterLimit?: Partial<Limits>;
 }
 
 type Log = ProxyLog['write'];
 
 const RETRY_MS = 1000;
+/** Stands for the address that only a connection to the registry shows. */
+const UNKNOWN_ADDRESS = 'this-host';
 
 export async function runAgent(flags: AgentFlags, context: CliContext): Promise<void> {
   const output = proxyLog(context, flags.json === true);
@@ -40,10 +53,19 @@ export async function runAgent(flags: AgentFlags, context: CliContext): Promise<
     nodeMeta: flags.nodeMeta,
     namespace: flags.namespace ?? '',
     allowsCommands: flags.enableCommandChecks === true,
+    rejectsWritableFiles: flags.rejectWritableFiles === true,
     addressOf: async (configured) => flags.host ?? configured ?? detect(),
     warn: (line) => log('warn', 'file-warning', line),
   });
-  if (flags.dryRun) return list(await loadConfig(optionsWith(async () => 'this-host')), log);
+  const warn = (line: string, event: string): void => log('warn', event, line);
+  if (flags.dryRun) {
+    createClient(flags, context, warn).close();
+    const { nodes, services } = await loadConfig(optionsWith(async () => UNKNOWN_ADDRESS));
+    const batch = [...nodes, ...services];
+    const advice = '; if the cluster has another limit, pass it with --cluster-limit';
+    checkBatch(settings.configDir, batch, { ...defaultLimits, ...flags.clusterLimit }, advice);
+    return list(batch, log);
+  }
   context.ignoreClosedOutput();
   const stop = context.interruption();
   const work = async (client: RegistryClient): Promise<void> => {
@@ -70,11 +92,11 @@ export async function runAgent(flags: AgentFlags, context: CliContext): Promise<
     await agent.run(stop);
     if (flags.deregisterOnExit) await agent.deregisterAll();
   };
-  await withClient(flags, context, 'write', work, (line, event) => log('warn', event, line));
+  await withClient(flags, context, 'write', work, warn);
 }
 
-function list({ services, nodes }: AgentConfig, log: Log): void {
-  for (const { key, instance, checks } of [...nodes, ...services]) {
+function list(batch: readonly HostService[], log: Log): void {
+  for (const { key, instance, checks } of batch) {
     const { host = '', port = 0 } = instance;
     const kinds = checks.map((one) => (one.command ? 'command' : one.definition.target.kind));
     const text = `${key} at ${formatAddress({ host, port })}, local checks: ${kinds.join(', ') || 'none'}`;
@@ -103,8 +125,10 @@ function checkRunner({ environment }: CliContext): RunCheck {
     isLocal: true,
     userAgent,
   });
-  return ({ definition: { target, timeoutMs }, host, port, command }, stop) => {
-    if (command !== undefined) return runCommandCheck(command, timeoutMs, environment, stop);
+  return ({ definition: { target, timeoutMs }, host, port, command, container }, stop) => {
+    const run = (words: readonly string[]) => runCommandCheck(words, timeoutMs, environment, stop);
+    if (command !== undefined)
+      return container === undefined ? run(command) : runContainerCheck(container, command, run);
     assert(target.kind !== 'reported', 'the agent does not run reported checks');
     return prober.probe({ host, port, target, timeoutMs, loopback: true });
   };

@@ -1,11 +1,18 @@
 // `rollcall agent`: registers the services in a directory of files, and runs their checks locally.
 import { setFlagsFromString } from 'node:v8';
 import { type Command, InvalidArgumentError } from 'commander';
+import { limitNames, limitSpecs } from '../../../shared/config/limits.ts';
+import { protoName } from '../../../shared/input/named-fields.ts';
 import { DEFAULT_TTL_MS } from '../../../shared/model/instance/defaults.ts';
 import { cleanHost } from '../../../shared/model/values/host.ts';
 import type { AgentFlags } from '../agent/run-agent.ts';
 import type { CliContext } from '../context.ts';
-import { addClientOptions, durationArg, normalizeName } from '../options/client-options.ts';
+import {
+  addClientOptions,
+  durationArg,
+  integerArg,
+  normalizeName,
+} from '../options/client-options.ts';
 import { addOutputOptions, withOutputFormat } from '../options/output-option.ts';
 
 export function addOnlyAgent(program: Command, context: CliContext): void {
@@ -43,13 +50,22 @@ export function addAgent(program: Command, context: CliContext): void {
     )
     .option('--enable-command-checks', 'allow the checks in the files to run commands')
     .option(
+      '--reject-writable-files',
+      'reject world-writable files, directories and check programs, instead of warning',
+    )
+    .option(
       '--ttl-ms <n>',
       'time until the services of a dead host leave rotation',
       durationArg('milliseconds', 500, 86_400_000),
       DEFAULT_TTL_MS,
     )
     .option('--deregister-on-exit', 'deregister the services on SIGINT or SIGTERM')
-    .option('--dry-run', 'validate the files and list their services; connect to nothing');
+    .option('--dry-run', 'validate the files and list their services; connect to nothing')
+    .option(
+      '--cluster-limit <name=value>',
+      'for --dry-run: a limit of the cluster that is not the default, as in checks=16; may be repeated',
+      limitArg,
+    );
   addClientOptions(command, { namespace: true }).action(async (flags: AgentFlags) => {
     const { runAgent } = await import('../agent/run-agent.ts');
     await runAgent(flags, context);
@@ -60,6 +76,15 @@ function metaArg(text: string, earlier: AgentFlags['nodeMeta']): AgentFlags['nod
   const [, key, value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
   if (key === undefined) throw new InvalidArgumentError('Use key=value.');
   return { ...earlier, [key]: value };
+}
+
+function limitArg(text: string, earlier: AgentFlags['clusterLimit']): AgentFlags['clusterLimit'] {
+  const [, key = '', value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
+  const name = limitNames.find((one) => protoName(one) === protoName(key));
+  if (name === undefined)
+    throw new InvalidArgumentError('Use name=value, with the name of a limit, as in checks=16.');
+  const { min, max } = limitSpecs[name];
+  return { ...earlier, [name]: integerArg(min, max)(value) };
 }
 
 function hostArg(text: string): string {

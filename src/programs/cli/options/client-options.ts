@@ -321,19 +321,7 @@ export async function withClient<T>(
   work: (client: RegistryClient) => Promise<T>,
   warn: Warn = (line) => context.warn(printable(line)),
 ): Promise<T> {
-  const client = new RegistryClient({
-    endpoints: endpointsOf(flags, context),
-    spread: flags.spread,
-    timeoutMs: flags.timeoutMs,
-    runtime: context.runtime,
-    useProxy: usesHttpProxy(context),
-    tls: loadTls(
-      flags,
-      context,
-      clientEvents((sentence) => warn(sentence, 'certificate')),
-    ),
-    token: flags.anonymous === true ? undefined : loadToken(flags, context),
-  });
+  const client = createClient(flags, context, warn);
   // Check concurrently whether the client's grant expires soon, and warn if so.
   const expiryCheck = client.hasCredentials
     ? watchGrantExpiry(client, ({ sentence }) => warn(sentence, 'grant-ends'))
@@ -347,6 +335,23 @@ export async function withClient<T>(
   } finally {
     client.close();
   }
+}
+
+/** Reads the endpoints and the credentials. The client connects at its first call. */
+export function createClient(flags: ClientFlags, context: CliContext, warn: Warn): RegistryClient {
+  return new RegistryClient({
+    endpoints: endpointsOf(flags, context),
+    spread: flags.spread,
+    timeoutMs: flags.timeoutMs,
+    runtime: context.runtime,
+    useProxy: usesHttpProxy(context),
+    tls: loadTls(
+      flags,
+      context,
+      clientEvents((sentence) => warn(sentence, 'certificate')),
+    ),
+    token: flags.anonymous === true ? undefined : loadToken(flags, context),
+  });
 }
 
 function commandFailure(

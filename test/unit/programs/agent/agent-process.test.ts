@@ -1,5 +1,5 @@
 // `rollcall agent` as a process, against a real node.
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -37,7 +37,9 @@ const LONG_TTL = '--ttl-ms=600000';
 
 function rollcall(...args: string[]): SpawnedProgram {
   const main = join(repositoryRoot(), 'dist/cli/main.js');
-  const env = { ROLLCALL_ENDPOINTS: node.clientAddress };
+  // A test may put a stand-in for a program in the cluster's directory.
+  const PATH = `${cluster.directory}:${process.env['PATH']}`;
+  const env = { ROLLCALL_ENDPOINTS: node.clientAddress, PATH };
   return new SpawnedProgram([process.execPath, main, ...args], { env });
 }
 
@@ -91,6 +93,56 @@ test('checks a loopback port, and a command that another file defines', async ()
   agent.kill('SIGTERM');
   expect(await agent.exited()).toBe(0);
   expect(await instancesOf('web')).toEqual([]);
+});
+
+/** Like Docker's CLI, exits with 1 for its own errors. The last argument names the container. */
+const DOCKER = `#!/bin/sh
+for last; do :; done
+case "$1 $last" in
+  'exec passes') exit 0;;
+  'exec forbidden') echo 'Error response from daemon: denied' >&2; exit 1;;
+  *denied) echo 'permission denied while trying to connect' >&2; exit 1;;
+  exec*) exit 1;;
+  *stopped) echo '{"Running":false,"Paused":false}';;
+  *paused) echo '{"Running":true,"Paused":true}';;
+  *) echo '{"Running":true,"Paused":false}';;
+esac`;
+
+test("Docker's own errors are critical, and only the command's exit code 1 is a warning", async () => {
+  writeFileSync(join(cluster.directory, 'docker'), DOCKER);
+  chmodSync(join(cluster.directory, 'docker'), 0o755);
+  const critical = ['stopped', 'paused', 'denied', 'forbidden'].map((name) => [name, 'critical']);
+  const statuses = [['passes', 'passing'], ['warns', 'warning'], ...critical];
+  const checks = statuses.map(([id]) => ({
+    id,
+    docker_container_id: id,
+    args: [id],
+    interval: '1h',
+  }));
+  const host = hostAt('127.0.0.11');
+  host.write('a.json', { service: { name: 'container', checks } });
+  using agent = host.start(LONG_TTL);
+  await agent.prints('check ', statuses.length);
+  const logged = agent.output.matchAll(/^check (\w+) of \S+ is (\w+)/gm);
+  expect(Object.fromEntries([...logged].map((match) => match.slice(1)))).toEqual(
+    Object.fromEntries(statuses),
+  );
+  await becomes('container', 'UNHEALTHY');
+});
+
+test('the first result of a Consul check applies at once, whatever its thresholds', async () => {
+  const fails = { args: ['sh', '-c', 'exit 2'], status: 'passing', failures_before_critical: 100 };
+  const passes = { args: ['true'], success_before_passing: 100 };
+  const services = Object.entries({ fails, passes }).map(([name, check]) => ({
+    name,
+    check: { ...check, interval: '1h' },
+  }));
+  const host = hostAt('127.0.0.12');
+  host.write('a.json', { services });
+  using agent = host.start(LONG_TTL);
+  await agent.prints('registered');
+  await becomes('fails', 'UNHEALTHY');
+  await becomes('passes', 'HEALTHY');
 });
 
 test('a restart changes no record, and keeps maintenance mode and drains', async () => {

@@ -66,6 +66,32 @@ test.each([
   ]);
 });
 
+test('numbers `checks` before `check`', async () => {
+  const service = {
+    name: 'a',
+    check: { args: ['single'], interval: '5s' },
+    checks: [{ args: ['listed'], interval: '5s' }],
+  };
+  expect((await load({ 'a.json': { service } })).services[0]?.checks).toMatchObject([
+    { definition: { name: 'service-1' }, command: ['listed'] },
+    { definition: { name: 'service-2' }, command: ['single'] },
+  ]);
+});
+
+test('reads a list of one object as that object, and the last value of a repeated key', async () => {
+  const service = [{ name: 'a', weights: [{ warning: 2 }], meta: [{ b: 'c' }], locality: [] }];
+  const { nodes, services } = await load({
+    'a.json': { node_meta: [{ rack: '4' }], service },
+    'b.json': '{"service": {"name": "b", "port": 1, "port": 2}}',
+  });
+  expect(nodes[0]?.instance.origin?.details).toContain('"rack":"4"');
+  expect(services[0]?.instance.origin?.details).toContain('"weights":[1,2]');
+  expect(services).toMatchObject([
+    { instance: { metadata: { b: 'c' } } },
+    { instance: { port: 2 } },
+  ]);
+});
+
 test('the registry receives neither commands nor headers', async () => {
   const checks = [{ command: ['a', 'secret'] }, { http: { headers: { a: 'secret' } } }];
   const [service] = (await load({ 'a.yml': { service_name: 'a', port: 1, checks } })).services;
@@ -82,6 +108,7 @@ test.each([
   [{ check: { name: 'c', ttl: '5s', service_id: 'b' } }, 'no file defines the service b'],
   [withCheck({ udp: ':1' }), 'not supported'],
   [{ service_name: 'A B', port: 1 }, 'service_name'],
+  ['{"service_name": "a", "port": 1, "port": 2}', 'port'],
   ['', 'is empty'],
   ['// a\n{}', 'comment'],
 ])('rejects %j, naming the file', async (content, problem) => {

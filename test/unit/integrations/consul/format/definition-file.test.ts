@@ -42,6 +42,16 @@ test('a file registers the same instance as the API', async () => {
   expect([instance?.instance_id, other?.checks]).toEqual([`web:${AGENT}`, []]);
 });
 
+test("a file has Consul's defaults and order for files, which differ from the API's", () => {
+  const checks = { check: [{ ttl: '5s' }], checks: [{ ttl: '6s' }] };
+  const [instance] = read({ service: [{ ...web, weights: [{ passing: 10 }], ...checks }] });
+  expect(instance?.origin?.details).toContain('"weights":[10,1]');
+  expect(instance?.checks).toMatchObject([
+    { name: 'service-1', reported: { ttl_ms: 6000 } },
+    { name: 'service-2', reported: { ttl_ms: 5000 } },
+  ]);
+});
+
 test.each([
   [{ service: { name: 'web' } }, 'f: service.address: is missing'],
   [{ services: [web, { ...web, check: { args: ['x'] } }] }, 'services[1].Check.args: script'],
