@@ -23,6 +23,8 @@ export interface ConsulOptions {
   readonly servers?: number;
   /** Added to the JSON configuration of each agent. */
   readonly config?: Readonly<Record<string, unknown>>;
+  /** A directory of further configuration files, which each agent loads. */
+  readonly configDir?: string;
 }
 
 class ConsulAgent {
@@ -75,7 +77,7 @@ export interface ConsulCluster extends AsyncDisposable {
 
 /** Resolves once every agent is ready. The nodes are named `consul-1`, `consul-2` and so on. */
 export async function startConsul(options: ConsulOptions): Promise<ConsulCluster> {
-  const { binary, servers, config } = options;
+  const { binary, servers, config, configDir } = options;
   const directory = mkdtempSync(join(tmpdir(), 'rollcall-consul-'));
   const count = servers ?? 1;
   const gossipPorts = await freePorts(count);
@@ -106,8 +108,9 @@ export async function startConsul(options: ConsulOptions): Promise<ConsulCluster
     };
     const file = join(directory, `${node}.json`);
     writeFileSync(file, JSON.stringify(settings));
-    const mode = servers === undefined ? ['-dev'] : [];
-    return new ConsulAgent(node, { http, dns }, [binary, 'agent', ...mode, '-config-file', file]);
+    const flags = servers === undefined ? ['-dev'] : [];
+    if (configDir !== undefined) flags.push('-config-dir', configDir);
+    return new ConsulAgent(node, { http, dns }, [binary, 'agent', ...flags, '-config-file', file]);
   });
   const dispose = async (): Promise<void> => {
     await Promise.all(agents.map((agent) => agent.stop()));

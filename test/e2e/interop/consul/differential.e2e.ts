@@ -13,6 +13,7 @@ import { print } from '../../../support/print.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import { integerVariable, TEST_SEED } from '../../../support/test-variables.ts';
+import { compareAgentFiles } from './agent-files.ts';
 import { CLEANUP, EXPIRING, fixedCases, setup } from './differential-cases.ts';
 import { Comparison } from './differential-comparison.ts';
 import { Generator } from './differential-generator.ts';
@@ -103,6 +104,7 @@ afterEach(({ task }) => {
 });
 
 scenario('fixed cases', runFixedCases);
+scenario('agent files', compareAgentFiles);
 for (const seed of [TEST_SEED, TEST_SEED + 1]) {
   scenario(`seed ${seed}, 50 steps`, () => runSequence(seed, 50));
 }
