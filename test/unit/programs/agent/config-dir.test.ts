@@ -108,7 +108,7 @@ test.each([
   [{ check: { name: 'c', ttl: '5s', service_id: 'b' } }, 'no file defines the service b'],
   [withCheck({ udp: ':1' }), 'not supported'],
   [{ service_name: 'A B', port: 1 }, 'service_name'],
-  ['{"service_name": "a", "port": 1, "port": 2}', 'port'],
+  ['{"service_name": "a", "port": 1, "port": 2}', 'Map keys must be unique'],
   ['', 'is empty'],
   ['// a\n{}', 'comment'],
 ])('rejects %j, naming the file', async (content, problem) => {
