@@ -8,7 +8,7 @@ import {
   type InstanceRecord,
   redact,
   secretScope,
-  canSee,
+  canSeeInstance,
   visibleRegistry,
   withLastHeartbeat,
   withValidText,
@@ -90,7 +90,7 @@ async function getAtRevision(
     return change === undefined ? registry.get(namespace, instanceId) : change.before;
   }
   const record = await slicer.run(read());
-  if (record === undefined || !canSee(viewOf(principal), namespace, record.serviceName)) {
+  if (record === undefined || !canSeeInstance(viewOf(principal), record)) {
     throw noSuchInstanceAt(at);
   }
   const redacted = redact(record, secretScope(principal.grant));

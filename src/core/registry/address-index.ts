@@ -4,13 +4,15 @@ import type { InstanceRecord } from './types.ts';
 
 export type AddressIndex<Entry> = Map<number, Entry | Set<Entry>>;
 
+type Body = Pick<InstanceRecord, 'encoded' | 'bodyLength'>;
+
 /** Field numbers in rollcall.v1.Instance. */
 const HOST = 4;
 const PORT = 5;
 const FNV_PRIME = 0x01_00_01_93;
 
 /** Hot path: runs for every registration. Relies on fields up to 15 having one-byte keys. */
-function addressHash({ encoded, bodyLength }: InstanceRecord): number {
+function addressHash({ encoded, bodyLength }: Body): number {
   let hash = 0;
   for (let at = 0; at < bodyLength; ) {
     const key = encoded[at++] ?? 0;
@@ -54,7 +56,7 @@ export function unindexAddress<Entry extends object>(
 /** The order differs between nodes. */
 export function entriesAt<Entry extends object>(
   index: AddressIndex<Entry>,
-  record: InstanceRecord,
+  record: Body,
 ): ReadonlySet<Entry> {
   const found = index.get(addressHash(record));
   return found instanceof Set ? found : new Set(found && [found]);

@@ -16,7 +16,7 @@ export {
   fingerprintOf,
 } from './codec/command-codec.ts';
 export { registerItems, requiredLevel, specOf } from './commands/command-table.ts';
-export { isDnsRule, type Rule, type RuleScope } from './access/access-rule.ts';
+export { isDnsRule, resourceOf, type Rule, type RuleScope } from './access/access-rule.ts';
 export { losesAccess, removedRules, scopesWith } from './access/narrowing.ts';
 export {
   apiViewOf,
@@ -92,6 +92,6 @@ export {
   resolveGrant,
 } from './access/authentication.ts';
 export type * from './types.ts';
-export { canSee, canSeeAllIn, canSeeAnyIn, type View } from './access/view.ts';
+export { canSee, canSeeInstance, canSeeAllIn, canSeeAnyIn, type View } from './access/view.ts';
 export type { ServiceCount, ServiceCounts } from './service-counts.ts';
 export { noSuchInstance, noSuchInstanceAt, rejectionError } from './rejection-error.ts';

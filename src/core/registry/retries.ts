@@ -10,6 +10,7 @@ import {
   type StoredDeduplicationEntry,
 } from './codec/record-codec.ts';
 import type { ApplyResult, CommandBody, RegistryLimits } from './command.ts';
+import { effectiveGrant } from './access/authorize.ts';
 import { noopResult, specOf } from './commands/command-table.ts';
 import type { WriteIdentity } from './contract.ts';
 import { findResult, storeResult } from './deduplication.ts';
@@ -125,9 +126,8 @@ function resultForOtherGrant(
   first: StoredDeduplicationEntry,
   limits: RegistryLimits,
 ): ApplyResult {
-  const { access, byNumber } = state.grants;
-  if (state.level < FINGERPRINT_KEY_LEVEL || access === undefined) return first.result;
-  const grant = number === undefined ? undefined : byNumber.get(number);
+  if (state.level < FINGERPRINT_KEY_LEVEL || state.grants.access === undefined) return first.result;
+  const grant = effectiveGrant(state, number);
   if (grant !== undefined && specOf(body).canSeeResult?.(grant, body, first.serviceName)) {
     return withoutHidden(first.result, grant.view);
   }

@@ -6,6 +6,7 @@ import { type Catalog, findService, type InstanceEntry, type ServiceEntry } from
 import type { ServicePosition } from './contract.ts';
 import { type Cursor, cursorFrom, type SortedList } from './sorted-list.ts';
 import type { InstanceRecord, Status } from './types.ts';
+import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
 import { visibleNamespaces, canSee, visibleServices, type View } from './access/view.ts';
 
 /** A service's current state, its state at the older revision, or both. */
@@ -89,7 +90,12 @@ function servicesInScope(
     sortedUnion(present, overlay?.namespaces.get(namespace)?.sortedServices, at);
   return view === undefined
     ? all(from)
-    : matchingNames(visibleServices(view, namespace), from, all);
+    : matchingNames(
+        visibleServices(view, namespace),
+        from,
+        all,
+        (name) => name === NODE_SERVICE && !canSee(view, namespace, name),
+      );
 }
 
 /**
@@ -100,12 +106,13 @@ function* matchingNames(
   patterns: readonly NamePattern[],
   from: string | undefined,
   namesFrom: (at: string) => Iterable<string>,
+  isExcluded?: (name: string) => boolean,
 ): Generator<string> {
   for (const pattern of patterns) {
     const prefix = prefixOf(pattern);
     for (const name of namesFrom(from !== undefined && from > prefix ? from : prefix)) {
       if (!coversName(pattern, name)) break;
-      yield name;
+      if (isExcluded?.(name) !== true) yield name;
     }
   }
 }

@@ -58,6 +58,11 @@ export interface Health {
   readonly failingSinceMs: number | undefined;
   /** Set while a member of a protected service fails. Since command level 20. */
   readonly failure?: Failure | undefined;
+  /**
+   * Set if the registration has the address of another service, and its client had neither that
+   * address nor a permission on that service. It then supersedes nothing. Since command level 20.
+   */
+  readonly isUnverified?: true | undefined;
 }
 
 /** The moment at which an instance left rotation involuntarily (protection/failures.ts). */

@@ -1,6 +1,8 @@
 // Parses access rules, such as `register,deregister:payments/* read:*`.
 import { InputError } from '../model/values/input-error.ts';
 import { DEFAULT_NAMESPACE } from '../model/label.ts';
+import { canonicalIp } from '../model/endpoint.ts';
+import { NODE_ID_PREFIX } from '../model/stored-node.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import { invalidCharacter } from '../model/values/invalid-character.ts';
 
@@ -13,12 +15,19 @@ export interface RawRule {
   readonly permissions: readonly Permission[];
   /** An exact name, a prefix followed by `*`, or `*` alone. */
   readonly namespace: string;
+  /** Like `namespace`, or the instance_id of one stored node. */
   readonly service: string;
 }
 
 const ALL = 'all';
 const ALL_ALIASES: ReadonlySet<string> = new Set([ALL, '*', 'everything', 'any']);
 const LABEL_BYTES = 63;
+const ID_BYTES = 128;
+/** A node's id, whose colons stay, or else a separator that stands for a slash. */
+const SEPARATOR = new RegExp(
+  `${NODE_ID_PREFIX}[^\\s,;]*|(:[^\\s,;:/\\\\]+)[:\\\\](?=[^\\s,;])`,
+  'gi',
+);
 
 /**
  * Each string may contain several rules. Throws InputError, naming `field` and quoting the
@@ -50,7 +59,7 @@ function parseText(field: string, text: string): readonly RawRule[] {
   let permissions: Permission[] = [];
   let hasScope = false;
   for (const part of parts.filter((one) => one !== '')) {
-    const colon = part.indexOf(':');
+    const colon = /^[^/]*:/.test(part) ? part.indexOf(':') : -1;
     const isScope = colon < 0 && hasScope && /[/*]/.test(part);
     if (colon < 0 && !hasScope && /[/*]/.test(part)) {
       throw new InputError(
@@ -65,7 +74,8 @@ function parseText(field: string, text: string): readonly RawRule[] {
       hasScope = colon >= 0;
     }
     // An unset shell variable in register:$SCOPE must not grant access to everything.
-    if (part.endsWith(':')) throw new InputError(field, noScopeError(part, permissions));
+    if (part.endsWith(':') && !part.includes('/'))
+      throw new InputError(field, noScopeError(part, permissions));
     if (hasScope) rules.push({ permissions, ...parseScope(field, part.slice(colon + 1)) });
   }
   if (hasScope || permissions.length === 0) return rules;
@@ -79,7 +89,7 @@ const normalize = (text: string): string =>
     .replaceAll(/\s+/g, ' ')
     .replaceAll(/ ?([:=/\\]) ?/g, '$1')
     .replaceAll(/(^|[\s,;])([a-z*+|&]+)=/gi, '$1$2:')
-    .replaceAll(/(:[^\s,;:/\\]+)[:\\](?=[^\s,;])/g, '$1/');
+    .replaceAll(SEPARATOR, (match, namespace?: string) => (namespace ? `${namespace}/` : match));
 
 /** Formats the permissions part of a rule, before the colon. */
 const formatPermissions = (permissions: readonly Permission[]): string =>
@@ -120,7 +130,17 @@ function parseScope(field: string, text: string): Pick<RawRule, 'namespace' | 's
     const missing = namespace === '' ? 'namespace' : 'service';
     throw new InputError(field, `"${text}" has no ${missing}: did you mean ${fixed}?`);
   }
-  return { namespace: parsePattern(field, namespace), service: parsePattern(field, service) };
+  const parseService = service.startsWith(NODE_ID_PREFIX) ? parseNodeId : parsePattern;
+  return { namespace: parsePattern(field, namespace), service: parseService(field, service) };
+}
+
+function parseNodeId(field: string, text: string): string {
+  const agent = text.slice(NODE_ID_PREFIX.length);
+  const address = canonicalIp(agent);
+  if (address !== undefined) return NODE_ID_PREFIX + address;
+  if (/^[a-z0-9._-]+$/.test(agent) && text.length <= ID_BYTES) return text;
+  const problem = `"${text}" does not name one node: use the node's instance id, such as ${NODE_ID_PREFIX}10.0.0.7`;
+  throw new InputError(field, problem);
 }
 
 function parsePattern(field: string, text: string): string {

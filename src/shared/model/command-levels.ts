@@ -81,6 +81,8 @@ export const PORT_SHARES_LEVEL = 19;
 
 /** Services can be protected. */
 export const PROTECTION_LEVEL = 20;
+/** An access rule can name one stored node, and a name prefix no longer covers stored nodes. */
+export const NODE_RULE_LEVEL = 20;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 20;

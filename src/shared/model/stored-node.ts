@@ -15,3 +15,6 @@ export const NODE_CHECK = '_node';
 /** The instance_id of the agent's stored node. */
 export const nodeRecordId = (agent: string): string =>
   agent === SHARED_AGENT ? NODE_SERVICE : `${NODE_SERVICE}:${agent}`;
+
+/** The start of a stored node's instance_id, which is also the scope of a rule for that node. */
+export const NODE_ID_PREFIX = `${NODE_SERVICE}:`;

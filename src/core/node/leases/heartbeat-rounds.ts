@@ -7,7 +7,7 @@ import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { LeaseTime } from './lease-time.ts';
 import { RecentCounts } from './recent-counts.ts';
 import type { Beat, BeatFailure, HeartbeatOutcome } from '../../ports/peer-protocol.ts';
-import { heartbeatInterval, hasMissedTtl } from '../../registry/index.ts';
+import { heartbeatInterval, hasMissedTtl, resourceOf } from '../../registry/index.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { ReconnectGrace } from './reconnect-grace.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
@@ -246,9 +246,9 @@ export class HeartbeatRounds {
   #find({ namespace, instanceId, grant }: Beat): number | undefined {
     const slot = this.#findSlot(namespace, instanceId);
     if (slot === undefined) return undefined;
-    const { serviceName } = this.#slots.record(slot);
+    const resource = resourceOf(this.#slots.record(slot));
     const { grants } = this.#node.registry;
-    return grants.allow(grant, 'register', namespace, serviceName) ? slot : undefined;
+    return grants.allow(grant, 'register', namespace, resource) ? slot : undefined;
   }
 
   /**

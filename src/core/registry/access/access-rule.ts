@@ -1,6 +1,7 @@
 // Access rules. A rule gives permissions on services, selected by namespace and service name, each
 // either exact or a prefix.
 import { coversName, prefixOf } from '../../../shared/model/name-pattern.ts';
+import { NODE_ID_PREFIX, NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 
 /** Stored rules encode a permission by its index in this list: append only. */
 export const PERMISSIONS = ['read', 'register', 'deregister', 'operate', 'dns', 'backup'] as const;
@@ -14,6 +15,7 @@ export type NamePattern = string;
 /** The scope of a rule: a namespace pattern and a service pattern. */
 export interface RuleScope {
   readonly namespace: NamePattern;
+  /** Or the instance_id of one stored node. */
   readonly service: NamePattern;
 }
 
@@ -41,11 +43,31 @@ export const coversPattern = (pattern: NamePattern, other: NamePattern): boolean
     ? pattern.endsWith('*') && other.startsWith(prefixOf(pattern))
     : coversName(pattern, other);
 
+/** Whether the name is that of all stored nodes, or the id of one. */
+const namesNodes = (name: string): boolean =>
+  name === NODE_SERVICE || name.startsWith(NODE_ID_PREFIX);
+
+/** A node decides the status of other services, so a prefix never covers it by accident. */
+const coversNodes = (pattern: NamePattern, name: string): boolean =>
+  pattern === name || pattern === WILDCARD || pattern === NODE_SERVICE;
+
+/** `service` may be the result of `resourceOf`. */
 export const covers = (scope: RuleScope, namespace: string, service: string): boolean =>
-  coversName(scope.namespace, namespace) && coversName(scope.service, service);
+  coversName(scope.namespace, namespace) &&
+  (namesNodes(service) ? coversNodes(scope.service, service) : coversName(scope.service, service));
+
+/** The name by which rules cover an instance: its service, or the id of a stored node. */
+export const resourceOf = (one: {
+  readonly serviceName: string;
+  readonly instanceId: string;
+}): string =>
+  one.serviceName === NODE_SERVICE && one.instanceId.startsWith(NODE_ID_PREFIX)
+    ? one.instanceId
+    : one.serviceName;
 
 export const coversScope = (scope: RuleScope, other: RuleScope): boolean =>
-  coversPattern(scope.namespace, other.namespace) && coversPattern(scope.service, other.service);
+  coversPattern(scope.namespace, other.namespace) &&
+  (namesNodes(other.service) ? coversNodes : coversPattern)(scope.service, other.service);
 
 /**
  * Removes duplicates and items that another item covers. The result is not canonical: equivalent

@@ -1,13 +1,16 @@
 // Shared rules for authorizing a command against the grants as of its log entry. Instances that the
 // principal cannot see are treated as nonexistent. An action that is permitted nowhere in a
 // namespace is denied regardless of what the namespace contains.
+import { NODE_RULE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { coversName } from '../../../shared/model/name-pattern.ts';
+import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import type { Permission } from './access-rule.ts';
+import { type Permission, resourceOf } from './access-rule.ts';
 import type { ApplyResult } from '../command.ts';
-import { allows, allowsSomeIn, type Grant } from './grant.ts';
+import { allows, allowsSomeIn, apiViewOf, type Grant } from './grant.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { InstanceRecord } from '../types.ts';
-import { canSee, canSeeAllIn } from './view.ts';
+import { canSee, canSeeAllIn, canSeeInstance } from './view.ts';
 import type { Definition } from '../definitions/definition.ts';
 
 export const deniedResult = (
@@ -20,6 +23,21 @@ export const deniedResult = (
   permission,
   resource,
 });
+
+/** The grant with this id. Below NODE_RULE_LEVEL, its name prefixes also cover stored nodes. */
+export function effectiveGrant(
+  { grants, level }: RegistryState,
+  grantId: Revision | undefined,
+): Grant | undefined {
+  const grant = grantId === undefined ? undefined : grants.byNumber.get(grantId);
+  if (grant === undefined || level >= NODE_RULE_LEVEL) return grant;
+  const implied = grant.rules
+    .filter(({ service }) => service !== '*' && coversName(service, NODE_SERVICE))
+    .map((rule) => ({ ...rule, service: NODE_SERVICE }));
+  if (implied.length === 0) return grant;
+  const rules = [...grant.rules, ...implied];
+  return { ...grant, rules, view: apiViewOf(rules) };
+}
 
 export function firstDefined<T, R>(
   items: readonly T[],
@@ -39,7 +57,7 @@ export function mayDefine(
   grantId: Revision | undefined,
 ): boolean {
   if (state.grants.access === undefined) return true;
-  const grant = grantId === undefined ? undefined : state.grants.byNumber.get(grantId);
+  const grant = effectiveGrant(state, grantId);
   return grant !== undefined && denyDefinition(state, grant, definition, definition) === undefined;
 }
 
@@ -66,7 +84,7 @@ export function denyDefinition(
 }
 
 export const isHidden = ({ view }: Grant, record: InstanceRecord | undefined): boolean =>
-  record !== undefined && !canSee(view, record.namespace, record.serviceName);
+  record !== undefined && !canSeeInstance(view, record);
 
 /**
  * Denies if the grant has the permission for no service in the namespace, or if the instance is
@@ -82,7 +100,6 @@ export function denyChange(
   if (!allowsSomeIn(grant, permission, namespace))
     return deniedResult(state, permission, `${namespace}/*`);
   if (record === undefined || isHidden(grant, record)) return undefined;
-  const { serviceName } = record;
-  if (allows(grant, permission, namespace, serviceName)) return undefined;
-  return deniedResult(state, permission, `${namespace}/${serviceName}`);
+  if (allows(grant, permission, namespace, resourceOf(record))) return undefined;
+  return deniedResult(state, permission, `${namespace}/${record.serviceName}`);
 }

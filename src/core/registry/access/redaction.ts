@@ -5,7 +5,7 @@ import { decodeInstance, encodeBody } from '../codec/instance-codec.ts';
 import type { Selector } from '../selector.ts';
 import type { HealthCheck, InstanceRecord } from '../types.ts';
 import type { Grant } from './grant.ts';
-import { canSee, type View, viewOf } from './view.ts';
+import { canSeeInstance, type View, viewOf } from './view.ts';
 import { REDACTED, redactPath } from '../../../shared/model/redact-secrets.ts';
 
 /**
@@ -31,8 +31,7 @@ export function secretScope(grant: Grant | undefined, selector?: Selector): View
  * For responses only.
  */
 export function redact(record: InstanceRecord, scope: View | undefined): InstanceRecord {
-  const { health, namespace, serviceName } = record;
-  if (health === undefined || canSee(scope, namespace, serviceName)) return record;
+  if (record.health === undefined || canSeeInstance(scope, record)) return record;
   const instance = decodeInstance(record.encoded);
   if (!instance.checks.some(hasCredentials)) return record;
   const body = encodeBody({ ...instance, checks: instance.checks.map(redactCheck) });

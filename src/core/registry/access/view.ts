@@ -6,10 +6,12 @@ import {
   covers,
   coversScope,
   type NamePattern,
+  resourceOf,
   type RuleScope,
   disjointPatterns,
   withoutCovered,
 } from './access-rule.ts';
+import type { InstanceRecord } from '../types.ts';
 
 /**
  * A list of visible scopes, without redundant ones. A principal that can see everything has no
@@ -32,6 +34,12 @@ export function viewOf(scopes: Iterable<RuleScope>): View | undefined {
 
 export const canSee = (view: View | undefined, namespace: string, service: string): boolean =>
   view === undefined || view.scopes.some((scope) => covers(scope, namespace, service));
+
+/** Unlike `canSee` for its service, this is true for a stored node that a rule names by its id. */
+export const canSeeInstance = (
+  view: View | undefined,
+  record: Pick<InstanceRecord, 'namespace' | 'serviceName' | 'instanceId'>,
+): boolean => canSee(view, record.namespace, resourceOf(record));
 
 export const canSeeAllIn = (view: View | undefined, namespace: string): boolean =>
   view === undefined ||

@@ -1,7 +1,7 @@
 // The registry filtered to a principal's visible scope. Hidden instances appear not to exist.
 import type { Names } from '../contract.ts';
 import type { Registry } from '../registry.ts';
-import { canSee, type View } from './view.ts';
+import { canSee, canSeeInstance, type View } from './view.ts';
 
 export interface VisibleRegistry extends Pick<Registry, 'get' | 'countOf'> {
   readonly names: Names;
@@ -14,6 +14,6 @@ export const visibleRegistry = (registry: Registry, view: View | undefined): Vis
     canSee(view, namespace, serviceName) ? registry.countOf(namespace, serviceName) : 0,
   get(namespace, instanceId) {
     const record = registry.get(namespace, instanceId);
-    return record && canSee(view, namespace, record.serviceName) ? record : undefined;
+    return record && canSeeInstance(view, record) ? record : undefined;
   },
 });

@@ -8,6 +8,7 @@ import {
   indexed,
   type Layout,
   list,
+  literal,
   maybe,
   revisionField,
   struct,
@@ -79,4 +80,5 @@ export const healthCodec = struct<Health>('health', {
       windowMs: uint,
     }),
   ),
+  isUnverified: independent(literal(true)),
 });

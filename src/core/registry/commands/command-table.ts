@@ -2,6 +2,7 @@
 import { FIRST_LEVEL, GRANTS_LEVEL, JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
 import { union } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
+import { effectiveGrant } from '../access/authorize.ts';
 import type {
   ApplyResult,
   Command,
@@ -61,7 +62,7 @@ export function checkAccess(
   if (state.grants.access === undefined) return undefined;
   const { authorize, needsNoGrant } = specOf(body);
   if (authorize === 'internal' || needsNoGrant?.(body)) return undefined;
-  const grant = grantId === undefined ? undefined : state.grants.byNumber.get(grantId);
+  const grant = effectiveGrant(state, grantId);
   if (grant === undefined) return { kind: 'unknownCaller', revision: state.revision };
   return authorize(state, grant, body);
 }

@@ -5,8 +5,10 @@ import {
   DNS_RULE_LEVEL,
   GRANTS_LEVEL,
   GRANT_CHANGES_LEVEL,
+  NODE_RULE_LEVEL,
   REPORTED_CHECKS_LEVEL,
 } from '../../../shared/model/command-levels.ts';
+import { NODE_ID_PREFIX } from '../../../shared/model/stored-node.ts';
 import { type Codec, convert, enumeration, list, text, uint } from '../../../shared/lib/codec.ts';
 import { asList } from '../../../shared/lib/positional.ts';
 import { ALL_SERVICES, isDnsRule, type Rule } from '../access/access-rule.ts';
@@ -114,6 +116,7 @@ const findGrant = ({ grants }: RegistryState, name: string): Grant | undefined =
 const unchanged = (result: ApplyResult): ApplyOutcome => ({ result, group: undefined });
 
 function levelOfRules(rules: readonly Rule[]): number {
+  if (rules.some(({ service }) => service.startsWith(NODE_ID_PREFIX))) return NODE_RULE_LEVEL;
   if (rules.some(({ permissions }) => permissions.includes('backup'))) return BACKUP_RULE_LEVEL;
   return rules.some(isDnsRule) ? DNS_RULE_LEVEL : GRANTS_LEVEL;
 }

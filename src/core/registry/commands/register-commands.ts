@@ -18,12 +18,15 @@ import {
   asUint,
   MalformedArrayError,
 } from '../../../shared/lib/positional.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/stored-node.ts';
+import { resourceOf } from '../access/access-rule.ts';
 import { deniedResult, firstDefined } from '../access/authorize.ts';
 import { allows, type Grant } from '../access/grant.ts';
-import { canSee } from '../access/view.ts';
+import { canSeeInstance } from '../access/view.ts';
 import { setHealth } from '../health/apply-health.ts';
 import { findInstance, type InstanceEntry } from '../catalog.ts';
 import { LIFECYCLE_NUMBER, lifecycleFromNumber } from '../codec/lifecycle.ts';
+import { agentOf } from '../codec/origin-codec.ts';
 import type {
   ApplyResult,
   CommandHeader,
@@ -35,12 +38,12 @@ import type {
 } from '../command.ts';
 import type { ApplyOutcome } from '../contract.ts';
 import { findRecord, isUnchanged, staleGeneration } from '../dry-run.ts';
-import { afterHeartbeat, hasMissedTtl } from '../health/health.ts';
+import { afterHeartbeat, hasMissedTtl, unverified } from '../health/health.ts';
 import { findReplaced, holderOf } from '../holder.ts';
 import { inheritsMaintenance } from '../health/maintenance.ts';
 import { dropOverride, hasRetainedMaintenance } from '../health/overrides.ts';
 import { healthOfRegistration } from '../health/registered-health.ts';
-import { withFailure } from '../protection/failures.ts';
+import { isUnverifiedClaim, withFailure } from '../protection/failures.ts';
 import { putRecord, type RegistryState } from '../registry-state.ts';
 import { deriveStatus } from '../health/status.ts';
 import type { Change } from '../types.ts';
@@ -65,7 +68,7 @@ export const register: CommandSpec<Register> = {
   authorize: (state, grant, { item }) => denyRegister(state, grant, item),
   dryRun: checkRegister,
   apply: (state, header, { item }, at) => registerAll(state, header, [item], at),
-  canSeeResult: ({ view }, { item }) => canSee(view, item.namespace, item.serviceName),
+  canSeeResult: ({ view }, { item }) => canSeeInstance(view, item),
   registrations: ({ item }) => [item],
 };
 
@@ -79,8 +82,7 @@ export const registerBatch: CommandSpec<RegisterBatch> = {
     firstDefined(items, (item) => denyRegister(state, grant, item)),
   dryRun: checkBatch,
   apply: (state, header, { items }, at) => registerAll(state, header, items, at),
-  canSeeResult: ({ view }, { items }) =>
-    items.every((item) => canSee(view, item.namespace, item.serviceName)),
+  canSeeResult: ({ view }, { items }) => items.every((item) => canSeeInstance(view, item)),
   registrations: ({ items }) => items,
 };
 
@@ -127,21 +129,30 @@ function levelOfItem({ checks, level }: RegisterItem): number {
   return level ?? (checks === undefined ? FIRST_LEVEL : CHECK_RESULTS_LEVEL);
 }
 
+/** A rule for one node does not cover a record that has the node's id and another agent. */
+function resourceOfItem(item: RegisterItem): string {
+  const { serviceName, instanceId, ttlMs, body } = item;
+  if (serviceName !== NODE_SERVICE) return serviceName;
+  const agent = agentOf({ ttlMs, encoded: body, bodyLength: body.length });
+  return instanceId === nodeRecordId(agent) ? resourceOf(item) : serviceName;
+}
+
 function denyRegister(
   state: RegistryState,
   grant: Grant,
-  { namespace, serviceName, instanceId }: RegisterItem,
+  item: RegisterItem,
 ): ApplyResult | undefined {
+  const { namespace, serviceName, instanceId } = item;
   const resource = `${namespace}/${serviceName}`;
-  if (!allows(grant, 'register', namespace, serviceName))
+  if (!allows(grant, 'register', namespace, resourceOfItem(item)))
     return deniedResult(state, 'register', resource);
   // Reusing an id removes the existing instance from its service, so the grant must cover that
   // service too.
   const existing = findRecord(state, namespace, instanceId);
-  if (existing === undefined || allows(grant, 'register', namespace, existing.serviceName)) {
+  if (existing === undefined || allows(grant, 'register', namespace, resourceOf(existing))) {
     return undefined;
   }
-  const isVisible = canSee(grant.view, namespace, existing.serviceName);
+  const isVisible = canSeeInstance(grant.view, existing);
   const subject = isVisible
     ? `${namespace}/${existing.serviceName}, which has this`
     : `${resource} under this`;
@@ -259,6 +270,7 @@ function createRegistration(
   dropOverride(state, item.namespace, item.instanceId);
   const { lifecycle } = item;
   let health = healthOfRegistration(state, before, item, header.unixTimeMs);
+  if (isUnverifiedClaim(state, header, item)) health = unverified(health);
   // An update keeps the results of its checks, and so stays a candidate for a last resort.
   if (before?.health?.failure && before.serviceName === item.serviceName)
     health = withFailure(state, before, health, header.unixTimeMs);

@@ -2,7 +2,7 @@
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { findInstance } from '../catalog.ts';
 import type { CommandHeader } from '../command.ts';
-import { hasMissedTtl } from './health.ts';
+import { hasMissedTtl, unverified } from './health.ts';
 import { withFailure } from '../protection/failures.ts';
 import { type Cause, putRecord, type RegistryState } from '../registry-state.ts';
 import { deriveStatus, ownStatus } from './status.ts';
@@ -22,7 +22,8 @@ export function setHealth(
     readonly at: Revision;
   },
 ): Change {
-  const health = withFailure(state, before, observed, header.unixTimeMs);
+  const kept = before.health?.isUnverified ? unverified(observed) : observed;
+  const health = withFailure(state, before, kept, header.unixTimeMs);
   const status = deriveStatus(before.lifecycle, before.maintenance, health);
   const resumed = hasMissedTtl(before) && health?.removeAtMs === undefined;
   const lastHeartbeatMs = resumed ? header.unixTimeMs : before.lastHeartbeatMs;

@@ -7,6 +7,12 @@ import type { CheckState, Health, InstanceRecord, RecordedResult } from '../type
 
 const EMPTY_HEALTH: Health = { removeAtMs: undefined, checks: [], failingSinceMs: undefined };
 
+/** Sets `Health.isUnverified`, which lasts as long as the registration. */
+export const unverified = (health: Health | undefined): Health => ({
+  ...(health ?? EMPTY_HEALTH),
+  isUnverified: true,
+});
+
 /** Restarts the removal timers of an instance with failing checks. */
 export function restartRemovalTimer(health: Health, registryTimeMs: number): Health {
   if (health.failingSinceMs === undefined) return health;

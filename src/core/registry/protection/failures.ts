@@ -2,9 +2,13 @@
 // candidate for a last resort. These functions do not modify the state. Changing a rule or a
 // constant here requires a new command level.
 import { LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
+import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { resourceOf } from '../access/access-rule.ts';
 import { entriesAt } from '../address-index.ts';
 import { compareBytewise } from '../byte-order.ts';
-import { decodeChecks } from '../codec/instance-codec.ts';
+import { decodeChecks, decodeEndpoint } from '../codec/instance-codec.ts';
+import type { CommandHeader, RegisterItem } from '../command.ts';
+import { allows } from '../access/grant.ts';
 import { ownStatus } from '../health/status.ts';
 import { holderOf } from '../holder.ts';
 import type { RegistryState } from '../registry-state.ts';
@@ -69,7 +73,10 @@ function failureOf(
   if (atMs === state.protection.settings.restore?.sinceMs)
     return { kind: 'restored', atMs, windowMs };
   const isSuperseded = othersAtAddress(state, before).some(
-    (other) => other.generation > before.generation && other.registeredAtMs > unixTimeMs - windowMs,
+    (other) =>
+      other.generation > before.generation &&
+      other.registeredAtMs > unixTimeMs - windowMs &&
+      !other.health?.isUnverified,
   );
   return { kind: isSuperseded ? 'superseded' : 'failed', atMs, windowMs };
 }
@@ -85,6 +92,26 @@ function checkCycleMs({ encoded, bodyLength }: InstanceRecord, health: Health): 
         : failuresToUnhealthy * intervalMs + 2 * timeoutMs,
     );
   return Math.max(0, ...cycles);
+}
+
+/** Whether the registration needs `Health.isUnverified`. Any tenant can state any address. */
+export function isUnverifiedClaim(
+  { grants, catalog, level }: RegistryState,
+  header: CommandHeader,
+  { body }: RegisterItem,
+): boolean {
+  if (grants.access === undefined || level < PROTECTION_LEVEL) return false;
+  const entries = entriesAt(catalog.byAddress, { encoded: body, bodyLength: body.length });
+  const grant = header.grant === undefined ? undefined : grants.byNumber.get(header.grant);
+  if (entries.size === 0 || grant === undefined) return false;
+  const isForeign =
+    entries.size > MAX_AT_ADDRESS ||
+    [...entries].some(
+      ({ record }) => !allows(grant, 'register', record.namespace, resourceOf(record)),
+    );
+  if (!isForeign) return false;
+  const { host, port } = decodeEndpoint(body);
+  return port !== 0 && host !== header.from;
 }
 
 const keyOf = ({ namespace, instanceId }: InstanceRecord): string => `${namespace}/${instanceId}`;

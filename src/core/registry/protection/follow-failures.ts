@@ -27,6 +27,7 @@ export function withSuperseded(
   for (const { before, after, actor } of changes) {
     if (after?.generation !== at || (before !== undefined && isSameEndpoint(before, after)))
       continue;
+    if (after.health?.isUnverified) continue;
     for (const other of othersAtAddress(state, after)) {
       const { health, revision } = other;
       // An instance changes at most once in a revision.
