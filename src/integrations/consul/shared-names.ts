@@ -11,7 +11,7 @@ import { parseCopyId } from '../../shared/model/copy-id.ts';
 import { DEFAULT_NAMESPACE, LABEL } from '../../shared/model/label.ts';
 import { LEASE_PREFIX, MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
 import type { Steps } from '../../shared/lib/time-slicing.ts';
-import { NODE_SERVICE, nodeRecordId } from '../../shared/model/stored-node.ts';
+import { NODE_ID_PREFIX, NODE_SERVICE } from '../../shared/model/stored-node.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import {
   allows,
@@ -19,8 +19,11 @@ import {
   decodeInstance,
   type Grant,
   type RegisterItem,
+  type Registry,
+  resourceOf,
 } from '../../core/registry/index.ts';
 import { candidatesOf } from './api/entry-index.ts';
+import { authorizeNode, isMirrorGrant } from './node-access.ts';
 import type { CallContext, Caller, RegistrationGuard } from '../../api/auth/caller.ts';
 import { staleRead } from '../../api/validation/request.ts';
 import { AccessError } from '../../api/auth/access-error.ts';
@@ -34,16 +37,19 @@ interface NodeView {
   readonly isStated: boolean;
 }
 
-const NODE_ID_PREFIX = nodeRecordId('');
-
 /** Only an item of that level can have an origin. */
 const mayUseSharedName = (item: RegisterItem): boolean =>
-  (item.level ?? 0) >= REPORTED_CHECKS_LEVEL || isLeaseId(item) || isNodeId(item);
+  (item.level ?? 0) >= REPORTED_CHECKS_LEVEL ||
+  isLeaseId(item) ||
+  isNodeId(item) ||
+  item.serviceName === NODE_SERVICE;
 
-const isNodeId = ({ instanceId }: RegisterItem): boolean =>
+type ItemNames = Pick<RegisterItem, 'namespace' | 'serviceName' | 'instanceId'>;
+
+const isNodeId = ({ instanceId }: ItemNames): boolean =>
   instanceId === NODE_SERVICE || instanceId.startsWith(NODE_ID_PREFIX);
 
-const isLeaseId = ({ namespace, instanceId }: RegisterItem): boolean =>
+const isLeaseId = ({ namespace, instanceId }: ItemNames): boolean =>
   instanceId.startsWith(LEASE_PREFIX) &&
   namespace === DEFAULT_NAMESPACE &&
   LABEL.test(instanceId.slice(LEASE_PREFIX.length));
@@ -61,17 +67,38 @@ async function authorizeSharedNames(
 ): Promise<void> {
   const { node } = context;
   const { grant } = await resolvePrincipal(context, caller);
-  // A mirror copies the nodes of another registry, with their checks.
-  if (grant === undefined || allows(grant, 'register', DEFAULT_NAMESPACE, MIRROR_SERVICE)) return;
-  const claims = await node.slicer.run(nodeClaims(node, grant, items));
-  if (claims.size === 0) return;
+  if (grant === undefined) return;
+  // The state machine denies the items that the grant does not cover.
+  const narrow = items.filter(
+    (item) =>
+      allows(grant, 'register', item.namespace, resourceOf(item)) &&
+      !allowsAllOf(grant, 'register', { namespace: item.namespace, service: '*' }),
+  );
+  const nodes = narrow.filter(({ serviceName }) => serviceName === NODE_SERVICE);
+  const claims = await node.slicer.run(nodeClaims(node, grant, narrow));
+  if (claims.size === 0 && nodes.length === 0) return;
   const read = { ...staleRead(), consistency: 'linearizable', ...caller.shortWaitOptions } as const;
   await authorizeRead(context, read, caller);
+  for (const item of nodes) await node.slicer.run(authorizeNode(node, grant, item));
   for (const [{ namespace }, claim] of claims) {
     if (!(await node.slicer.run(changesSharedNode(node, grant, namespace, claim)))) continue;
     const problem = `${grant.name} has no permission to change the node ${claim.node.Node}, which has other services: leave the node unchanged, as SkipNodeUpdate does, or use a token with register:${namespace}/*`;
     throw new AccessError('permission_denied', problem);
   }
+}
+
+/** Throws AccessError if the item's id is that of a lease or a node, and the grant may not use it. */
+export function authorizeId(registry: Registry, grant: Grant, item: ItemNames): void {
+  const { namespace, serviceName, instanceId } = item;
+  const mayRegister = (resource: string): boolean => allows(grant, 'register', namespace, resource);
+  const deny = (owner: string): AccessError =>
+    new AccessError(
+      'permission_denied',
+      `instance_id: ${instanceId} is reserved for ${owner}: choose another id`,
+    );
+  const isNew = registry.get(namespace, instanceId)?.serviceName !== serviceName;
+  if (isLeaseId(item) && isNew && !mayRegister(MIRROR_SERVICE)) throw deny('the lease of a mirror');
+  if (isNodeId(item) && !mayRegister(instanceId)) throw deny('a stored node');
 }
 
 /** The items that state a node differently than their current records do. */
@@ -83,18 +110,12 @@ function* nodeClaims(
   const claims = new Map<RegisterItem, NodeView>();
   for (const item of items) {
     const { namespace, serviceName, instanceId } = item;
-    if (!allows(grant, 'register', namespace, serviceName)) continue;
-    if (allowsAllOf(grant, 'register', { namespace, service: '*' })) continue;
+    authorizeId(registry, grant, item);
+    if (serviceName === NODE_SERVICE || allows(grant, 'register', namespace, NODE_SERVICE))
+      continue;
+    // A mirror copies the nodes of another registry, with their checks.
+    if (isMirrorGrant(grant, namespace)) continue;
     const current = registry.get(namespace, instanceId);
-    if (isLeaseId(item) && current?.serviceName !== serviceName) {
-      const problem = `instance_id: ${instanceId} is reserved for the lease of a mirror: choose another id`;
-      throw new AccessError('permission_denied', problem);
-    }
-    if (allows(grant, 'register', namespace, NODE_SERVICE)) continue;
-    if (isNodeId(item)) {
-      const problem = `instance_id: ${instanceId} is reserved for a stored node: choose another id`;
-      throw new AccessError('permission_denied', problem);
-    }
     const claim = nodeViewOf(item.body);
     if (claim.isStated && !isDeepStrictEqual(claim, current && nodeViewOf(current.encoded))) {
       if (claim.checkIds.length > 0) {

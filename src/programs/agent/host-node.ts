@@ -62,7 +62,7 @@ export function mergedNode(own: HostDetails, old: HostDetails): Details['node'] 
 /** The effect of a node that the agent cannot write, and the recovery. */
 export const staleNodeAdvice = ({ namespace, instance_id }: InstanceSpec): string =>
   "stored checks of the host keep their last status, and a failing one keeps the host's services " +
-  `out of rotation: allow the token read,register,deregister:${namespace}/${NODE_SERVICE} and ` +
+  `out of rotation: allow the token read,register,deregister:${namespace}/${instance_id} and ` +
   `reload, or run as an administrator: rollcall deregister ${instance_id} --namespace ${namespace}`;
 
 /** Does not wait for an upgrade. */

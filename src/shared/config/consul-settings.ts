@@ -23,6 +23,10 @@ export interface ConsulSettings {
   /** Whether an outdated node serves reads without `stale`. */
   readonly whenOutdated: 'serve' | 'fail';
   readonly datacenter: string;
+  /** Whether X-Consul-Namespace selects the namespace. */
+  readonly namespaceHeader: 'use' | 'ignore';
+  /** The TaggedAddresses of a node that has none: `null` or `{}`. */
+  readonly emptyTaggedAddresses: 'consul' | 'object';
   /** Reverse proxies whose X-Forwarded-For header is trusted. */
   readonly proxies: readonly AddressRange[];
   /** Whether each client address is an agent of its own, or all clients share one agent. */
@@ -148,6 +152,21 @@ export const consulFields = {
     'serve, fail',
     'result of Consul reads without ?stale while other members are current and this node is not: ' +
       'the local state, or 500 No cluster leader',
+  ),
+  consul_namespace_header: withHelp(
+    oneOf(['use', 'ignore']).prefault('use'),
+    'WORD',
+    'word',
+    'use, ignore',
+    'whether X-Consul-Namespace selects the namespace; 0.3.0 ignored it. Use the same value on ' +
+      'all nodes',
+  ),
+  consul_empty_tagged_addresses: withHelp(
+    oneOf(['consul', 'object']).prefault('consul'),
+    'WORD',
+    'word',
+    'consul, object',
+    'TaggedAddresses of a Consul node that has none: null as in Consul, or {} as in 0.3.0',
   ),
   consul_domain: withHelp(
     domain().prefault('consul'),

@@ -322,6 +322,8 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
   version: parsed.consul_version,
   kvReads: parsed.consul_kv_reads,
   whenOutdated: parsed.consul_when_outdated,
+  namespaceHeader: parsed.consul_namespace_header,
+  emptyTaggedAddresses: parsed.consul_empty_tagged_addresses,
   proxies: parsed.consul_proxies ?? [],
   agents: parsed.consul_agents,
   defaultCheck: parsed.consul_default_check,

@@ -17,6 +17,7 @@ import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import {
   canSee,
   canSeeAnyIn,
+  canSeeInstance,
   type InstanceRecord,
   type View,
 } from '../../../core/registry/index.ts';
@@ -25,7 +26,9 @@ import { ownNode, selfRoutes } from './agent-self.ts';
 import type { BlockingQueries } from './blocking-queries.ts';
 import { forEachRecord } from './catalog-reader.ts';
 import { withNotes } from './check-notes.ts';
+import { visibleEntry } from './entry-cache.ts';
 import { consulError, PLAIN_TEXT } from './errors.ts';
+import { nodeEntry, withoutNodeDetails } from './joined-entry.ts';
 import { type JsonBody, memberRow, Rows, textBody } from './json-body.ts';
 import { Filters } from './list-filters.ts';
 import { accessOf, viewKey } from './read-barrier.ts';
@@ -105,13 +108,18 @@ function agentOf(
     return records;
   };
   const node = registry.agents.node(namespace, name);
+  const visibleNode = node && canSeeInstance(view, node) ? node : undefined;
   const ownEntry = (record: InstanceRecord): HealthEntry | undefined =>
     isRegisteredBy(name, record)
-      ? withNotes(reader.entries.get(record).entry, record, node)
+      ? withNotes(visibleEntry(reader.entries.get(record), view).entry, record, visibleNode)
+      : undefined;
+  const hiddenNode = (record: InstanceRecord): HealthEntry | undefined =>
+    isRegisteredBy(name, record) && canSeeAnyIn(view, namespace)
+      ? withoutNodeDetails(nodeEntry(record, context.settings))
       : undefined;
   return {
     name: ownNode(context, call).Node,
-    node: node && canSeeAnyIn(view, namespace) ? ownEntry(node) : undefined,
+    node: visibleNode ? ownEntry(visibleNode) : node && hiddenNode(node),
     maintenance: canSeeAnyIn(view, namespace)
       ? registry.agents.maintenanceOf(namespace, name)
       : undefined,

@@ -17,7 +17,7 @@ import {
 } from '../../../core/registry/index.ts';
 import { ListCache } from '../../../api/handlers/list-cache.ts';
 import { parseNamespace } from '../../../shared/model/values/text.ts';
-import { type CachedEntry, EntryCache } from './entry-cache.ts';
+import { type CachedEntry, EntryCache, visibleEntry } from './entry-cache.ts';
 import { indexOf } from './entry-index.ts';
 import { joinedBytes } from './joined-entry.ts';
 import type { JsonBody } from './json-body.ts';
@@ -45,7 +45,7 @@ export interface CatalogQuery {
 
 /** The part of the registry that a query covers and its client may see, at one revision. */
 export interface CatalogSource {
-  readonly entryOf: EntryCache['entryOf'];
+  readonly entryOf: ReturnType<EntryCache['entriesFor']>;
   /** Visits the instances and the members. */
   forEach(visit: (item: CachedEntry) => Steps<void>): Steps<void>;
   /** One entry of each service, with the tags of all its instances. */
@@ -96,7 +96,7 @@ export class CatalogReader {
     this.#context = context;
     this.#defaultNamespace = parseNamespace('ns', '', limits.labelBytes);
     this.#cache = new ListCache(node.watches, limits.listCacheBytes);
-    this.entries = new EntryCache(node.registry, settings.datacenter, limits.listCacheBytes);
+    this.entries = new EntryCache(node.registry, settings, limits.listCacheBytes);
     node.watches.subscribe(
       { namespace: '*', services: [] },
       {
@@ -188,7 +188,7 @@ export class CatalogReader {
     const selector = { ...selectAll(scope.namespace), ...scope };
     const memberEntries = members.map((member) => memberEntry(member, settings.datacenter));
     return {
-      entryOf: entries.entryOf,
+      entryOf: entries.entriesFor(scope.view),
       *forEach(visit) {
         for (const entry of memberEntries) yield* visit({ source: entry, entry, json: undefined });
         const search = lookUp();
@@ -198,7 +198,9 @@ export class CatalogReader {
         // A long list would only evict the other entries, and slow down garbage collection.
         const isCached = records.length <= MAX_CACHED_RECORDS;
         const present = (record: InstanceRecord): Steps<void> =>
-          visit(isCached ? entries.get(record) : entries.uncached(record));
+          visit(
+            visibleEntry(isCached ? entries.get(record) : entries.uncached(record), scope.view),
+          );
         const nodes: InstanceRecord[] = [];
         yield* forEachRecord(records, (record) =>
           record.serviceName === NODE_SERVICE

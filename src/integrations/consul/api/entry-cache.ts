@@ -1,8 +1,14 @@
 // Caches Consul's view of instance records, so that a change to one instance does not require
 // decoding and encoding its whole service again.
 import type { HealthEntry } from '../format/entry-types.ts';
-import type { InstanceRecord, Registry } from '../../../core/registry/index.ts';
-import { joinedBytes, joinedEntry } from './joined-entry.ts';
+import type { InstanceRecord, Registry, View } from '../../../core/registry/index.ts';
+import {
+  type EntryFormat,
+  isOnHiddenNode,
+  joinedBytes,
+  joinedEntry,
+  withoutNodeDetails,
+} from './joined-entry.ts';
 
 /** What an entry is made from. A member has no record. */
 export type EntrySource = InstanceRecord | HealthEntry;
@@ -12,6 +18,8 @@ export interface CachedEntry {
   readonly entry: HealthEntry;
   /** The entry as JSON, once a response has needed it. */
   json: string | undefined;
+  /** The entry for clients that may not read its stored node, once one has needed it. */
+  redacted?: CachedEntry;
 }
 
 /** Estimated memory of an entry and its JSON: a fixed part, and a multiple of the record's size. */
@@ -28,29 +36,43 @@ export function jsonOf(item: CachedEntry): string {
   return json;
 }
 
+/** The entry as a client with this view may see it. */
+export function visibleEntry(item: CachedEntry, view: View | undefined): CachedEntry {
+  const { source } = item;
+  if (!('encoded' in source) || !isOnHiddenNode(source, view)) return item;
+  if (item.redacted !== undefined) return item.redacted;
+  const entry = withoutNodeDetails(item.entry);
+  item.redacted = entry === item.entry ? item : { source, entry, json: undefined };
+  return item.redacted;
+}
+
 /** Holds two generations. When the newer one is full, the older one is dropped. */
 export class EntryCache {
   readonly #registry: Registry;
-  readonly #datacenter: string;
+  readonly #format: EntryFormat;
   readonly #maxBytes: number;
   #newer = new WeakMap<InstanceRecord, CachedEntry>();
   #older = new WeakMap<InstanceRecord, CachedEntry>();
   #bytes = 0;
 
-  constructor(registry: Registry, datacenter: string, maxBytes: number) {
+  constructor(registry: Registry, format: EntryFormat, maxBytes: number) {
     this.#registry = registry;
-    this.#datacenter = datacenter;
+    this.#format = format;
     this.#maxBytes = maxBytes;
   }
 
-  /** Adds nothing to the cache. */
-  readonly entryOf = (source: EntrySource): HealthEntry =>
-    'encoded' in source ? (this.#newer.get(source) ?? this.uncached(source)).entry : source;
+  /** The returned function adds nothing to the cache. */
+  entriesFor(view: View | undefined): (source: EntrySource) => HealthEntry {
+    return (source) =>
+      'encoded' in source
+        ? visibleEntry(this.#newer.get(source) ?? this.uncached(source), view).entry
+        : source;
+  }
 
   uncached(record: InstanceRecord): CachedEntry {
     return {
       source: record,
-      entry: joinedEntry(this.#registry, record, this.#datacenter),
+      entry: joinedEntry(this.#registry, record, this.#format),
       json: undefined,
     };
   }

@@ -1,15 +1,17 @@
 // Indexes the instances of a namespace by Consul node and by failing check state. The first query
 // that needs an index builds it, and it then follows the changes until the namespace is empty.
-import { isNodeEntry, recordEntry } from '../format/entries.ts';
+import { nodeOf } from '../format/entries.ts';
+import { identityOf } from '../../../shared/model/consul/details.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { SetMap } from '../../../shared/lib/set-map.ts';
 import { hashText } from '../../../shared/lib/text-hash.ts';
 import type { SlicedTask, Steps } from '../../../shared/lib/time-slicing.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/stored-node.ts';
 import type { RegistryNode } from '../../../core/ports/registry-node.ts';
 import type { Subscription } from '../../../core/ports/watch-hub.ts';
 import {
   canSee,
+  decodeInstance,
   type InstanceRecord,
   type ListPosition,
   type PinnedRevision,
@@ -23,8 +25,11 @@ const PAGE = { count: 32, bytes: 64 * 1024 };
 /** More candidates than this cannot be sorted in one step. */
 const MAX_CANDIDATES = 5000;
 
+/** The terms do not depend on the format. */
+const ANY_FORMAT = { datacenter: '', emptyTaggedAddresses: 'consul' } as const;
+
 /** A small integer needs no memory of its own. Queries discard the matches of a collision. */
-const hashOf = (term: string): number => hashText(term) >> 1;
+const hashOf = (term: string): number => hashText(term.toLowerCase()) >> 1;
 
 const inRegistryOrder = (a: InstanceRecord, b: InstanceRecord): number =>
   (a.serviceName === b.serviceName ? a.instanceId < b.instanceId : a.serviceName < b.serviceName)
@@ -63,18 +68,21 @@ export function* candidatesOf(
   return found ?? (yield* node.registry.at(pinned).list(all, undefined, unlimited)).records;
 }
 
-/** The stored node with this name, in any letter case. Of several, the one written last. */
+/** The stored node with this name, in any letter case, or ID. Of several, the one written last. */
 export function* findStoredNode(
   node: IndexedNode,
   namespace: string,
   name: string,
+  field: 'Node' | 'ID' = 'Node',
 ): Steps<InstanceRecord | undefined> {
   if (node.registry.countOf(namespace, NODE_SERVICE) === 0) return undefined;
   const term = name.toLowerCase();
   let found: InstanceRecord | undefined;
   for (const record of yield* candidatesOf(node, namespace, term, [NODE_SERVICE])) {
-    const entry = recordEntry(record, '');
-    const isMatch = isNodeEntry(entry) && entry.Node.Node.toLowerCase() === term;
+    const instance = decodeInstance(record.encoded);
+    const isMatch =
+      record.instanceId === nodeRecordId(instance.origin?.agent ?? '') &&
+      nodeOf(instance, '', identityOf(instance))[field].toLowerCase() === term;
     if (isMatch && record.generation > (found?.generation ?? 0)) found = record;
     yield PAGE.count;
   }
@@ -162,9 +170,9 @@ export class EntryIndex {
   #update(id: string, record: InstanceRecord | undefined): void {
     for (const hash of this.#hashesById.get(id) ?? []) this.#idsByHash.delete(hash, id);
     if (record === undefined) return void this.#hashesById.delete(id);
-    const { Node: node, Checks: checks } = joinedEntry(this.#node.registry, record, '');
+    const { Node: node, Checks: checks } = joinedEntry(this.#node.registry, record, ANY_FORMAT);
     const states = checks.map(({ Status: status }) => status).filter((one) => one !== 'passing');
-    const hashes = [node.Node.toLowerCase(), node.ID, ...new Set(states)].map(hashOf);
+    const hashes = [node.Node, node.ID, ...new Set(states)].map(hashOf);
     this.#hashesById.set(id, hashes);
     for (const hash of hashes) this.#idsByHash.add(hash, id);
   }

@@ -75,6 +75,7 @@ const JSON_BODY = z.string().optional().transform(parseJson);
 
 export function toHttpRoutes(context: ConsulContext, routes: readonly ConsulRoute[]): Route[] {
   const agentAddressOf = agentAddressReader(context.settings);
+  const ignoresNamespaceHeader = context.settings.namespaceHeader === 'ignore';
   return routes.flatMap(({ method, path, id, hasBody, bodyBytes, handle }) => {
     const idOf = idReader(path, id);
     const route: Omit<Route, 'path'> = {
@@ -95,7 +96,8 @@ export function toHttpRoutes(context: ConsulContext, routes: readonly ConsulRout
           query,
           namespace: parseNamespace(
             'ns',
-            query.get('ns') || headerOf(request, 'x-consul-namespace'),
+            query.get('ns') ||
+              (ignoresNamespaceHeader ? '' : headerOf(request, 'x-consul-namespace')),
             context.limits.labelBytes,
           ),
           body: hasBody && (body as RawValue | undefined),

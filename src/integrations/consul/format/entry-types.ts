@@ -69,7 +69,7 @@ export interface ConsulNode extends Indexes {
   readonly Node: string;
   readonly Address: string;
   readonly Datacenter: string;
-  /** Never empty, because the Orbitz client rejects an object without `wan`. */
+  /** Null rather than empty by default: the Orbitz client rejects an object without `wan`. */
   readonly TaggedAddresses: TextMap | null;
   readonly Meta: TextMap;
 }

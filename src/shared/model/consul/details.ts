@@ -31,6 +31,11 @@ export interface Details {
   readonly node?: NodeDetails | undefined;
   /** Set on a stored node that the mirror maintains. Any other write of the node clears it. */
   readonly isMirrored?: boolean | undefined;
+  /**
+   * On a stored node: the name patterns of the services that may take its address, which are those
+   * that the address's author could register. Absent means all.
+   */
+  readonly addressFor?: readonly string[] | undefined;
   /** The names of the ports as they were registered, and the one that is the main port. */
   readonly portNames?: readonly string[] | undefined;
   readonly defaultPort?: string | undefined;
@@ -98,6 +103,7 @@ const isDetails = shape<Details>({
   ),
   tagOverride: isFlag,
   isMirrored: isFlag,
+  addressFor: (value) => Array.isArray(value) && value.every(isText),
   portNames: (value) => Array.isArray(value) && value.every(isText),
   defaultPort: isText,
   maintenance: isText,

@@ -354,7 +354,7 @@ test("registers the services without permission for the host's node, unless it h
   host.write('b.json', { check: { name: 'disk', ...host.check } });
   agent.kill('SIGHUP');
   await agent.prints(`nothing was reloaded: ${host.path('b.json')}`);
-  const wider = `${line.replace('host', 'node')} --allow read,register,deregister:default/rollcall-consul-node`;
+  const wider = `${line.replace('host', 'node')} --allow read,register,deregister:default/rollcall-consul-node:127.0.0.10`;
   host.write(
     'wider',
     (await runAt(node.clientAddress, wider, { environment: { ROLLCALL_TOKEN: admin } })).out,

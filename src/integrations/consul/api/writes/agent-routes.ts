@@ -8,6 +8,7 @@ import {
   NODE_MAINTENANCE_ID,
   nodeName,
   SERVICE_MAINTENANCE_PREFIX,
+  serviceLabel,
   SHARED_AGENT,
 } from '../../../../shared/model/consul/names.ts';
 import {
@@ -20,8 +21,10 @@ import {
 import { type CheckUpdate, readCheckRegistration, readCheckUpdate } from '../../format/requests.ts';
 import { readAgentService } from '../../format/service-definition.ts';
 import { nodeRegistration } from '../../format/stored-node.ts';
+import { offersAddress } from '../../node-access.ts';
 import { isRawMap } from '../../../../shared/input/raw-value.ts';
 import type { CheckStatus, InstanceRecord } from '../../../../core/registry/index.ts';
+import { AccessError } from '../../../../api/auth/access-error.ts';
 import { setAgentMaintenance } from '../../../../api/handlers/agents.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, EMPTY_RESPONSE } from '../route.ts';
@@ -32,14 +35,15 @@ import {
   clientOwner,
   findService,
   type Owner,
+  oneOfEachService,
   ownedBy,
   rejectNative,
   scanAgent,
   storedOf,
 } from './lookup.ts';
-import { definitionOf, storedNode } from './node-writes.ts';
+import { definitionOf, scopeOfAddress, storedNode } from './node-writes.ts';
 import { putService } from './put-service.ts';
-import { transact } from './transaction.ts';
+import { authorizeAll, awaitCurrent, type Plan, transact } from './transaction.ts';
 
 export interface WriteContext extends ConsulContext {
   readonly checks: CheckLocator;
@@ -95,6 +99,12 @@ function agentCheck(
   );
 }
 
+/** The address that the agent's stored node gives to a service without one. */
+function nodeAddress(context: ConsulContext, owner: Owner, name: string): string | undefined {
+  const node = owner.agent === SHARED_AGENT ? undefined : storedNode(context, owner)?.registration;
+  return node && offersAddress(node.details, serviceLabel(name)) ? node.body.host : undefined;
+}
+
 async function registerService(context: WriteContext, call: ConsulCall): Promise<void> {
   if (isRawMap(call.body) && isRawMap(call.body['service'])) {
     throw badRequest('service: is the wrapper of a configuration file: send the object inside it');
@@ -102,11 +112,9 @@ async function registerService(context: WriteContext, call: ConsulCall): Promise
   const definition = readAgentService('', call.body);
   const replacesChecks = call.query.flag('replace-existing-checks');
   const owner = clientOwner(context, call, definition.namespace);
-  const node =
-    definition.address === '' && owner.agent !== SHARED_AGENT
-      ? storedNode(context, owner)
-      : undefined;
-  const address = node?.registration.body.host ?? call.agentAddress();
+  const ofNode =
+    definition.address === '' ? nodeAddress(context, owner, definition.name) : undefined;
+  const address = ofNode ?? call.agentAddress();
   const placement = { ...owner, source: CONSUL_SOURCE, address };
   const service = registrationOf(definition, placement, context.limits);
   const checks = definition.checks.map((check) => agentCheck(context, call, check, service));
@@ -173,6 +181,7 @@ export async function setNodeMaintenance(
   owner: Owner,
   reason: string | undefined,
 ): Promise<void> {
+  const inherited = reason === undefined ? await inheritedMaintenance(context, call, owner) : [];
   await transact(context, call, () => {
     // As in Consul, the first reason stays.
     const first = context.node.registry.agents.maintenanceOf(owner.namespace, owner.agent);
@@ -180,29 +189,40 @@ export async function setNodeMaintenance(
     const force = call.query.flag('force');
     return { submit: () => setAgentMaintenance(context, { ...request, force }, call.caller) };
   });
-  if (reason === undefined) await endInheritedMaintenance(context, call, owner);
+  for (const plan of inherited) await transact(context, call, plan);
 }
 
 const hasInheritedDrain = (record: InstanceRecord): boolean =>
   record.lifecycle === 'draining' && inheritsMaintenance(storedOf(record)?.registration);
 
-/** Ends the node maintenance that `rollcall agent` took over from the mirror's copies. */
-async function endInheritedMaintenance(
+/** Plans the end of the node maintenance that `rollcall agent` took over from the mirror's copies. */
+async function inheritedMaintenance(
   context: WriteContext,
   call: ConsulCall,
   owner: Owner,
-): Promise<void> {
+): Promise<readonly Plan[]> {
   const { registry, slicer } = context.node;
-  for (const { namespace, instanceId } of await slicer.run(
-    scanAgent(registry, owner, hasInheritedDrain, Infinity),
-  )) {
-    await transact(context, call, () => {
-      const stored = ownedBy(owner, storedOf(context.node.registry.get(namespace, instanceId)));
+  await awaitCurrent(context, call);
+  const records = await slicer.run(scanAgent(registry, owner, hasInheritedDrain, Infinity));
+  const resume =
+    ({ namespace, instanceId }: InstanceRecord): Plan =>
+    () => {
+      const stored = ownedBy(owner, storedOf(registry.get(namespace, instanceId)));
       if (stored === undefined || !inheritsMaintenance(stored.registration)) return undefined;
       const resumed = { ...stored.registration, maintenance: undefined };
       return putInstance(context, call, resumed, stored.record);
-    });
-  }
+    };
+  // The error names no service, because the client may not see them all.
+  await authorizeAll(context, call, oneOfEachService(records).map(resume)).catch(
+    (error: unknown) => {
+      if (!(error instanceof AccessError)) throw error;
+      throw new AccessError(
+        error.status,
+        `ending this maintenance needs register:${owner.namespace}/*`,
+      );
+    },
+  );
+  return records.map(resume);
 }
 
 function registerCheck(context: WriteContext, call: ConsulCall): Promise<void> {
@@ -230,7 +250,7 @@ function registerNodeCheck(
 ): Promise<void> {
   const address = call.agentAddress();
   const implied = { name: nodeName(owner.agent), address };
-  return transact(context, call, () => {
+  return transact(context, call, ({ principal }) => {
     const stored = storedNode(context, owner);
     const node = nodeRegistration(owner, stored ? definitionOf(stored.registration) : implied);
     const earlier = stored?.registration.checks ?? [];
@@ -240,24 +260,44 @@ function registerNodeCheck(
       address,
       context.limits,
     );
-    const merged = { ...node, checks: mergeChecks(earlier, keepingStatuses([check], earlier)) };
+    const addressFor = scopeOfAddress(principal.grant, node, stored?.registration, false);
+    const details = { ...node.details, addressFor };
+    const merged = {
+      ...node,
+      details,
+      checks: mergeChecks(earlier, keepingStatuses([check], earlier)),
+    };
     context.checks.remember(merged);
     return putInstance(context, call, merged, stored?.record);
   });
 }
 
 const deregisterCheck: Handler = (context, call) =>
-  removeCheck(context, call, clientOwner(context, call), call.id);
+  removeCheck(context, call, [clientOwner(context, call)], call.id);
 
 /** Removing a maintenance check ends that maintenance. */
-export function removeCheck(
+export async function removeCheck(
+  context: WriteContext,
+  call: ConsulCall,
+  owners: readonly Owner[],
+  checkId: string,
+): Promise<void> {
+  if (checkId === NODE_MAINTENANCE_ID) {
+    for (const owner of owners) await setNodeMaintenance(context, call, owner, undefined);
+    return;
+  }
+  const plans = owners.map((owner) => checkRemoval(context, call, owner, checkId));
+  if (plans.length > 1) await authorizeAll(context, call, plans);
+  for (const plan of plans) await transact(context, call, plan);
+}
+
+function checkRemoval(
   context: WriteContext,
   call: ConsulCall,
   owner: Owner,
   checkId: string,
-): Promise<void> {
-  if (checkId === NODE_MAINTENANCE_ID) return setNodeMaintenance(context, call, owner, undefined);
-  return transact(context, call, async (snapshot) => {
+): Plan {
+  return async (snapshot) => {
     if (checkId.startsWith(SERVICE_MAINTENANCE_PREFIX)) {
       const serviceId = checkId.slice(SERVICE_MAINTENANCE_PREFIX.length);
       const stored = findService(context, snapshot.principal, owner, serviceId);
@@ -270,7 +310,7 @@ export function removeCheck(
     const { record, registration, check } = found;
     const checks = registration.checks.filter((one) => one !== check);
     return putInstance(context, call, { ...registration, checks }, record);
-  });
+  };
 }
 
 const reporter =

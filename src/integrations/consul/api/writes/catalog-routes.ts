@@ -1,8 +1,13 @@
 // The writes under /v1/catalog, which name their node. Their checks are not run.
+import { isIP } from 'node:net';
 import { mergeChecks } from '../../format/merge.ts';
-import { agentOfNode, CONSUL_SOURCE, instanceIdOf } from '../../../../shared/model/consul/names.ts';
-import { nodeOf } from '../../format/entries.ts';
-import { identityOf } from '../../../../shared/model/consul/details.ts';
+import {
+  agentOfNode,
+  CONSUL_SOURCE,
+  instanceIdOf,
+  isClientAgent,
+  serviceLabel,
+} from '../../../../shared/model/consul/names.ts';
 import {
   type RegisteredCheck,
   type Registration,
@@ -17,41 +22,34 @@ import {
   readCatalogRegistration,
 } from '../../format/requests.ts';
 import { NODE_SERVICE } from '../../../../shared/model/stored-node.ts';
-import {
-  decodeInstance,
-  findReportedCheck,
-  type InstanceRecord,
-} from '../../../../core/registry/index.ts';
-import { AccessError } from '../../../../api/auth/access-error.ts';
-import type { Principal } from '../../../../api/auth/principal.ts';
+import { findReportedCheck, type InstanceRecord } from '../../../../core/registry/index.ts';
+import { isSameAddress, offersAddress } from '../../node-access.ts';
+import { authorizeId } from '../../shared-names.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, jsonResponse } from '../route.ts';
-import {
-  removeCheck,
-  setNodeMaintenance,
-  unknownService,
-  type WriteContext,
-} from './agent-routes.ts';
+import { removeCheck, unknownService, type WriteContext } from './agent-routes.ts';
 import { putInstance, removeInstance, reportStatus } from './instance-writes.ts';
 import {
   findRecord,
   findService,
-  isVisible,
   namespaceOf,
   type Owner,
   rejectNative,
   scanAgent,
   storedOf,
 } from './lookup.ts';
+import { planRemoval } from './node-removal.ts';
 import {
   definitionOf,
+  isAgentsAddress,
+  nodeReplacement,
+  ownerOfId,
   ownerOfNode,
   registerNode,
-  removeStoredNode,
   storedNode,
 } from './node-writes.ts';
-import { putService } from './put-service.ts';
-import { transact } from './transaction.ts';
+import { putService, rejectReservedName } from './put-service.ts';
+import { authorizeAll, type Plan, transact } from './transaction.ts';
 
 const TRUE = jsonResponse(true);
 
@@ -90,22 +88,84 @@ function serviceOwner({ node }: ConsulContext, owner: Owner, name: string, id: s
 async function register(context: WriteContext, call: ConsulCall): Promise<void> {
   const parsed = readCatalogRegistration(call.body);
   const { serviceId, nodeChecks, skipNodeUpdate } = parsed;
-  const current = await ownerOf(context, call, parsed, parsed.node.name);
+  const named = await ownerOf(context, call, parsed, parsed.node.name);
+  const renamed = await ownerOfId(context, named, parsed);
+  // As in Consul, a renamed node loses its services and checks, unless an agent would restore them.
+  const isKept = renamed !== undefined && isClientAgent(renamed.agent);
+  const current = isKept ? renamed : named;
+  const former = isKept ? named : renamed;
+  const removal = renamed && !isKept ? await planRemoval(context, call, [renamed]) : undefined;
+  const replacement = former && nodeReplacement(context, call, former);
   const needsNode = parsed.service !== undefined || serviceId === '' || nodeChecks.length > 0;
-  const node = skipNodeUpdate && needsNode ? existingNode(context, current, parsed) : parsed.node;
+  const kept = skipNodeUpdate && needsNode && (await existingNode(context, current, parsed));
+  const node = { ...(kept || parsed.node), ...(isKept && { name: parsed.node.name }) };
   const request = { ...parsed, node };
-  const owner = await registerNode(context, call, current, request);
+  const ownerOfService = (of: Owner): Owner => serviceOwner(context, of, node.name, serviceId);
+  const owner = await registerNode(context, call, {
+    request,
+    current,
+    isRename: renamed !== undefined,
+    otherWrites: (one) => [
+      ...(serviceId === '' ? [] : [servicePlan(context, call, ownerOfService(one), request)]),
+      ...(removal?.samples ?? []),
+      ...(replacement ? [replacement] : []),
+    ],
+  });
+  await removal?.run();
+  if (isKept && replacement && owner.agent !== named.agent)
+    await transact(context, call, replacement);
   await restoreStatuses(context, call, owner, { serviceId: NODE_SERVICE, checks: nodeChecks });
   if (serviceId === '') return;
-  const stored = storedNode(context, owner)?.registration;
-  await registerService(
-    context,
-    call,
-    serviceOwner(context, owner, node.name, serviceId),
-    stored === undefined
-      ? request
-      : { ...request, node: definitionOf(stored), skipNodeUpdate: true },
-  );
+  const owners = { node: owner, service: ownerOfService(owner) };
+  const onNode = onStoredNode(context, owners, parsed);
+  await registerService(context, call, owners.service, onNode ?? request);
+}
+
+/** A write with the permissions and the validation errors of the request's service. */
+const servicePlan =
+  (context: ConsulContext, call: ConsulCall, owner: Owner, request: CatalogRegistration): Plan =>
+  ({ principal }) => {
+    const { node, service, serviceId, checks } = request;
+    const placement = { source: CONSUL_SOURCE, address: node.address, ...owner };
+    const base = service
+      ? registrationOf(service, placement, context.limits)
+      : findService(context, principal, owner, serviceId)?.registration;
+    if (base === undefined) throw unknownService(serviceId);
+    rejectReservedName(base);
+    if (principal.grant !== undefined)
+      authorizeId(context.node.registry, principal.grant, base.body);
+    const own = checks.map((check) => registeredCheck(check, base, '', context.limits));
+    return putInstance(context, call, { ...base, checks: own }, undefined);
+  };
+
+/**
+ * The request with the description of its stored node, if there is one. Under access control, the
+ * node's author must not choose the service's address: any host can bind its address to a name.
+ */
+function onStoredNode(
+  context: ConsulContext,
+  owners: { readonly node: Owner; readonly service: Owner },
+  request: CatalogRegistration,
+): CatalogRegistration | undefined {
+  const stored = storedNode(context, owners.node)?.registration;
+  if (stored === undefined) return undefined;
+  const onNode = { ...request, node: definitionOf(stored), skipNodeUpdate: true };
+  const { service } = request;
+  const { registry } = context.node;
+  if (service?.address !== '' || !registry.grants.enabled) return onNode;
+  const isOffered = offersAddress(stored.details, serviceLabel(service.name));
+  if (isOffered && !isAgentsAddress(stored)) return onNode;
+  const { namespace, agent } = owners.service;
+  const earlier = storedOf(registry.get(namespace, instanceIdOf(service.id, agent)))?.registration;
+  const address =
+    request.node.address || (earlier?.details.address === '' ? earlier.body.host : '');
+  if (address === '' && !isOffered) {
+    throw badRequest(
+      "Address: is missing: the node's author has no permission on this service, so set the address",
+    );
+  }
+  const isNodes = address === '' || isSameAddress(address, onNode.node.address);
+  return isNodes ? onNode : { ...onNode, service: { ...service, address } };
 }
 
 async function registerService(
@@ -149,30 +209,32 @@ async function registerService(
 }
 
 /** The node as its other instances have it, hidden ones too, or as requested if it has none. */
-function existingNode(
+async function existingNode(
   context: ConsulContext,
   owner: Owner,
-  { node }: CatalogRegistration,
-): NodeDefinition {
-  const [record] = context.node.registry.agents.instances(owner.namespace, owner.agent);
-  if (record === undefined) {
-    if (node.address !== '') return node;
-    throw badRequest("Address: is missing: the node is new, so set the node's address");
-  }
-  const instance = decodeInstance(record.encoded);
-  const identity = identityOf(instance);
-  const { Node: name, Address: address } = nodeOf(instance, '', identity);
-  return { ...identity?.details.node, name, address };
-}
-
-function instancesOf(
-  { node }: ConsulContext,
-  principal: Principal,
-  owner: Owner,
-): Promise<readonly InstanceRecord[]> {
-  const test = (record: InstanceRecord): boolean =>
-    record.serviceName !== NODE_SERVICE && isVisible(principal, record);
-  return node.slicer.run(scanAgent(node.registry, owner, test, Number.POSITIVE_INFINITY));
+  { node, serviceId }: CatalogRegistration,
+): Promise<NodeDefinition> {
+  const { registry, slicer } = context.node;
+  const stored = storedNode(context, owner)?.registration;
+  if (stored !== undefined) return definitionOf(stored);
+  // Any client can name the agent in an origin. Only a description of this node is authorized.
+  const describes = (record: InstanceRecord): boolean => {
+    const other = storedOf(record)?.registration;
+    return other !== undefined && agentOfNode(definitionOf(other).name) === owner.agent;
+  };
+  // Under access control, another client's description must not move a registered service.
+  const own = registry.get(owner.namespace, instanceIdOf(serviceId, owner.agent));
+  const [record] =
+    registry.grants.enabled && own !== undefined && describes(own)
+      ? [own]
+      : await slicer.run(scanAgent(registry, owner, describes, 1));
+  const found = storedOf(record)?.registration;
+  if (found !== undefined) return definitionOf(found);
+  if (node.address !== '') return node;
+  // The instances of `rollcall agent` state no node.
+  const [any] = registry.agents.instances(owner.namespace, owner.agent);
+  if (any !== undefined && isIP(owner.agent) !== 0) return { ...node, address: owner.agent };
+  throw badRequest("Address: is missing: the node is new, so set the node's address");
 }
 
 /**
@@ -207,12 +269,11 @@ async function deregister(context: WriteContext, call: ConsulCall): Promise<void
   const { serviceId, checkId } = request;
   const ofNode = await ownerOf(context, call, request, request.node);
   if (serviceId === '') {
-    for (const one of ownersOf(ofNode, request.node).toReversed()) {
-      await (checkId === ''
-        ? removeNode(context, call, one)
-        : removeCheck(context, call, one, checkId));
-    }
-    return;
+    const owners = ownersOf(ofNode, request.node).toReversed();
+    if (checkId !== '') return removeCheck(context, call, owners, checkId);
+    const removal = await planRemoval(context, call, owners);
+    await authorizeAll(context, call, removal.samples);
+    return removal.run();
   }
   const owner = serviceOwner(context, ofNode, request.node, serviceId);
   return transact(context, call, ({ principal }) => {
@@ -221,36 +282,4 @@ async function deregister(context: WriteContext, call: ConsulCall): Promise<void
     rejectNative(context, principal, owner, serviceId);
     return undefined;
   });
-}
-
-const REMOVALS_IN_FLIGHT = 32;
-
-/** Not atomic: after a failure, the node may have lost only some of its instances. */
-async function removeNode(context: WriteContext, call: ConsulCall, owner: Owner): Promise<void> {
-  let records: readonly InstanceRecord[] = [];
-  await transact(context, call, async ({ principal, isCurrent }) => {
-    if (isCurrent) records = await instancesOf(context, principal, owner);
-    return undefined;
-  });
-  const remove = ({ namespace, instanceId }: InstanceRecord): Promise<void> =>
-    transact(context, call, () => {
-      const record = context.node.registry.get(namespace, instanceId);
-      return record && removeInstance(context, call, record);
-    });
-  for (let at = 0; at < records.length; at += REMOVALS_IN_FLIGHT) {
-    await Promise.all(records.slice(at, at + REMOVALS_IN_FLIGHT).map(remove));
-  }
-  // Last, because a critical node keeps its instances out of rotation.
-  if (storedNode(context, owner) !== undefined) {
-    const removal = removeStoredNode(context, call, owner);
-    await (records.length === 0 ? removal : removal.catch(ignoreDenial));
-  }
-  if (context.node.registry.agents.maintenanceOf(owner.namespace, owner.agent) === undefined)
-    return;
-  await setNodeMaintenance(context, call, owner, undefined).catch(ignoreDenial);
-}
-
-/** A client with permissions on only some services may remove those, and leaves the node. */
-function ignoreDenial(error: unknown): void {
-  if (!(error instanceof AccessError)) throw error;
 }

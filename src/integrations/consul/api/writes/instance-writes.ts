@@ -14,6 +14,7 @@ import {
 } from '../../../../core/registry/index.ts';
 import { deregister, register, reportCheck } from '../../../../api/handlers/registrations.ts';
 import type { InstanceInput } from '../../../../shared/model/instance/instance-rules.ts';
+import { parseRegister } from '../../../../api/validation/request.ts';
 import { isDueForCatalog, rememberNote } from '../check-notes.ts';
 import { badRequest } from '../errors.ts';
 import type { ConsulCall, ConsulContext } from '../route.ts';
@@ -44,15 +45,22 @@ export function putInstance(
     if (record?.lifecycle !== lifecycle) return false;
     return Buffer.compare(record.encoded.subarray(0, record.bodyLength), body) === 0;
   };
+  const rethrow = (error: unknown): never => {
+    if (!(error instanceof RegistryError) || error.code !== 'invalidArgument') throw error;
+    const message = consulFieldError(error, registration);
+    // A merged registration may be invalid only because `before` is stale.
+    throw before === undefined ? new RegistryError(error.code, message) : badRequest(message);
+  };
   return {
     effect: { namespace: instance.namespace, instanceId: instance.instanceId, holdsFor },
-    submit: () =>
-      register(context, input, caller).catch((error: unknown) => {
-        if (!(error instanceof RegistryError) || error.code !== 'invalidArgument') throw error;
-        const message = consulFieldError(error, registration);
-        // A merged registration may be invalid only because `before` is stale.
-        throw before === undefined ? new RegistryError(error.code, message) : badRequest(message);
-      }),
+    get command() {
+      try {
+        return parseRegister(input, limits);
+      } catch (error) {
+        return rethrow(error);
+      }
+    },
+    submit: () => register(context, input, caller).catch(rethrow),
   };
 }
 
@@ -65,6 +73,7 @@ export function removeInstance(
   const input = { namespace, instanceId, generation, requestId: '', reason, drain: undefined };
   return {
     effect: { namespace, instanceId, holdsFor: (record) => record === undefined },
+    command: { kind: 'deregister', namespace, instanceId, generation, reason },
     submit: () => deregister(context, input, caller),
   };
 }

@@ -13,7 +13,7 @@ import {
 import { type Registration, storedRegistration } from '../../format/registration.ts';
 import type { Steps } from '../../../../shared/lib/time-slicing.ts';
 import {
-  canSee,
+  canSeeInstance,
   decodeEndpoint,
   decodeInstance,
   type InstanceRecord,
@@ -55,7 +55,7 @@ export function storedOf(record: InstanceRecord | undefined): Stored | undefined
 }
 
 export const isVisible = (principal: Principal, record: InstanceRecord): boolean =>
-  canSee(viewOf(principal), record.namespace, record.serviceName);
+  canSeeInstance(viewOf(principal), record);
 
 /** The instance, of any source, that has the instance_id of this service. */
 export function findRecord(
@@ -116,6 +116,11 @@ export function* scanAgent(
     }
     if (count < RECORDS_PER_STEP) return found;
   }
+}
+
+/** One record of each service, which is enough to check permissions. */
+export function oneOfEachService(records: readonly InstanceRecord[]): readonly InstanceRecord[] {
+  return [...new Map(records.map((record) => [record.serviceName, record])).values()];
 }
 
 type Summary = Pick<ConsulIdentity, 'source' | 'agent' | 'id' | 'name'>;

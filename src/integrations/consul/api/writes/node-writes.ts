@@ -1,7 +1,8 @@
-// Finds and writes stored nodes. The state machine authorizes each write as one of NODE_SERVICE.
+// Finds and writes stored nodes. The state machine and node-access.ts authorize each write.
 import { isDeepStrictEqual } from 'node:util';
 import { plainHost } from '../../format/check-probe.ts';
 import { impliedNodeAddress } from '../../format/entries.ts';
+import { shown } from '../../format/json-fields.ts';
 import { mergeChecks } from '../../format/merge.ts';
 import {
   agentOfNode,
@@ -13,15 +14,18 @@ import { type Registration, registeredCheck, withNode } from '../../format/regis
 import type { CatalogRegistration, NodeDefinition } from '../../format/requests.ts';
 import { nodeRegistration } from '../../format/stored-node.ts';
 import { canonicalIp } from '../../../../shared/model/endpoint.ts';
-import { nodeRecordId } from '../../../../shared/model/stored-node.ts';
-import type { InstanceRecord } from '../../../../core/registry/index.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../../../shared/model/stored-node.ts';
+import { allows, type Grant, type InstanceRecord } from '../../../../core/registry/index.ts';
+import { addressScope, isSameAddress, offersAddress } from '../../node-access.ts';
+import { missingPermission } from '../../../../api/auth/access-error.ts';
+import { resolvePrincipal } from '../../../../api/auth/principal.ts';
 import { agentAt } from '../client.ts';
 import { findStoredNode } from '../entry-index.ts';
-import { badRequest } from '../errors.ts';
+import { badRequest, consulError } from '../errors.ts';
 import type { ConsulCall, ConsulContext } from '../route.ts';
 import { putInstance, removeInstance } from './instance-writes.ts';
-import { ownedBy, type Owner, scanAgent, type Stored, storedOf } from './lookup.ts';
-import { awaitCurrent, transact } from './transaction.ts';
+import { isVisible, ownedBy, type Owner, scanAgent, type Stored, storedOf } from './lookup.ts';
+import { authorizeAll, awaitCurrent, type Plan, transact } from './transaction.ts';
 
 export const storedNode = (
   { node }: ConsulContext,
@@ -68,12 +72,14 @@ function boundAgent(
 function updatedNode(
   request: CatalogRegistration,
   earlier: Registration | undefined,
+  isRename: boolean,
 ): NodeDefinition {
   const { node, skipNodeUpdate, serviceId } = request;
   if (earlier === undefined) return node;
   const old = definitionOf(earlier);
   const isBound = isClientAgent(earlier.agent);
-  if (skipNodeUpdate || (isBound && serviceId !== '')) return old;
+  if (skipNodeUpdate || (isBound && serviceId !== ''))
+    return isRename ? { ...old, name: node.name } : old;
   const id = node.id ?? old.id;
   if (!isBound) return { ...node, id };
   const {
@@ -83,58 +89,127 @@ function updatedNode(
   return { ...node, id, meta, taggedAddresses };
 }
 
+/** The agent of the stored node that has the request's ID and another name. */
+export async function ownerOfId(
+  context: ConsulContext,
+  named: Owner,
+  { node: { id, name }, skipNodeUpdate }: CatalogRegistration,
+): Promise<Owner | undefined> {
+  const taken = storedNode(context, named)?.registration;
+  if (id === undefined || (taken !== undefined && skipNodeUpdate)) return undefined;
+  const search = findStoredNode(context.node, named.namespace, id, 'ID');
+  const found = storedOf(await context.node.slicer.run(search))?.registration;
+  // Earlier versions could store several nodes with one ID.
+  if (found === undefined || found.agent === named.agent || taken?.details.node?.id === id)
+    return undefined;
+  if (taken === undefined || !isClientAgent(taken.agent)) return { ...named, agent: found.agent };
+  throw consulError(
+    500,
+    `Error while renaming Node ID: the name "${shown(name)}" is reserved by another node`,
+  );
+}
+
+/** The node's part of catalog/register. */
+export interface NodeRequest {
+  readonly request: CatalogRegistration;
+  /** The agent that has the node before the request. */
+  readonly current: Owner;
+  readonly isRename: boolean;
+  /** The request's other writes, given the node's agent. They are authorized first. */
+  readonly otherWrites: (owner: Owner) => readonly Plan[];
+}
+
 /**
- * Applies the node's part of catalog/register, and returns the node's agent. A request that is only
- * about a service stores no new node, so that it needs no permission for nodes.
+ * Writes the node, and returns its agent. A request that is only about a service stores no new node,
+ * so that it needs no permission for nodes.
  */
 export async function registerNode(
   context: ConsulContext,
   call: ConsulCall,
-  current: Owner,
-  request: CatalogRegistration,
+  { request, current, isRename, otherWrites }: NodeRequest,
 ): Promise<Owner> {
   const binds = call.query.has('bind');
   const before = storedNode(context, current);
-  const node = updatedNode(request, before?.registration);
+  const node = updatedNode(request, before?.registration, isRename);
   const old = before && definitionOf(before.registration);
-  const isAboutNode = binds || request.serviceId === '' || request.nodeChecks.length > 0;
+  const isAboutNode =
+    binds || isRename || request.serviceId === '' || request.nodeChecks.length > 0;
   if (!isAboutNode && (old === undefined || isDeepStrictEqual(node, old))) return current;
   const owner = binds ? { ...current, agent: boundAgent(context, call, node) } : current;
-  await transact(context, call, () => {
+  const write: Plan = ({ principal: { grant } }) => {
     const earlier = storedNode(context, current)?.registration;
-    const base = nodeRegistration(owner, updatedNode(request, earlier));
+    const base = nodeRegistration(owner, updatedNode(request, earlier, isRename));
     if (base.body.instanceId !== nodeRecordId(owner.agent)) {
       throw badRequest('Node: is too long for a stored node: use at most 107 characters');
     }
     const added = request.nodeChecks.map((one) => registeredCheck(one, base, '', context.limits));
     const replaced = storedNode(context, owner);
     const checks = mergeChecks((earlier ?? replaced?.registration)?.checks ?? [], added);
-    return putInstance(context, call, { ...base, checks }, replaced?.record);
-  });
-  if (owner.agent !== current.agent) await removeStoredNode(context, call, current);
+    const statesAddress = !request.skipNodeUpdate && node.address === request.node.address;
+    const addressFor = scopeOfAddress(grant, base, replaced?.registration, statesAddress);
+    const details = { ...base.details, addressFor };
+    return putInstance(context, call, { ...base, details, checks }, replaced?.record);
+  };
+  const removals = owner.agent === current.agent ? [] : [nodeReplacement(context, call, current)];
+  await authorizeAll(context, call, [write, ...removals, ...otherWrites(owner)]);
+  for (const plan of [write, ...removals]) await transact(context, call, plan);
   if (owner.agent !== SHARED_AGENT) await moveServices(context, call, owner);
   return owner;
 }
 
-export const removeStoredNode = (
-  context: ConsulContext,
-  call: ConsulCall,
-  owner: Owner,
-): Promise<void> =>
-  transact(context, call, () => {
+/** An unchanged address keeps its scope, unless a client that may register all services states it. */
+export function scopeOfAddress(
+  grant: Grant | undefined,
+  node: Registration,
+  earlier: Registration | undefined,
+  isStated: boolean,
+): readonly string[] | undefined {
+  if (isAgentsAddress(node)) return undefined;
+  const own = addressScope(grant, node.body.namespace);
+  const isSame = earlier && definitionOf(earlier).address === definitionOf(node).address;
+  return isSame && !(isStated && own === undefined) ? earlier.details.addressFor : own;
+}
+
+/** Whether the node is bound to its own address, as any client with its permission can do. */
+export const isAgentsAddress = (node: Registration): boolean =>
+  isSameAddress(definitionOf(node).address, node.agent);
+
+/** Unlike `nodeRemoval`, denies the removal of a hidden node, which would stay beside the new one. */
+export const nodeReplacement =
+  (context: ConsulContext, call: ConsulCall, owner: Owner): Plan =>
+  (snapshot) => {
+    const { principal } = snapshot;
+    const stored = storedNode(context, owner);
+    if (stored === undefined || isVisible(principal, stored.record))
+      return nodeRemoval(context, call, owner)(snapshot);
+    throw missingPermission(principal.name, 'deregister', `${owner.namespace}/${NODE_SERVICE}`);
+  };
+
+export const nodeRemoval =
+  (context: ConsulContext, call: ConsulCall, owner: Owner): Plan =>
+  () => {
     const stored = storedNode(context, owner);
     return stored && removeInstance(context, call, stored.record);
-  });
+  };
 
-/** A service without an address of its own follows the node's. Repeating the request resumes this. */
+/**
+ * A service without an address of its own follows the node's, if the client may register it.
+ * Repeating the request resumes this.
+ */
 async function moveServices(context: ConsulContext, call: ConsulCall, owner: Owner): Promise<void> {
   const { registry, slicer } = context.node;
   await awaitCurrent(context, call);
+  const { grant } = await resolvePrincipal(context, call.caller);
   const movedOf = (record: InstanceRecord | undefined): Registration | undefined => {
     const service = ownedBy(owner, storedOf(record))?.registration;
     const node = service?.details.address === '' && storedNode(context, owner)?.registration;
     if (!service || !node || service.body.host === node.body.host) return undefined;
-    return withNode(service, definitionOf(node));
+    const { serviceName } = service.body;
+    const isPermitted =
+      grant === undefined || allows(grant, 'register', owner.namespace, serviceName);
+    return isPermitted && offersAddress(node.details, serviceName)
+      ? withNode(service, definitionOf(node))
+      : undefined;
   };
   const scan = scanAgent(registry, owner, (record) => movedOf(record) !== undefined, Infinity);
   for (const { instanceId } of await slicer.run(scan)) {

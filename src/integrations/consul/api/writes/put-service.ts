@@ -32,9 +32,7 @@ export async function putService(
   let copy: Stored | undefined;
   let before: InstanceRecord | undefined;
   const { id, name, agent, body } = request.registration;
-  if (id === NODE_SERVICE || body.serviceName === NODE_SERVICE) {
-    throw badRequest(`Name: ${NODE_SERVICE} is reserved for stored nodes: use another name and ID`);
-  }
+  rejectReservedName(request.registration);
   const owner = { namespace: body.namespace, agent };
   const { registry, slicer } = context.node;
   await transact(context, call, async ({ principal }: Snapshot): Promise<Write> => {
@@ -56,6 +54,11 @@ export async function putService(
     await removeCopy(context, call, copy.record);
   }
   return before === undefined;
+}
+
+export function rejectReservedName({ id, body }: Registration): void {
+  if (id !== NODE_SERVICE && body.serviceName !== NODE_SERVICE) return;
+  throw badRequest(`Name: ${NODE_SERVICE} is reserved for stored nodes: use another name and ID`);
 }
 
 function checkSpelling({ node }: ConsulContext, registration: Registration): void {

@@ -3,7 +3,8 @@
 // so the common case needs no quorum read. Anything else is planned again after a linearizable read.
 import { type Revision, revision } from '../../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../../shared/model/registry-error.ts';
-import type { InstanceRecord } from '../../../../core/registry/index.ts';
+import type { CommandBody, InstanceRecord } from '../../../../core/registry/index.ts';
+import { accessDenied } from '../../../../api/auth/access-error.ts';
 import { authorizeRead, type Principal, resolvePrincipal } from '../../../../api/auth/principal.ts';
 import { HttpError } from '../../../../api/http/status.ts';
 import { consulError } from '../errors.ts';
@@ -12,6 +13,8 @@ import type { ConsulCall, ConsulContext } from '../route.ts';
 /** One conditional write. */
 export interface Write {
   submit(): Promise<unknown>;
+  /** A command that needs the same permissions, for `authorizeAll`. */
+  readonly command?: CommandBody;
   /** Absent for a write that is not about a single instance. */
   readonly effect?: {
     readonly namespace: string;
@@ -55,6 +58,25 @@ export async function transact(
   } catch (error) {
     // After an attempt that may have been applied, no failure is definite.
     throw uncertain[0]?.error ?? error;
+  }
+}
+
+/**
+ * Throws what the plans would throw now, and AccessError if one of their writes would be denied. A
+ * request with several writes calls this first, so that a denied request changes nothing. The local
+ * state must be current.
+ */
+export async function authorizeAll(
+  context: ConsulContext,
+  call: ConsulCall,
+  plans: readonly Plan[],
+): Promise<void> {
+  const principal = await resolvePrincipal(context, call.caller);
+  for (const plan of plans) {
+    const command = (await plan({ principal, isCurrent: true }))?.command;
+    const result =
+      command && context.node.registry.resultIfUnchanged(command, principal.grant?.number);
+    if (result?.kind === 'denied') throw accessDenied(result, principal);
   }
 }
 

@@ -14,6 +14,8 @@ export const consulSettings: ConsulSettings = {
   version: '1.22.0',
   kvReads: 'empty',
   whenOutdated: 'serve',
+  namespaceHeader: 'use',
+  emptyTaggedAddresses: 'consul',
   proxies: parseCidrs(['127.0.0.1']),
   agents: 'per-address',
   defaultCheck: 'off',

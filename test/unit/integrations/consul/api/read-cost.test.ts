@@ -1,13 +1,14 @@
 // A small record does not expand into a large response, and a small result needs no scan.
 import { expect, test } from 'vitest';
 import { EntryIndex } from '../../../../../src/integrations/consul/api/entry-index.ts';
+import { joinedEntry } from '../../../../../src/integrations/consul/api/joined-entry.ts';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
 import { selectAll } from '../../../../../src/core/registry/index.ts';
 import { disposeAfterAll } from '../../../../support/hooks.ts';
 import { newestLevel } from '../../../api/grpc/server-fixture.ts';
 import { startHttpFixture } from '../../../api/http/http-fixture.ts';
-import { startConsulFixture } from './consul-fixture.ts';
+import { consulSettings, startConsulFixture } from './consul-fixture.ts';
 import { put } from './read-fixture.ts';
 
 const consul = disposeAfterAll(await startConsulFixture());
@@ -74,4 +75,19 @@ test('the index finds the instances of a node or state at a pinned revision, wit
     ['i2 draining'],
     ['i2 draining'],
   ]);
+});
+
+test('the instances of a stored node share one decoded node', async () => {
+  await consul.send('PUT', '/v1/catalog/register', { Node: 'big', Address: '127.0.0.20' });
+  const origin = { source: 'other', agent: 'big', details: '' };
+  const ids = ['one', 'two'];
+  await put(
+    consul,
+    ...ids.map((instanceId) => ({ instanceId, ttlMs: 0, permanent: true, origin })),
+  );
+  const [one, two] = ids.map((id) =>
+    joinedEntry(node.registry, defined(node.registry.get('default', id), id), consulSettings),
+  );
+  expect(one?.Node.Node).toBe('big');
+  expect(two?.Node).toBe(one?.Node);
 });

@@ -1,0 +1,156 @@
+// Authorizes what the write of a stored node does to others: the addresses of the services on it,
+// and the nodes that have its name (docs/adr/0083). The state machine authorizes the record itself.
+import { isIP } from 'node:net';
+import { plainHost } from './format/check-probe.ts';
+import { nodeOf } from './format/entries.ts';
+import { type Details, identityOf } from '../../shared/model/consul/details.ts';
+import { agentOfNode, isClientAgent, SHARED_AGENT } from '../../shared/model/consul/names.ts';
+import { canonicalIp } from '../../shared/model/endpoint.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
+import { coversName } from '../../shared/model/name-pattern.ts';
+import type { Steps } from '../../shared/lib/time-slicing.ts';
+import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
+import type { RegistryNode } from '../../core/ports/registry-node.ts';
+import {
+  allows,
+  allowsAllOf,
+  decodeInstance,
+  type Grant,
+  type InstanceRecord,
+  type RegisterItem,
+  resourceOf,
+} from '../../core/registry/index.ts';
+import { AccessError } from '../../api/auth/access-error.ts';
+import { candidatesOf } from './api/entry-index.ts';
+import { ownedBy, scanAgent, storedOf } from './api/writes/lookup.ts';
+
+/** The `Details.addressFor` of an address that this grant chooses. */
+export function addressScope(grant: Grant | undefined, namespace: string): Details['addressFor'] {
+  const patterns = grant?.rules
+    .filter(
+      (rule) => rule.permissions.includes('register') && coversName(rule.namespace, namespace),
+    )
+    .map(({ service }) => service);
+  if (patterns === undefined || patterns.includes('*')) return undefined;
+  return [...new Set(patterns)].filter((one) => !one.startsWith(NODE_SERVICE));
+}
+
+/** Whether a service without an address of its own may take that of the stored node. */
+export const offersAddress = (
+  { addressFor }: Pick<Details, 'addressFor'>,
+  service: string,
+): boolean => addressFor?.some((pattern) => coversName(pattern, service)) ?? true;
+
+export const isSameAddress = (one: string, other: string): boolean =>
+  (canonicalIp(plainHost(one)) ?? one) === (canonicalIp(plainHost(other)) ?? other);
+
+/** A mirror copies the nodes of another registry. A name prefix does not make a grant a mirror's. */
+export const isMirrorGrant = ({ rules }: Grant, namespace: string): boolean =>
+  namespace === DEFAULT_NAMESPACE &&
+  rules.some(
+    (rule) =>
+      rule.permissions.includes('register') &&
+      rule.service === MIRROR_SERVICE &&
+      coversName(rule.namespace, namespace),
+  );
+
+function describe(encoded: Uint8Array) {
+  const instance = decodeInstance(encoded);
+  const identity = identityOf(instance);
+  const { Node: name, ID: id, Address: address } = nodeOf(instance, '', identity);
+  return {
+    name: name.toLowerCase(),
+    id,
+    address,
+    host: instance.host,
+    agent: instance.origin?.agent ?? '',
+    addressFor: identity?.details.addressFor,
+    isStated: identity !== undefined,
+  };
+}
+
+interface NodeWrite {
+  readonly grant: Grant;
+  readonly namespace: string;
+  readonly after: ReturnType<typeof describe>;
+  readonly before: ReturnType<typeof describe> | undefined;
+}
+
+/** Throws AccessError. The grant may register the item, but not every service of its namespace. */
+export function* authorizeNode(
+  member: RegistryNode,
+  grant: Grant,
+  item: RegisterItem,
+): Steps<void> {
+  const { namespace } = item;
+  const after = describe(item.body);
+  const current = member.registry.agents.node(namespace, after.agent);
+  const write = { grant, namespace, after, before: current && describe(current.encoded) };
+  const problem = (yield* nameProblem(member, write)) ?? (yield* addressProblem(member, write));
+  if (problem === undefined) return;
+  // The host agent recognizes a denial of its node by the resource.
+  const details = { permission: 'register', resource: `${namespace}/${NODE_SERVICE}` };
+  const message = `${grant.name} has no permission to ${problem}`;
+  throw new AccessError('permission_denied', message, {
+    condition: 'missing_permission',
+    ...details,
+  });
+}
+
+/** A grant for single nodes cannot take the name or ID of another node. */
+function* nameProblem(
+  member: RegistryNode,
+  { grant, namespace, after, before }: NodeWrite,
+): Steps<string | undefined> {
+  if (allows(grant, 'register', namespace, NODE_SERVICE)) return undefined;
+  if (after.name === before?.name && after.id === before.id) return undefined;
+  const problem = `take the name or ID of another node for ${after.name}: choose another, or use a token with register:${namespace}/${NODE_SERVICE}`;
+  const implied = agentOfNode(after.name);
+  if (isClientAgent(implied) && implied !== after.agent) return problem;
+  for (const term of [after.name, after.id]) {
+    for (const record of yield* candidatesOf(member, namespace, term)) {
+      yield 1 + (record.encoded.length >> 8);
+      if (allows(grant, 'register', namespace, resourceOf(record))) continue;
+      const other = describe(record.encoded);
+      if (other.name !== term && other.id !== term) continue;
+      if (record.serviceName === NODE_SERVICE) return problem;
+      // The mirror's copies are on the same host, and a host's name alone states nothing.
+      const isNode = other.isStated || isIP(other.address) !== 0;
+      const isElsewhere = other.agent !== after.agent && !isSameAddress(other.address, after.agent);
+      if (isNode && isElsewhere) return problem;
+    }
+  }
+  return undefined;
+}
+
+function* addressProblem(
+  { registry }: RegistryNode,
+  { grant, namespace, after, before }: NodeWrite,
+): Steps<string | undefined> {
+  const { agent, host, address, addressFor = ['*'] } = after;
+  // A node at its agent's address gives a service the address that it would have anyway. The host
+  // agent also repeats the displayed address that an operator has stored.
+  const isRepeated = before?.address === address && before.addressFor === undefined;
+  if (isSameAddress(host, agent) && (isRepeated || isSameAddress(address, agent))) return undefined;
+  const isUnchanged = before?.host === host && before.address === address;
+  const earlier = isUnchanged ? (before.addressFor ?? addressFor) : [];
+  const isWider = addressFor.some(
+    (service) =>
+      !earlier.includes(service) && !allowsAllOf(grant, 'register', { namespace, service }),
+  );
+  const isMirrored = !isClientAgent(agent) && isMirrorGrant(grant, namespace);
+  if (isWider && !isMirrored) {
+    return `offer the address of ${after.name} to other services: use catalog/register, or a token with register:${namespace}/*`;
+  }
+  if (isUnchanged || agent === SHARED_AGENT) return undefined;
+  const owner = { namespace, agent };
+  const wouldMove = (record: InstanceRecord): boolean => {
+    if (record.serviceName === NODE_SERVICE) return false;
+    if (allows(grant, 'register', namespace, record.serviceName)) return false;
+    const service = ownedBy(owner, storedOf(record))?.registration;
+    return service?.details.address === '' && service.body.host !== host;
+  };
+  if ((yield* scanAgent(registry, owner, wouldMove, 1)).length === 0) return undefined;
+  return `change the address of ${after.name}, which other services follow: use a token that may register them`;
+}
