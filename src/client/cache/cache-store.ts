@@ -38,10 +38,13 @@ async function regularFile(path: string): Promise<Stats | undefined> {
 /** A mistaken path must not destroy a file. A truncated cache file may be replaced. */
 async function rejectOtherContent(path: string): Promise<void> {
   const file = await open(path);
-  const read = file.read(Buffer.alloc(MAGIC.length));
-  const { buffer, bytesRead } = await read.finally(() => file.close());
-  if (!MAGIC.startsWith(buffer.toString('latin1', 0, bytesRead)))
-    throw new Error('it has other content, and is left unchanged: choose another path');
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(MAGIC.length));
+    if (!MAGIC.startsWith(buffer.toString('latin1', 0, bytesRead)))
+      throw new Error('it has other content, and is left unchanged: choose another path');
+  } finally {
+    await file.close();
+  }
 }
 
 /** A missing file has no entries. Rejects with the reason if the file must not be used. */

@@ -114,9 +114,10 @@ test('the C core, whose timeouts end up to 2 s early, gets that much longer', as
   }
 });
 
+const errorOf = async (failures: number) =>
+  (await runAt(env.address, `policy sampled --ejection-failures ${failures}`)).err;
+
 test('a sample that ordinary errors can fill gets a warning', async () => {
-  const errorOf = async (failures: number) =>
-    (await runAt(env.address, `policy sampled --ejection-failures ${failures}`)).err;
   expect(await errorOf(2)).toContain('can eject a healthy instance');
   expect(await errorOf(10)).not.toContain('eject');
 });

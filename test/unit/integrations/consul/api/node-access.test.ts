@@ -180,11 +180,12 @@ test("the Notes and Output of a node's checks need a permission on the node", as
   expect((await get('app', 'health/node/db-1')).text).toContain('"CheckID":"disk"');
 });
 
+const names = async (): Promise<unknown> =>
+  Object.values<{ Node: string }>((await get('admin', 'catalog/nodes?filter=ID==one')).json).map(
+    ({ Node }) => Node,
+  );
+
 test("a stored node's ID under a new name renames the node", async () => {
-  const names = async (): Promise<unknown> =>
-    Object.values<{ Node: string }>((await get('admin', 'catalog/nodes?filter=ID==one')).json).map(
-      ({ Node }) => Node,
-    );
   const node = { ID: 'one', Node: 'old', Address: DB };
   await put('admin', 'catalog/register', node);
   await put('ledger', 'catalog/register', { ...node, Service });

@@ -169,10 +169,11 @@ const wholeState = () => ({
   members: api.env.node.status().members.length,
 });
 
+const isNode = (service: string): boolean => service === `default/${NODES}`;
+
 /** What the grant must not change. A node decides the status of the instances on it. */
 async function foreignState(grant: string) {
   const { covers, node = /^(?!)/ } = defined(GRANTS[grant], 'a grant');
-  const isNode = (service: string): boolean => service === `default/${NODES}`;
   const foreign = instances()
     .filter(
       ({ service, agent }) =>
@@ -231,9 +232,10 @@ test.for(Object.keys(GRANTS))('the grant %s changes only what it covers', async 
     const foreign = await foreignState(grant);
     let trace = '';
     for (const one of operations.filter((_, at) => at % 2 === round % 2)) {
-      for (const { name, send } of [one, draws.pick(registrations)]) {
+      for (const operation of [one, draws.pick(registrations)]) {
+        const { name } = operation;
         const before = wholeState();
-        const [request, response] = await send(grant);
+        const [request, response] = await operation.send(grant);
         const step = `\n${name} ${request} -> ${response.slice(0, 200)}`;
         if (!isInvalid(response)) reached.add(name);
         if (isDenied(response)) expect(wholeState(), trace + step).toEqual(before);
