@@ -17,6 +17,7 @@ import {
   type DeleteDefinition,
   maxDefinitions,
   MAX_MEMBERS_PER_DEFINITION,
+  MAX_RULES_BYTES,
   type PutDefinition,
   type Selector,
   type VersionedDefinition,
@@ -283,12 +284,21 @@ function throwIfRejected(result: ApplyResult, principal: Principal, context: Cal
   const { why, version } = result;
   const current =
     version === 0 ? 'there is no such definition' : `the current version is ${version}`;
+  const { level } = context.node.registry;
+  const isShared = level >= PROTECTION_LEVEL;
+  const others = ', less half of what other namespaces use';
+  const remedy = 'narrow the definitions, or raise max_definition_members';
   const messages = {
     exists: 'name: the service already has a definition',
     version: `version: does not match: ${current}`,
-    definitions: `limit: too many service definitions in the cluster, limit ${maxDefinitions(context.node.registry.level)}`,
+    definitions: isShared
+      ? `limit: too many service definitions in the namespace, limit ${maxDefinitions(level)}${others}`
+      : `limit: too many service definitions in the cluster, limit ${maxDefinitions(level)}`,
+    size: `limit: the service definitions of the namespace are too large, limit ${MAX_RULES_BYTES} bytes${others}`,
     members: `limit: the definition would copy or reweight too many instances, limit ${MAX_MEMBERS_PER_DEFINITION}`,
-    capacity: `limit: too many copied or reweighted instances in the cluster, limit ${memberLimit(context)}: narrow the definitions, or raise max_definition_members`,
+    capacity: isShared
+      ? `limit: the namespace has used up its copies, including the reserve for min_healthy: ${remedy}`
+      : `limit: too many copied or reweighted instances in the cluster, limit ${memberLimit(context)}: ${remedy}`,
   };
   if (why === 'exists') throw new RegistryError('alreadyExists', messages[why], { field: 'name' });
   const condition = why === 'version' ? 'version_mismatch' : undefined;

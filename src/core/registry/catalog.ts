@@ -55,6 +55,8 @@ interface NamespaceEntry {
   readonly instances: Map<string, InstanceEntry>;
   readonly services: Map<string, ServiceEntry>;
   readonly sortedServices: SortedList<ServiceEntry>;
+  /** The services that have more than copies. The order differs between nodes. */
+  readonly registeredServices: Set<ServiceEntry>;
   /** The instances of each agent (agents.ts), sorted by id. */
   readonly agents: Map<string, SortedList<InstanceEntry>>;
   /** By the id of their original. The order differs between nodes. */
@@ -77,6 +79,8 @@ export interface Catalog {
   instanceCount: number;
   /** The `recordCost` of all copies. */
   copyCost: number;
+  /** How often `copyCost` has fallen on this node. */
+  releases: number;
 }
 
 const idOf = (entry: InstanceEntry): string => entry.record.instanceId;
@@ -91,6 +95,7 @@ export function emptyCatalog(): Catalog {
     failures: 0,
     instanceCount: 0,
     copyCost: 0,
+    releases: 0,
   };
 }
 
@@ -130,6 +135,7 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
       instances: new Map(),
       services: new Map(),
       sortedServices: sortedList<ServiceEntry>(nameOf),
+      registeredServices: new Set(),
       agents: new Map(),
       copies: new Map(),
       copyCost: 0,
@@ -216,7 +222,8 @@ function indexOriginal(catalog: Catalog, entry: InstanceEntry, difference: 1 | -
 }
 
 /** What a record counts towards the limits of service definitions: 1 per KiB. */
-export const recordCost = ({ bodyLength }: InstanceRecord): number => 1 + (bodyLength >>> 10);
+export const recordCost = ({ bodyLength }: Pick<InstanceRecord, 'bodyLength'>): number =>
+  1 + (bodyLength >>> 10);
 
 const NO_COPIES: ReadonlySet<InstanceEntry> = new Set();
 
@@ -236,6 +243,7 @@ function addCopyCost(
   defined(namespace.services.get(serviceName), 'a copy has a service').copyCost += cost;
   catalog.copyCost += cost;
   namespace.copyCost += cost;
+  if (cost < 0) catalog.releases += 1;
 }
 
 function indexCopy(
@@ -306,6 +314,7 @@ function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceE
     insert(namespace.sortedServices, service);
   }
   service.total += 1;
+  if (!isCopyId(entry.record.instanceId)) namespace.registeredServices.add(service);
   addToList(service, entry);
   countRecord(service, entry.record, 1);
   return service;
@@ -317,6 +326,7 @@ function removeFromService(namespace: NamespaceEntry, entry: InstanceEntry): voi
     'the service of a registered instance must exist',
   );
   service.total -= 1;
+  if (service.total === service.copies) namespace.registeredServices.delete(service);
   removeFromList(service, entry);
   countRecord(service, entry.record, -1);
   if (service.total === 0) {

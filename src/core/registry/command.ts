@@ -428,13 +428,13 @@ export type ApplyResult =
     }
   /**
    * A put or delete was rejected. `why` is `version` if `ifVersion` failed and `exists` if
-   * `ifAbsent` failed. Otherwise it names the exceeded limit: the number of `definitions`, the
-   * instances that one definition may copy or reweight (`members`), or the total for all
-   * definitions (`capacity`). The field `version` is the current version, or 0.
+   * `ifAbsent` failed. Otherwise it names the exceeded limit: the number of `definitions` or
+   * their `size`, the instances that one definition may copy or reweight (`members`), or the total
+   * for all definitions (`capacity`). The field `version` is the current version, or 0.
    */
   | {
       readonly kind: 'definitionRejected';
       readonly revision: Revision;
-      readonly why: 'version' | 'exists' | 'definitions' | 'members' | 'capacity';
+      readonly why: 'version' | 'exists' | 'definitions' | 'members' | 'capacity' | 'size';
       readonly version: number;
     };

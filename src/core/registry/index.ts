@@ -46,7 +46,7 @@ export {
   type Subset,
   withEffectivePolicy,
 } from './definitions/definition.ts';
-export { maxDefinitions } from './definitions/defined-services.ts';
+export { MAX_RULES_BYTES, maxDefinitions } from './definitions/capacity.ts';
 export { MAX_MEMBERS_PER_DEFINITION } from './definitions/legacy/members.ts';
 export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
 export { isLastResort } from './catalog.ts';

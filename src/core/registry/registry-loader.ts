@@ -11,6 +11,7 @@ import type { LoadedRegistry, RegistryLoader } from './contract.ts';
 import { emptyGrants, loadAccessRecord } from './access/grants.ts';
 import { emptyDefinitions, loadDefinedService, queueAll } from './definitions/defined-services.ts';
 import { loadLoggedChange } from './definitions/definition-log.ts';
+import { DELETED_VERSIONS_SCOPE } from './codec/definition-codec.ts';
 import { emptyJournal, journalLoader } from './journal/journal.ts';
 import { emptyOverrides, overridesLoader } from './health/overrides.ts';
 import {
@@ -86,6 +87,8 @@ export function createRegistryLoader(): RegistryLoader {
     else if (key.type === 'm') loadFlag(state, rawKey, value);
     else if (key.type === 'v') addresses.add(rawKey, value);
     else if (key.type === 'f') loadDefinedService(state, rawKey, value);
+    else if (key.type === 'h' && key.scope === DELETED_VERSIONS_SCOPE)
+      state.definitions.deleted.load(state.tracker, rawKey, value);
     else if (key.type === 'h')
       loadLoggedChange(state.definitions.log, state.tracker, rawKey, value);
     else if (key.type === 'p' || key.type === 'l') loadProtectionRecord(state, rawKey, value);

@@ -58,6 +58,7 @@ function* memoryRecords(state: RegistryState): Generator<MemoryRecord> {
   for (const logged of state.definitions.log) {
     yield { key: logged.key, hash: logged, stored: storeChange(logged.change) };
   }
+  yield* state.definitions.deleted.records();
   for (const service of definedServices(state.definitions)) {
     yield { key: service.key, hash: service, stored: storeDefinition(service.stored) };
   }

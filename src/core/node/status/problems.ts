@@ -1,6 +1,6 @@
 // Describes why this node is unhealthy, for Status and for requests that time out.
-import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { certificateProblems } from './certificate-expiry.ts';
+import { definitionProblems } from './definition-problems.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Health } from '../runtime/health.ts';
@@ -42,11 +42,6 @@ interface Context
 const OUTDATED =
   'other members are current and this node is not, so it is not ready: check its peer connections, disk and CPU';
 
-/** The maximum number of incomplete service definitions listed in the problem message. */
-const MAX_NAMED = 5;
-/** The use of `max_definition_members` from which the status warns. */
-const WARNING_FRACTION = 0.8;
-
 export class Problems {
   readonly #node: Context;
 
@@ -76,7 +71,7 @@ export class Problems {
       core.isReadyLeader ? diskReports.shortage() : undefined,
       ...checks.problems(),
       allocations.problem,
-      this.#incompleteDefinitions(),
+      ...definitionProblems(this.#node.registry),
       health.stopping ? 'this node is stopping' : undefined,
       ...peers.problems(),
       ...this.#node.reachability.problems(this.#node.autopilot !== undefined),
@@ -105,22 +100,6 @@ export class Problems {
         ({ nodeId }) =>
           `${nodeId} runs with --replica, but is a voter: drop the flag, or remove the member and join again with an empty data directory`,
       );
-  }
-
-  #incompleteDefinitions(): string | undefined {
-    const { definitions, level } = this.#node.registry;
-    const { used, limit } = definitions;
-    const names = definitions.incomplete();
-    const remedy =
-      level < FOLLOW_UP_LEVEL
-        ? 'finish the upgrade of all nodes'
-        : 'narrow the service definitions or raise max_definition_members';
-    if (names.length === 0) {
-      const isNear = level >= FOLLOW_UP_LEVEL && limit > 0 && used >= WARNING_FRACTION * limit;
-      return isNear ? `service definitions use ${used} of ${limit} copies: ${remedy}` : undefined;
-    }
-    const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
-    return `a limit has left instances of ${names.slice(0, MAX_NAMED).join(', ')}${more} without a copy or weight: ${remedy}`;
   }
 
   /** Explains why this node is not, or not yet, taking part in a cluster. */

@@ -85,6 +85,17 @@ export function remoteSubsetOf(record: Body): string {
   return value?.length ? new protobuf.Reader(value).skip(1).string() : '';
 }
 
+const ZONE = 11;
+
+export function zoneOf(record: InstanceRecord): string {
+  let zone = '';
+  scanBody(record, (field, start, end) => {
+    if (field === ZONE) zone = protobuf.util.utf8.read(record.encoded, start, end);
+    return field < ZONE;
+  });
+  return zone;
+}
+
 export interface Ports {
   readonly port: number;
   /** Additional named ports. */

@@ -108,6 +108,11 @@ export interface StoredDefinition
    * exclude every healthy member, so its shares of 0% are ignored. Since command level 20.
    */
   readonly restore?: 'unconfirmed' | 'suspended' | undefined;
+  /**
+   * The limit that keeps an incomplete service waiting, unless it is the free capacity: the reserve
+   * of its namespace, or the fan-out of an instance. Since command level 20.
+   */
+  readonly waitsFor?: 'reserve' | 'instance' | undefined;
 }
 
 export const { store: storeDefinition, load: loadDefinition } = versioned<StoredDefinition>(
@@ -122,7 +127,25 @@ export const { store: storeDefinition, load: loadDefinition } = versioned<Stored
     scale: added(uint, DEFAULT_SCALE),
     isDeleted: added(flag, false),
     restore: optional(indexed(['unconfirmed', 'suspended'])),
+    waitsFor: independent(indexed(['reserve', 'instance'])),
   },
+);
+
+/** The last version of a deleted definition. */
+export interface DeletedVersion {
+  readonly namespace: string;
+  readonly name: string;
+  readonly version: number;
+}
+
+export const DELETED_VERSIONS_SCOPE = 'deleted';
+
+export const deletedVersionKey = (namespace: string, name: string): string =>
+  `h/${DELETED_VERSIONS_SCOPE}/${namespace}/${name}`;
+
+export const { store: storeDeletedVersion, load: loadDeletedVersion } = versioned<DeletedVersion>(
+  'deleted version',
+  { namespace: text, name: text, version: uint },
 );
 
 /** A put that changed a definition, or a delete that removed one. */

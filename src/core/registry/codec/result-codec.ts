@@ -34,7 +34,14 @@ const emptied = struct<EmptiedService>('emptied service', {
   count: uint,
 });
 const grantRejection = enumeration({ alreadyBootstrapped: 0, taken: 1, full: 2 });
-const definitionRejection = indexed(['version', 'exists', 'definitions', 'members', 'capacity']);
+const definitionRejection = indexed([
+  'version',
+  'exists',
+  'definitions',
+  'members',
+  'capacity',
+  'size',
+]);
 
 export const resultCodec = union<ApplyResult>('result', {
   registered: [1, { revision, generations: list(revision), replaced: optional(replaced) }],

@@ -9,11 +9,12 @@ import { nextPosition } from '../journal/journal.ts';
 import { guardDefinition } from '../protection/guard.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { Change } from '../types.ts';
+import { capacityOf, usageOf } from './capacity.ts';
 import {
   dependentsOf,
   findDefined,
   findStored,
-  maxDefinitions,
+  rulesSize,
   saveDefinition,
 } from './defined-services.ts';
 import { highestVersion, logChange } from './definition-log.ts';
@@ -47,12 +48,13 @@ function checkPut(
   const version = existing?.version ?? 0;
   if (ifVersion !== 0 && ifVersion !== version) return 'version';
   if (body.ifAbsent && existing !== undefined) return 'exists';
-  if (existing === undefined && definitions.count >= maxDefinitions(level)) return 'definitions';
   if (existing !== undefined && isSame(existing.definition, definition))
-    return { ...existing, incomplete: false, memberLimit, restore: undefined };
+    return { ...existing, incomplete: false, memberLimit, restore: undefined, waitsFor: undefined };
+  const exceeded = exceededLimit(state, definition, existing?.definition, memberLimit);
+  if (exceeded !== undefined) return exceeded;
   const previous =
     existing === undefined && level >= UNIQUE_VERSIONS_LEVEL
-      ? highestVersion(definitions.log, definition.namespace, definition.name)
+      ? highestVersion(state, definition)
       : version;
   return {
     definition,
@@ -64,6 +66,25 @@ function checkPut(
     scale: existing?.scale ?? DEFAULT_SCALE,
     isDeleted: false,
   };
+}
+
+/** A put that asks for no more than the existing definition always passes. */
+function exceededLimit(
+  state: RegistryState,
+  definition: Definition,
+  existing: Definition | undefined,
+  memberLimit: number,
+): Rejection | undefined {
+  const { definitions, size } = usageOf(state, definition.namespace);
+  if (existing === undefined && definitions.used >= definitions.limit) return 'definitions';
+  const before = existing ?? withoutRules(definition);
+  if (size.used >= size.limit && rulesSize(definition) > rulesSize(before)) return 'size';
+  const addsCopies =
+    (definition.selector !== undefined && before.selector === undefined) ||
+    definition.failover.some((name) => !before.failover.includes(name)) ||
+    definition.minHealthy > before.minHealthy;
+  const isFull = capacityOf(state, definition, memberLimit).namespaceReserve <= 0;
+  return addsCopies && isFull ? 'capacity' : undefined;
 }
 
 /** Returns a tombstone, which stays until the service has no copies and no derived weights. */
@@ -152,7 +173,7 @@ export function applyDefinition(
     const { actor, from, unixTimeMs: atMs } = header;
     const position = nextPosition(state.journal);
     const change = { position, revision, atMs, actor, from, definition, version, isDeleted };
-    logChange(state.definitions.log, state.tracker, change);
+    logChange(state, change);
   }
   return { result: { kind: 'definitionWritten', revision, version, status }, changes };
 }

@@ -1,8 +1,8 @@
 // The stored definitions. The indexes are derived from them, and rebuilt when the state is loaded.
-import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import {
   definitionKey,
+  encodeDefinition,
   loadDefinition,
   type StoredDefinition,
   storeDefinition,
@@ -15,11 +15,12 @@ import {
   replaceRecord,
   hashLoadedRecord,
 } from '../record-tracker.ts';
-import type { Catalog } from '../catalog.ts';
 import type { DefinitionLog } from './definition-log.ts';
-import { withoutRules } from './definition.ts';
+import { type Definition, withoutRules } from './definition.ts';
+import { DeletedVersions } from './deleted-versions.ts';
 import type { Member } from './legacy/member.ts';
 import { type Conditions, conditionsOf, SelectorIndex } from './selector-index.ts';
+import { WaitingServices } from './waiting-services.ts';
 import { DEFAULT_SCALE } from './weights.ts';
 import { WorkQueue } from './work-queue.ts';
 
@@ -27,6 +28,8 @@ export interface DefinedService extends RecordHash {
   readonly key: string;
   stored: StoredDefinition;
   conditions: Conditions | undefined;
+  /** See `rulesSize`. */
+  size: number;
   /** For legacy/, by the original's id. The order differs between nodes. */
   readonly members: Map<string, Member>;
 }
@@ -35,66 +38,71 @@ export interface DefinedNamespace {
   readonly services: Map<string, DefinedService>;
   /** For legacy/: by an original's id, the services that it is a member of, sorted by name. */
   readonly memberships: Map<string, readonly DefinedService[]>;
-  /** Built on first use after a definition has changed. */
-  indexes: Indexes | undefined;
+  /** By service name, the services that fail over to it. */
+  readonly dependents: Map<string, Dependents>;
+  /** The total `rulesSize`. */
+  size: number;
+  /** Each is built on first use after a change that affects it. */
+  sorted: readonly DefinedService[] | undefined;
+  selectors: SelectorIndex<DefinedService> | undefined;
 }
 
-interface Indexes {
-  readonly sorted: readonly DefinedService[];
-  readonly selectors: SelectorIndex<DefinedService>;
-  /** By service name, the services that fail over to it. */
-  readonly dependents: ReadonlyMap<string, readonly DefinedService[]>;
+interface Dependents {
+  readonly services: Set<DefinedService>;
+  sorted: readonly DefinedService[] | undefined;
 }
 
 export interface Definitions {
   readonly namespaces: Map<string, DefinedNamespace>;
   readonly log: DefinitionLog;
+  readonly deleted: DeletedVersions;
   count: number;
+  /** How many definitions this node has dropped. */
+  dropped: number;
+  /** The total `rulesSize`. */
+  size: number;
   /** For legacy/: the total cost of all members. */
   used: number;
   /** The highest `memberLimit` of the stored definitions. */
   limit: number;
+  /** How many of them have each `memberLimit`. */
+  readonly limits: Map<number, number>;
   readonly queue: WorkQueue<DefinedService>;
-  /** The services whose stored definition is marked as incomplete. */
-  readonly incomplete: Set<DefinedService>;
+  readonly waiting: WaitingServices<DefinedService>;
 }
 
 /** The part of the registry state that this module uses. */
 interface State {
   readonly definitions: Definitions;
   readonly tracker: RecordTracker;
-  readonly catalog: Catalog;
 }
-
-/** All nodes must apply the same limit, so changing it requires a new command level. */
-export const maxDefinitions = (level: number): number => (level < FOLLOW_UP_LEVEL ? 1000 : 10_000);
 
 export const emptyDefinitions = (): Definitions => ({
   namespaces: new Map(),
   log: [],
+  deleted: new DeletedVersions(),
   count: 0,
+  dropped: 0,
+  size: 0,
   used: 0,
   limit: 0,
+  limits: new Map(),
   queue: new WorkQueue(),
-  incomplete: new Set(),
+  waiting: new WaitingServices(),
 });
 
-/**
- * The cost that further copies in the service may have. Whatever others use, each namespace keeps an
- * equal share of the limit, and each of its defined services an equal share of that.
- */
-export function freeCapacity(
-  { catalog, definitions: { namespaces } }: State,
-  { namespace, name }: StoredDefinition['definition'],
-  limit: number,
-): number {
-  const share = limit / Math.max(1, namespaces.size);
-  const used = catalog.namespaces.get(namespace);
-  return Math.max(
-    limit - catalog.copyCost,
-    share - (used?.copyCost ?? 0),
-    share / (namespaces.get(namespace)?.services.size ?? 1) -
-      (used?.services.get(name)?.copyCost ?? 0),
+/** About the memory that a selector's condition takes. Changing it requires a new command level. */
+const CONDITION_BYTES = 128;
+
+/** What a definition counts towards `MAX_RULES_BYTES`. A call policy and protection are free. */
+export function rulesSize(definition: Definition): number {
+  const { selector, split, ports, failover } = definition;
+  const selectors = [selector ?? [], split.map((subset) => subset.selector)].flat();
+  if (selectors.length + ports.length + failover.length === 0) return 0;
+  return selectors.reduce(
+    (size, { services, tags, metadata }) =>
+      size + CONDITION_BYTES * (services.length + tags.length + metadata.size),
+    encodeDefinition({ ...definition, callPolicy: undefined, protection: undefined }).length,
   );
 }
 
@@ -108,14 +116,16 @@ export function findStored(
   return stored?.isDeleted ? undefined : stored;
 }
 
-/** The services that fail over to this one. */
+const NONE: readonly DefinedService[] = [];
+
+/** The services that fail over to this one, sorted by name. */
 export function dependentsOf(
   { namespaces }: Definitions,
   namespace: string,
   name: string,
 ): readonly DefinedService[] {
-  const found = namespaces.get(namespace);
-  return (found && indexesOf(found).dependents.get(name)) ?? [];
+  const found = namespaces.get(namespace)?.dependents.get(name);
+  return found === undefined ? NONE : (found.sorted ??= [...found.services].toSorted(byKey));
 }
 
 export const findDefined = (
@@ -138,6 +148,7 @@ export const undefinedService = (namespace: string, name: string): DefinedServic
     isDeleted: false,
   },
   conditions: undefined,
+  size: 0,
   members: new Map(),
   hashA: 0,
   hashB: 0,
@@ -146,18 +157,11 @@ export const undefinedService = (namespace: string, name: string): DefinedServic
 export const byKey = (one: DefinedService, other: DefinedService): number =>
   one.key < other.key ? -1 : 1;
 
-export function indexesOf(namespace: DefinedNamespace): Indexes {
-  if (namespace.indexes !== undefined) return namespace.indexes;
-  const sorted = [...namespace.services.values()].toSorted(byKey);
-  const dependents = new Map<string, DefinedService[]>();
-  for (const service of sorted) {
-    for (const name of service.stored.definition.failover) {
-      if (dependents.get(name)?.push(service) === undefined) dependents.set(name, [service]);
-    }
-  }
-  namespace.indexes = { sorted, selectors: new SelectorIndex(sorted), dependents };
-  return namespace.indexes;
-}
+export const sortedServices = (namespace: DefinedNamespace): readonly DefinedService[] =>
+  (namespace.sorted ??= [...namespace.services.values()].toSorted(byKey));
+
+export const selectorsOf = (namespace: DefinedNamespace): SelectorIndex<DefinedService> =>
+  (namespace.selectors ??= new SelectorIndex(sortedServices(namespace)));
 
 export const namespaceOf = (
   { namespaces }: Definitions,
@@ -172,20 +176,62 @@ function addService(
 ): DefinedService {
   const { definition } = stored;
   const key = definitionKey(definition.namespace, definition.name);
-  const conditions = conditionsOf(definition);
-  const service = { key, stored, conditions, members: new Map(), ...track(key) };
+  const service = {
+    ...undefinedService(definition.namespace, definition.name),
+    stored,
+    ...track(key),
+  };
   const namespace = definitions.namespaces.get(definition.namespace) ?? {
     services: new Map(),
     memberships: new Map(),
-    indexes: undefined,
+    dependents: new Map(),
+    size: 0,
+    sorted: undefined,
+    selectors: undefined,
   };
   definitions.namespaces.set(definition.namespace, namespace);
   namespace.services.set(definition.name, service);
-  namespace.indexes = undefined;
+  namespace.sorted = undefined;
   definitions.count += 1;
-  if (stored.incomplete) definitions.incomplete.add(service);
-  definitions.limit = Math.max(definitions.limit, stored.memberLimit);
+  reindex(definitions, service, withoutRules(definition), definition);
+  countLimit(definitions, stored.memberLimit, 1);
+  definitions.waiting.update(service);
   return service;
+}
+
+/** Updates what is derived from the service's rules, at a cost that depends on no other service. */
+function reindex(
+  definitions: Definitions,
+  service: DefinedService,
+  before: Definition,
+  after: Definition,
+): void {
+  const namespace = namespaceOf(definitions, service);
+  const { dependents } = namespace;
+  for (const name of before.failover) {
+    const services = dependents.get(name)?.services;
+    services?.delete(service);
+    if (services?.size) dependents.set(name, { services, sorted: undefined });
+    else dependents.delete(name);
+  }
+  for (const name of after.failover) {
+    const services = dependents.get(name)?.services ?? new Set();
+    dependents.set(name, { services: services.add(service), sorted: undefined });
+  }
+  const conditions = conditionsOf(after);
+  if (JSON.stringify(conditions) !== JSON.stringify(service.conditions))
+    namespace.selectors = undefined;
+  service.conditions = conditions;
+  const growth = rulesSize(after) - service.size;
+  for (const total of [service, namespace, definitions]) total.size += growth;
+}
+
+function countLimit(definitions: Definitions, limit: number, difference: 1 | -1): void {
+  const { limits } = definitions;
+  const count = (limits.get(limit) ?? 0) + difference;
+  if (count === 0) limits.delete(limit);
+  else limits.set(limit, count);
+  definitions.limit = Math.max(0, ...limits.keys());
 }
 
 /** Creates or replaces the stored definition. The members stay as they are. */
@@ -199,16 +245,16 @@ export function saveDefinition(
   if (service === undefined) {
     return addService(definitions, stored, (key) => addRecord(tracker, key, value));
   }
-  replaceRecord(tracker, service.key, service, storeDefinition(service.stored), value);
-  if (definition !== service.stored.definition) {
-    service.conditions = conditionsOf(definition);
-    namespaceOf(definitions, service).indexes = undefined;
-  }
-  const isNewLimit = stored.memberLimit !== service.stored.memberLimit;
+  const before = service.stored;
+  replaceRecord(tracker, service.key, service, storeDefinition(before), value);
   service.stored = stored;
-  if (stored.incomplete) definitions.incomplete.add(service);
-  else definitions.incomplete.delete(service);
-  if (isNewLimit) updateLimit(definitions);
+  if (definition !== before.definition)
+    reindex(definitions, service, before.definition, definition);
+  if (stored.memberLimit !== before.memberLimit) {
+    countLimit(definitions, before.memberLimit, -1);
+    countLimit(definitions, stored.memberLimit, 1);
+  }
+  definitions.waiting.update(service);
   return service;
 }
 
@@ -217,17 +263,14 @@ export function dropDefinition({ definitions, tracker }: State, service: Defined
   const { definition } = service.stored;
   deleteRecord(tracker, service.key, service, storeDefinition(service.stored));
   const namespace = namespaceOf(definitions, service);
+  reindex(definitions, service, definition, withoutRules(definition));
   namespace.services.delete(definition.name);
-  namespace.indexes = undefined;
+  namespace.sorted = undefined;
   if (namespace.services.size === 0) definitions.namespaces.delete(definition.namespace);
   definitions.count -= 1;
-  definitions.incomplete.delete(service);
-  updateLimit(definitions);
-}
-
-function updateLimit(definitions: Definitions): void {
-  const limits = Array.from(definedServices(definitions), ({ stored }) => stored.memberLimit);
-  definitions.limit = Math.max(0, ...limits);
+  definitions.dropped += 1;
+  definitions.waiting.delete(service);
+  countLimit(definitions, service.stored.memberLimit, -1);
 }
 
 export function* definedServices({ namespaces }: Definitions): Generator<DefinedService> {

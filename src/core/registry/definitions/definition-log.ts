@@ -1,5 +1,6 @@
 // The audit log of service definitions. It is separate from the instance audit log (the journal),
 // because writing a definition may change no instance.
+import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import {
   type DefinitionChange,
   definitionChangeKey,
@@ -13,6 +14,7 @@ import {
   type RecordTracker,
   hashLoadedRecord,
 } from '../record-tracker.ts';
+import type { DeletedVersions } from './deleted-versions.ts';
 
 /** All nodes must apply the same limit, so changing it requires a new command level. */
 const RETAINED_CHANGES = 1000;
@@ -25,25 +27,39 @@ interface LoggedChange extends RecordHash {
 /** Oldest first. */
 export type DefinitionLog = LoggedChange[];
 
+/** The part of the registry state that this module uses. */
+interface State {
+  readonly definitions: { readonly log: DefinitionLog; readonly deleted: DeletedVersions };
+  readonly tracker: RecordTracker;
+  readonly level: number;
+}
+
 export function logChange(
-  log: DefinitionLog,
-  tracker: RecordTracker,
+  { definitions: { log, deleted }, tracker, level }: State,
   fields: Omit<DefinitionChange, 'sequence'>,
 ): void {
   const change = { ...fields, sequence: (log.at(-1)?.change.sequence ?? 0) + 1 };
   const key = definitionChangeKey(change.sequence);
   log.push({ key, change, ...addRecord(tracker, key, storeChange(change)) });
   const evicted = log.length > RETAINED_CHANGES ? log.shift() : undefined;
-  if (evicted !== undefined)
-    deleteRecord(tracker, evicted.key, evicted, storeChange(evicted.change));
+  if (evicted === undefined) return;
+  deleteRecord(tracker, evicted.key, evicted, storeChange(evicted.change));
+  const { definition, version, isDeleted } = evicted.change;
+  if (isDeleted && level >= PROTECTION_LEVEL)
+    deleted.add(tracker, { namespace: definition.namespace, name: definition.name, version });
 }
 
 /**
  * An upper bound on the versions that definitions with this name have had. No version exceeds the
- * sequence number of its change, so the number of evicted changes bounds the versions in those.
+ * sequence number of its change, so below PROTECTION_LEVEL the number of evicted changes bounds the
+ * versions in those.
  */
-export function highestVersion(log: DefinitionLog, namespace: string, name: string): number {
-  let highest = (log[0]?.change.sequence ?? 1) - 1;
+export function highestVersion(
+  { definitions: { log, deleted }, level }: State,
+  { namespace, name }: DefinitionChange['definition'],
+): number {
+  const evicted = (log[0]?.change.sequence ?? 1) - 1;
+  let highest = level < PROTECTION_LEVEL ? evicted : deleted.highest(namespace, name);
   for (const { change } of log) {
     const isSame = change.definition.name === name && change.definition.namespace === namespace;
     if (isSame) highest = Math.max(highest, change.version);

@@ -4,7 +4,8 @@ import { countByStatus, findService } from '../catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import { hasRouting } from '../codec/routing-fields.ts';
 import type { RegistryState } from '../registry-state.ts';
-import { findStored, freeCapacity } from './defined-services.ts';
+import { hasCapacity } from './capacity.ts';
+import { findStored } from './defined-services.ts';
 import type { Scan, DefinitionStatus } from './definition.ts';
 import { FailoverSources } from './failover-sources.ts';
 import { isServing, type Member, membersOf } from './members.ts';
@@ -21,12 +22,9 @@ const NO_DEFINITION = {
 } as const;
 
 /** Whether copies are missing because of a limit, rather than waiting for a follow-up entry. */
-export const isLimited = (
-  state: RegistryState,
-  { incomplete, definition, memberLimit }: StoredDefinition,
-): boolean =>
-  incomplete &&
-  (state.level < FOLLOW_UP_LEVEL || freeCapacity(state, definition, memberLimit) <= 0);
+export const isLimited = (state: RegistryState, stored: StoredDefinition): boolean =>
+  stored.incomplete &&
+  (state.level < FOLLOW_UP_LEVEL || !hasCapacity(state, stored, stored.memberLimit));
 
 const hasShare = ({ published }: Member): boolean =>
   published?.record.status === 'healthy' && hasRouting(published.record);

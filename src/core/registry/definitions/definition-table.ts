@@ -11,7 +11,8 @@ import { isProtected, mayProtect } from '../protection/protection-state.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { InstanceRecord } from '../types.ts';
 import { previewPut } from './apply-definition.ts';
-import { dependentsOf, findDefined, findStored, indexesOf } from './defined-services.ts';
+import { type Usage, usageOf } from './capacity.ts';
+import { dependentsOf, findDefined, findStored, sortedServices } from './defined-services.ts';
 import { currentStatus, isLimited } from './definition-status.ts';
 import { type Scan, type Definition, type DefinitionStatus, selects } from './definition.ts';
 import { needsFollowUp, prepareFollowUp } from './follow-up.ts';
@@ -21,6 +22,10 @@ import { scanNamespace } from './selection.ts';
 export interface VersionedDefinition {
   readonly definition: Definition;
   readonly version: number;
+}
+
+interface NamespaceUsage extends Record<'definitions' | 'size', Usage> {
+  readonly namespace: string;
 }
 
 /** Consistent with the catalogue within one event loop iteration. */
@@ -41,6 +46,8 @@ export interface DefinitionTable {
   copiesIn(namespace: string, name: string): number;
   /** The definitions that a limit has affected, as `namespace/name`. */
   incomplete(): readonly string[];
+  /** For each namespace with definitions, their number and size, and the limits on those. */
+  usage(): readonly NamespaceUsage[];
   /** The total cost of all copies, and the limit on it; 0 without definitions. */
   readonly used: number;
   readonly limit: number;
@@ -85,10 +92,15 @@ export function definitionTable(state: RegistryState): DefinitionTable {
     },
     copiesIn: (namespace, name) => findService(state.catalog, namespace, name)?.copies ?? 0,
     incomplete: () =>
-      [...state.definitions.incomplete]
+      [...state.definitions.waiting.all]
         .filter(({ stored }) => isLimited(state, stored))
         .map(({ stored: { definition } }) => `${definition.namespace}/${definition.name}`)
         .toSorted(),
+    usage: () =>
+      Array.from(state.definitions.namespaces.keys(), (namespace) => ({
+        namespace,
+        ...usageOf(state, namespace),
+      })),
     get used() {
       return state.level < FOLLOW_UP_LEVEL ? state.definitions.used : state.catalog.copyCost;
     },
@@ -134,7 +146,7 @@ function list(
   return (wanted === '*' ? [...namespaces.keys()].toSorted() : [wanted])
     .flatMap((name) => {
       const namespace = namespaces.get(name);
-      return namespace ? indexesOf(namespace).sorted.map(({ stored }) => stored) : [];
+      return namespace ? sortedServices(namespace).map(({ stored }) => stored) : [];
     })
     .filter(({ isDeleted }) => !isDeleted);
 }

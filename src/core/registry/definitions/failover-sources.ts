@@ -20,6 +20,8 @@ const UNDEFINED = withoutRules({ namespace: '', name: '' });
 export class FailoverSources {
   /** Applies to every member that is computed from these sources. */
   readonly view: MemberView;
+  /** The number of instances that have been examined to collect sources. */
+  examined = 0;
   readonly #state: RegistryState;
   readonly #proposed: Definition | undefined;
   readonly #sources = new Map<string, Source>();
@@ -42,7 +44,9 @@ export class FailoverSources {
     const { catalog, definitions } = this.#state;
     const stored = findDefined(definitions, namespace, name)?.stored.definition ?? UNDEFINED;
     const definition = this.#proposed?.name === name ? this.#proposed : stored;
-    const own = membersOf(this.#state, definition, findService(catalog, namespace, name))
+    const service = findService(catalog, namespace, name);
+    this.examined += service?.total ?? 0;
+    const own = membersOf(this.#state, definition, service)
       .filter(({ role }) => role === 'own')
       .map(this.view);
     const stated = sharesOf(definition);

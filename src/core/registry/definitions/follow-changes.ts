@@ -1,5 +1,6 @@
 // Updates the defined services after a command has changed registered instances. The records of the
 // changed instances come first, at a constant cost each. The resolver then does what the budget allows.
+import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import {
   copiesOf,
@@ -12,17 +13,19 @@ import {
 import type { RegistryState } from '../registry-state.ts';
 import { ownStatus, recordCondition } from '../health/status.ts';
 import type { Change, InstanceRecord } from '../types.ts';
+import { capacityOf, freeFanOut } from './capacity.ts';
 import {
   byKey,
   type DefinedNamespace,
   type DefinedService,
+  dependentsOf,
   findDefined,
-  freeCapacity,
-  indexesOf,
   saveDefinition,
+  selectorsOf,
 } from './defined-services.ts';
 import { type Definition, selects, sharesOf, subsetOf } from './definition.ts';
 import {
+  growthOf,
   isListedAs,
   isServing,
   type Listing,
@@ -37,6 +40,14 @@ import { NO_LONGER_MATCHES, type RecordWriter } from './record-writer.ts';
 import { listedHealthy, Resolver } from './resolver.ts';
 import { lacksCopy } from './selection.ts';
 import { Exclusions } from './selector-index.ts';
+import {
+  complexityOf,
+  CONDITIONS_PER_UNIT,
+  MATCH_BUDGET,
+  MATCHES_PER_UNIT,
+  URGENT_BUDGET,
+  WorkBudget,
+} from './work-budget.ts';
 
 /**
  * The cost of the copies that follow their originals in the revision of a batch. It does not apply
@@ -52,6 +63,10 @@ interface Update {
   readonly affected: Map<DefinedService, boolean>;
   /** The services that will scan for their matches anyway. */
   readonly scanning: Exclusions<DefinedService>;
+  readonly urgent: WorkBudget;
+  readonly matching: WorkBudget;
+  /** The namespaces with an instance that was not matched, and the last such healthy instance. */
+  readonly unmatched: Map<DefinedNamespace, InstanceRecord | undefined>;
   budget: number;
 }
 
@@ -68,7 +83,16 @@ export function followChanges(
   const scanning = new Exclusions<DefinedService>(
     (one) => one.stored.incomplete && affected.get(one) === true && listedHealthy(state, one) > 0,
   );
-  const update: Update = { state, writer, affected, scanning, budget: COPY_BUDGET };
+  const update: Update = {
+    state,
+    writer,
+    affected,
+    scanning,
+    urgent: new WorkBudget(state.level, URGENT_BUDGET),
+    matching: new WorkBudget(state.level, MATCH_BUDGET),
+    unmatched: new Map(),
+    budget: COPY_BUDGET,
+  };
   const outdated = new Set<DefinedNamespace>();
   const dependents = new Set<readonly DefinedService[]>();
   for (const change of writer.changes.slice()) {
@@ -83,7 +107,7 @@ export function followChanges(
     for (const one of [change.before, change.after]) {
       const own = one && namespace.services.get(one.serviceName);
       if (own !== undefined) affect(update, own, change.before);
-      const services = one && indexesOf(namespace).dependents.get(one.serviceName);
+      const services = one && dependentsOf(state.definitions, one.namespace, one.serviceName);
       if (services !== undefined) dependents.add(services);
     }
   }
@@ -99,6 +123,13 @@ function resolveAffected(
   for (const service of dependents) {
     if (mayFailOver(state, service.stored.definition)) affect(update, service, undefined);
   }
+  for (const [{ services }, record] of update.unmatched) {
+    for (const service of services.values()) {
+      if (service.conditions === undefined) continue;
+      markIncomplete(state, service);
+      affect(update, service, record);
+    }
+  }
   // Visiting each outdated copy could take far longer than visiting each service.
   for (const service of outdated.flatMap(({ services }) => [...services.values()])) {
     const { namespace, name } = service.stored.definition;
@@ -106,7 +137,7 @@ function resolveAffected(
   }
   if (affected.size === 0) return;
   const services = [...affected.keys()].toSorted(byKey);
-  new Resolver(state, writer).run(
+  new Resolver(state, writer, update.urgent).run(
     services.map((service) => ({
       service,
       reason: 'split',
@@ -121,6 +152,11 @@ function affect(
   record: InstanceRecord | undefined,
 ): void {
   affected.set(service, record?.status === 'healthy' || affected.get(service) === true);
+}
+
+/** The leader's scan then finds the instances that lack a copy. */
+function markIncomplete(state: RegistryState, { stored }: DefinedService): void {
+  if (!stored.incomplete) saveDefinition(state, { ...stored, incomplete: true });
 }
 
 /** A quick test of the first instances, because thousands of services may have the same source. */
@@ -149,8 +185,17 @@ function updateCopies(
     affect(update, service, copy.record);
     update.budget -= recordCost(record);
     if (after === undefined) writer.remove(copy.record, reason);
-    else updateCopy(update, copy, memberOf(state, service.stored.definition, copy), reason);
+    else updateCopy(update, service, copy, reason);
   }
+}
+
+/** Whether the updated copy would be larger, and a limit has no room for that. */
+function outgrowsLimit(state: RegistryState, { stored }: DefinedService, member: Member): boolean {
+  if (state.level < PROTECTION_LEVEL) return false;
+  const isFull =
+    freeFanOut(state, member.record, true) < 0 ||
+    capacityOf(state, stored.definition, stored.memberLimit).reserve <= 0;
+  return isFull && growthOf(member) > 0;
 }
 
 const byService = (one: InstanceEntry, other: InstanceEntry): number =>
@@ -158,12 +203,17 @@ const byService = (one: InstanceEntry, other: InstanceEntry): number =>
 
 function updateCopy(
   { state, writer }: Update,
+  service: DefinedService,
   copy: InstanceEntry,
-  member: Member,
   reason: string,
 ): void {
+  const member = memberOf(state, service.stored.definition, copy);
   const { role, record, status, isOutdated } = member;
   if (!isOutdated && status === copy.record.status) return;
+  if (outgrowsLimit(state, service, member)) {
+    markIncomplete(state, service);
+    return writer.remove(copy.record, NO_LONGER_MATCHES);
+  }
   if (role === 'selected' || staysInFailover(state, member)) {
     const listing = provisionalListing(member, member.listing);
     if (!isListedAs(member, listing)) writer.put(member, listing, reason);
@@ -212,9 +262,19 @@ function publish(
     const previous = before?.serviceName === own.name ? listingOf(before) : undefined;
     writer.put(member, provisionalListing(member, previous), reason);
   }
+  const { matching, unmatched } = update;
+  if (!matching.has(record.namespace)) {
+    unmatched.set(namespace, record.status === 'healthy' ? record : unmatched.get(namespace));
+    return;
+  }
   const exclusions = update.budget > 0 ? undefined : update.scanning;
-  for (const service of indexesOf(namespace).selectors.candidates(record, exclusions))
+  const { items, tests } = selectorsOf(namespace).candidates(record, exclusions);
+  let matches = 0;
+  for (const service of items) {
     offer(update, service, entry, reason);
+    matches += complexityOf(service);
+  }
+  matching.spend(record.namespace, tests / CONDITIONS_PER_UNIT + matches / MATCHES_PER_UNIT);
 }
 
 function offer(
@@ -227,23 +287,35 @@ function offer(
   const { stored } = service;
   const { definition } = stored;
   const { record } = entry;
-  const fits = update.budget > 0 && freeCapacity(state, definition, stored.memberLimit) > 0;
-  if (!fits && !rescues(state, service, record)) {
-    // The leader's scan confirms the match.
+  const fits =
+    update.budget > 0 &&
+    freeFanOut(state, record, false) > 0 &&
+    capacityOf(state, definition, stored.memberLimit).free > 0;
+  if (!fits && !rescues(update, service, record)) {
     if (!stored.incomplete && lacksCopy(state.catalog, definition, entry))
-      saveDefinition(state, { ...stored, incomplete: true });
+      markIncomplete(state, service);
     return affect(update, service, record);
   }
   if (!selects(definition, record) || !lacksCopy(state.catalog, definition, entry)) return;
   const member = newMember(state, definition, entry);
   writer.put(member, provisionalListing(member, undefined), reason);
   update.budget -= recordCost(record);
+  update.urgent.spend(record.namespace, recordCost(record));
   affect(update, service, undefined);
 }
 
-/** Whether the service is empty, and the instance could get its traffic. */
-function rescues(state: RegistryState, service: DefinedService, record: InstanceRecord): boolean {
-  const { definition } = service.stored;
+/** Whether the service is empty, and a copy of the instance could get its traffic. */
+function rescues(
+  { state, urgent }: Update,
+  service: DefinedService,
+  record: InstanceRecord,
+): boolean {
+  const { definition, memberLimit } = service.stored;
   if (listedHealthy(state, service) > 0 || ownStatus(record) !== 'healthy') return false;
-  return sharesOf(definition)[subsetOf(definition, record)] !== 0;
+  return (
+    urgent.has(record.namespace) &&
+    freeFanOut(state, record, true) > 0 &&
+    capacityOf(state, definition, memberLimit).reserve > 0 &&
+    sharesOf(definition)[subsetOf(definition, record)] !== 0
+  );
 }

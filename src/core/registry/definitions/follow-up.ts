@@ -6,12 +6,12 @@ import { dueMs } from '../protection/last-resort.ts';
 import { findLastResort, resolvable } from '../protection/protection-state.ts';
 import { endRestoreIfDue, isRestoreDue } from '../protection/restore.ts';
 import type { RegistryState } from '../registry-state.ts';
-import { findDefined, freeCapacity, saveDefinition } from './defined-services.ts';
+import { hasCapacity } from './capacity.ts';
+import { findDefined, saveDefinition } from './defined-services.ts';
 import { DEFINITION_CHANGED, type RecordWriter } from './record-writer.ts';
-import { Resolver, type Task } from './resolver.ts';
+import { MAX_SERVICES, Resolver, type Task } from './resolver.ts';
 import { MAX_SCAN_IDS, scanNamespace } from './selection.ts';
 
-const MAX_SERVICES = 16;
 /**
  * While a time limit runs, an entry records the registry time at least this often. A new leader
  * continues from the last entry, so without them frequent elections would stop the clock.
@@ -24,10 +24,8 @@ const CLOCK_INTERVAL_MS = 10_000;
  */
 export function needsFollowUp(state: RegistryState, memberLimit: number, nowMs: number): boolean {
   if (state.level < FOLLOW_UP_LEVEL) return false;
-  const { queue, incomplete } = state.definitions;
-  for (const service of incomplete) {
-    if (freeCapacity(state, service.stored.definition, memberLimit) > 0) queue.add(service);
-  }
+  const { queue } = state.definitions;
+  queueWaiting(state, memberLimit);
   const { lastResorts, settings } = state.protection;
   for (const { stored, standIn } of lastResorts.values()) {
     if (nowMs >= dueMs(stored)) queue.add(resolvable(state, standIn.stored.definition));
@@ -35,6 +33,15 @@ export function needsFollowUp(state: RegistryState, memberLimit: number, nowMs: 
   const hasTimeLimit = lastResorts.size > 0 || settings.restore !== undefined;
   const isClockDue = hasTimeLimit && nowMs >= state.registryTimeMs + CLOCK_INTERVAL_MS;
   return !queue.isEmpty || isClockDue || isRestoreDue(state, nowMs);
+}
+
+function queueWaiting(state: RegistryState, memberLimit: number): void {
+  const { queue, waiting, dropped } = state.definitions;
+  if (waiting.all.size === 0) return;
+  const capacity = `${memberLimit}/${state.catalog.releases}/${dropped}`;
+  for (const service of waiting.takeReleased()) queue.add(service);
+  for (const service of waiting.takeUnchecked(capacity))
+    if (hasCapacity(state, service.stored, memberLimit)) queue.add(service);
 }
 
 export function* prepareFollowUp(

@@ -2,8 +2,14 @@
 // replicated state alone, so whether it was cached cannot change the result of a command.
 import { defined } from '../../../shared/lib/assert.ts';
 import { parseCopyId } from '../../../shared/model/copy-id.ts';
-import { type Catalog, findInstance, findService, type InstanceEntry } from '../catalog.ts';
-import { portsOf, remoteSubsetOf, sameBytes } from '../codec/body-scan.ts';
+import {
+  type Catalog,
+  findInstance,
+  findService,
+  type InstanceEntry,
+  recordCost,
+} from '../catalog.ts';
+import { portsOf, remoteSubsetOf, sameBytes, zoneOf } from '../codec/body-scan.ts';
 import { readCondition, readRouting, registeredWeightOf } from '../codec/routing-fields.ts';
 import { type RegistryState, storedCondition } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
@@ -38,6 +44,7 @@ export interface Member {
   readonly subset: number;
   /** See `remoteSubsetOf`. */
   readonly remoteSubset: string;
+  readonly zone: string;
   readonly registeredWeight: number;
   /** The original's own status, regardless of any split, unless a `MemberView` has replaced it. */
   readonly status: Status;
@@ -69,10 +76,22 @@ export function newMember(
     isOutdated: !isOwn && !(published && isCurrentCopy(state, published.record, record, ports)),
     subset: subsetOf(definition, record),
     remoteSubset: remoteSubsetOf(record),
+    zone: zoneOf(record),
     registeredWeight: registeredWeightOf(record),
     status: ownStatus(record),
-    hasPort: Boolean(ports[0]?.targetPort || ports[0]?.targetName || portsOf(record).port),
+    hasPort: hasPortIn(ports, record),
   };
+}
+
+/** Whether a copy with these port mappings has a main port. */
+export const hasPortIn = ([main]: Definition['ports'], record: InstanceRecord): boolean =>
+  Boolean(main?.targetPort || main?.targetName || portsOf(record).port);
+
+/** How much more an existing copy costs once it is updated. */
+export function growthOf({ isOutdated, published, record, role, definition }: Member): number {
+  if (!isOutdated || published === undefined) return 0;
+  const body = copyBody(record, definition.name, role === 'selected' ? definition.ports : []);
+  return recordCost({ bodyLength: body.length }) - recordCost(published.record);
 }
 
 export function listingOf(record: InstanceRecord): Listing {

@@ -1,17 +1,27 @@
 // Decides which instances are members of a service, within the limits on new copies. Read-only.
+import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type InstanceEntry, recordCost } from '../catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../registry-state.ts';
-import { freeCapacity } from './defined-services.ts';
+import { capacityOf, freeFanOut } from './capacity.ts';
 import { type Definition, fallbackShares, sharesOf } from './definition.ts';
 import { copyOrder, type FailoverSources, type Source } from './failover-sources.ts';
-import { isServing, type Member, type MemberView, membersOf, newMember } from './members.ts';
+import {
+  growthOf,
+  isServing,
+  type Member,
+  type MemberView,
+  membersOf,
+  newMember,
+} from './members.ts';
 
 interface MembershipInput {
   readonly stored: StoredDefinition;
   readonly sources: FailoverSources;
   /** The cost that new copies may have in this log entry. */
   readonly allowance: number;
+  /** Leaves the rest of a failover source to a follow-up entry once a limit is reached. */
+  readonly isBrief?: boolean;
 }
 
 export class Membership {
@@ -22,11 +32,9 @@ export class Membership {
   shares: readonly number[];
   /** The number of instances examined. */
   examined: number;
-  /** `max_definition_members` has kept an instance out. */
-  isLimited = false;
   /** The allowance has kept an instance out. */
   isDeferred = false;
-  /** Either of them has kept one of the candidates out. */
+  /** A limit or the allowance has kept one of the candidates out. */
   lacksCandidate = false;
   /** The restored split would exclude every healthy member, so its shares of 0% are ignored. */
   isSuspended = false;
@@ -36,7 +44,11 @@ export class Membership {
   readonly #state: RegistryState;
   readonly #definition: Definition;
   #allowance: number;
+  readonly #isBrief: boolean;
   #capacity: number;
+  #reserve: number;
+  /** The limits that have kept an instance out. */
+  readonly #limits = new Set<'free' | 'reserve' | 'instance'>();
   /** The instances that qualify for traffic, copied or not, and those of them with a port. */
   #qualified = 0;
   #callable = 0;
@@ -44,7 +56,7 @@ export class Membership {
   /** `candidates` are instances that the selector matches and that have no copy. */
   constructor(
     state: RegistryState,
-    { stored, sources, allowance }: MembershipInput,
+    { stored, sources, allowance, isBrief = false }: MembershipInput,
     candidates: readonly InstanceEntry[],
   ) {
     const { definition } = stored;
@@ -54,10 +66,14 @@ export class Membership {
     this.#state = state;
     this.#definition = definition;
     this.#allowance = allowance;
-    this.#capacity = freeCapacity(state, definition, stored.memberLimit);
+    this.#isBrief = isBrief;
+    const { free, reserve } = capacityOf(state, definition, stored.memberLimit);
+    this.#capacity = free;
+    this.#reserve = reserve;
     this.shares = sharesOf(definition);
     for (const member of membersOf(state, definition).map(this.#view)) {
-      if (member.role === 'failover') this.obsolete.set(member.original, member);
+      if (member.role === 'failover' || !this.#mayGrow(member))
+        this.obsolete.set(member.original, member);
       else this.members.push(member);
     }
     this.examined = this.members.length + this.obsolete.size + candidates.length;
@@ -79,13 +95,27 @@ export class Membership {
     return this.#qualified === 0;
   }
 
+  /** A limit on copies has kept an instance out. */
+  get isLimited(): boolean {
+    return this.#limits.size > 0;
+  }
+
+  /** Of those limits, the one that is the first to admit a copy again. */
+  get waitsFor(): StoredDefinition['waitsFor'] {
+    if (this.#limits.has('reserve')) return 'reserve';
+    return this.#limits.has('instance') && !this.#limits.has('free') ? 'instance' : undefined;
+  }
+
   #select(candidates: readonly InstanceEntry[]): void {
     const healthy = new Counts();
     for (const member of this.members) if (member.status === 'healthy') healthy.add(kindOf(member));
     for (const entry of candidates) {
       const member = this.#view(newMember(this.#state, this.#definition, entry));
-      const peers = member.status === 'healthy' ? healthy.add(kindOf(member)) : Infinity;
-      if (!this.#admit(member, peers)) this.lacksCandidate = true;
+      const isHealthy = member.status === 'healthy';
+      const isAdmitted =
+        this.#hasFanOut(member, isHealthy && !healthy.has(kindOf(member))) &&
+        this.#admit(member, isHealthy ? healthy.add(kindOf(member)) : Infinity);
+      if (!isAdmitted) this.lacksCandidate = true;
     }
   }
 
@@ -107,26 +137,31 @@ export class Membership {
       isServing(member, this.shares) &&
       (member.hasPort || !needsPort);
     const healthy = new Counts();
-    const count = (member: Member, { subset }: Member): number => {
+    const keyOf = (member: Member, { subset }: Member): number =>
+      kindOf(member) * source.shares.length + subset;
+    const count = (member: Member, inSource: Member): number => {
       this.#count(member);
-      return healthy.add(kindOf(member) * source.shares.length + subset);
+      return healthy.add(keyOf(member, inSource));
     };
     const copied = new Set<InstanceEntry>();
     for (const [original, member] of this.obsolete) {
       const inSource = source.members.get(original);
       if (inSource === undefined || !qualifies(member)) continue;
-      count(member, inSource);
       copied.add(original);
+      if (!this.#mayGrow(member)) continue;
+      count(member, inSource);
       this.obsolete.delete(original);
       this.members.push(member);
     }
     if (copied.size === source.members.size) return;
     for (const inSource of copyOrder(source, name)) {
+      this.isDeferred ||= this.#isBrief && this.isLimited && this.#callable >= minHealthy;
       if (this.isDeferred && this.#callable >= minHealthy) return;
       if (copied.has(inSource.original)) continue;
       this.examined += 1;
       const member = this.#view(newMember(this.#state, this.#definition, inSource.original));
-      if (qualifies(member)) this.#admit(member, count(member, inSource));
+      if (qualifies(member) && this.#hasFanOut(member, !healthy.has(keyOf(member, inSource))))
+        this.#admit(member, count(member, inSource));
     }
   }
 
@@ -135,20 +170,46 @@ export class Membership {
     if (hasPort) this.#callable += 1;
   }
 
+  /** An instance at its fan-out limit does not count, so that another one can take its place. */
+  #hasFanOut({ record }: Member, isFirstCopy: boolean): boolean {
+    if (freeFanOut(this.#state, record, isFirstCopy) > 0) return true;
+    this.#limits.add('instance');
+    return false;
+  }
+
+  /** A copy that would outgrow a limit is removed. */
+  #mayGrow(member: Member): boolean {
+    const growth = this.#state.level < PROTECTION_LEVEL ? 0 : growthOf(member);
+    if (growth <= 0) return true;
+    if (this.#reserve <= 0) this.#limits.add('reserve');
+    else if (freeFanOut(this.#state, member.record, true) < 0) this.#limits.add('instance');
+    else {
+      this.#spend(growth);
+      return true;
+    }
+    return false;
+  }
+
+  #spend(cost: number): void {
+    this.#capacity -= cost;
+    this.#reserve -= cost;
+  }
+
   /**
-   * `peers` counts the healthy members of the same kind. The first is exempt from both limits, and
-   * `min_healthy` of them from the capacity.
+   * `peers` counts the healthy members of the same kind. The first is exempt from the allowance,
+   * and `min_healthy` of them may use the reserve.
    */
   #admit(member: Member, peers: number): boolean {
-    if (this.#capacity <= 0 && peers >= this.#definition.minHealthy) {
-      this.isLimited = true;
+    const isExempt = peers < this.#definition.minHealthy;
+    if ((isExempt ? this.#reserve : this.#capacity) <= 0) {
+      this.#limits.add(isExempt ? 'reserve' : 'free');
       return false;
     }
     if (this.#allowance <= 0 && peers > 0) {
       this.isDeferred = true;
       return false;
     }
-    this.#capacity -= recordCost(member.record);
+    this.#spend(recordCost(member.record));
     this.#allowance -= recordCost(member.record);
     this.members.push(member);
     return true;

@@ -1,9 +1,11 @@
 // Writes the instance records that follow from the definitions, as part of one command's revision.
 // Each instance appears at most once in the result, even if the command itself also changed it.
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { copyId } from '../../../shared/model/copy-id.ts';
+import { copyId, parseCopyId } from '../../../shared/model/copy-id.ts';
+import { findInstance } from '../catalog.ts';
 import { putRecord, type RegistryState, removeRecord } from '../registry-state.ts';
 import type { Change, InstanceRecord } from '../types.ts';
+import { freeFanOut } from './capacity.ts';
 import { copyBody } from './copy-body.ts';
 import type { Listing, Member } from './members.ts';
 
@@ -82,6 +84,13 @@ export class RecordWriter {
   }
 
   remove(copy: InstanceRecord, reason: string): void {
+    const { catalog, definitions } = this.#state;
+    if (definitions.waiting.all.size > 0) {
+      const originalId = parseCopyId(copy.instanceId)?.originalId ?? '';
+      const original = findInstance(catalog, copy.namespace, originalId)?.record;
+      if (original !== undefined && freeFanOut(this.#state, original, false) <= 0)
+        definitions.waiting.release(copy.namespace);
+    }
     this.#add(removeRecord(this.#state, copy, this.#at, { reason, actor: this.#actor }));
   }
 

@@ -1,13 +1,7 @@
 // Brings defined services in line with their definitions, as far as the work limit of one log entry
 // allows (docs/adr/0068). The rest is queued, and the leader proposes further entries for it.
-import { revision } from '../../../shared/lib/ids.ts';
-import {
-  countByStatus,
-  entriesOf,
-  findService,
-  type InstanceEntry,
-  recordCost,
-} from '../catalog.ts';
+import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { countByStatus, findService, type InstanceEntry, recordCost } from '../catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import {
   decideLastResort,
@@ -16,26 +10,22 @@ import {
   lastResortView,
 } from '../protection/last-resort.ts';
 import type { RegistryState } from '../registry-state.ts';
-import { STATUSES } from '../selector.ts';
-import {
-  type DefinedService,
-  dropDefinition,
-  indexesOf,
-  saveDefinition,
-} from './defined-services.ts';
-import { type Scan, selects } from './definition.ts';
+import { type DefinedService, dropDefinition, saveDefinition } from './defined-services.ts';
+import type { Scan } from './definition.ts';
 import { FailoverSources } from './failover-sources.ts';
 import { Membership } from './membership.ts';
 import { planWrites, type Write } from './plan.ts';
 import { NO_LONGER_MATCHES, type RecordWriter } from './record-writer.ts';
-import { changedServices, lacksCopy, MAX_SCAN_IDS, selectedEntries } from './selection.ts';
+import { Search } from './search.ts';
+import { lacksCopy, MAX_SCAN_IDS, selectedEntries } from './selection.ts';
+import { complexityOf, URGENT_BUDGET, WorkBudget } from './work-budget.ts';
 
 /** All nodes must apply the same limits, so changing any requires a new command level. */
 export const ENTRY_BUDGET = 500;
 /** Examining this many members costs as much as writing one. */
 const MEMBERS_PER_WRITE = 16;
-/** From this many searches in one command on, one pass through the selector index is faster. */
-const MAX_SEARCHES = 4;
+/** The number of services that a follow-up entry names. */
+export const MAX_SERVICES = 16;
 
 export interface Task {
   readonly service: DefinedService;
@@ -57,24 +47,37 @@ export class Resolver {
   readonly #sources: FailoverSources;
   /** The same with failed instances, by the start of a last resort. */
   readonly #lastResortSources = new Map<number, FailoverSources>();
+  readonly #search: Search;
+  readonly #urgent: WorkBudget;
   #budget = ENTRY_BUDGET;
-  #searches = 0;
-  /** By namespace, the possible matches of each incomplete service. */
-  readonly #matches = new Map<string, ReadonlyMap<DefinedService, readonly InstanceEntry[]>>();
+  #isBrief = false;
 
-  constructor(state: RegistryState, writer: RecordWriter) {
+  constructor(
+    state: RegistryState,
+    writer: RecordWriter,
+    urgent = new WorkBudget(state.level, URGENT_BUDGET),
+  ) {
+    this.#search = new Search(state);
+    this.#urgent = urgent;
     this.#state = state;
     this.#writer = writer;
     this.#sources = new FailoverSources(state);
   }
 
-  /** Shares the budget equally. An empty service never waits. Returns whether work remains. */
+  /**
+   * Shares the budget equally. An empty service waits only if the budget for urgent work is spent
+   * as well. Returns whether work remains.
+   */
   run(tasks: readonly Task[]): boolean {
     const { queue } = this.#state.definitions;
     let isDeferred = false;
+    this.#isBrief = this.#state.level >= PROTECTION_LEVEL && tasks.length > MAX_SERVICES;
     for (const [at, task] of tasks.entries()) {
       const { service } = task;
-      const hasTurn = this.#budget > 0 || listedHealthy(this.#state, service) === 0;
+      const hasTurn =
+        this.#budget > 0 ||
+        (this.#urgent.has(service.stored.definition.namespace) &&
+          listedHealthy(this.#state, service) === 0);
       const isDone =
         hasTurn && this.#resolve(task, Math.max(1, this.#budget / (tasks.length - at)));
       if (hasTurn) queue.endTurn(service, isDone);
@@ -93,12 +96,7 @@ export class Resolver {
     const membershipWith = (
       entries: readonly InstanceEntry[],
       sources = this.#sources,
-    ): Membership =>
-      new Membership(
-        state,
-        { stored, sources, allowance },
-        entries.filter((one) => lacksCopy(state.catalog, definition, one)),
-      );
+    ): Membership => this.#membership(service, entries, { sources, allowance });
     const hasUnknown = scan
       ? scan.instanceIds.length > MAX_SCAN_IDS
       : stored.incomplete && definition.selector !== undefined;
@@ -109,7 +107,7 @@ export class Resolver {
       healthy.isEmpty &&
       (scan || task.hasHealthyChange || listedHealthy(state, service) > 0)
     ) {
-      entries = this.#search(service);
+      entries = this.#search.find(service);
       healthy = membershipWith(entries);
     }
     const membership = decideLastResort(state, service, healthy, (sinceMs) =>
@@ -117,15 +115,41 @@ export class Resolver {
     );
     const { writes, scale, isDeferred } = planWrites(membership, allowance);
     this.#budget -= 1 + membership.examined / MEMBERS_PER_WRITE;
+    this.#urgent.spend(definition.namespace, 1);
     for (const write of writes) this.#write(write, reason);
     const incomplete = hasUnknown || membership.lacksCandidate || membership.isLimited;
-    this.#save(service, { scale, incomplete, restore: this.#restoreOf(stored, membership) });
+    // Without a scan, the limit that kept the other instances out is not known again.
+    const waitsFor =
+      membership.isLimited || !hasUnknown || scan ? membership.waitsFor : stored.waitsFor;
+    this.#save(service, {
+      scale,
+      incomplete,
+      waitsFor,
+      restore: this.#restoreOf(stored, membership),
+    });
     // At the limit, another scan is of no use until capacity is free or the service changes.
     const needsScan = hasUnknown && !(scan && membership.isLimited);
     if (isDeferred || membership.isDeferred || needsScan) return false;
     if (stored.isDeleted) dropDefinition(state, service);
     forgetLastResort(state, service);
     return true;
+  }
+
+  #membership(
+    service: DefinedService,
+    entries: readonly InstanceEntry[],
+    { sources, allowance }: { readonly sources: FailoverSources; readonly allowance: number },
+  ): Membership {
+    const { stored } = service;
+    const collected = sources.examined;
+    const membership = new Membership(
+      this.#state,
+      { stored, sources, allowance, isBrief: this.#isBrief },
+      entries.filter((one) => lacksCopy(this.#state.catalog, stored.definition, one)),
+    );
+    const examined = complexityOf(service) * membership.examined + sources.examined - collected;
+    this.#urgent.spend(stored.definition.namespace, examined / MEMBERS_PER_WRITE);
+    return membership;
   }
 
   #sourcesSince(sinceMs: number): FailoverSources {
@@ -144,17 +168,20 @@ export class Resolver {
   }
 
   #save(
-    { stored }: DefinedService,
-    next: Pick<StoredDefinition, 'scale' | 'incomplete' | 'restore'>,
+    service: DefinedService,
+    next: Pick<StoredDefinition, 'scale' | 'incomplete' | 'restore' | 'waitsFor'>,
   ): void {
-    const { scale, incomplete, restore } = stored;
-    if (next.incomplete === incomplete && next.scale === scale && next.restore === restore) return;
-    saveDefinition(this.#state, { ...stored, ...next });
+    const { stored } = service;
+    const fields = ['scale', 'incomplete', 'restore', 'waitsFor'] as const;
+    if (fields.some((field) => next[field] !== stored[field]))
+      saveDefinition(this.#state, { ...stored, ...next });
+    else this.#state.definitions.waiting.update(service);
   }
 
   #write({ member, listing }: Write, reason: string): void {
     const { published, role, record, isOutdated } = member;
     this.#budget -= recordCost(record);
+    this.#urgent.spend(record.namespace, recordCost(record));
     const cause = lastResortReason(member, listing?.status);
     if (listing !== undefined) {
       const why = role === 'failover' && published === undefined ? 'failover' : reason;
@@ -168,43 +195,4 @@ export class Resolver {
       this.#writer.remove(published.record, cause ?? NO_LONGER_MATCHES);
     }
   }
-
-  /**
-   * Searches the whole namespace, because a service that lacks copies is about to become empty. That
-   * is rare, and a stall does less harm than an empty service.
-   */
-  #search(service: DefinedService): readonly InstanceEntry[] {
-    const { definition } = service.stored;
-    const { namespace } = definition;
-    if (++this.#searches <= MAX_SEARCHES) {
-      return selectedEntries(this.#state.catalog, definition, {
-        revision: revision(0),
-        instanceIds: [],
-      });
-    }
-    const matches = this.#matches.get(namespace) ?? possibleMatches(this.#state, namespace);
-    this.#matches.set(namespace, matches);
-    return [...new Set(matches.get(service))].filter(({ record }) => selects(definition, record));
-  }
-}
-
-function possibleMatches(
-  { catalog, definitions }: RegistryState,
-  name: string,
-): ReadonlyMap<DefinedService, readonly InstanceEntry[]> {
-  const matches = new Map(
-    Array.from(definitions.incomplete, (service): [DefinedService, InstanceEntry[]] => [
-      service,
-      [],
-    ]),
-  );
-  const namespace = definitions.namespaces.get(name);
-  if (namespace === undefined) return matches;
-  const { selectors } = indexesOf(namespace);
-  for (const service of changedServices(catalog, name, [], 0)) {
-    for (const entry of entriesOf(service, STATUSES)) {
-      for (const match of selectors.candidates(entry.record)) matches.get(match)?.push(entry);
-    }
-  }
-  return matches;
 }

@@ -79,7 +79,7 @@ function servicesOf(
   const services =
     names.length > 0
       ? names.flatMap((name) => findService(catalog, namespace, name) ?? [])
-      : [...(catalog.namespaces.get(namespace)?.services.values() ?? [])];
+      : [...(catalog.namespaces.get(namespace)?.registeredServices ?? [])];
   return services.filter(({ total, copies }) => total > copies);
 }
 

@@ -86,20 +86,30 @@ export class SelectorIndex<T extends Indexed> {
     }
   }
 
-  /** Hashes can collide, so the caller must confirm each match, and may get an item twice. */
-  candidates(record: InstanceRecord, exclusions?: Exclusions<T>): readonly T[] {
-    const found: T[] = [];
-    if (this.#byHash.size === 0) return found;
+  /**
+   * Hashes can collide, so the caller must confirm each match, and may get an item twice. `tests`
+   * measures the work, and is the same on all nodes.
+   */
+  candidates(
+    record: InstanceRecord,
+    exclusions?: Exclusions<T>,
+  ): { readonly items: readonly T[]; readonly tests: number } {
+    const items: T[] = [];
+    let tests = 0;
+    if (this.#byHash.size === 0) return { items, tests };
     const hashes = hashesOf(record);
-    const isMet = (hash: number): boolean => hashes.has(hash);
+    const isMet = (hash: number): boolean => {
+      tests += 1;
+      return hashes.has(hash);
+    };
     for (const hash of hashes) {
       const filed = this.#byHash.get(hash);
       if (filed === undefined) continue;
-      for (const { item, others } of exclusions?.remaining(filed) ?? filed) {
-        if (others.every(isMet)) found.push(item);
-      }
+      const remaining = exclusions?.remaining(filed) ?? filed;
+      if (exclusions !== undefined) tests += remaining.length;
+      for (const { item, others } of remaining) if (others.every(isMet)) items.push(item);
     }
-    return found;
+    return { items, tests };
   }
 }
 

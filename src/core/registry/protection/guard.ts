@@ -25,6 +25,8 @@ import { activeLastResort, isProtected, mayProtect, resolvable } from './protect
 
 /** The number of instances that a result names. Results stay in the deduplication table. */
 const MAX_NAMED = 5;
+/** Bounds the work of one command. Services beyond it are not guarded. */
+const MAX_EXAMINED = 250_000;
 
 const isGuarded = (state: RegistryState): boolean =>
   state.level >= PROTECTION_LEVEL && mayProtect(state);
@@ -118,14 +120,20 @@ function emptinessTest(
   proposed?: Definition,
 ): (stored: StoredDefinition, candidates?: readonly InstanceEntry[]) => boolean {
   const bySince = new Map<number, FailoverSources>();
+  let examined = 0;
   return (stored, candidates = []) => {
+    if (examined >= MAX_EXAMINED) return false;
     const sinceMs = activeLastResort(state, stored.definition)?.stored.sinceMs ?? Infinity;
     const withFailed = lastResortView(sinceMs);
     const view: MemberView = (member) =>
       leaving.has(member.original) ? { ...member, status: 'unhealthy' } : withFailed(member);
     const sources = bySince.get(sinceMs) ?? new FailoverSources(state, view, proposed);
     bySince.set(sinceMs, sources);
-    return new Membership(state, { stored, sources, allowance: 0 }, candidates).isEmpty;
+    const collected = sources.examined;
+    const input = { stored, sources, allowance: 0, isBrief: true };
+    const membership = new Membership(state, input, candidates);
+    examined += membership.examined + sources.examined - collected;
+    return membership.isEmpty;
   };
 }
 

@@ -17,7 +17,8 @@ import {
   type DefinedNamespace,
   type DefinedService,
   type Definitions,
-  indexesOf,
+  dependentsOf,
+  selectorsOf,
 } from '../defined-services.ts';
 import { selects } from '../definition.ts';
 import { Resolution } from './resolution.ts';
@@ -50,7 +51,7 @@ export function followChanges(state: RegistryState, writer: RecordWriter): void 
     for (const one of [change.before, change.after]) {
       const own = one && namespace.services.get(one.serviceName);
       if (own !== undefined && own.stored.definition.failover.length > 0) update.affected.add(own);
-      const dependents = one && indexesOf(namespace).dependents.get(one.serviceName);
+      const dependents = one && dependentsOf(state.definitions, one.namespace, one.serviceName);
       if (dependents !== undefined) targets.add(dependents);
     }
   }
@@ -106,8 +107,8 @@ function addMemberships(
   const own = namespace.services.get(record.serviceName);
   if (own !== undefined && own.stored.definition.split.length > 0) join(own, 'own');
   // Without capacity, a match could only mark a service as incomplete.
-  const { selectors } = indexesOf(namespace);
+  const selectors = selectorsOf(namespace);
   const isFull = freeCapacity(definitions) === 0;
-  for (const service of selectors.candidates(record, isFull ? incomplete : undefined))
+  for (const service of selectors.candidates(record, isFull ? incomplete : undefined).items)
     join(service, 'selected');
 }

@@ -1,0 +1,125 @@
+// Searches a namespace within `apply`, because a service that lacks copies is about to become
+// empty. That is rare, and a short stall does less harm than an empty service.
+import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { revision } from '../../../shared/lib/ids.ts';
+import { entriesOf, type InstanceEntry } from '../catalog.ts';
+import { ownStatus } from '../health/status.ts';
+import type { RegistryState } from '../registry-state.ts';
+import { STATUSES } from '../selector.ts';
+import { freeFanOut } from './capacity.ts';
+import { type DefinedService, namespaceOf, selectorsOf } from './defined-services.ts';
+import { type Definition, selects, sharesOf, subsetOf } from './definition.ts';
+import { hasPortIn } from './members.ts';
+import { changedServices, lacksCopy, selectedEntries } from './selection.ts';
+import { Exclusions } from './selector-index.ts';
+import {
+  complexityOf,
+  CONDITIONS_PER_UNIT,
+  MATCH_BUDGET,
+  MATCHES_PER_UNIT,
+  WorkBudget,
+} from './work-budget.ts';
+
+/** From this many searches in one command on, one pass through the selector index is faster. */
+const MAX_SEARCHES = 4;
+
+/** The instances that a service may copy. From PROTECTION_LEVEL on, only the first of each kind. */
+class Matches {
+  readonly entries = new Set<InstanceEntry>();
+  readonly #state: RegistryState;
+  readonly #definition: Definition;
+  readonly #kinds = new Set<string>();
+  /** The subsets with a share that have no healthy instance with a port yet. */
+  readonly #missing: Set<number>;
+
+  constructor(state: RegistryState, definition: Definition) {
+    this.#state = state;
+    this.#definition = definition;
+    this.#missing = new Set(sharesOf(definition).flatMap((share, at) => (share > 0 ? at : [])));
+  }
+
+  get isComplete(): boolean {
+    return this.#missing.size === 0;
+  }
+
+  add(entry: InstanceEntry): void {
+    const { record } = entry;
+    const definition = this.#definition;
+    if (!selects(definition, record)) return;
+    if (this.#state.level >= PROTECTION_LEVEL) {
+      if (!lacksCopy(this.#state.catalog, definition, entry)) return;
+      if (freeFanOut(this.#state, record, true) <= 0) return;
+      const subset = subsetOf(definition, record);
+      const isHealthy = ownStatus(record) === 'healthy';
+      const hasPort = hasPortIn(definition.ports, record);
+      if (isHealthy && hasPort) this.#missing.delete(subset);
+      // Any failed instance may be the one that qualifies for a last resort.
+      const kind = `${subset}/${hasPort}`;
+      if (isHealthy && this.#kinds.has(kind)) return;
+      if (isHealthy) this.#kinds.add(kind);
+    }
+    this.entries.add(entry);
+  }
+}
+
+/** The searches of one command. */
+export class Search {
+  readonly #state: RegistryState;
+  readonly #budget: WorkBudget;
+  #searches = 0;
+  /** By namespace, the matches of each incomplete service. */
+  readonly #matches = new Map<string, ReadonlyMap<DefinedService, Matches>>();
+
+  constructor(state: RegistryState) {
+    this.#state = state;
+    this.#budget = new WorkBudget(state.level, MATCH_BUDGET);
+  }
+
+  find(service: DefinedService): readonly InstanceEntry[] {
+    const { definition } = service.stored;
+    const { namespace } = definition;
+    if (++this.#searches <= MAX_SEARCHES) {
+      const matches = new Matches(this.#state, definition);
+      const everything = { revision: revision(0), instanceIds: [] };
+      for (const entry of selectedEntries(this.#state.catalog, definition, everything)) {
+        if (this.#mayServe(entry)) matches.add(entry);
+        if (matches.isComplete) break;
+      }
+      return [...matches.entries];
+    }
+    const all = this.#matches.get(namespace) ?? this.#matchAll(service);
+    this.#matches.set(namespace, all);
+    return [...(all.get(service)?.entries ?? [])];
+  }
+
+  #mayServe({ record }: InstanceEntry): boolean {
+    if (this.#state.level < PROTECTION_LEVEL) return true;
+    return ownStatus(record) === 'healthy' || record.health?.failure !== undefined;
+  }
+
+  #matchAll(first: DefinedService): ReadonlyMap<DefinedService, Matches> {
+    const state = this.#state;
+    const { namespace } = first.stored.definition;
+    const defined = namespaceOf(state.definitions, first);
+    const all = new Map<DefinedService, Matches>();
+    for (const service of defined.services.values())
+      if (service.stored.incomplete)
+        all.set(service, new Matches(state, service.stored.definition));
+    const selectors = selectorsOf(defined);
+    const exclusions = new Exclusions<DefinedService>((one) => all.get(one)?.isComplete ?? true);
+    for (const source of changedServices(state.catalog, namespace, [], 0)) {
+      for (const entry of entriesOf(source, STATUSES)) {
+        if (!this.#budget.has(namespace)) return all;
+        if (!this.#mayServe(entry)) continue;
+        const { items, tests } = selectors.candidates(entry.record, exclusions);
+        this.#budget.spend(namespace, tests / CONDITIONS_PER_UNIT);
+        // The matches are not copied yet, so they are counted here against the fan-out.
+        for (const service of items.slice(0, Math.max(0, freeFanOut(state, entry.record, true)))) {
+          all.get(service)?.add(entry);
+          this.#budget.spend(namespace, complexityOf(service) / MATCHES_PER_UNIT);
+        }
+      }
+    }
+    return all;
+  }
+}
