@@ -1,5 +1,5 @@
 // Compares a service's records with what its definition requires, and lists the writes. Read-only.
-import { PORT_SHARES_LEVEL } from '../../../shared/model/command-levels.ts';
+import { PORT_SHARES_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { groupBy } from '../../../shared/lib/group-by.ts';
 import { recordCost } from '../catalog.ts';
 import type { FailoverSources, Source } from './failover-sources.ts';
@@ -12,7 +12,7 @@ import {
   unweightedListing,
 } from './members.ts';
 import type { Membership } from './membership.ts';
-import { assignWeights, chooseScale, DEFAULT_SCALE, sum } from './weights.ts';
+import { assignWeights, chooseScale, DEFAULT_SCALE, MAX_UNIFORM, sum } from './weights.ts';
 
 export interface Write {
   readonly member: Member;
@@ -56,6 +56,7 @@ export function planWrites(membership: Membership, allowance: number): Plan {
   const weighted = groups.map((group) => ({
     group,
     percent: group.percent,
+    isUniform: group.members.length <= MAX_UNIFORM && spansZones(group.members),
     registered: group.members.map(({ registeredWeight }) => registeredWeight),
     current: group.members.map(({ listing }) =>
       listing?.status === 'healthy' && listing.subset === group.name ? listing.weight : 0,
@@ -73,6 +74,9 @@ export function planWrites(membership: Membership, allowance: number): Plan {
   });
   return { ...takeShare([withdrawals, ...lists], allowance), scale };
 }
+
+const spansZones = (members: readonly Member[]): boolean =>
+  members.some(({ zone, level }) => level >= PROTECTION_LEVEL && zone !== members[0]?.zone);
 
 /**
  * Most clients skip members without a port, so those with one divide the whole percentage. The

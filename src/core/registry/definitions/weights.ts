@@ -9,6 +9,12 @@ const MAX_WEIGHT = 65_535;
 const MIN_MEAN_WEIGHT = 10;
 /** Up to this size, every member of a subset has its fair weight. */
 const MAX_EXACT = 10;
+/** The largest service with a split that 0.3.0 supports. */
+export const MAX_UNIFORM = 1000;
+/** The mean weight at which rounding uniform weights moves at most 0.2 % of the traffic. */
+const UNIFORM_MEAN_WEIGHT = 250;
+/** How many percentage points that rounding may cost if the weights cannot be so high. */
+const MAX_ROUNDING_POINTS = 0.25;
 /** In a larger subset, how far a member may be from its fair weight. */
 const MEMBER_TOLERANCE = 0.2;
 /** How far past its fair weight a member is moved, so that it need not move again soon. */
@@ -24,6 +30,11 @@ export interface WeightedSubset {
   readonly registered: readonly number[];
   /** 0 for a member that has no weight in this subset yet. */
   readonly current: readonly number[];
+  /**
+   * All weights are to be the same multiple of the registered ones. SDKs of 0.3.0 infer subsets
+   * from that factor, and prefer their zone only within one.
+   */
+  readonly isUniform: boolean;
 }
 
 export const sum = (numbers: readonly number[]): number =>
@@ -36,7 +47,13 @@ const clamp = (weight: number): number => Math.max(1, Math.min(MAX_WEIGHT, weigh
 export function chooseScale(subsets: readonly WeightedSubset[], current: number): number {
   if (subsets.length === 0) return current;
   const members = sum(subsets.map(({ registered }) => registered.length));
-  let min = (MIN_MEAN_WEIGHT * members) / sum(subsets.map(({ percent }) => percent));
+  const uniform = sum(
+    subsets.map(({ registered: { length }, isUniform }) =>
+      isUniform && length > MAX_EXACT ? length : 0,
+    ),
+  );
+  const minTotal = Math.max(MIN_MEAN_WEIGHT * members, UNIFORM_MEAN_WEIGHT * uniform);
+  let min = minTotal / sum(subsets.map(({ percent }) => percent));
   let roomy = 1.25 * min;
   let max = Number.POSITIVE_INFINITY;
   for (const { percent, registered } of subsets) {
@@ -49,14 +66,11 @@ export function chooseScale(subsets: readonly WeightedSubset[], current: number)
   return Math.max(DEFAULT_SCALE, Math.floor(Math.min(roomy, (min + max) / 2, max)));
 }
 
-export function assignWeights(
-  { percent, registered, current }: WeightedSubset,
-  scale: number,
-): readonly number[] {
-  if (registered.length <= MAX_EXACT) {
-    const all = sum(registered);
-    return registered.map((weight) => clamp(Math.round((scale * percent * weight) / all)));
-  }
+export function assignWeights(subset: WeightedSubset, scale: number): readonly number[] {
+  const { percent, registered, current, isUniform } = subset;
+  if (registered.length <= MAX_EXACT) return scaled(registered, scale * percent, sum(registered));
+  const uniform = isUniform ? uniformWeights(subset, scale) : undefined;
+  if (uniform !== undefined) return uniform;
   const fair = fairWeights(registered, scale * percent);
   const total = Math.round(sum(fair));
   const weights = resetOutliers(fair, current);
@@ -65,6 +79,27 @@ export function assignWeights(
   if (Math.abs(missing) > Math.max(RESET_DEVIATION * total, 3 * highest(fair)))
     return resetOutliers(fair, []);
   return distribute(missing, weights, fair);
+}
+
+const scaled = (registered: readonly number[], times: number, per: number): readonly number[] =>
+  registered.map((weight) => clamp(Math.round((times * weight) / per)));
+
+/**
+ * Keeps the current factor while the total is tolerable. Returns undefined if 16 bits are too few
+ * for a common factor, because the subset's share comes first.
+ */
+function uniformWeights(
+  { percent, registered, current }: WeightedSubset,
+  scale: number,
+): readonly number[] | undefined {
+  const total = scale * percent;
+  const heaviest = highest(current);
+  const reference = highest(registered.filter((_, at) => current[at] === heaviest));
+  const kept = scaled(registered, heaviest, reference);
+  if (Math.abs(sum(kept) - total) <= TOTAL_TOLERANCE * total) return kept;
+  const exact = scaled(registered, total, sum(registered));
+  const points = (Math.abs(sum(exact) - total) / scale) * (1 - percent / 100);
+  return points <= MAX_ROUNDING_POINTS ? exact : undefined;
 }
 
 /** Divides the total by registered weight. The others make up for members that are raised to 1. */
