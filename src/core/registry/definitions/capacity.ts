@@ -31,6 +31,11 @@ export interface Usage {
   readonly limit: number;
 }
 
+const usage = (limit: number, total: number, used = 0): Usage => ({
+  used,
+  limit: Math.ceil(thresholdOf(limit, used, total)),
+});
+
 export function usageOf(
   { definitions, level }: State,
   name: string,
@@ -43,10 +48,6 @@ export function usageOf(
     };
   }
   const namespace = definitions.namespaces.get(name);
-  const usage = (limit: number, total: number, used = 0): Usage => ({
-    used,
-    limit: Math.ceil(thresholdOf(limit, used, total)),
-  });
   return {
     definitions: usage(maxDefinitions(level), count, namespace?.services.size),
     size: usage(MAX_RULES_BYTES, size, namespace?.size),
