@@ -12,6 +12,9 @@ const isolated = ['test/integration/**/*.test.ts', 'test/**/*{-process,.isolated
 /** Longer forms of other files, with further seeds. Only `.ci/extended` runs them. */
 const campaigns = ['test/**/*.campaign.test.ts'];
 
+/** Files that show a bound on memory: their process ends if it needs a larger heap. */
+const smallHeap = ['test/**/*.small-heap.test.ts'];
+
 /** The API tests that reach a gRPC listener run a second time, with `--grpc-server grpc-js`. */
 const onGrpcJs = ['test/unit/api/grpc/*.test.ts', 'test/unit/api/tls-*.test.ts'];
 
@@ -54,7 +57,7 @@ export default defineConfig({
         test: {
           name: 'quick',
           include: ['test/**/*.test.ts'],
-          exclude: [...thorough, ...isolated, ...campaigns],
+          exclude: [...thorough, ...isolated, ...campaigns, ...smallHeap],
           // A worker's files share one process, because startup takes longer than most test files.
           isolate: false,
           // One more than the CPU count, because most tests sometimes wait for I/O.
@@ -94,6 +97,16 @@ export default defineConfig({
           maxWorkers: availableParallelism(),
           sequence: { groupOrder: 3 },
           ...shared,
+        },
+      },
+      {
+        test: {
+          name: 'small-heap',
+          include: smallHeap,
+          maxWorkers: availableParallelism(),
+          sequence: { groupOrder: 3 },
+          ...shared,
+          execArgv: [...shared.execArgv, '--max-old-space-size=256'],
         },
       },
       {

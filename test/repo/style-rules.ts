@@ -54,7 +54,7 @@ function checkSize(file: SourceFile): readonly Finding[] {
 
 function checkName(file: SourceFile): readonly Finding[] {
   return file.path
-    .replace(/((\.thorough|\.isolated|\.campaign)?\.test|\.e2e)?\.tsx?$/, '')
+    .replace(/((\.thorough|\.isolated|\.campaign|\.small-heap)?\.test|\.e2e)?\.tsx?$/, '')
     .split('/')
     .flatMap((segment) => {
       if (!KEBAB_CASE.test(segment)) {

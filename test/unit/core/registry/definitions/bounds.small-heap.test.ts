@@ -1,0 +1,121 @@
+// A seeded search for definitions with which one namespace exceeds the stated bounds, under a heap
+// of 256 MB (docs/reference/limits.md#service-definitions). It counts work instead of timing it.
+import { getHeapStatistics } from 'node:v8';
+import { afterAll, expect, test } from 'vitest';
+import { seededRandom } from '../../../../../src/shared/lib/random.ts';
+import type { CommandBody, Definition } from '../../../../../src/core/registry/index.ts';
+import { integerVariable, TEST_SEED } from '../../../../support/test-variables.ts';
+import { WorkCounter } from '../../../../support/work-counter.ts';
+import { batch, inShop, leave, padding, range, Tenants } from './tenant-fixture.ts';
+
+const SEEDS = integerVariable('DEFINITION_SEEDS', 2);
+/** In records of up to 1 KiB. */
+const MAX_ENTRY_COST = 20_000;
+/** In executed blocks of code. */
+const MAX_ENTRY_WORK = 30_000_000;
+
+const counter = new WorkCounter();
+afterAll(() => counter[Symbol.dispose]());
+
+/** Applies a command and its follow-up entries, and checks every bound. */
+function writeWithinBounds(tenants: Tenants, body: CommandBody): void {
+  const { written } = tenants;
+  const { definitions } = tenants.registry;
+  for (const entry of [() => tenants.apply(body), () => tenants.followUp()])
+    expect(counter.count(entry)).toBeLessThan(MAX_ENTRY_WORK);
+  const entries = tenants.finish();
+  const count = definitions.list('shop').length;
+  expect(entries).toBeLessThanOrEqual(2 * count + (tenants.written - written) / 100);
+  expect(tenants.largestEntry).toBeLessThan(MAX_ENTRY_COST);
+  expect(definitions.used).toBeLessThanOrEqual(2 * tenants.limit + 50_000 + 20 * count);
+}
+
+function defineAll(
+  tenants: Tenants,
+  count: number,
+  draw: (at: number) => Partial<Definition>,
+): void {
+  for (const at of range(count)) tenants.apply(tenants.put({ name: `s${at}`, ...draw(at) }));
+  tenants.finish();
+}
+
+test('the heap is limited', () => {
+  expect(getHeapStatistics().heap_size_limit).toBeLessThan(512 * 2 ** 20);
+});
+
+const work = (count: number): readonly number[] => {
+  const tenants = new Tenants(250_000);
+  tenants.write(batch(1, () => ({ tags: ['web'] })));
+  const rules = [{ selector: inShop({ tags: ['web'] }) }, { failover: ['web'] }];
+  const writeAll = (command: (name: string, at: number) => CommandBody): number =>
+    counter.count(() => {
+      for (const at of range(count)) tenants.write(command(`s${at}`, at));
+    });
+  return [
+    writeAll((name, at) => tenants.put({ name, ...rules[at % 2] })),
+    // Newest first, so that no deletion frees a copy for which other services wait.
+    writeAll((_, at) => ({
+      kind: 'deleteDefinition',
+      namespace: 'shop',
+      name: `s${count - 1 - at}`,
+    })),
+  ];
+};
+
+test('writing and deleting 10,000 definitions is at most 15 times the work of 1000', () => {
+  const [few, many] = [work(1000), work(10_000)];
+  for (const at of [0, 1]) expect((many[at] ?? NaN) / (few[at] ?? NaN)).toBeLessThan(15);
+});
+
+test('10,000 definitions select an instance of 14 KiB that registers, drains and leaves', () => {
+  const tenants = new Tenants(250_000);
+  const tags = ['web', padding(14)];
+  defineAll(tenants, 10_000, () => ({ selector: inShop({ tags: ['web'] }) }));
+  for (const lifecycle of ['serving', 'draining'] as const)
+    writeWithinBounds(
+      tenants,
+      batch(1, () => ({ tags, lifecycle })),
+    );
+  writeWithinBounds(tenants, leave('i0'));
+});
+
+test.for(range(SEEDS).map((at) => TEST_SEED + at))('seed %i stays within the bounds', (seed) => {
+  const random = seededRandom(seed);
+  const pick = <T>(...options: readonly [T, ...T[]]): T =>
+    options[random.integer(0, options.length)] ?? options[0];
+  const tenants = new Tenants(pick(100, 1000, 10_000));
+  const drawRules = (): Partial<Definition> => ({
+    selector: pick(undefined, inShop({ tags: ['web'] }), inShop({ services: ['web', 'spare'] })),
+    failover: pick<readonly string[]>([], ['web'], ['spare', 'web']),
+    minHealthy: pick(1, 1, 20, 1000),
+    split:
+      pick(0, 0, 1, 100, -1) === 0
+        ? []
+        : [{ selector: inShop({ version: 'v2' }), percent: pick(0, 1, 100) }],
+    ports: pick([], [{ name: '', port: 80, targetPort: 8080, targetName: '' }]),
+    protection: pick(undefined, { isOn: true, lastResortMs: 0 }),
+  });
+  const drawBatch = (): CommandBody => {
+    const kib = pick(0, 0, 2, 14);
+    const tags = [pick('web', 'web', 'other'), padding(kib)];
+    const fields = {
+      serviceName: pick('web', 'web', 'spare'),
+      lifecycle: pick('serving', 'serving', 'serving', 'starting', 'draining'),
+    } as const;
+    const versions = pick(['v1'], ['v2'], ['v1', 'v2']);
+    const count = Math.min(pick(1, 30, 1000), Math.floor(1000 / (1 + kib)));
+    return batch(count, (at) => ({ ...fields, tags, version: versions[at % 2] ?? 'v1' }));
+  };
+  const rules = range(pick(1, 1, 3)).map(drawRules);
+  if (pick(true, false)) writeWithinBounds(tenants, drawBatch());
+  defineAll(tenants, pick(100, 1000, 3000, 10_000), (at) => rules[at % rules.length] ?? {});
+  for (const _ of range(6)) {
+    const redefine = (): CommandBody =>
+      tenants.put({ ...drawRules(), name: pick('web', 's0'), failover: [] });
+    writeWithinBounds(
+      tenants,
+      pick(drawBatch, drawBatch, drawBatch, () => leave('i0'), redefine)(),
+    );
+  }
+  expect(tenants.failoverOfBank()).toBe(20);
+});
