@@ -1,7 +1,7 @@
 // Serves heartbeat responses without a registry, through either our HTTP API or bare node:http as
 // the baseline.
 import { createServer } from 'node:http';
-import { sharedNamesGuard } from '../../src/integrations/consul/shared-names.ts';
+import { sharedNamesGuard } from '../../src/integrations/consul/api/shared-names.ts';
 import { UnreadResponses } from '../../src/api/listener/unread-responses.ts';
 import { ConnectionLimit } from '../../src/api/listener/connection-limit.ts';
 import { createHttpServer } from '../../src/api/http/server.ts';

@@ -25,13 +25,12 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = Object.fromE
   Object.entries({
     'programs/cli': `server proxy agent consul/format consul/mirror kubernetes mirror client probes
       storage explain registry schema net/tls config input telemetry lib`,
-    'programs/server': `consul consul/api dns xds api client transport storage probes node ports
+    'programs/server': `consul/api dns xds api client transport storage probes node ports
       registry net/tls config telemetry lib`,
     'programs/agent': 'consul/format client ports registry schema config input lib',
     'programs/proxy': 'client schema lib',
     // Runs in browsers, so its type check rejects the modules of lib that need Node.
     'programs/console': 'schema lib',
-    'integrations/consul': 'consul/api consul/format api ports registry lib',
     'integrations/consul/format': 'registry input lib',
     'integrations/consul/api': 'consul/format api ports registry config input lib',
     'integrations/consul/mirror': 'consul/format mirror client schema lib',
@@ -129,17 +128,13 @@ export const IMPORT_RULE_PREFIXES: readonly string[] = [
       .flat()
       .map((subfolder) => posix.join('src', folder, subfolder, '/')),
   ),
-  ...[
-    Object.values(FOLDERS),
-    Object.values(PACKAGES),
-    Object.entries(INTEGRATION_IMPORTS),
-    [...BELOW_MODEL],
-  ]
-    .flat(2)
-    .map((name) => {
-      const folder = LONGEST_FIRST.find((one) => nameOf(one) === name);
-      return folder === undefined ? name : `src/${folder}/`;
-    }),
+  ...Object.entries(INTEGRATION_IMPORTS)
+    .flat()
+    .map((name) => `src/integrations/${name}/`),
+  ...[Object.values(FOLDERS), Object.values(PACKAGES), [...BELOW_MODEL]].flat(2).map((name) => {
+    const folder = LONGEST_FIRST.find((one) => nameOf(one) === name);
+    return folder === undefined ? name : `src/${folder}/`;
+  }),
 ];
 
 /** The package name of a bare specifier: `a` for `a/b.js`, `@a/b` for `@a/b/c.js`. */

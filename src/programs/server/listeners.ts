@@ -2,7 +2,7 @@
 import { createThrottledLog } from '../../shared/telemetry/throttled-log.ts';
 import { RequestMetrics } from '../../api/listener/request-metrics.ts';
 import { randomBytes } from 'node:crypto';
-import { sharedNamesGuard } from '../../integrations/consul/shared-names.ts';
+import { sharedNamesGuard } from '../../integrations/consul/api/shared-names.ts';
 import { DnsCounters, dnsMetrics } from '../../integrations/dns/counters.ts';
 import { UnreadResponses } from '../../api/listener/unread-responses.ts';
 import { XdsCounters, xdsMetrics } from '../../integrations/xds/counters.ts';

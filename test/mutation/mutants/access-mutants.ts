@@ -26,7 +26,7 @@ export const accessMutants: readonly Mutant[] = [
     'GetInstance ignores the visible scope',
     tenants,
     'core/registry/access/visible-registry.ts',
-    'return record && canSee(view, namespace, record.serviceName) ? record : undefined;',
+    'return record && canSeeInstance(view, record) ? record : undefined;',
     'return record;',
   ),
   access(
@@ -66,8 +66,8 @@ export const accessMutants: readonly Mutant[] = [
     'a heartbeat reveals that a hidden instance exists',
     tenants,
     'core/node/leases/heartbeat-rounds.ts',
-    "return grants.allow(grant, 'register', namespace, serviceName) ? slot : undefined;",
-    "return grants.allow(grant, 'register', namespace, serviceName) ? slot : slot;",
+    "return grants.allow(grant, 'register', namespace, resource) ? slot : undefined;",
+    "return grants.allow(grant, 'register', namespace, resource) ? slot : slot;",
   ),
   access(
     'DNS resolves names that are hidden from the client',
@@ -101,7 +101,7 @@ export const accessMutants: readonly Mutant[] = [
     'a registration takes over the id of a forbidden service',
     grants,
     'core/registry/commands/register-commands.ts',
-    "if (existing === undefined || allows(grant, 'register', namespace, existing.serviceName)) {",
+    "if (existing === undefined || allows(grant, 'register', namespace, resourceOf(existing))) {",
     "if (existing === undefined || allows(grant, 'register', namespace, serviceName)) {",
   ),
   access(
@@ -143,11 +143,11 @@ export const accessMutants: readonly Mutant[] = [
     'the leader authorizes heartbeats with stale permissions',
     guarded,
     'core/node/leases/heartbeat-rounds.ts',
-    "return grants.allow(grant, 'register', namespace, serviceName) ? slot : undefined;",
+    "return grants.allow(grant, 'register', namespace, resource) ? slot : undefined;",
     `const before = stale.get(this) ?? {};
     stale.set(this, before);
-    const isAllowed = grants.allow(grant, 'register', namespace, serviceName);
-    return (before[[grant, serviceName].join()] ??= isAllowed) ? slot : undefined;`,
+    const isAllowed = grants.allow(grant, 'register', namespace, resource);
+    return (before[[grant, resource].join()] ??= isAllowed) ? slot : undefined;`,
     patch(
       'core/node/leases/heartbeat-rounds.ts',
       'const NONE: LeaseHandle = -1;',

@@ -1,6 +1,6 @@
 // Access control for the simulated clients. Calls pass through the authorization shared by all APIs
 // with the client's current token, and each outcome is recorded for the permissions checker.
-import { sharedNamesGuard } from '../../../src/integrations/consul/shared-names.ts';
+import { sharedNamesGuard } from '../../../src/integrations/consul/api/shared-names.ts';
 import { defaultRead } from '../../../src/api/validation/request-types.ts';
 import { AccessError } from '../../../src/api/auth/access-error.ts';
 import { authorizeMemberChange } from '../../../src/api/auth/cluster-access.ts';

@@ -1,6 +1,6 @@
 // The contexts that the API's handlers run in, with default limits.
 import { pino } from 'pino';
-import { sharedNamesGuard } from '../../../src/integrations/consul/shared-names.ts';
+import { sharedNamesGuard } from '../../../src/integrations/consul/api/shared-names.ts';
 import type { CallContext } from '../../../src/api/auth/caller.ts';
 import { UnreadResponses } from '../../../src/api/listener/unread-responses.ts';
 import { ConnectionLimit } from '../../../src/api/listener/connection-limit.ts';

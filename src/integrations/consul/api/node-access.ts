@@ -1,17 +1,17 @@
 // Authorizes what the write of a stored node does to others: the addresses of the services on it,
 // and the nodes that have its name (docs/adr/0083). The state machine authorizes the record itself.
 import { isIP } from 'node:net';
-import { plainHost } from './format/check-probe.ts';
-import { nodeOf } from './format/entries.ts';
-import { type Details, identityOf } from '../../shared/model/consul/details.ts';
-import { agentOfNode, isClientAgent, SHARED_AGENT } from '../../shared/model/consul/names.ts';
-import { canonicalIp } from '../../shared/model/endpoint.ts';
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
-import { MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
-import { coversName } from '../../shared/model/name-pattern.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
-import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
-import type { RegistryNode } from '../../core/ports/registry-node.ts';
+import { plainHost } from '../format/check-probe.ts';
+import { nodeOf } from '../format/entries.ts';
+import { type Details, identityOf } from '../../../shared/model/consul/details.ts';
+import { agentOfNode, isClientAgent, SHARED_AGENT } from '../../../shared/model/consul/names.ts';
+import { canonicalIp } from '../../../shared/model/endpoint.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
+import { coversName } from '../../../shared/model/name-pattern.ts';
+import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import type { RegistryNode } from '../../../core/ports/registry-node.ts';
 import {
   allows,
   allowsAllOf,
@@ -20,10 +20,10 @@ import {
   type InstanceRecord,
   type RegisterItem,
   resourceOf,
-} from '../../core/registry/index.ts';
-import { AccessError } from '../../api/auth/access-error.ts';
-import { candidatesOf } from './api/entry-index.ts';
-import { ownedBy, scanAgent, storedOf } from './api/writes/lookup.ts';
+} from '../../../core/registry/index.ts';
+import { AccessError } from '../../../api/auth/access-error.ts';
+import { candidatesOf } from './entry-index.ts';
+import { ownedBy, scanAgent, storedOf } from './writes/lookup.ts';
 
 /** The `Details.addressFor` of an address that this grant chooses. */
 export function addressScope(grant: Grant | undefined, namespace: string): Details['addressFor'] {

@@ -2,17 +2,17 @@
 // other services, and the id of a mirror's lease (docs/adr/0063).
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { REPORTED_CHECKS_LEVEL } from '../../shared/model/command-levels.ts';
-import { identityOf } from '../../shared/model/consul/details.ts';
-import { nodeOf } from './format/entries.ts';
-import type { ConsulNode } from './format/entry-types.ts';
-import { isClientAgent, SHARED_AGENT } from '../../shared/model/consul/names.ts';
-import { parseCopyId } from '../../shared/model/copy-id.ts';
-import { DEFAULT_NAMESPACE, LABEL } from '../../shared/model/label.ts';
-import { LEASE_PREFIX, MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
-import { NODE_ID_PREFIX, NODE_SERVICE } from '../../shared/model/stored-node.ts';
-import type { RegistryNode } from '../../core/ports/registry-node.ts';
+import { REPORTED_CHECKS_LEVEL } from '../../../shared/model/command-levels.ts';
+import { identityOf } from '../../../shared/model/consul/details.ts';
+import { nodeOf } from '../format/entries.ts';
+import type { ConsulNode } from '../format/entry-types.ts';
+import { isClientAgent, SHARED_AGENT } from '../../../shared/model/consul/names.ts';
+import { parseCopyId } from '../../../shared/model/copy-id.ts';
+import { DEFAULT_NAMESPACE, LABEL } from '../../../shared/model/label.ts';
+import { LEASE_PREFIX, MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
+import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import { NODE_ID_PREFIX, NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import type { RegistryNode } from '../../../core/ports/registry-node.ts';
 import {
   allows,
   allowsAllOf,
@@ -21,13 +21,13 @@ import {
   type RegisterItem,
   type Registry,
   resourceOf,
-} from '../../core/registry/index.ts';
-import { candidatesOf } from './api/entry-index.ts';
+} from '../../../core/registry/index.ts';
+import { candidatesOf } from './entry-index.ts';
 import { authorizeNode, isMirrorGrant } from './node-access.ts';
-import type { CallContext, Caller, RegistrationGuard } from '../../api/auth/caller.ts';
-import { staleRead } from '../../api/validation/request.ts';
-import { AccessError } from '../../api/auth/access-error.ts';
-import { authorizeRead, resolvePrincipal } from '../../api/auth/principal.ts';
+import type { CallContext, Caller, RegistrationGuard } from '../../../api/auth/caller.ts';
+import { staleRead } from '../../../api/validation/request.ts';
+import { AccessError } from '../../../api/auth/access-error.ts';
+import { authorizeRead, resolvePrincipal } from '../../../api/auth/principal.ts';
 
 /** What an instance adds to the responses about its node. */
 interface NodeView {

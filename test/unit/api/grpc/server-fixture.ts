@@ -6,7 +6,7 @@ import { pino } from 'pino';
 import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { adsMethod } from '../../../../src/integrations/xds/ads-method.ts';
 import { XdsCounters } from '../../../../src/integrations/xds/counters.ts';
-import { sharedNamesGuard } from '../../../../src/integrations/consul/shared-names.ts';
+import { sharedNamesGuard } from '../../../../src/integrations/consul/api/shared-names.ts';
 import type { Secrets } from '../../../../src/api/auth/caller.ts';
 import type { RequestMetrics } from '../../../../src/api/listener/request-metrics.ts';
 import { UnreadResponses } from '../../../../src/api/listener/unread-responses.ts';

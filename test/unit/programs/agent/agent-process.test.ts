@@ -359,7 +359,7 @@ test("registers the services without permission for the host's node, unless it h
     'wider',
     (await runAt(node.clientAddress, wider, { environment: { ROLLCALL_TOKEN: admin } })).out,
   );
-  using permitted = host.start(`--token-file=${host.path('wider')}`, SHORT_TTL);
+  using permitted = host.start(`--token-file=${host.path('wider')}`, SHORT_TTL, '--node-name=own');
   agent.kill('SIGKILL');
   await permitted.prints('check disk of the host is passing');
 

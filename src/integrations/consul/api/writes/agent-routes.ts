@@ -21,7 +21,7 @@ import {
 import { type CheckUpdate, readCheckRegistration, readCheckUpdate } from '../../format/requests.ts';
 import { readAgentService } from '../../format/service-definition.ts';
 import { nodeRegistration } from '../../format/stored-node.ts';
-import { offersAddress } from '../../node-access.ts';
+import { offersAddress } from '../node-access.ts';
 import { isRawMap } from '../../../../shared/input/raw-value.ts';
 import type { CheckStatus, InstanceRecord } from '../../../../core/registry/index.ts';
 import { AccessError } from '../../../../api/auth/access-error.ts';

@@ -23,8 +23,8 @@ import {
 } from '../../format/requests.ts';
 import { NODE_SERVICE } from '../../../../shared/model/stored-node.ts';
 import { findReportedCheck, type InstanceRecord } from '../../../../core/registry/index.ts';
-import { isSameAddress, offersAddress } from '../../node-access.ts';
-import { authorizeId } from '../../shared-names.ts';
+import { isSameAddress, offersAddress } from '../node-access.ts';
+import { authorizeId } from '../shared-names.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, jsonResponse } from '../route.ts';
 import { removeCheck, unknownService, type WriteContext } from './agent-routes.ts';

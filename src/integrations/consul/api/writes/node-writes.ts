@@ -16,7 +16,7 @@ import { nodeRegistration } from '../../format/stored-node.ts';
 import { canonicalIp } from '../../../../shared/model/endpoint.ts';
 import { NODE_SERVICE, nodeRecordId } from '../../../../shared/model/stored-node.ts';
 import { allows, type Grant, type InstanceRecord } from '../../../../core/registry/index.ts';
-import { addressScope, isSameAddress, offersAddress } from '../../node-access.ts';
+import { addressScope, isSameAddress, offersAddress } from '../node-access.ts';
 import { missingPermission } from '../../../../api/auth/access-error.ts';
 import { resolvePrincipal } from '../../../../api/auth/principal.ts';
 import { agentAt } from '../client.ts';

@@ -68,7 +68,7 @@ export class WriteDraws {
     instance_id: () => this.pick(INSTANCE_IDS),
     beats: () => [this.#beat()],
     name: () => this.pick(SERVICES),
-    service_name: () => this.pick(SERVICES),
+    service_name: () => this.maybe(this.pick(SERVICES), 0.7),
     agent: () => this.pick(AGENTS),
     check: () => this.pick(CHECK_IDS.slice(0, 3)),
     force: () => this.pick([true, false]),
@@ -79,18 +79,21 @@ export class WriteDraws {
       name: this.pick(SERVICES),
       selector: { services: [this.pick(SERVICES)] },
     }),
-    member: () => ({ node_id: 'n2', peer_address: '127.0.0.1:1' }),
+    member: () => ({ node_id: 'n2', peer_address: '127.0.0.1:1', client_address: '127.0.0.1:2' }),
     node_id: () => 'n2',
   };
 
   field(name: string, schema?: MessageSchema): unknown {
-    const values = (schema as { readonly enum?: readonly unknown[] } | undefined)?.enum;
+    // gRPC knows an enum's values only in upper case.
+    const values = schema?.enum?.map((value) => value.toUpperCase());
     return this.#fields[name]?.() ?? (values && this.maybe(this.pick(values), 0.8));
   }
 
   message({ properties = {} }: MessageSchema): Record<string, unknown> {
     // The HTTP routes also accept an instance as the whole body.
     if ('host' in properties) return { ...this.#instance() };
+    // The body of a batch has several forms, and so no properties.
+    if (Object.keys(properties).length === 0) return { instances: this.field('instances') };
     return Object.fromEntries(
       Object.entries(properties).map(([name, schema]) => [name, this.field(name, schema)]),
     );

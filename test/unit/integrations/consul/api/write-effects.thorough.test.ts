@@ -30,6 +30,7 @@ const GRANTS: Readonly<Record<string, { rules: string; covers: RegExp; node?: Re
   writer: { rules: `register:default/${NODES} read:*`, covers: /^$/, node: /./ },
 };
 const ROUNDS = 4;
+const MAX_DRAWS = 6;
 
 const {
   api,
@@ -74,7 +75,10 @@ const httpWrites = (await everyRoute(http.url))
     ({ method, path, body: schema }): Operation => ({
       name: `${method} ${path}`,
       async send(grant) {
-        const url = path.replaceAll(/\{(\w+)\}/g, (_, name: string) => String(draws.field(name)));
+        const url = path.replaceAll(
+          /\{(\w+)\}/g,
+          (_, name: string) => (draws.field(name) as string | undefined) ?? 'app',
+        );
         const drawn = schema && draws.message(schema);
         // The path has these fields, and the body must not contradict it.
         const body =
@@ -224,6 +228,14 @@ const operations = [...rpcs, ...httpWrites, ...consulWrites];
 /** The names of the operations that passed validation. */
 const reached = new Set<string>();
 
+/** Draws again while the request is invalid and has changed nothing. */
+async function sendValid(operation: Operation, grant: string, { revision }: { revision: number }) {
+  for (let attempt = 1; ; attempt++) {
+    const sent = await operation.send(grant);
+    if (!isInvalid(sent[1]) || attempt === MAX_DRAWS || registry.revision !== revision) return sent;
+  }
+}
+
 test.for(Object.keys(GRANTS))('the grant %s changes only what it covers', async (grant) => {
   // The requests with the most variants are sent more often.
   const registrations = operations.filter(({ name }) => /\bregister/i.test(name));
@@ -235,7 +247,7 @@ test.for(Object.keys(GRANTS))('the grant %s changes only what it covers', async 
       for (const operation of [one, draws.pick(registrations)]) {
         const { name } = operation;
         const before = wholeState();
-        const [request, response] = await operation.send(grant);
+        const [request, response] = await sendValid(operation, grant, before);
         const step = `\n${name} ${request} -> ${response.slice(0, 200)}`;
         if (!isInvalid(response)) reached.add(name);
         if (isDenied(response)) expect(wholeState(), trace + step).toEqual(before);

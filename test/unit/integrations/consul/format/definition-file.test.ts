@@ -45,7 +45,8 @@ test('a file registers the same instance as the API', async () => {
 test("a file has Consul's defaults and order for files, which differ from the API's", () => {
   const checks = { check: [{ ttl: '5s' }], checks: [{ ttl: '6s' }] };
   const [instance] = read({ service: [{ ...web, weights: [{ passing: 10 }], ...checks }] });
-  expect(instance?.origin?.details).toContain('"weights":[10,1]');
+  // The details state only a warning weight other than 1.
+  expect(instance).toMatchObject({ weight: 1000, origin: { details: '{"name":"Web_Shop"}' } });
   expect(instance?.checks).toMatchObject([
     { name: 'service-1', reported: { ttl_ms: 6000 } },
     { name: 'service-2', reported: { ttl_ms: 5000 } },
