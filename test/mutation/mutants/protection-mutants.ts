@@ -32,8 +32,8 @@ export const protectionMutants: readonly Mutant[] = [
     'a last resort outlasts its time limit',
     recomputed,
     LAST_RESORT,
-    'untilMs: sinceMs + limitMs,',
-    'untilMs: sinceMs + 2 * limitMs,',
+    'stored.definition.protection?.lastResortMs || protection.settings.lastResortMs;',
+    '2 * (stored.definition.protection?.lastResortMs || protection.settings.lastResortMs);',
   ),
   protection(
     'the guard ignores the copies of an instance',

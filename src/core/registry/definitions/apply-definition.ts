@@ -64,6 +64,11 @@ function checkPut(
     incomplete: false,
     memberLimit,
     scale: existing?.scale ?? DEFAULT_SCALE,
+    // A change of another rule does not confirm a restored split.
+    ...(existing?.restore &&
+      isSame(definition, { ...definition, split: existing.definition.split }) && {
+        restore: existing.restore,
+      }),
     isDeleted: false,
   };
 }

@@ -1,6 +1,6 @@
 // Computes an instance's health after a registration, which decides the check results that it
 // keeps. These functions do not modify the state.
-import { REPORTED_CHECKS_LEVEL } from '../../../shared/model/command-levels.ts';
+import { PROTECTION_LEVEL, REPORTED_CHECKS_LEVEL } from '../../../shared/model/command-levels.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import { agentMaintenanceCheck } from '../agents/agents.ts';
 import { findService } from '../catalog.ts';
@@ -9,6 +9,7 @@ import { decodeChecks, type EncodedCheck } from '../codec/instance-codec.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import type { RegisterItem } from '../command.ts';
 import { restartRemovalTimer, withChecks } from './health.ts';
+import { isProtectedMember } from '../protection/protection-state.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { findNode, nodeCheck } from '../agents/stored-nodes.ts';
 import type { CheckState, Health, HealthCheck, InstanceRecord, RecordedResult } from '../types.ts';
@@ -21,7 +22,7 @@ export function healthOfRegistration(
   unixTimeMs: number,
 ): Health | undefined {
   if (item.checks === undefined && item.level === undefined) return undefined;
-  const checks = checkStates(state.level, before, item, unixTimeMs);
+  const checks = checkStates(state, before, item, unixTimeMs);
   if (state.agentMaintenance.size > 0 || findService(state.catalog, item.namespace, NODE_SERVICE)) {
     const agent = agentOf({ ttlMs: item.ttlMs, encoded: item.body, bodyLength: item.body.length });
     const node = findNode(state, { namespace: item.namespace, agent });
@@ -34,7 +35,7 @@ export function healthOfRegistration(
 }
 
 function checkStates(
-  level: number,
+  state: RegistryState,
   before: InstanceRecord | undefined,
   item: RegisterItem,
   unixTimeMs: number,
@@ -44,28 +45,30 @@ function checkStates(
     return item.checks.map((name) => ({ name, result: undefined }));
   }
   const now = decodeChecks(item.body);
-  const kept = before === undefined ? undefined : keptResults(level, before, now);
+  const kept = before === undefined ? undefined : keptResults(state, before, now);
   return now.checks.map(({ check }) => stateOf(check, kept?.get(check.name), unixTimeMs));
 }
 
 /** The results, by check name, that remain valid for the new registration. */
 function keptResults(
-  level: number,
+  state: RegistryState,
   before: InstanceRecord,
   now: ReturnType<typeof decodeChecks>,
 ): ReadonlyMap<string, RecordedResult | undefined> {
   const old = decodeChecks(before.encoded.subarray(0, before.bodyLength));
   const results = new Map(before.health?.checks.map(({ name, result }) => [name, result]));
   const isSameAddress = old.host === now.host && old.port === now.port;
-  if (level < REPORTED_CHECKS_LEVEL) {
+  if (state.level < REPORTED_CHECKS_LEVEL) {
     const areAllSame =
       old.checks.length === now.checks.length &&
       now.checks.every((check, at) => isSame(old.checks[at], check));
     return isSameAddress && areAllSame ? results : new Map();
   }
+  // Without a result the instance is `starting`, for good if the changed check is wrong.
+  const survivesChange = state.level >= PROTECTION_LEVEL && isProtectedMember(state, before);
   for (const one of now.checks) {
     const previous = old.checks.find(({ check }) => check.name === one.check.name);
-    if (!keepsResult(previous, one, isSameAddress)) results.delete(one.check.name);
+    if (!keepsResult(previous, one, isSameAddress, survivesChange)) results.delete(one.check.name);
   }
   return results;
 }
@@ -74,12 +77,15 @@ function keepsResult(
   old: EncodedCheck | undefined,
   now: EncodedCheck,
   isSameAddress: boolean,
+  survivesChange: boolean,
 ): boolean {
   const { initialStatus, target } = now.check;
   if (old === undefined || old.check.initialStatus !== initialStatus) return false;
   if (initialStatus !== undefined) return true;
   if (target.kind === 'reported') return old.check.target.kind === 'reported';
-  return isSameAddress && isSame(old, now);
+  return (
+    isSameAddress && (isSame(old, now) || (survivesChange && old.check.target.kind !== 'reported'))
+  );
 }
 
 const isSame = (old: EncodedCheck | undefined, now: EncodedCheck): boolean =>

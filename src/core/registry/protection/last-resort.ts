@@ -47,6 +47,10 @@ export function decideLastResort(
   if (active === undefined && (!healthy.isEmpty || state.catalog.failures === 0)) return healthy;
   const isOn = isProtected(state, definition.namespace, definition.name);
   if (active === undefined) return (isOn && start(state, service, withView)) || healthy;
+  // An operator may change the limit during the incident.
+  const untilMs = active.stored.sinceMs + limitMsOf(state, service);
+  if (untilMs !== active.stored.untilMs)
+    saveLastResort(state, service, { ...active.stored, untilMs });
   const { stored } = active;
   if (!isOn || state.registryTimeMs >= stored.untilMs) {
     endLastResort(state, active);
@@ -67,6 +71,9 @@ export function decideLastResort(
   return membership;
 }
 
+const limitMsOf = ({ protection }: RegistryState, { stored }: DefinedService): number =>
+  stored.definition.protection?.lastResortMs || protection.settings.lastResortMs;
+
 function start(
   state: RegistryState,
   service: DefinedService,
@@ -79,10 +86,9 @@ function start(
   const previous = findLastResort(state, definition)?.stored;
   const endedMs = previous && sinceMs < (previous.forgetAtMs ?? 0) ? previous.untilMs : -1;
   if (!failures.some(({ atMs }) => atMs > endedMs)) return undefined;
-  const limitMs = definition.protection?.lastResortMs || state.protection.settings.lastResortMs;
   saveLastResort(state, service, {
     sinceMs,
-    untilMs: sinceMs + limitMs,
+    untilMs: sinceMs + limitMsOf(state, service),
     recoveryEndMs: undefined,
     forgetAtMs: undefined,
     windowMs: failures.reduce((max, { windowMs }) => Math.max(max, windowMs), 0),

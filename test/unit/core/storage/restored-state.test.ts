@@ -86,6 +86,16 @@ test('a split that excludes every healthy instance is suspended until it is conf
   expect([web.serving(), web.registry.protection.suspended()]).toEqual(['', []]);
 });
 
+test('a change of another rule leaves the split suspended, even if it is forced', async () => {
+  const web = await darkLaunch();
+  web.beat('new');
+  web.advance(3_600_000);
+  const split = [subset('v2', 0)];
+  expect(web.define({ split, failover: ['west'] }).kind).toBe('definitionWritten');
+  web.define({ split, failover: ['east'] }, true);
+  expect([web.serving(), web.registry.protection.suspended().length]).toEqual(['new', 1]);
+});
+
 test('a split that works stays in force, also when its instances fail later', async () => {
   const web = await darkLaunch();
   web.beat('new');

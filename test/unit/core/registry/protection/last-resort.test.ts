@@ -143,6 +143,32 @@ test('failed probes count, but not those of an instance that never passed', () =
   expect(web.serving()).toBe('a* b*');
 });
 
+test('a changed check keeps its result, so a wrong one leads to a last resort', () => {
+  const web = new Protected();
+  const withCheck = (port: number): string => {
+    const checks = [checkOf('tcp', { target: { kind: 'tcp', port } })];
+    web.apply(register({ serviceName: 'web', instanceId: 'a', checks }));
+    return web.serving();
+  };
+  withCheck(1);
+  web.probe('a', 'healthy');
+  expect(withCheck(2)).toBe('a');
+  web.probe('a', 'unhealthy');
+  expect(withCheck(1)).toBe('a*');
+  web.probe('a', 'healthy');
+  web.apply({ kind: 'setProtection', isOn: false, lastResortMs: 0 });
+  expect(withCheck(2)).toBe('');
+});
+
+test('a new time limit applies to a last resort that has begun', () => {
+  const web = outage();
+  web.apply({ kind: 'setProtection', isOn: true, lastResortMs: 2 * DEFAULT_LAST_RESORT_MS });
+  web.advance(DEFAULT_LAST_RESORT_MS);
+  expect(web.serving()).toBe('a* b* c*');
+  web.define({ protection: { isOn: true, lastResortMs: 1000 } });
+  expect(web.serving()).toBe('');
+});
+
 test('an expired check TTL counts, but not a failure that the instance reports', () => {
   const web = new Protected();
   web.add('a b c', { checks: [reportedCheck('up', 5000, { initialStatus: 'healthy' })] });
