@@ -80,7 +80,7 @@ export const sinceMs = (
 ): number => (since === undefined ? 0 : unixTimeOf(since, clock.unixNow()));
 
 export const FORCE = {
-  force: [readBoolean, 'Also if that leaves a protected service without traffic.'],
+  force: [readBoolean, 'Applies the change even if it leaves a protected service without traffic.'],
 } as const;
 
 export const GENERATION = {

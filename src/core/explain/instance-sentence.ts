@@ -119,7 +119,7 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
     const note =
       failure === undefined
         ? 'Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.'
-        : 'It stays registered for one more TTL, and while a protected service needs it.';
+        : 'Its service is protected, so it stays registered for one more TTL, or as long as it is a last resort.';
     causes.push({ why, remedy: `A heartbeat restores traffic. ${note}` });
   }
   if (lifecycle === 'starting') {

@@ -373,7 +373,9 @@ async function revokeAll(
       if (result === undefined) continue;
       if (flags.json === true) context.print(jsonLine(result));
       else if (result.existed) context.print(`revoked ${name}`);
-      if (flags.json !== true && !isUnused(result.impact))
+      // No node counts the DNS clients of a network grant.
+      const isNetworkGrant = before.some((one) => one.name === name && one.networks.length > 0);
+      if (flags.json !== true && (isNetworkGrant || !isUnused(result.impact)))
         for (const line of impactLines(name, result.impact)) context.warn(line);
     }
     warnIfNoAdminLeft(before, names, context);

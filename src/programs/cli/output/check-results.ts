@@ -40,7 +40,9 @@ export async function checkCells(
   if (!instances.some(hasResults)) return undefined;
   const cells = new Map<Instance__Output, string>();
   const unclear = new Set([
-    ...instances.filter((one) => hasResults(one) && one.status !== 'HEALTHY'),
+    ...instances.filter(
+      (one) => hasResults(one) && (one.status !== 'HEALTHY' || one.condition === 'last_resort'),
+    ),
     ...instances.filter((one) => one.checks.some(canWarn)),
   ]);
   // A failed lookup, as of an instance that was removed meanwhile, leaves its cell unresolved.

@@ -22,7 +22,7 @@ export function protectionReport(protection: Protection, command: string): reado
     ...(more > 0 ? [`and ${plural(more, 'more service')} with a last resort`] : []),
     ...suspended.map(
       (name) =>
-        `the restored split of ${name} is suspended, because it would exclude every healthy instance: remove it with ${command} split --off, or confirm it by repeating it with --force`,
+        `the restored split of ${name} is suspended, because it would exclude every healthy instance: remove it with ${command} split SERVICE --off, or confirm it by setting it again with --force`,
     ),
   ].map((line) => printable(line));
 }

@@ -151,7 +151,7 @@ describe('rollcall token', () => {
     expect(await token('revoke wbe no!body office', admin())).toEqual({
       exitCode: 1,
       out: 'revoked office',
-      err: 'rollcall: there is no grant named wbe: did you mean web?; there is no grant named no!body',
+      err: 'office has lost read:*\nrollcall: there is no grant named wbe: did you mean web?; there is no grant named no!body',
     });
   });
 
