@@ -44,19 +44,19 @@ const minifyMsgpackr: Plugin = {
 };
 
 /**
- * The test registry contains the whole state machine, so its local variables get short names. Its
- * functions and lines stay for stack traces, and the SDK itself stays readable.
+ * The test registry contains the whole state machine, so it is minified. Each function keeps its
+ * name and a line of its own for stack traces, and the SDK itself stays readable.
  */
 const shortenTestRegistry: Plugin = {
   name: 'shorten-test-registry',
-  renderChunk(code, { fileName }) {
-    if (!fileName.endsWith('test-registry.js')) return undefined;
-    const options = {
-      compress: false,
-      mangle: { toplevel: false },
-      codegen: { removeWhitespace: false },
-    };
-    return minifySync(fileName, code, options).code;
+  // After `renderChunk`, the bundler would format the code again.
+  generateBundle(_options, bundle) {
+    for (const chunk of Object.values(bundle)) {
+      if (chunk.type !== 'chunk' || !chunk.fileName.endsWith('test-registry.js')) continue;
+      const options = { compress: false, mangle: { toplevel: false } };
+      const { code } = minifySync(chunk.fileName, chunk.code, options);
+      chunk.code = code.replaceAll(/(?<=[;}])(?=function\*? ?[\w$]+\()/g, '\n');
+    }
   },
 };
 
