@@ -58,6 +58,15 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
   await send('POST', first, '/register', { ...fields, instance_id: 'p2' });
   await send('PUT', first, '/heartbeat/p1');
   await send('PUT', first, '/definitions/checkout', { failover: ['payment'] });
+  // It sends no heartbeats, and so becomes a last resort.
+  await send('PUT', first, '/definitions/ledger', { protect: 'ON' });
+  await send('POST', first, '/register', {
+    ...fields,
+    service_name: 'ledger',
+    instance_id: 'l1',
+    port: 1,
+    ttl_ms: 5000,
+  });
 }
 
 const firing = (alert: string, labels = ''): string =>
