@@ -56,7 +56,7 @@ export class CertificateError extends Error {
   constructor(code: string) {
     super(
       UNKNOWN_ISSUER.test(code)
-        ? 'certificate is from an unknown CA: set tls_ca'
+        ? 'certificate is from an unknown CA: set tls_ca, or add the CA to the trust store'
         : (CERTIFICATE_ERRORS[code] ?? `certificate is invalid: ${code}`),
     );
   }

@@ -132,7 +132,7 @@ describe('certificate verification', () => {
     const port = await serving({ hosts: ['127.0.0.1'] });
     expect(await check(port, verified)).toBe('passed: 200');
     expect(await check(port, { ...verified, tlsCa: '' })).toBe(
-      'failed: certificate is from an unknown CA: set tls_ca',
+      'failed: certificate is from an unknown CA: set tls_ca, or add the CA to the trust store',
     );
   });
 
