@@ -54,7 +54,9 @@ const coversNodes = (pattern: NamePattern, name: string): boolean =>
 /** `service` may be the result of `resourceOf`. */
 export const covers = (scope: RuleScope, namespace: string, service: string): boolean =>
   coversName(scope.namespace, namespace) &&
-  (namesNodes(service) ? coversNodes(scope.service, service) : coversName(scope.service, service));
+  (service.startsWith(NODE_SERVICE) && namesNodes(service)
+    ? coversNodes(scope.service, service)
+    : coversName(scope.service, service));
 
 /** The name by which rules cover an instance: its service, or the id of a stored node. */
 export const resourceOf = (one: {
