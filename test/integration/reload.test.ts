@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/shared/model/command-levels.ts';
+import { DEFAULT_LAST_RESORT_MS } from '../../src/shared/model/protection.ts';
 import { assert } from '../../src/shared/lib/assert.ts';
 import { logIndex } from '../../src/shared/lib/ids.ts';
 import { DEFAULT_VIRTUAL_RANGE } from '../../src/shared/lib/ipv4.ts';
@@ -113,6 +114,23 @@ function nodeBatch({ namespace, agent }: FollowNode, { revision }: Registry): Co
   );
 }
 
+/** Few drawn commands would find a last resort, so those that begin one come first. */
+function* drawBodies(rules: DrawRules, registry: Registry): Generator<CommandBody, never> {
+  for (;;) {
+    const body = drawBody(rules, registry);
+    if (body.kind !== 'endLastResort') {
+      yield body;
+      continue;
+    }
+    const [namespace, name] = [body.namespace, `${body.name}${registry.revision}`];
+    yield { kind: 'setProtection', isOn: true, lastResortMs: DEFAULT_LAST_RESORT_MS };
+    yield registerBatch({ namespace, serviceName: name, instanceId: name, ttlMs: 1000 });
+    const item = { namespace, instanceId: name, generation: registry.revision };
+    yield { kind: 'markMissedTtl', items: [{ ...item, removeAtMs: registry.registryTimeMs }] };
+    yield { ...body, name };
+  }
+}
+
 function drawBody(rules: DrawRules, registry: Registry): CommandBody {
   const body = drawDeclared(rules, 'CommandBody') as CommandBody;
   if (body.kind === 'followNode')
@@ -164,7 +182,7 @@ async function reload(registry: Registry, directory: string, index: number): Pro
   return createRegistry(registryDefaults, { appliedIndex, meta, records });
 }
 
-const STEPS = 600;
+const STEPS = 800;
 
 test.for([1, 2, 3, 4])('a reloaded registry equals one that never was, seed %i', async (seed) => {
   using temp = tempDir('reload');
@@ -177,10 +195,11 @@ test.for([1, 2, 3, 4])('a reloaded registry equals one that never was, seed %i',
   }
   const { revision: grant } = reference;
   const rules = rulesFor(random, reference);
+  const bodies = drawBodies(rules, reference);
   const hasWritten = new Map<string, boolean>();
   for (let step = 1; step <= STEPS; step++) {
     const header = drawDeclared(rules, 'CommandHeader') as CommandHeader;
-    const command = commandOf(drawBody(rules, reference), {
+    const command = commandOf(bodies.next().value, {
       ...header,
       grant,
       registryTimeMs: step * 60_000,
