@@ -23,7 +23,7 @@ export const protectionMutants: readonly Mutant[] = [
   ),
   protection(
     'a last resort overrides maintenance',
-    recomputed,
+    tests('unit/core/registry/protection/last-resort.test.ts'),
     'core/registry/protection/failures.ts',
     '  !maintenance &&\n',
     '',
