@@ -63,7 +63,7 @@ async function load({ meta, records }: EpochSource): Promise<Registry> {
 
 /** Returns the number of instances that it has marked. */
 function markUnconfirmed(registry: Registry, unixTimeMs: number): number {
-  // Later than every change in the backup, so that the restore's own can be told apart.
+  // Later than every change in the backup, which distinguishes the restore's changes.
   const registryTimeMs = registry.registryTimeMs + 1;
   const origin = { actor: 'restore', from: '', requestId: '', limits: LIMITS };
   const header = { ...origin, registryTimeMs, unixTimeMs: Math.floor(unixTimeMs) };
