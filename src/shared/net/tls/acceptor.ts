@@ -68,6 +68,7 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
   const handshakes = new HandshakeQueue((socket) => {
     for (const listener of tlsHandlers) listener.call(server, socket);
   });
+  server.once('close', () => handshakes.close());
   server.on('connection', (socket: Socket) => {
     const destroy = (): void => void socket.destroy();
     handshakes.onAccepted();

@@ -1,6 +1,7 @@
 // Schedules the TLS handshakes of a listener, so that a fleet that connects at once makes progress
 // and delays nothing else (ADR 0072).
 import type { Socket } from 'node:net';
+import { MessageChannel } from 'node:worker_threads';
 
 /** While connections keep arriving, one handshake starts per this many event loop iterations. */
 const ITERATIONS_WHILE_ACCEPTING = 16;
@@ -13,12 +14,22 @@ const ITERATIONS_WHILE_ACCEPTING = 16;
 export class HandshakeQueue {
   readonly #start: (socket: Socket) => void;
   readonly #waiting: (() => void)[] = [];
+  /**
+   * Moves each start to the poll phase. Node completes a TLS write in the next check phase, and
+   * drops the alert for a client whose response it reads before then.
+   */
+  readonly #starts = new MessageChannel();
   #isScheduled = false;
   #hasAccepted = false;
   #skipped = 0;
 
   constructor(start: (socket: Socket) => void) {
     this.#start = start;
+    this.#starts.port2.on('message', () => this.#waiting.pop()?.()).unref();
+  }
+
+  close(): void {
+    this.#starts.port2.close();
   }
 
   onAccepted(): void {
@@ -49,9 +60,8 @@ export class HandshakeQueue {
       this.#skipped = this.#hasAccepted ? (this.#skipped + 1) % ITERATIONS_WHILE_ACCEPTING : 0;
       this.#hasAccepted = false;
       this.#isScheduled = false;
-      const start = this.#skipped === 0 ? this.#waiting.pop() : undefined;
+      if (this.#skipped === 0 && this.#waiting.length > 0) this.#starts.port1.postMessage(null);
       this.#schedule();
-      start?.();
     });
   }
 }

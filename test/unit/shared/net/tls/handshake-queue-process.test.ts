@@ -3,9 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { connect as connectPlain } from 'node:net';
 import { Duplex } from 'node:stream';
-import { connect, createServer } from 'node:tls';
+import { connect, createServer, type Server } from 'node:tls';
+import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
 import { createAcceptor } from '../../../../../src/shared/net/tls/acceptor.ts';
+import { createTlsServer } from '../../../../../src/shared/net/tls/secure-server.ts';
+import { Certificates } from '../../../../support/certificates.ts';
 import { listenLocally } from '../../../../support/free-ports.ts';
 import { until } from '../../../../support/poll.ts';
 
@@ -19,6 +22,10 @@ const clientHello = (servername: string): Promise<Buffer> =>
 async function listen(): Promise<{ port: number; started: readonly string[] }> {
   const started: string[] = [];
   const server = createServer({ SNICallback: (name) => started.push(name) });
+  return { port: await accept(server), started };
+}
+
+function accept(server: Server): Promise<number> {
   const acceptor = createAcceptor(server, {
     onPlaintext: (socket) => socket.destroy(),
     verify: () => undefined,
@@ -29,7 +36,7 @@ async function listen(): Promise<{ port: number; started: readonly string[] }> {
     acceptor.closeAll();
     await once(server.close(), 'close');
   });
-  return { port: await listenLocally(server), started };
+  return listenLocally(server);
 }
 
 function send(port: number, hello: Buffer): void {
@@ -59,4 +66,25 @@ test('the newest clients of a burst go first, and all get their turn', async () 
   await until('all handshakes', () => started.length === names.length);
   expect(started.toSorted()).toEqual(names.toSorted());
   expect(started.indexOf('client39')).toBeLessThan(started.indexOf('client5'));
+});
+
+test('a rejected client gets the alert, even if it responds before the listener polls again', async () => {
+  using certificates = new Certificates();
+  certificates.issue('n1');
+  const files = certificates.files('n1');
+  const server = createTlsServer(files, 60_000, (socket) => socket.destroy());
+  const responded = new Int32Array(new SharedArrayBuffer(4));
+  // Blocks this thread after its first flight, as the scheduler of a busy host does.
+  server.once('keylog', () => process.nextTick(() => Atomics.wait(responded, 0, 0, 60_000)));
+  const options = { host: '127.0.0.1', port: await accept(server), ca: files.content.ca };
+  const client = new Worker(
+    `const { parentPort, workerData: { options, responded } } = require('node:worker_threads');
+    const notify = () => Atomics.notify(responded.fill(1), 0);
+    require('node:tls').connect(options, () => setImmediate(notify)).resume()
+      .on('error', ({ message }) => parentPort.postMessage(message))
+      .on('close', () => parentPort.postMessage('closed without an alert'));`,
+    { eval: true, workerData: { options, responded } },
+  );
+  onTestFinished(async () => void (await client.terminate()));
+  expect(String(await once(client, 'message'))).toContain('alert certificate required');
 });
