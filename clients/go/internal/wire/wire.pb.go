@@ -1,4 +1,4 @@
-// The messages and fields of proto/rollcall/v1 that the Go and Python clients use; see there for
+// The messages and fields of proto/rollcall/v1 that the clients in this folder use; see there for
 // their meaning. The package differs, so that an application can also load stubs of the whole API.
 // After a change, run `npm run gen:clients`.
 
@@ -80,6 +80,58 @@ func (Status) EnumDescriptor() ([]byte, []int) {
 	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{0}
 }
 
+type CheckStatus int32
+
+const (
+	CheckStatus_CHECK_STATUS_UNSPECIFIED CheckStatus = 0
+	CheckStatus_PASSING                  CheckStatus = 1
+	CheckStatus_WARNING                  CheckStatus = 2
+	CheckStatus_CRITICAL                 CheckStatus = 3
+)
+
+// Enum value maps for CheckStatus.
+var (
+	CheckStatus_name = map[int32]string{
+		0: "CHECK_STATUS_UNSPECIFIED",
+		1: "PASSING",
+		2: "WARNING",
+		3: "CRITICAL",
+	}
+	CheckStatus_value = map[string]int32{
+		"CHECK_STATUS_UNSPECIFIED": 0,
+		"PASSING":                  1,
+		"WARNING":                  2,
+		"CRITICAL":                 3,
+	}
+)
+
+func (x CheckStatus) Enum() *CheckStatus {
+	p := new(CheckStatus)
+	*p = x
+	return p
+}
+
+func (x CheckStatus) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CheckStatus) Descriptor() protoreflect.EnumDescriptor {
+	return file_rollcall_client__wire_proto_enumTypes[1].Descriptor()
+}
+
+func (CheckStatus) Type() protoreflect.EnumType {
+	return &file_rollcall_client__wire_proto_enumTypes[1]
+}
+
+func (x CheckStatus) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CheckStatus.Descriptor instead.
+func (CheckStatus) EnumDescriptor() ([]byte, []int) {
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{1}
+}
+
 type Consistency int32
 
 const (
@@ -113,11 +165,11 @@ func (x Consistency) String() string {
 }
 
 func (Consistency) Descriptor() protoreflect.EnumDescriptor {
-	return file_rollcall_client__wire_proto_enumTypes[1].Descriptor()
+	return file_rollcall_client__wire_proto_enumTypes[2].Descriptor()
 }
 
 func (Consistency) Type() protoreflect.EnumType {
-	return &file_rollcall_client__wire_proto_enumTypes[1]
+	return &file_rollcall_client__wire_proto_enumTypes[2]
 }
 
 func (x Consistency) Number() protoreflect.EnumNumber {
@@ -126,7 +178,7 @@ func (x Consistency) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Consistency.Descriptor instead.
 func (Consistency) EnumDescriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{1}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{2}
 }
 
 type Instance_Lifecycle int32
@@ -165,11 +217,11 @@ func (x Instance_Lifecycle) String() string {
 }
 
 func (Instance_Lifecycle) Descriptor() protoreflect.EnumDescriptor {
-	return file_rollcall_client__wire_proto_enumTypes[2].Descriptor()
+	return file_rollcall_client__wire_proto_enumTypes[3].Descriptor()
 }
 
 func (Instance_Lifecycle) Type() protoreflect.EnumType {
-	return &file_rollcall_client__wire_proto_enumTypes[2]
+	return &file_rollcall_client__wire_proto_enumTypes[3]
 }
 
 func (x Instance_Lifecycle) Number() protoreflect.EnumNumber {
@@ -214,11 +266,11 @@ func (x BeatFailure_Reason) String() string {
 }
 
 func (BeatFailure_Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_rollcall_client__wire_proto_enumTypes[3].Descriptor()
+	return file_rollcall_client__wire_proto_enumTypes[4].Descriptor()
 }
 
 func (BeatFailure_Reason) Type() protoreflect.EnumType {
-	return &file_rollcall_client__wire_proto_enumTypes[3]
+	return &file_rollcall_client__wire_proto_enumTypes[4]
 }
 
 func (x BeatFailure_Reason) Number() protoreflect.EnumNumber {
@@ -227,7 +279,7 @@ func (x BeatFailure_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use BeatFailure_Reason.Descriptor instead.
 func (BeatFailure_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{13, 0}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{16, 0}
 }
 
 type Change_Kind int32
@@ -263,11 +315,11 @@ func (x Change_Kind) String() string {
 }
 
 func (Change_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_rollcall_client__wire_proto_enumTypes[4].Descriptor()
+	return file_rollcall_client__wire_proto_enumTypes[5].Descriptor()
 }
 
 func (Change_Kind) Type() protoreflect.EnumType {
-	return &file_rollcall_client__wire_proto_enumTypes[4]
+	return &file_rollcall_client__wire_proto_enumTypes[5]
 }
 
 func (x Change_Kind) Number() protoreflect.EnumNumber {
@@ -276,7 +328,7 @@ func (x Change_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Change_Kind.Descriptor instead.
 func (Change_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{26, 0}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{31, 0}
 }
 
 type Instance struct {
@@ -286,6 +338,7 @@ type Instance struct {
 	InstanceId    string                 `protobuf:"bytes,3,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
 	Host          string                 `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
 	Port          uint32                 `protobuf:"varint,5,opt,name=port,proto3" json:"port,omitempty"`
+	Status        Status                 `protobuf:"varint,6,opt,name=status,proto3,enum=rollcall.client.Status" json:"status,omitempty"`
 	Metadata      map[string]string      `protobuf:"bytes,7,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Tags          []string               `protobuf:"bytes,8,rep,name=tags,proto3" json:"tags,omitempty"`
 	Version       string                 `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
@@ -297,7 +350,10 @@ type Instance struct {
 	TtlMs         uint32                 `protobuf:"varint,15,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	Generation    uint64                 `protobuf:"varint,16,opt,name=generation,proto3" json:"generation,omitempty"`
 	Revision      uint64                 `protobuf:"varint,17,opt,name=revision,proto3" json:"revision,omitempty"`
+	Maintenance   bool                   `protobuf:"varint,21,opt,name=maintenance,proto3" json:"maintenance,omitempty"`
 	Lifecycle     Instance_Lifecycle     `protobuf:"varint,22,opt,name=lifecycle,proto3,enum=rollcall.client.Instance_Lifecycle" json:"lifecycle,omitempty"`
+	CopyOf        string                 `protobuf:"bytes,23,opt,name=copy_of,json=copyOf,proto3" json:"copy_of,omitempty"`
+	Condition     string                 `protobuf:"bytes,27,opt,name=condition,proto3" json:"condition,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -365,6 +421,13 @@ func (x *Instance) GetPort() uint32 {
 		return x.Port
 	}
 	return 0
+}
+
+func (x *Instance) GetStatus() Status {
+	if x != nil {
+		return x.Status
+	}
+	return Status_STATUS_UNSPECIFIED
 }
 
 func (x *Instance) GetMetadata() map[string]string {
@@ -444,6 +507,13 @@ func (x *Instance) GetRevision() uint64 {
 	return 0
 }
 
+func (x *Instance) GetMaintenance() bool {
+	if x != nil {
+		return x.Maintenance
+	}
+	return false
+}
+
 func (x *Instance) GetLifecycle() Instance_Lifecycle {
 	if x != nil {
 		return x.Lifecycle
@@ -451,16 +521,39 @@ func (x *Instance) GetLifecycle() Instance_Lifecycle {
 	return Instance_UNSPECIFIED
 }
 
+func (x *Instance) GetCopyOf() string {
+	if x != nil {
+		return x.CopyOf
+	}
+	return ""
+}
+
+func (x *Instance) GetCondition() string {
+	if x != nil {
+		return x.Condition
+	}
+	return ""
+}
+
 type HealthCheck struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Types that are valid to be assigned to Kind:
 	//
 	//	*HealthCheck_Http
 	//	*HealthCheck_Tcp
 	//	*HealthCheck_Grpc
-	Kind          isHealthCheck_Kind `protobuf_oneof:"kind"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	//	*HealthCheck_Reported
+	Kind                isHealthCheck_Kind `protobuf_oneof:"kind"`
+	IntervalMs          uint32             `protobuf:"varint,5,opt,name=interval_ms,json=intervalMs,proto3" json:"interval_ms,omitempty"`
+	TimeoutMs           uint32             `protobuf:"varint,6,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	FailuresToUnhealthy uint32             `protobuf:"varint,7,opt,name=failures_to_unhealthy,json=failuresToUnhealthy,proto3" json:"failures_to_unhealthy,omitempty"`
+	SuccessesToHealthy  uint32             `protobuf:"varint,8,opt,name=successes_to_healthy,json=successesToHealthy,proto3" json:"successes_to_healthy,omitempty"`
+	InitialStatus       CheckStatus        `protobuf:"varint,10,opt,name=initial_status,json=initialStatus,proto3,enum=rollcall.client.CheckStatus" json:"initial_status,omitempty"`
+	Address             string             `protobuf:"bytes,11,opt,name=address,proto3" json:"address,omitempty"`
+	DeregisterAfterMs   uint32             `protobuf:"varint,12,opt,name=deregister_after_ms,json=deregisterAfterMs,proto3" json:"deregister_after_ms,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *HealthCheck) Reset() {
@@ -491,6 +584,13 @@ func (x *HealthCheck) ProtoReflect() protoreflect.Message {
 // Deprecated: Use HealthCheck.ProtoReflect.Descriptor instead.
 func (*HealthCheck) Descriptor() ([]byte, []int) {
 	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *HealthCheck) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
 }
 
 func (x *HealthCheck) GetKind() isHealthCheck_Kind {
@@ -527,6 +627,64 @@ func (x *HealthCheck) GetGrpc() *GrpcCheck {
 	return nil
 }
 
+func (x *HealthCheck) GetReported() *ReportedCheck {
+	if x != nil {
+		if x, ok := x.Kind.(*HealthCheck_Reported); ok {
+			return x.Reported
+		}
+	}
+	return nil
+}
+
+func (x *HealthCheck) GetIntervalMs() uint32 {
+	if x != nil {
+		return x.IntervalMs
+	}
+	return 0
+}
+
+func (x *HealthCheck) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
+func (x *HealthCheck) GetFailuresToUnhealthy() uint32 {
+	if x != nil {
+		return x.FailuresToUnhealthy
+	}
+	return 0
+}
+
+func (x *HealthCheck) GetSuccessesToHealthy() uint32 {
+	if x != nil {
+		return x.SuccessesToHealthy
+	}
+	return 0
+}
+
+func (x *HealthCheck) GetInitialStatus() CheckStatus {
+	if x != nil {
+		return x.InitialStatus
+	}
+	return CheckStatus_CHECK_STATUS_UNSPECIFIED
+}
+
+func (x *HealthCheck) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *HealthCheck) GetDeregisterAfterMs() uint32 {
+	if x != nil {
+		return x.DeregisterAfterMs
+	}
+	return 0
+}
+
 type isHealthCheck_Kind interface {
 	isHealthCheck_Kind()
 }
@@ -543,17 +701,36 @@ type HealthCheck_Grpc struct {
 	Grpc *GrpcCheck `protobuf:"bytes,4,opt,name=grpc,proto3,oneof"`
 }
 
+type HealthCheck_Reported struct {
+	Reported *ReportedCheck `protobuf:"bytes,9,opt,name=reported,proto3,oneof"`
+}
+
 func (*HealthCheck_Http) isHealthCheck_Kind() {}
 
 func (*HealthCheck_Tcp) isHealthCheck_Kind() {}
 
 func (*HealthCheck_Grpc) isHealthCheck_Kind() {}
 
+func (*HealthCheck_Reported) isHealthCheck_Kind() {}
+
 type HttpCheck struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Path             string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Port             uint32                 `protobuf:"varint,2,opt,name=port,proto3" json:"port,omitempty"`
+	Method           string                 `protobuf:"bytes,3,opt,name=method,proto3" json:"method,omitempty"`
+	Headers          map[string]string      `protobuf:"bytes,4,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Tls              bool                   `protobuf:"varint,5,opt,name=tls,proto3" json:"tls,omitempty"`
+	Host             string                 `protobuf:"bytes,6,opt,name=host,proto3" json:"host,omitempty"`
+	ExpectedStatuses string                 `protobuf:"bytes,7,opt,name=expected_statuses,json=expectedStatuses,proto3" json:"expected_statuses,omitempty"`
+	BodyContains     string                 `protobuf:"bytes,8,opt,name=body_contains,json=bodyContains,proto3" json:"body_contains,omitempty"`
+	TlsVerify        bool                   `protobuf:"varint,9,opt,name=tls_verify,json=tlsVerify,proto3" json:"tls_verify,omitempty"`
+	TlsCa            string                 `protobuf:"bytes,10,opt,name=tls_ca,json=tlsCa,proto3" json:"tls_ca,omitempty"`
+	TlsServerName    string                 `protobuf:"bytes,11,opt,name=tls_server_name,json=tlsServerName,proto3" json:"tls_server_name,omitempty"`
+	Body             string                 `protobuf:"bytes,12,opt,name=body,proto3" json:"body,omitempty"`
+	MaxRedirects     uint32                 `protobuf:"varint,13,opt,name=max_redirects,json=maxRedirects,proto3" json:"max_redirects,omitempty"`
+	WarningStatuses  string                 `protobuf:"bytes,14,opt,name=warning_statuses,json=warningStatuses,proto3" json:"warning_statuses,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *HttpCheck) Reset() {
@@ -593,8 +770,100 @@ func (x *HttpCheck) GetPath() string {
 	return ""
 }
 
+func (x *HttpCheck) GetPort() uint32 {
+	if x != nil {
+		return x.Port
+	}
+	return 0
+}
+
+func (x *HttpCheck) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
+}
+
+func (x *HttpCheck) GetHeaders() map[string]string {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
+func (x *HttpCheck) GetTls() bool {
+	if x != nil {
+		return x.Tls
+	}
+	return false
+}
+
+func (x *HttpCheck) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *HttpCheck) GetExpectedStatuses() string {
+	if x != nil {
+		return x.ExpectedStatuses
+	}
+	return ""
+}
+
+func (x *HttpCheck) GetBodyContains() string {
+	if x != nil {
+		return x.BodyContains
+	}
+	return ""
+}
+
+func (x *HttpCheck) GetTlsVerify() bool {
+	if x != nil {
+		return x.TlsVerify
+	}
+	return false
+}
+
+func (x *HttpCheck) GetTlsCa() string {
+	if x != nil {
+		return x.TlsCa
+	}
+	return ""
+}
+
+func (x *HttpCheck) GetTlsServerName() string {
+	if x != nil {
+		return x.TlsServerName
+	}
+	return ""
+}
+
+func (x *HttpCheck) GetBody() string {
+	if x != nil {
+		return x.Body
+	}
+	return ""
+}
+
+func (x *HttpCheck) GetMaxRedirects() uint32 {
+	if x != nil {
+		return x.MaxRedirects
+	}
+	return 0
+}
+
+func (x *HttpCheck) GetWarningStatuses() string {
+	if x != nil {
+		return x.WarningStatuses
+	}
+	return ""
+}
+
 type TcpCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Port          uint32                 `protobuf:"varint,1,opt,name=port,proto3" json:"port,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -629,8 +898,21 @@ func (*TcpCheck) Descriptor() ([]byte, []int) {
 	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{3}
 }
 
+func (x *TcpCheck) GetPort() uint32 {
+	if x != nil {
+		return x.Port
+	}
+	return 0
+}
+
 type GrpcCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Port          uint32                 `protobuf:"varint,1,opt,name=port,proto3" json:"port,omitempty"`
+	Service       string                 `protobuf:"bytes,2,opt,name=service,proto3" json:"service,omitempty"`
+	Tls           bool                   `protobuf:"varint,3,opt,name=tls,proto3" json:"tls,omitempty"`
+	TlsVerify     bool                   `protobuf:"varint,4,opt,name=tls_verify,json=tlsVerify,proto3" json:"tls_verify,omitempty"`
+	TlsCa         string                 `protobuf:"bytes,5,opt,name=tls_ca,json=tlsCa,proto3" json:"tls_ca,omitempty"`
+	TlsServerName string                 `protobuf:"bytes,6,opt,name=tls_server_name,json=tlsServerName,proto3" json:"tls_server_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -665,6 +947,220 @@ func (*GrpcCheck) Descriptor() ([]byte, []int) {
 	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{4}
 }
 
+func (x *GrpcCheck) GetPort() uint32 {
+	if x != nil {
+		return x.Port
+	}
+	return 0
+}
+
+func (x *GrpcCheck) GetService() string {
+	if x != nil {
+		return x.Service
+	}
+	return ""
+}
+
+func (x *GrpcCheck) GetTls() bool {
+	if x != nil {
+		return x.Tls
+	}
+	return false
+}
+
+func (x *GrpcCheck) GetTlsVerify() bool {
+	if x != nil {
+		return x.TlsVerify
+	}
+	return false
+}
+
+func (x *GrpcCheck) GetTlsCa() string {
+	if x != nil {
+		return x.TlsCa
+	}
+	return ""
+}
+
+func (x *GrpcCheck) GetTlsServerName() string {
+	if x != nil {
+		return x.TlsServerName
+	}
+	return ""
+}
+
+type ReportedCheck struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TtlMs         uint32                 `protobuf:"varint,1,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportedCheck) Reset() {
+	*x = ReportedCheck{}
+	mi := &file_rollcall_client__wire_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportedCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportedCheck) ProtoMessage() {}
+
+func (x *ReportedCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_rollcall_client__wire_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportedCheck.ProtoReflect.Descriptor instead.
+func (*ReportedCheck) Descriptor() ([]byte, []int) {
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ReportedCheck) GetTtlMs() uint32 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+type ReportCheckRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	InstanceId    string                 `protobuf:"bytes,2,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
+	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	Check         string                 `protobuf:"bytes,4,opt,name=check,proto3" json:"check,omitempty"`
+	Status        CheckStatus            `protobuf:"varint,5,opt,name=status,proto3,enum=rollcall.client.CheckStatus" json:"status,omitempty"`
+	Output        string                 `protobuf:"bytes,6,opt,name=output,proto3" json:"output,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportCheckRequest) Reset() {
+	*x = ReportCheckRequest{}
+	mi := &file_rollcall_client__wire_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportCheckRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportCheckRequest) ProtoMessage() {}
+
+func (x *ReportCheckRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_rollcall_client__wire_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportCheckRequest.ProtoReflect.Descriptor instead.
+func (*ReportCheckRequest) Descriptor() ([]byte, []int) {
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ReportCheckRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *ReportCheckRequest) GetInstanceId() string {
+	if x != nil {
+		return x.InstanceId
+	}
+	return ""
+}
+
+func (x *ReportCheckRequest) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *ReportCheckRequest) GetCheck() string {
+	if x != nil {
+		return x.Check
+	}
+	return ""
+}
+
+func (x *ReportCheckRequest) GetStatus() CheckStatus {
+	if x != nil {
+		return x.Status
+	}
+	return CheckStatus_CHECK_STATUS_UNSPECIFIED
+}
+
+func (x *ReportCheckRequest) GetOutput() string {
+	if x != nil {
+		return x.Output
+	}
+	return ""
+}
+
+type ReportCheckResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportCheckResponse) Reset() {
+	*x = ReportCheckResponse{}
+	mi := &file_rollcall_client__wire_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportCheckResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportCheckResponse) ProtoMessage() {}
+
+func (x *ReportCheckResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_rollcall_client__wire_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportCheckResponse.ProtoReflect.Descriptor instead.
+func (*ReportCheckResponse) Descriptor() ([]byte, []int) {
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ReportCheckResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type RegisterRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Instance      *Instance              `protobuf:"bytes,1,opt,name=instance,proto3" json:"instance,omitempty"`
@@ -675,7 +1171,7 @@ type RegisterRequest struct {
 
 func (x *RegisterRequest) Reset() {
 	*x = RegisterRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[5]
+	mi := &file_rollcall_client__wire_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -687,7 +1183,7 @@ func (x *RegisterRequest) String() string {
 func (*RegisterRequest) ProtoMessage() {}
 
 func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[5]
+	mi := &file_rollcall_client__wire_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -700,7 +1196,7 @@ func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterRequest.ProtoReflect.Descriptor instead.
 func (*RegisterRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{5}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RegisterRequest) GetInstance() *Instance {
@@ -727,7 +1223,7 @@ type RegisterResponse struct {
 
 func (x *RegisterResponse) Reset() {
 	*x = RegisterResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[6]
+	mi := &file_rollcall_client__wire_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -739,7 +1235,7 @@ func (x *RegisterResponse) String() string {
 func (*RegisterResponse) ProtoMessage() {}
 
 func (x *RegisterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[6]
+	mi := &file_rollcall_client__wire_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -752,7 +1248,7 @@ func (x *RegisterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterResponse.ProtoReflect.Descriptor instead.
 func (*RegisterResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{6}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RegisterResponse) GetGeneration() uint64 {
@@ -782,7 +1278,7 @@ type DeregisterRequest struct {
 
 func (x *DeregisterRequest) Reset() {
 	*x = DeregisterRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[7]
+	mi := &file_rollcall_client__wire_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +1290,7 @@ func (x *DeregisterRequest) String() string {
 func (*DeregisterRequest) ProtoMessage() {}
 
 func (x *DeregisterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[7]
+	mi := &file_rollcall_client__wire_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +1303,7 @@ func (x *DeregisterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeregisterRequest.ProtoReflect.Descriptor instead.
 func (*DeregisterRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{7}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DeregisterRequest) GetNamespace() string {
@@ -853,7 +1349,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[8]
+	mi := &file_rollcall_client__wire_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -865,7 +1361,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[8]
+	mi := &file_rollcall_client__wire_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -878,7 +1374,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{8}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{11}
 }
 
 type DeregisterResponse struct {
@@ -890,7 +1386,7 @@ type DeregisterResponse struct {
 
 func (x *DeregisterResponse) Reset() {
 	*x = DeregisterResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[9]
+	mi := &file_rollcall_client__wire_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -902,7 +1398,7 @@ func (x *DeregisterResponse) String() string {
 func (*DeregisterResponse) ProtoMessage() {}
 
 func (x *DeregisterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[9]
+	mi := &file_rollcall_client__wire_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -915,7 +1411,7 @@ func (x *DeregisterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeregisterResponse.ProtoReflect.Descriptor instead.
 func (*DeregisterResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{9}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DeregisterResponse) GetWatchersPending() uint32 {
@@ -934,7 +1430,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[10]
+	mi := &file_rollcall_client__wire_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +1442,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[10]
+	mi := &file_rollcall_client__wire_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +1455,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{10}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *HeartbeatRequest) GetBeats() []*Beat {
@@ -980,7 +1476,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[11]
+	mi := &file_rollcall_client__wire_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -992,7 +1488,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[11]
+	mi := &file_rollcall_client__wire_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1005,7 +1501,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{11}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Beat) GetNamespace() string {
@@ -1030,15 +1526,16 @@ func (x *Beat) GetGeneration() uint64 {
 }
 
 type HeartbeatResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Failures      []*BeatFailure         `protobuf:"bytes,2,rep,name=failures,proto3" json:"failures,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Failures        []*BeatFailure         `protobuf:"bytes,2,rep,name=failures,proto3" json:"failures,omitempty"`
+	MembershipIndex uint64                 `protobuf:"varint,4,opt,name=membership_index,json=membershipIndex,proto3" json:"membership_index,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[12]
+	mi := &file_rollcall_client__wire_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1050,7 +1547,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[12]
+	mi := &file_rollcall_client__wire_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1063,7 +1560,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{12}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *HeartbeatResponse) GetFailures() []*BeatFailure {
@@ -1071,6 +1568,13 @@ func (x *HeartbeatResponse) GetFailures() []*BeatFailure {
 		return x.Failures
 	}
 	return nil
+}
+
+func (x *HeartbeatResponse) GetMembershipIndex() uint64 {
+	if x != nil {
+		return x.MembershipIndex
+	}
+	return 0
 }
 
 type BeatFailure struct {
@@ -1082,7 +1586,7 @@ type BeatFailure struct {
 
 func (x *BeatFailure) Reset() {
 	*x = BeatFailure{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[13]
+	mi := &file_rollcall_client__wire_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1094,7 +1598,7 @@ func (x *BeatFailure) String() string {
 func (*BeatFailure) ProtoMessage() {}
 
 func (x *BeatFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[13]
+	mi := &file_rollcall_client__wire_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1107,7 +1611,7 @@ func (x *BeatFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeatFailure.ProtoReflect.Descriptor instead.
 func (*BeatFailure) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{13}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BeatFailure) GetReason() BeatFailure_Reason {
@@ -1130,7 +1634,7 @@ type SetStatusRequest struct {
 
 func (x *SetStatusRequest) Reset() {
 	*x = SetStatusRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[14]
+	mi := &file_rollcall_client__wire_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1142,7 +1646,7 @@ func (x *SetStatusRequest) String() string {
 func (*SetStatusRequest) ProtoMessage() {}
 
 func (x *SetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[14]
+	mi := &file_rollcall_client__wire_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1155,7 +1659,7 @@ func (x *SetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetStatusRequest.ProtoReflect.Descriptor instead.
 func (*SetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{14}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetStatusRequest) GetNamespace() string {
@@ -1202,7 +1706,7 @@ type SetStatusResponse struct {
 
 func (x *SetStatusResponse) Reset() {
 	*x = SetStatusResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[15]
+	mi := &file_rollcall_client__wire_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1214,7 +1718,7 @@ func (x *SetStatusResponse) String() string {
 func (*SetStatusResponse) ProtoMessage() {}
 
 func (x *SetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[15]
+	mi := &file_rollcall_client__wire_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1227,7 +1731,7 @@ func (x *SetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetStatusResponse.ProtoReflect.Descriptor instead.
 func (*SetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{15}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetStatusResponse) GetRevision() uint64 {
@@ -1247,7 +1751,7 @@ type GetInstanceRequest struct {
 
 func (x *GetInstanceRequest) Reset() {
 	*x = GetInstanceRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[16]
+	mi := &file_rollcall_client__wire_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1259,7 +1763,7 @@ func (x *GetInstanceRequest) String() string {
 func (*GetInstanceRequest) ProtoMessage() {}
 
 func (x *GetInstanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[16]
+	mi := &file_rollcall_client__wire_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1272,7 +1776,7 @@ func (x *GetInstanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetInstanceRequest.ProtoReflect.Descriptor instead.
 func (*GetInstanceRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{16}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetInstanceRequest) GetNamespace() string {
@@ -1298,7 +1802,7 @@ type GetInstanceResponse struct {
 
 func (x *GetInstanceResponse) Reset() {
 	*x = GetInstanceResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[17]
+	mi := &file_rollcall_client__wire_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1814,7 @@ func (x *GetInstanceResponse) String() string {
 func (*GetInstanceResponse) ProtoMessage() {}
 
 func (x *GetInstanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[17]
+	mi := &file_rollcall_client__wire_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1827,7 @@ func (x *GetInstanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetInstanceResponse.ProtoReflect.Descriptor instead.
 func (*GetInstanceResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{17}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GetInstanceResponse) GetInstance() *Instance {
@@ -1344,7 +1848,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[18]
+	mi := &file_rollcall_client__wire_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1356,7 +1860,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[18]
+	mi := &file_rollcall_client__wire_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1369,7 +1873,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{18}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *HistoryRequest) GetNamespace() string {
@@ -1402,7 +1906,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[19]
+	mi := &file_rollcall_client__wire_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1918,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[19]
+	mi := &file_rollcall_client__wire_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1931,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{19}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *HistoryResponse) GetEntries() []*HistoryEntry {
@@ -1446,7 +1950,7 @@ type HistoryEntry struct {
 
 func (x *HistoryEntry) Reset() {
 	*x = HistoryEntry{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[20]
+	mi := &file_rollcall_client__wire_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1458,7 +1962,7 @@ func (x *HistoryEntry) String() string {
 func (*HistoryEntry) ProtoMessage() {}
 
 func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[20]
+	mi := &file_rollcall_client__wire_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1471,7 +1975,7 @@ func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEntry.ProtoReflect.Descriptor instead.
 func (*HistoryEntry) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{20}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *HistoryEntry) GetChange() *Change {
@@ -1490,7 +1994,7 @@ type ReadOptions struct {
 
 func (x *ReadOptions) Reset() {
 	*x = ReadOptions{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[21]
+	mi := &file_rollcall_client__wire_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1502,7 +2006,7 @@ func (x *ReadOptions) String() string {
 func (*ReadOptions) ProtoMessage() {}
 
 func (x *ReadOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[21]
+	mi := &file_rollcall_client__wire_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1515,7 +2019,7 @@ func (x *ReadOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOptions.ProtoReflect.Descriptor instead.
 func (*ReadOptions) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{21}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReadOptions) GetConsistency() Consistency {
@@ -1541,7 +2045,7 @@ type Selector struct {
 
 func (x *Selector) Reset() {
 	*x = Selector{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[22]
+	mi := &file_rollcall_client__wire_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +2057,7 @@ func (x *Selector) String() string {
 func (*Selector) ProtoMessage() {}
 
 func (x *Selector) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[22]
+	mi := &file_rollcall_client__wire_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +2070,7 @@ func (x *Selector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selector.ProtoReflect.Descriptor instead.
 func (*Selector) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{22}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Selector) GetNamespace() string {
@@ -1634,13 +2138,14 @@ type WatchRequest struct {
 	Acknowledges       bool                    `protobuf:"varint,5,opt,name=acknowledges,proto3" json:"acknowledges,omitempty"`
 	Partial            *PartialAcknowledgement `protobuf:"bytes,6,opt,name=partial,proto3" json:"partial,omitempty"`
 	ProgressIntervalMs uint32                  `protobuf:"varint,8,opt,name=progress_interval_ms,json=progressIntervalMs,proto3" json:"progress_interval_ms,omitempty"`
+	RequireRead        bool                    `protobuf:"varint,9,opt,name=require_read,json=requireRead,proto3" json:"require_read,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[23]
+	mi := &file_rollcall_client__wire_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1652,7 +2157,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[23]
+	mi := &file_rollcall_client__wire_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1665,7 +2170,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{23}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *WatchRequest) GetSelector() *Selector {
@@ -1717,6 +2222,13 @@ func (x *WatchRequest) GetProgressIntervalMs() uint32 {
 	return 0
 }
 
+func (x *WatchRequest) GetRequireRead() bool {
+	if x != nil {
+		return x.RequireRead
+	}
+	return false
+}
+
 type PartialAcknowledgement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -1727,7 +2239,7 @@ type PartialAcknowledgement struct {
 
 func (x *PartialAcknowledgement) Reset() {
 	*x = PartialAcknowledgement{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[24]
+	mi := &file_rollcall_client__wire_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1739,7 +2251,7 @@ func (x *PartialAcknowledgement) String() string {
 func (*PartialAcknowledgement) ProtoMessage() {}
 
 func (x *PartialAcknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[24]
+	mi := &file_rollcall_client__wire_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1752,7 +2264,7 @@ func (x *PartialAcknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartialAcknowledgement.ProtoReflect.Descriptor instead.
 func (*PartialAcknowledgement) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{24}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PartialAcknowledgement) GetRevision() uint64 {
@@ -1770,20 +2282,22 @@ func (x *PartialAcknowledgement) GetInUse() []string {
 }
 
 type WatchResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	ResumeToken   string                 `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	Reset_        bool                   `protobuf:"varint,3,opt,name=reset,proto3" json:"reset,omitempty"`
-	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
-	Changes       []*Change              `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
-	AgeMs         uint32                 `protobuf:"varint,6,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Revision        uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	ResumeToken     string                 `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	Reset_          bool                   `protobuf:"varint,3,opt,name=reset,proto3" json:"reset,omitempty"`
+	More            bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
+	Changes         []*Change              `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
+	AgeMs           uint32                 `protobuf:"varint,6,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	MembershipIndex uint64                 `protobuf:"varint,7,opt,name=membership_index,json=membershipIndex,proto3" json:"membership_index,omitempty"`
+	CallPolicies    []*ServiceCallPolicy   `protobuf:"bytes,8,rep,name=call_policies,json=callPolicies,proto3" json:"call_policies,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[25]
+	mi := &file_rollcall_client__wire_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +2309,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[25]
+	mi := &file_rollcall_client__wire_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +2322,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{25}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WatchResponse) GetRevision() uint64 {
@@ -1853,17 +2367,160 @@ func (x *WatchResponse) GetAgeMs() uint32 {
 	return 0
 }
 
+func (x *WatchResponse) GetMembershipIndex() uint64 {
+	if x != nil {
+		return x.MembershipIndex
+	}
+	return 0
+}
+
+func (x *WatchResponse) GetCallPolicies() []*ServiceCallPolicy {
+	if x != nil {
+		return x.CallPolicies
+	}
+	return nil
+}
+
+type CallPolicy struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Protocol         string                 `protobuf:"bytes,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
+	TimeoutMs        uint32                 `protobuf:"varint,2,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	MaxAttempts      uint32                 `protobuf:"varint,3,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
+	EjectionFailures uint32                 `protobuf:"varint,4,opt,name=ejection_failures,json=ejectionFailures,proto3" json:"ejection_failures,omitempty"`
+	EjectionMs       uint32                 `protobuf:"varint,5,opt,name=ejection_ms,json=ejectionMs,proto3" json:"ejection_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *CallPolicy) Reset() {
+	*x = CallPolicy{}
+	mi := &file_rollcall_client__wire_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallPolicy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallPolicy) ProtoMessage() {}
+
+func (x *CallPolicy) ProtoReflect() protoreflect.Message {
+	mi := &file_rollcall_client__wire_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallPolicy.ProtoReflect.Descriptor instead.
+func (*CallPolicy) Descriptor() ([]byte, []int) {
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *CallPolicy) GetProtocol() string {
+	if x != nil {
+		return x.Protocol
+	}
+	return ""
+}
+
+func (x *CallPolicy) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
+func (x *CallPolicy) GetMaxAttempts() uint32 {
+	if x != nil {
+		return x.MaxAttempts
+	}
+	return 0
+}
+
+func (x *CallPolicy) GetEjectionFailures() uint32 {
+	if x != nil {
+		return x.EjectionFailures
+	}
+	return 0
+}
+
+func (x *CallPolicy) GetEjectionMs() uint32 {
+	if x != nil {
+		return x.EjectionMs
+	}
+	return 0
+}
+
+type ServiceCallPolicy struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ServiceName   string                 `protobuf:"bytes,1,opt,name=service_name,json=serviceName,proto3" json:"service_name,omitempty"`
+	Policy        *CallPolicy            `protobuf:"bytes,2,opt,name=policy,proto3" json:"policy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServiceCallPolicy) Reset() {
+	*x = ServiceCallPolicy{}
+	mi := &file_rollcall_client__wire_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServiceCallPolicy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServiceCallPolicy) ProtoMessage() {}
+
+func (x *ServiceCallPolicy) ProtoReflect() protoreflect.Message {
+	mi := &file_rollcall_client__wire_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServiceCallPolicy.ProtoReflect.Descriptor instead.
+func (*ServiceCallPolicy) Descriptor() ([]byte, []int) {
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *ServiceCallPolicy) GetServiceName() string {
+	if x != nil {
+		return x.ServiceName
+	}
+	return ""
+}
+
+func (x *ServiceCallPolicy) GetPolicy() *CallPolicy {
+	if x != nil {
+		return x.Policy
+	}
+	return nil
+}
+
 type Change struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          Change_Kind            `protobuf:"varint,1,opt,name=kind,proto3,enum=rollcall.client.Change_Kind" json:"kind,omitempty"`
 	Instance      *Instance              `protobuf:"bytes,2,opt,name=instance,proto3" json:"instance,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[26]
+	mi := &file_rollcall_client__wire_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1875,7 +2532,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[26]
+	mi := &file_rollcall_client__wire_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1888,7 +2545,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{26}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Change) GetKind() Change_Kind {
@@ -1905,6 +2562,13 @@ func (x *Change) GetInstance() *Instance {
 	return nil
 }
 
+func (x *Change) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1913,7 +2577,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[27]
+	mi := &file_rollcall_client__wire_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1925,7 +2589,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[27]
+	mi := &file_rollcall_client__wire_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1938,19 +2602,25 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{27}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{32}
 }
 
 type StatusResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Members       []*Member              `protobuf:"bytes,13,rep,name=members,proto3" json:"members,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	LeaderId        string                 `protobuf:"bytes,6,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
+	Members         []*Member              `protobuf:"bytes,13,rep,name=members,proto3" json:"members,omitempty"`
+	Withheld        []string               `protobuf:"bytes,27,rep,name=withheld,proto3" json:"withheld,omitempty"`
+	ClusterUuid     string                 `protobuf:"bytes,28,opt,name=cluster_uuid,json=clusterUuid,proto3" json:"cluster_uuid,omitempty"`
+	AgeMs           uint32                 `protobuf:"varint,29,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	Current         bool                   `protobuf:"varint,30,opt,name=current,proto3" json:"current,omitempty"`
+	MembershipIndex uint64                 `protobuf:"varint,31,opt,name=membership_index,json=membershipIndex,proto3" json:"membership_index,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[28]
+	mi := &file_rollcall_client__wire_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2632,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[28]
+	mi := &file_rollcall_client__wire_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2645,14 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{28}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *StatusResponse) GetLeaderId() string {
+	if x != nil {
+		return x.LeaderId
+	}
+	return ""
 }
 
 func (x *StatusResponse) GetMembers() []*Member {
@@ -1983,6 +2660,41 @@ func (x *StatusResponse) GetMembers() []*Member {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetWithheld() []string {
+	if x != nil {
+		return x.Withheld
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetClusterUuid() string {
+	if x != nil {
+		return x.ClusterUuid
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetAgeMs() uint32 {
+	if x != nil {
+		return x.AgeMs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetCurrent() bool {
+	if x != nil {
+		return x.Current
+	}
+	return false
+}
+
+func (x *StatusResponse) GetMembershipIndex() uint64 {
+	if x != nil {
+		return x.MembershipIndex
+	}
+	return 0
 }
 
 type Member struct {
@@ -1994,7 +2706,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[29]
+	mi := &file_rollcall_client__wire_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2006,7 +2718,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[29]
+	mi := &file_rollcall_client__wire_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2019,7 +2731,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{29}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Member) GetClientAddress() string {
@@ -2033,14 +2745,15 @@ var File_rollcall_client__wire_proto protoreflect.FileDescriptor
 
 const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\n" +
-	"\x1brollcall_client/_wire.proto\x12\x0frollcall.client\"\x91\x06\n" +
+	"\x1brollcall_client/_wire.proto\x12\x0frollcall.client\"\x9b\a\n" +
 	"\bInstance\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12!\n" +
 	"\fservice_name\x18\x02 \x01(\tR\vserviceName\x12\x1f\n" +
 	"\vinstance_id\x18\x03 \x01(\tR\n" +
 	"instanceId\x12\x12\n" +
 	"\x04host\x18\x04 \x01(\tR\x04host\x12\x12\n" +
-	"\x04port\x18\x05 \x01(\rR\x04port\x12C\n" +
+	"\x04port\x18\x05 \x01(\rR\x04port\x12/\n" +
+	"\x06status\x18\x06 \x01(\x0e2\x17.rollcall.client.StatusR\x06status\x12C\n" +
 	"\bmetadata\x18\a \x03(\v2'.rollcall.client.Instance.MetadataEntryR\bmetadata\x12\x12\n" +
 	"\x04tags\x18\b \x03(\tR\x04tags\x12\x18\n" +
 	"\aversion\x18\t \x01(\tR\aversion\x12\x16\n" +
@@ -2054,8 +2767,11 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x10 \x01(\x04R\n" +
 	"generation\x12\x1a\n" +
-	"\brevision\x18\x11 \x01(\x04R\brevision\x12A\n" +
-	"\tlifecycle\x18\x16 \x01(\x0e2#.rollcall.client.Instance.LifecycleR\tlifecycle\x1a;\n" +
+	"\brevision\x18\x11 \x01(\x04R\brevision\x12 \n" +
+	"\vmaintenance\x18\x15 \x01(\bR\vmaintenance\x12A\n" +
+	"\tlifecycle\x18\x16 \x01(\x0e2#.rollcall.client.Instance.LifecycleR\tlifecycle\x12\x17\n" +
+	"\acopy_of\x18\x17 \x01(\tR\x06copyOf\x12\x1c\n" +
+	"\tcondition\x18\x1b \x01(\tR\tcondition\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
@@ -2067,17 +2783,68 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\vUNSPECIFIED\x10\x00\x12\v\n" +
 	"\aSERVING\x10\x01\x12\f\n" +
 	"\bSTARTING\x10\x02\x12\f\n" +
-	"\bDRAINING\x10\x03\"\xa8\x01\n" +
-	"\vHealthCheck\x120\n" +
+	"\bDRAINING\x10\x03\"\xaf\x04\n" +
+	"\vHealthCheck\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x120\n" +
 	"\x04http\x18\x02 \x01(\v2\x1a.rollcall.client.HttpCheckH\x00R\x04http\x12-\n" +
 	"\x03tcp\x18\x03 \x01(\v2\x19.rollcall.client.TcpCheckH\x00R\x03tcp\x120\n" +
-	"\x04grpc\x18\x04 \x01(\v2\x1a.rollcall.client.GrpcCheckH\x00R\x04grpcB\x06\n" +
-	"\x04kind\"\x1f\n" +
-	"\tHttpCheck\x12\x12\n" +
-	"\x04path\x18\x01 \x01(\tR\x04path\"\n" +
+	"\x04grpc\x18\x04 \x01(\v2\x1a.rollcall.client.GrpcCheckH\x00R\x04grpc\x12<\n" +
+	"\breported\x18\t \x01(\v2\x1e.rollcall.client.ReportedCheckH\x00R\breported\x12\x1f\n" +
+	"\vinterval_ms\x18\x05 \x01(\rR\n" +
+	"intervalMs\x12\x1d\n" +
 	"\n" +
-	"\bTcpCheck\"\v\n" +
-	"\tGrpcCheck\"g\n" +
+	"timeout_ms\x18\x06 \x01(\rR\ttimeoutMs\x122\n" +
+	"\x15failures_to_unhealthy\x18\a \x01(\rR\x13failuresToUnhealthy\x120\n" +
+	"\x14successes_to_healthy\x18\b \x01(\rR\x12successesToHealthy\x12C\n" +
+	"\x0einitial_status\x18\n" +
+	" \x01(\x0e2\x1c.rollcall.client.CheckStatusR\rinitialStatus\x12\x18\n" +
+	"\aaddress\x18\v \x01(\tR\aaddress\x12.\n" +
+	"\x13deregister_after_ms\x18\f \x01(\rR\x11deregisterAfterMsB\x06\n" +
+	"\x04kind\"\x84\x04\n" +
+	"\tHttpCheck\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
+	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
+	"\x06method\x18\x03 \x01(\tR\x06method\x12A\n" +
+	"\aheaders\x18\x04 \x03(\v2'.rollcall.client.HttpCheck.HeadersEntryR\aheaders\x12\x10\n" +
+	"\x03tls\x18\x05 \x01(\bR\x03tls\x12\x12\n" +
+	"\x04host\x18\x06 \x01(\tR\x04host\x12+\n" +
+	"\x11expected_statuses\x18\a \x01(\tR\x10expectedStatuses\x12#\n" +
+	"\rbody_contains\x18\b \x01(\tR\fbodyContains\x12\x1d\n" +
+	"\n" +
+	"tls_verify\x18\t \x01(\bR\ttlsVerify\x12\x15\n" +
+	"\x06tls_ca\x18\n" +
+	" \x01(\tR\x05tlsCa\x12&\n" +
+	"\x0ftls_server_name\x18\v \x01(\tR\rtlsServerName\x12\x12\n" +
+	"\x04body\x18\f \x01(\tR\x04body\x12#\n" +
+	"\rmax_redirects\x18\r \x01(\rR\fmaxRedirects\x12)\n" +
+	"\x10warning_statuses\x18\x0e \x01(\tR\x0fwarningStatuses\x1a:\n" +
+	"\fHeadersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x1e\n" +
+	"\bTcpCheck\x12\x12\n" +
+	"\x04port\x18\x01 \x01(\rR\x04port\"\xa9\x01\n" +
+	"\tGrpcCheck\x12\x12\n" +
+	"\x04port\x18\x01 \x01(\rR\x04port\x12\x18\n" +
+	"\aservice\x18\x02 \x01(\tR\aservice\x12\x10\n" +
+	"\x03tls\x18\x03 \x01(\bR\x03tls\x12\x1d\n" +
+	"\n" +
+	"tls_verify\x18\x04 \x01(\bR\ttlsVerify\x12\x15\n" +
+	"\x06tls_ca\x18\x05 \x01(\tR\x05tlsCa\x12&\n" +
+	"\x0ftls_server_name\x18\x06 \x01(\tR\rtlsServerName\"&\n" +
+	"\rReportedCheck\x12\x15\n" +
+	"\x06ttl_ms\x18\x01 \x01(\rR\x05ttlMs\"\xd7\x01\n" +
+	"\x12ReportCheckRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1f\n" +
+	"\vinstance_id\x18\x02 \x01(\tR\n" +
+	"instanceId\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x04R\n" +
+	"generation\x12\x14\n" +
+	"\x05check\x18\x04 \x01(\tR\x05check\x124\n" +
+	"\x06status\x18\x05 \x01(\x0e2\x1c.rollcall.client.CheckStatusR\x06status\x12\x16\n" +
+	"\x06output\x18\x06 \x01(\tR\x06output\"1\n" +
+	"\x13ReportCheckResponse\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\"g\n" +
 	"\x0fRegisterRequest\x125\n" +
 	"\binstance\x18\x01 \x01(\v2\x19.rollcall.client.InstanceR\binstance\x12\x1d\n" +
 	"\n" +
@@ -2108,9 +2875,10 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"instanceId\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\x04R\n" +
-	"generation\"M\n" +
+	"generation\"x\n" +
 	"\x11HeartbeatResponse\x128\n" +
-	"\bfailures\x18\x02 \x03(\v2\x1c.rollcall.client.BeatFailureR\bfailures\"~\n" +
+	"\bfailures\x18\x02 \x03(\v2\x1c.rollcall.client.BeatFailureR\bfailures\x12)\n" +
+	"\x10membership_index\x18\x04 \x01(\x04R\x0fmembershipIndex\"~\n" +
 	"\vBeatFailure\x12;\n" +
 	"\x06reason\x18\x03 \x01(\x0e2#.rollcall.client.BeatFailure.ReasonR\x06reason\"2\n" +
 	"\x06Reason\x12\x0f\n" +
@@ -2158,7 +2926,7 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\aversion\x18\b \x01(\tR\aversion\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd5\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf8\x02\n" +
 	"\fWatchRequest\x125\n" +
 	"\bselector\x18\x01 \x01(\v2\x19.rollcall.client.SelectorR\bselector\x12!\n" +
 	"\fresume_token\x18\x02 \x01(\tR\vresumeToken\x12 \n" +
@@ -2166,28 +2934,50 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\x04read\x18\x04 \x01(\v2\x1c.rollcall.client.ReadOptionsR\x04read\x12\"\n" +
 	"\facknowledges\x18\x05 \x01(\bR\facknowledges\x12A\n" +
 	"\apartial\x18\x06 \x01(\v2'.rollcall.client.PartialAcknowledgementR\apartial\x120\n" +
-	"\x14progress_interval_ms\x18\b \x01(\rR\x12progressIntervalMs\"K\n" +
+	"\x14progress_interval_ms\x18\b \x01(\rR\x12progressIntervalMs\x12!\n" +
+	"\frequire_read\x18\t \x01(\bR\vrequireRead\"K\n" +
 	"\x16PartialAcknowledgement\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x15\n" +
-	"\x06in_use\x18\x02 \x03(\tR\x05inUse\"\xc2\x01\n" +
+	"\x06in_use\x18\x02 \x03(\tR\x05inUse\"\xb6\x02\n" +
 	"\rWatchResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12!\n" +
 	"\fresume_token\x18\x02 \x01(\tR\vresumeToken\x12\x14\n" +
 	"\x05reset\x18\x03 \x01(\bR\x05reset\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\bR\x04more\x121\n" +
 	"\achanges\x18\x05 \x03(\v2\x17.rollcall.client.ChangeR\achanges\x12\x15\n" +
-	"\x06age_ms\x18\x06 \x01(\rR\x05ageMs\"\x9f\x01\n" +
+	"\x06age_ms\x18\x06 \x01(\rR\x05ageMs\x12)\n" +
+	"\x10membership_index\x18\a \x01(\x04R\x0fmembershipIndex\x12G\n" +
+	"\rcall_policies\x18\b \x03(\v2\".rollcall.client.ServiceCallPolicyR\fcallPolicies\"\xb8\x01\n" +
+	"\n" +
+	"CallPolicy\x12\x1a\n" +
+	"\bprotocol\x18\x01 \x01(\tR\bprotocol\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\x02 \x01(\rR\ttimeoutMs\x12!\n" +
+	"\fmax_attempts\x18\x03 \x01(\rR\vmaxAttempts\x12+\n" +
+	"\x11ejection_failures\x18\x04 \x01(\rR\x10ejectionFailures\x12\x1f\n" +
+	"\vejection_ms\x18\x05 \x01(\rR\n" +
+	"ejectionMs\"k\n" +
+	"\x11ServiceCallPolicy\x12!\n" +
+	"\fservice_name\x18\x01 \x01(\tR\vserviceName\x123\n" +
+	"\x06policy\x18\x02 \x01(\v2\x1b.rollcall.client.CallPolicyR\x06policy\"\xb7\x01\n" +
 	"\x06Change\x120\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1c.rollcall.client.Change.KindR\x04kind\x125\n" +
-	"\binstance\x18\x02 \x01(\v2\x19.rollcall.client.InstanceR\binstance\",\n" +
+	"\binstance\x18\x02 \x01(\v2\x19.rollcall.client.InstanceR\binstance\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\",\n" +
 	"\x04Kind\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03PUT\x10\x01\x12\n" +
 	"\n" +
 	"\x06REMOVE\x10\x02\"\x0f\n" +
-	"\rStatusRequest\"C\n" +
-	"\x0eStatusResponse\x121\n" +
-	"\amembers\x18\r \x03(\v2\x17.rollcall.client.MemberR\amembers\"/\n" +
+	"\rStatusRequest\"\xfb\x01\n" +
+	"\x0eStatusResponse\x12\x1b\n" +
+	"\tleader_id\x18\x06 \x01(\tR\bleaderId\x121\n" +
+	"\amembers\x18\r \x03(\v2\x17.rollcall.client.MemberR\amembers\x12\x1a\n" +
+	"\bwithheld\x18\x1b \x03(\tR\bwithheld\x12!\n" +
+	"\fcluster_uuid\x18\x1c \x01(\tR\vclusterUuid\x12\x15\n" +
+	"\x06age_ms\x18\x1d \x01(\rR\x05ageMs\x12\x18\n" +
+	"\acurrent\x18\x1e \x01(\bR\acurrent\x12)\n" +
+	"\x10membership_index\x18\x1f \x01(\x04R\x0fmembershipIndex\"/\n" +
 	"\x06Member\x12%\n" +
 	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress*X\n" +
 	"\x06Status\x12\x16\n" +
@@ -2195,7 +2985,12 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\bSTARTING\x10\x01\x12\v\n" +
 	"\aHEALTHY\x10\x02\x12\r\n" +
 	"\tUNHEALTHY\x10\x03\x12\f\n" +
-	"\bDRAINING\x10\x04*7\n" +
+	"\bDRAINING\x10\x04*S\n" +
+	"\vCheckStatus\x12\x1c\n" +
+	"\x18CHECK_STATUS_UNSPECIFIED\x10\x00\x12\v\n" +
+	"\aPASSING\x10\x01\x12\v\n" +
+	"\aWARNING\x10\x02\x12\f\n" +
+	"\bCRITICAL\x10\x03*7\n" +
 	"\vConsistency\x12\x10\n" +
 	"\fLINEARIZABLE\x10\x00\x12\v\n" +
 	"\aBOUNDED\x10\x01\x12\t\n" +
@@ -2213,79 +3008,93 @@ func file_rollcall_client__wire_proto_rawDescGZIP() []byte {
 	return file_rollcall_client__wire_proto_rawDescData
 }
 
-var file_rollcall_client__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_rollcall_client__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_rollcall_client__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_rollcall_client__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_rollcall_client__wire_proto_goTypes = []any{
 	(Status)(0),                    // 0: rollcall.client.Status
-	(Consistency)(0),               // 1: rollcall.client.Consistency
-	(Instance_Lifecycle)(0),        // 2: rollcall.client.Instance.Lifecycle
-	(BeatFailure_Reason)(0),        // 3: rollcall.client.BeatFailure.Reason
-	(Change_Kind)(0),               // 4: rollcall.client.Change.Kind
-	(*Instance)(nil),               // 5: rollcall.client.Instance
-	(*HealthCheck)(nil),            // 6: rollcall.client.HealthCheck
-	(*HttpCheck)(nil),              // 7: rollcall.client.HttpCheck
-	(*TcpCheck)(nil),               // 8: rollcall.client.TcpCheck
-	(*GrpcCheck)(nil),              // 9: rollcall.client.GrpcCheck
-	(*RegisterRequest)(nil),        // 10: rollcall.client.RegisterRequest
-	(*RegisterResponse)(nil),       // 11: rollcall.client.RegisterResponse
-	(*DeregisterRequest)(nil),      // 12: rollcall.client.DeregisterRequest
-	(*Drain)(nil),                  // 13: rollcall.client.Drain
-	(*DeregisterResponse)(nil),     // 14: rollcall.client.DeregisterResponse
-	(*HeartbeatRequest)(nil),       // 15: rollcall.client.HeartbeatRequest
-	(*Beat)(nil),                   // 16: rollcall.client.Beat
-	(*HeartbeatResponse)(nil),      // 17: rollcall.client.HeartbeatResponse
-	(*BeatFailure)(nil),            // 18: rollcall.client.BeatFailure
-	(*SetStatusRequest)(nil),       // 19: rollcall.client.SetStatusRequest
-	(*SetStatusResponse)(nil),      // 20: rollcall.client.SetStatusResponse
-	(*GetInstanceRequest)(nil),     // 21: rollcall.client.GetInstanceRequest
-	(*GetInstanceResponse)(nil),    // 22: rollcall.client.GetInstanceResponse
-	(*HistoryRequest)(nil),         // 23: rollcall.client.HistoryRequest
-	(*HistoryResponse)(nil),        // 24: rollcall.client.HistoryResponse
-	(*HistoryEntry)(nil),           // 25: rollcall.client.HistoryEntry
-	(*ReadOptions)(nil),            // 26: rollcall.client.ReadOptions
-	(*Selector)(nil),               // 27: rollcall.client.Selector
-	(*WatchRequest)(nil),           // 28: rollcall.client.WatchRequest
-	(*PartialAcknowledgement)(nil), // 29: rollcall.client.PartialAcknowledgement
-	(*WatchResponse)(nil),          // 30: rollcall.client.WatchResponse
-	(*Change)(nil),                 // 31: rollcall.client.Change
-	(*StatusRequest)(nil),          // 32: rollcall.client.StatusRequest
-	(*StatusResponse)(nil),         // 33: rollcall.client.StatusResponse
-	(*Member)(nil),                 // 34: rollcall.client.Member
-	nil,                            // 35: rollcall.client.Instance.MetadataEntry
-	nil,                            // 36: rollcall.client.Instance.PortsEntry
-	nil,                            // 37: rollcall.client.Selector.MetadataEntry
+	(CheckStatus)(0),               // 1: rollcall.client.CheckStatus
+	(Consistency)(0),               // 2: rollcall.client.Consistency
+	(Instance_Lifecycle)(0),        // 3: rollcall.client.Instance.Lifecycle
+	(BeatFailure_Reason)(0),        // 4: rollcall.client.BeatFailure.Reason
+	(Change_Kind)(0),               // 5: rollcall.client.Change.Kind
+	(*Instance)(nil),               // 6: rollcall.client.Instance
+	(*HealthCheck)(nil),            // 7: rollcall.client.HealthCheck
+	(*HttpCheck)(nil),              // 8: rollcall.client.HttpCheck
+	(*TcpCheck)(nil),               // 9: rollcall.client.TcpCheck
+	(*GrpcCheck)(nil),              // 10: rollcall.client.GrpcCheck
+	(*ReportedCheck)(nil),          // 11: rollcall.client.ReportedCheck
+	(*ReportCheckRequest)(nil),     // 12: rollcall.client.ReportCheckRequest
+	(*ReportCheckResponse)(nil),    // 13: rollcall.client.ReportCheckResponse
+	(*RegisterRequest)(nil),        // 14: rollcall.client.RegisterRequest
+	(*RegisterResponse)(nil),       // 15: rollcall.client.RegisterResponse
+	(*DeregisterRequest)(nil),      // 16: rollcall.client.DeregisterRequest
+	(*Drain)(nil),                  // 17: rollcall.client.Drain
+	(*DeregisterResponse)(nil),     // 18: rollcall.client.DeregisterResponse
+	(*HeartbeatRequest)(nil),       // 19: rollcall.client.HeartbeatRequest
+	(*Beat)(nil),                   // 20: rollcall.client.Beat
+	(*HeartbeatResponse)(nil),      // 21: rollcall.client.HeartbeatResponse
+	(*BeatFailure)(nil),            // 22: rollcall.client.BeatFailure
+	(*SetStatusRequest)(nil),       // 23: rollcall.client.SetStatusRequest
+	(*SetStatusResponse)(nil),      // 24: rollcall.client.SetStatusResponse
+	(*GetInstanceRequest)(nil),     // 25: rollcall.client.GetInstanceRequest
+	(*GetInstanceResponse)(nil),    // 26: rollcall.client.GetInstanceResponse
+	(*HistoryRequest)(nil),         // 27: rollcall.client.HistoryRequest
+	(*HistoryResponse)(nil),        // 28: rollcall.client.HistoryResponse
+	(*HistoryEntry)(nil),           // 29: rollcall.client.HistoryEntry
+	(*ReadOptions)(nil),            // 30: rollcall.client.ReadOptions
+	(*Selector)(nil),               // 31: rollcall.client.Selector
+	(*WatchRequest)(nil),           // 32: rollcall.client.WatchRequest
+	(*PartialAcknowledgement)(nil), // 33: rollcall.client.PartialAcknowledgement
+	(*WatchResponse)(nil),          // 34: rollcall.client.WatchResponse
+	(*CallPolicy)(nil),             // 35: rollcall.client.CallPolicy
+	(*ServiceCallPolicy)(nil),      // 36: rollcall.client.ServiceCallPolicy
+	(*Change)(nil),                 // 37: rollcall.client.Change
+	(*StatusRequest)(nil),          // 38: rollcall.client.StatusRequest
+	(*StatusResponse)(nil),         // 39: rollcall.client.StatusResponse
+	(*Member)(nil),                 // 40: rollcall.client.Member
+	nil,                            // 41: rollcall.client.Instance.MetadataEntry
+	nil,                            // 42: rollcall.client.Instance.PortsEntry
+	nil,                            // 43: rollcall.client.HttpCheck.HeadersEntry
+	nil,                            // 44: rollcall.client.Selector.MetadataEntry
 }
 var file_rollcall_client__wire_proto_depIdxs = []int32{
-	35, // 0: rollcall.client.Instance.metadata:type_name -> rollcall.client.Instance.MetadataEntry
-	36, // 1: rollcall.client.Instance.ports:type_name -> rollcall.client.Instance.PortsEntry
-	6,  // 2: rollcall.client.Instance.checks:type_name -> rollcall.client.HealthCheck
-	2,  // 3: rollcall.client.Instance.lifecycle:type_name -> rollcall.client.Instance.Lifecycle
-	7,  // 4: rollcall.client.HealthCheck.http:type_name -> rollcall.client.HttpCheck
-	8,  // 5: rollcall.client.HealthCheck.tcp:type_name -> rollcall.client.TcpCheck
-	9,  // 6: rollcall.client.HealthCheck.grpc:type_name -> rollcall.client.GrpcCheck
-	5,  // 7: rollcall.client.RegisterRequest.instance:type_name -> rollcall.client.Instance
-	13, // 8: rollcall.client.DeregisterRequest.drain:type_name -> rollcall.client.Drain
-	16, // 9: rollcall.client.HeartbeatRequest.beats:type_name -> rollcall.client.Beat
-	18, // 10: rollcall.client.HeartbeatResponse.failures:type_name -> rollcall.client.BeatFailure
-	3,  // 11: rollcall.client.BeatFailure.reason:type_name -> rollcall.client.BeatFailure.Reason
-	0,  // 12: rollcall.client.SetStatusRequest.status:type_name -> rollcall.client.Status
-	5,  // 13: rollcall.client.GetInstanceResponse.instance:type_name -> rollcall.client.Instance
-	25, // 14: rollcall.client.HistoryResponse.entries:type_name -> rollcall.client.HistoryEntry
-	31, // 15: rollcall.client.HistoryEntry.change:type_name -> rollcall.client.Change
-	1,  // 16: rollcall.client.ReadOptions.consistency:type_name -> rollcall.client.Consistency
-	37, // 17: rollcall.client.Selector.metadata:type_name -> rollcall.client.Selector.MetadataEntry
-	27, // 18: rollcall.client.WatchRequest.selector:type_name -> rollcall.client.Selector
-	26, // 19: rollcall.client.WatchRequest.read:type_name -> rollcall.client.ReadOptions
-	29, // 20: rollcall.client.WatchRequest.partial:type_name -> rollcall.client.PartialAcknowledgement
-	31, // 21: rollcall.client.WatchResponse.changes:type_name -> rollcall.client.Change
-	4,  // 22: rollcall.client.Change.kind:type_name -> rollcall.client.Change.Kind
-	5,  // 23: rollcall.client.Change.instance:type_name -> rollcall.client.Instance
-	34, // 24: rollcall.client.StatusResponse.members:type_name -> rollcall.client.Member
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	0,  // 0: rollcall.client.Instance.status:type_name -> rollcall.client.Status
+	41, // 1: rollcall.client.Instance.metadata:type_name -> rollcall.client.Instance.MetadataEntry
+	42, // 2: rollcall.client.Instance.ports:type_name -> rollcall.client.Instance.PortsEntry
+	7,  // 3: rollcall.client.Instance.checks:type_name -> rollcall.client.HealthCheck
+	3,  // 4: rollcall.client.Instance.lifecycle:type_name -> rollcall.client.Instance.Lifecycle
+	8,  // 5: rollcall.client.HealthCheck.http:type_name -> rollcall.client.HttpCheck
+	9,  // 6: rollcall.client.HealthCheck.tcp:type_name -> rollcall.client.TcpCheck
+	10, // 7: rollcall.client.HealthCheck.grpc:type_name -> rollcall.client.GrpcCheck
+	11, // 8: rollcall.client.HealthCheck.reported:type_name -> rollcall.client.ReportedCheck
+	1,  // 9: rollcall.client.HealthCheck.initial_status:type_name -> rollcall.client.CheckStatus
+	43, // 10: rollcall.client.HttpCheck.headers:type_name -> rollcall.client.HttpCheck.HeadersEntry
+	1,  // 11: rollcall.client.ReportCheckRequest.status:type_name -> rollcall.client.CheckStatus
+	6,  // 12: rollcall.client.RegisterRequest.instance:type_name -> rollcall.client.Instance
+	17, // 13: rollcall.client.DeregisterRequest.drain:type_name -> rollcall.client.Drain
+	20, // 14: rollcall.client.HeartbeatRequest.beats:type_name -> rollcall.client.Beat
+	22, // 15: rollcall.client.HeartbeatResponse.failures:type_name -> rollcall.client.BeatFailure
+	4,  // 16: rollcall.client.BeatFailure.reason:type_name -> rollcall.client.BeatFailure.Reason
+	0,  // 17: rollcall.client.SetStatusRequest.status:type_name -> rollcall.client.Status
+	6,  // 18: rollcall.client.GetInstanceResponse.instance:type_name -> rollcall.client.Instance
+	29, // 19: rollcall.client.HistoryResponse.entries:type_name -> rollcall.client.HistoryEntry
+	37, // 20: rollcall.client.HistoryEntry.change:type_name -> rollcall.client.Change
+	2,  // 21: rollcall.client.ReadOptions.consistency:type_name -> rollcall.client.Consistency
+	44, // 22: rollcall.client.Selector.metadata:type_name -> rollcall.client.Selector.MetadataEntry
+	31, // 23: rollcall.client.WatchRequest.selector:type_name -> rollcall.client.Selector
+	30, // 24: rollcall.client.WatchRequest.read:type_name -> rollcall.client.ReadOptions
+	33, // 25: rollcall.client.WatchRequest.partial:type_name -> rollcall.client.PartialAcknowledgement
+	37, // 26: rollcall.client.WatchResponse.changes:type_name -> rollcall.client.Change
+	36, // 27: rollcall.client.WatchResponse.call_policies:type_name -> rollcall.client.ServiceCallPolicy
+	35, // 28: rollcall.client.ServiceCallPolicy.policy:type_name -> rollcall.client.CallPolicy
+	5,  // 29: rollcall.client.Change.kind:type_name -> rollcall.client.Change.Kind
+	6,  // 30: rollcall.client.Change.instance:type_name -> rollcall.client.Instance
+	40, // 31: rollcall.client.StatusResponse.members:type_name -> rollcall.client.Member
+	32, // [32:32] is the sub-list for method output_type
+	32, // [32:32] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_rollcall_client__wire_proto_init() }
@@ -2297,14 +3106,15 @@ func file_rollcall_client__wire_proto_init() {
 		(*HealthCheck_Http)(nil),
 		(*HealthCheck_Tcp)(nil),
 		(*HealthCheck_Grpc)(nil),
+		(*HealthCheck_Reported)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rollcall_client__wire_proto_rawDesc), len(file_rollcall_client__wire_proto_rawDesc)),
-			NumEnums:      5,
-			NumMessages:   33,
+			NumEnums:      6,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -5,14 +5,18 @@ from google.protobuf import message as _message
 from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 BOUNDED: Consistency
+CHECK_STATUS_UNSPECIFIED: CheckStatus
+CRITICAL: CheckStatus
 DESCRIPTOR: _descriptor.FileDescriptor
 DRAINING: Status
 HEALTHY: Status
 LINEARIZABLE: Consistency
+PASSING: CheckStatus
 STALE: Consistency
 STARTING: Status
 STATUS_UNSPECIFIED: Status
 UNHEALTHY: Status
+WARNING: CheckStatus
 
 class Beat(_message.Message):
     __slots__ = ["generation", "instance_id", "namespace"]
@@ -35,18 +39,34 @@ class BeatFailure(_message.Message):
     reason: BeatFailure.Reason
     def __init__(self, reason: _Optional[_Union[BeatFailure.Reason, str]] = ...) -> None: ...
 
+class CallPolicy(_message.Message):
+    __slots__ = ["ejection_failures", "ejection_ms", "max_attempts", "protocol", "timeout_ms"]
+    EJECTION_FAILURES_FIELD_NUMBER: _ClassVar[int]
+    EJECTION_MS_FIELD_NUMBER: _ClassVar[int]
+    MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
+    PROTOCOL_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    ejection_failures: int
+    ejection_ms: int
+    max_attempts: int
+    protocol: str
+    timeout_ms: int
+    def __init__(self, protocol: _Optional[str] = ..., timeout_ms: _Optional[int] = ..., max_attempts: _Optional[int] = ..., ejection_failures: _Optional[int] = ..., ejection_ms: _Optional[int] = ...) -> None: ...
+
 class Change(_message.Message):
-    __slots__ = ["instance", "kind"]
+    __slots__ = ["instance", "kind", "reason"]
     class Kind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     INSTANCE_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     PUT: Change.Kind
+    REASON_FIELD_NUMBER: _ClassVar[int]
     REMOVE: Change.Kind
     UNSPECIFIED: Change.Kind
     instance: Instance
     kind: Change.Kind
-    def __init__(self, kind: _Optional[_Union[Change.Kind, str]] = ..., instance: _Optional[_Union[Instance, _Mapping]] = ...) -> None: ...
+    reason: str
+    def __init__(self, kind: _Optional[_Union[Change.Kind, str]] = ..., instance: _Optional[_Union[Instance, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class DeregisterRequest(_message.Message):
     __slots__ = ["drain", "generation", "instance_id", "namespace", "request_id"]
@@ -87,18 +107,48 @@ class GetInstanceResponse(_message.Message):
     def __init__(self, instance: _Optional[_Union[Instance, _Mapping]] = ...) -> None: ...
 
 class GrpcCheck(_message.Message):
-    __slots__ = []
-    def __init__(self) -> None: ...
+    __slots__ = ["port", "service", "tls", "tls_ca", "tls_server_name", "tls_verify"]
+    PORT_FIELD_NUMBER: _ClassVar[int]
+    SERVICE_FIELD_NUMBER: _ClassVar[int]
+    TLS_CA_FIELD_NUMBER: _ClassVar[int]
+    TLS_FIELD_NUMBER: _ClassVar[int]
+    TLS_SERVER_NAME_FIELD_NUMBER: _ClassVar[int]
+    TLS_VERIFY_FIELD_NUMBER: _ClassVar[int]
+    port: int
+    service: str
+    tls: bool
+    tls_ca: str
+    tls_server_name: str
+    tls_verify: bool
+    def __init__(self, port: _Optional[int] = ..., service: _Optional[str] = ..., tls: bool = ..., tls_verify: bool = ..., tls_ca: _Optional[str] = ..., tls_server_name: _Optional[str] = ...) -> None: ...
 
 class HealthCheck(_message.Message):
-    __slots__ = ["grpc", "http", "tcp"]
+    __slots__ = ["address", "deregister_after_ms", "failures_to_unhealthy", "grpc", "http", "initial_status", "interval_ms", "name", "reported", "successes_to_healthy", "tcp", "timeout_ms"]
+    ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    DEREGISTER_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
+    FAILURES_TO_UNHEALTHY_FIELD_NUMBER: _ClassVar[int]
     GRPC_FIELD_NUMBER: _ClassVar[int]
     HTTP_FIELD_NUMBER: _ClassVar[int]
+    INITIAL_STATUS_FIELD_NUMBER: _ClassVar[int]
+    INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    REPORTED_FIELD_NUMBER: _ClassVar[int]
+    SUCCESSES_TO_HEALTHY_FIELD_NUMBER: _ClassVar[int]
     TCP_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    address: str
+    deregister_after_ms: int
+    failures_to_unhealthy: int
     grpc: GrpcCheck
     http: HttpCheck
+    initial_status: CheckStatus
+    interval_ms: int
+    name: str
+    reported: ReportedCheck
+    successes_to_healthy: int
     tcp: TcpCheck
-    def __init__(self, http: _Optional[_Union[HttpCheck, _Mapping]] = ..., tcp: _Optional[_Union[TcpCheck, _Mapping]] = ..., grpc: _Optional[_Union[GrpcCheck, _Mapping]] = ...) -> None: ...
+    timeout_ms: int
+    def __init__(self, name: _Optional[str] = ..., http: _Optional[_Union[HttpCheck, _Mapping]] = ..., tcp: _Optional[_Union[TcpCheck, _Mapping]] = ..., grpc: _Optional[_Union[GrpcCheck, _Mapping]] = ..., reported: _Optional[_Union[ReportedCheck, _Mapping]] = ..., interval_ms: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., failures_to_unhealthy: _Optional[int] = ..., successes_to_healthy: _Optional[int] = ..., initial_status: _Optional[_Union[CheckStatus, str]] = ..., address: _Optional[str] = ..., deregister_after_ms: _Optional[int] = ...) -> None: ...
 
 class HeartbeatRequest(_message.Message):
     __slots__ = ["beats"]
@@ -107,10 +157,12 @@ class HeartbeatRequest(_message.Message):
     def __init__(self, beats: _Optional[_Iterable[_Union[Beat, _Mapping]]] = ...) -> None: ...
 
 class HeartbeatResponse(_message.Message):
-    __slots__ = ["failures"]
+    __slots__ = ["failures", "membership_index"]
     FAILURES_FIELD_NUMBER: _ClassVar[int]
+    MEMBERSHIP_INDEX_FIELD_NUMBER: _ClassVar[int]
     failures: _containers.RepeatedCompositeFieldContainer[BeatFailure]
-    def __init__(self, failures: _Optional[_Iterable[_Union[BeatFailure, _Mapping]]] = ...) -> None: ...
+    membership_index: int
+    def __init__(self, failures: _Optional[_Iterable[_Union[BeatFailure, _Mapping]]] = ..., membership_index: _Optional[int] = ...) -> None: ...
 
 class HistoryEntry(_message.Message):
     __slots__ = ["change"]
@@ -135,13 +187,46 @@ class HistoryResponse(_message.Message):
     def __init__(self, entries: _Optional[_Iterable[_Union[HistoryEntry, _Mapping]]] = ...) -> None: ...
 
 class HttpCheck(_message.Message):
-    __slots__ = ["path"]
+    __slots__ = ["body", "body_contains", "expected_statuses", "headers", "host", "max_redirects", "method", "path", "port", "tls", "tls_ca", "tls_server_name", "tls_verify", "warning_statuses"]
+    class HeadersEntry(_message.Message):
+        __slots__ = ["key", "value"]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    BODY_CONTAINS_FIELD_NUMBER: _ClassVar[int]
+    BODY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_STATUSES_FIELD_NUMBER: _ClassVar[int]
+    HEADERS_FIELD_NUMBER: _ClassVar[int]
+    HOST_FIELD_NUMBER: _ClassVar[int]
+    MAX_REDIRECTS_FIELD_NUMBER: _ClassVar[int]
+    METHOD_FIELD_NUMBER: _ClassVar[int]
     PATH_FIELD_NUMBER: _ClassVar[int]
+    PORT_FIELD_NUMBER: _ClassVar[int]
+    TLS_CA_FIELD_NUMBER: _ClassVar[int]
+    TLS_FIELD_NUMBER: _ClassVar[int]
+    TLS_SERVER_NAME_FIELD_NUMBER: _ClassVar[int]
+    TLS_VERIFY_FIELD_NUMBER: _ClassVar[int]
+    WARNING_STATUSES_FIELD_NUMBER: _ClassVar[int]
+    body: str
+    body_contains: str
+    expected_statuses: str
+    headers: _containers.ScalarMap[str, str]
+    host: str
+    max_redirects: int
+    method: str
     path: str
-    def __init__(self, path: _Optional[str] = ...) -> None: ...
+    port: int
+    tls: bool
+    tls_ca: str
+    tls_server_name: str
+    tls_verify: bool
+    warning_statuses: str
+    def __init__(self, path: _Optional[str] = ..., port: _Optional[int] = ..., method: _Optional[str] = ..., headers: _Optional[_Mapping[str, str]] = ..., tls: bool = ..., host: _Optional[str] = ..., expected_statuses: _Optional[str] = ..., body_contains: _Optional[str] = ..., tls_verify: bool = ..., tls_ca: _Optional[str] = ..., tls_server_name: _Optional[str] = ..., body: _Optional[str] = ..., max_redirects: _Optional[int] = ..., warning_statuses: _Optional[str] = ...) -> None: ...
 
 class Instance(_message.Message):
-    __slots__ = ["checks", "generation", "host", "instance_id", "lifecycle", "metadata", "namespace", "port", "ports", "region", "revision", "service_name", "tags", "ttl_ms", "version", "weight", "zone"]
+    __slots__ = ["checks", "condition", "copy_of", "generation", "host", "instance_id", "lifecycle", "maintenance", "metadata", "namespace", "port", "ports", "region", "revision", "service_name", "status", "tags", "ttl_ms", "version", "weight", "zone"]
     class Lifecycle(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     class MetadataEntry(_message.Message):
@@ -159,11 +244,14 @@ class Instance(_message.Message):
         value: int
         def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     CHECKS_FIELD_NUMBER: _ClassVar[int]
+    CONDITION_FIELD_NUMBER: _ClassVar[int]
+    COPY_OF_FIELD_NUMBER: _ClassVar[int]
     DRAINING: Instance.Lifecycle
     GENERATION_FIELD_NUMBER: _ClassVar[int]
     HOST_FIELD_NUMBER: _ClassVar[int]
     INSTANCE_ID_FIELD_NUMBER: _ClassVar[int]
     LIFECYCLE_FIELD_NUMBER: _ClassVar[int]
+    MAINTENANCE_FIELD_NUMBER: _ClassVar[int]
     METADATA_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     PORTS_FIELD_NUMBER: _ClassVar[int]
@@ -173,6 +261,7 @@ class Instance(_message.Message):
     SERVICE_NAME_FIELD_NUMBER: _ClassVar[int]
     SERVING: Instance.Lifecycle
     STARTING: Instance.Lifecycle
+    STATUS_FIELD_NUMBER: _ClassVar[int]
     TAGS_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     UNSPECIFIED: Instance.Lifecycle
@@ -180,10 +269,13 @@ class Instance(_message.Message):
     WEIGHT_FIELD_NUMBER: _ClassVar[int]
     ZONE_FIELD_NUMBER: _ClassVar[int]
     checks: _containers.RepeatedCompositeFieldContainer[HealthCheck]
+    condition: str
+    copy_of: str
     generation: int
     host: str
     instance_id: str
     lifecycle: Instance.Lifecycle
+    maintenance: bool
     metadata: _containers.ScalarMap[str, str]
     namespace: str
     port: int
@@ -191,12 +283,13 @@ class Instance(_message.Message):
     region: str
     revision: int
     service_name: str
+    status: Status
     tags: _containers.RepeatedScalarFieldContainer[str]
     ttl_ms: int
     version: str
     weight: int
     zone: str
-    def __init__(self, namespace: _Optional[str] = ..., service_name: _Optional[str] = ..., instance_id: _Optional[str] = ..., host: _Optional[str] = ..., port: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., tags: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., region: _Optional[str] = ..., zone: _Optional[str] = ..., weight: _Optional[int] = ..., ports: _Optional[_Mapping[str, int]] = ..., checks: _Optional[_Iterable[_Union[HealthCheck, _Mapping]]] = ..., ttl_ms: _Optional[int] = ..., generation: _Optional[int] = ..., revision: _Optional[int] = ..., lifecycle: _Optional[_Union[Instance.Lifecycle, str]] = ...) -> None: ...
+    def __init__(self, namespace: _Optional[str] = ..., service_name: _Optional[str] = ..., instance_id: _Optional[str] = ..., host: _Optional[str] = ..., port: _Optional[int] = ..., status: _Optional[_Union[Status, str]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., tags: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., region: _Optional[str] = ..., zone: _Optional[str] = ..., weight: _Optional[int] = ..., ports: _Optional[_Mapping[str, int]] = ..., checks: _Optional[_Iterable[_Union[HealthCheck, _Mapping]]] = ..., ttl_ms: _Optional[int] = ..., generation: _Optional[int] = ..., revision: _Optional[int] = ..., maintenance: bool = ..., lifecycle: _Optional[_Union[Instance.Lifecycle, str]] = ..., copy_of: _Optional[str] = ..., condition: _Optional[str] = ...) -> None: ...
 
 class Member(_message.Message):
     __slots__ = ["client_address"]
@@ -234,6 +327,34 @@ class RegisterResponse(_message.Message):
     heartbeat_interval_ms: int
     def __init__(self, generation: _Optional[int] = ..., heartbeat_interval_ms: _Optional[int] = ...) -> None: ...
 
+class ReportCheckRequest(_message.Message):
+    __slots__ = ["check", "generation", "instance_id", "namespace", "output", "status"]
+    CHECK_FIELD_NUMBER: _ClassVar[int]
+    GENERATION_FIELD_NUMBER: _ClassVar[int]
+    INSTANCE_ID_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    OUTPUT_FIELD_NUMBER: _ClassVar[int]
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    check: str
+    generation: int
+    instance_id: str
+    namespace: str
+    output: str
+    status: CheckStatus
+    def __init__(self, namespace: _Optional[str] = ..., instance_id: _Optional[str] = ..., generation: _Optional[int] = ..., check: _Optional[str] = ..., status: _Optional[_Union[CheckStatus, str]] = ..., output: _Optional[str] = ...) -> None: ...
+
+class ReportCheckResponse(_message.Message):
+    __slots__ = ["revision"]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    revision: int
+    def __init__(self, revision: _Optional[int] = ...) -> None: ...
+
+class ReportedCheck(_message.Message):
+    __slots__ = ["ttl_ms"]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    ttl_ms: int
+    def __init__(self, ttl_ms: _Optional[int] = ...) -> None: ...
+
 class Selector(_message.Message):
     __slots__ = ["healthy_only", "metadata", "namespace", "region", "services", "tags", "version", "zone"]
     class MetadataEntry(_message.Message):
@@ -261,6 +382,14 @@ class Selector(_message.Message):
     zone: str
     def __init__(self, namespace: _Optional[str] = ..., services: _Optional[_Iterable[str]] = ..., healthy_only: bool = ..., tags: _Optional[_Iterable[str]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., zone: _Optional[str] = ..., region: _Optional[str] = ..., version: _Optional[str] = ...) -> None: ...
 
+class ServiceCallPolicy(_message.Message):
+    __slots__ = ["policy", "service_name"]
+    POLICY_FIELD_NUMBER: _ClassVar[int]
+    SERVICE_NAME_FIELD_NUMBER: _ClassVar[int]
+    policy: CallPolicy
+    service_name: str
+    def __init__(self, service_name: _Optional[str] = ..., policy: _Optional[_Union[CallPolicy, _Mapping]] = ...) -> None: ...
+
 class SetStatusRequest(_message.Message):
     __slots__ = ["generation", "instance_id", "namespace", "request_id", "status"]
     GENERATION_FIELD_NUMBER: _ClassVar[int]
@@ -286,22 +415,37 @@ class StatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class StatusResponse(_message.Message):
-    __slots__ = ["members"]
+    __slots__ = ["age_ms", "cluster_uuid", "current", "leader_id", "members", "membership_index", "withheld"]
+    AGE_MS_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_UUID_FIELD_NUMBER: _ClassVar[int]
+    CURRENT_FIELD_NUMBER: _ClassVar[int]
+    LEADER_ID_FIELD_NUMBER: _ClassVar[int]
+    MEMBERSHIP_INDEX_FIELD_NUMBER: _ClassVar[int]
     MEMBERS_FIELD_NUMBER: _ClassVar[int]
+    WITHHELD_FIELD_NUMBER: _ClassVar[int]
+    age_ms: int
+    cluster_uuid: str
+    current: bool
+    leader_id: str
     members: _containers.RepeatedCompositeFieldContainer[Member]
-    def __init__(self, members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ...) -> None: ...
+    membership_index: int
+    withheld: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, leader_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., withheld: _Optional[_Iterable[str]] = ..., cluster_uuid: _Optional[str] = ..., age_ms: _Optional[int] = ..., current: bool = ..., membership_index: _Optional[int] = ...) -> None: ...
 
 class TcpCheck(_message.Message):
-    __slots__ = []
-    def __init__(self) -> None: ...
+    __slots__ = ["port"]
+    PORT_FIELD_NUMBER: _ClassVar[int]
+    port: int
+    def __init__(self, port: _Optional[int] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
-    __slots__ = ["acknowledge", "acknowledges", "partial", "progress_interval_ms", "read", "resume_token", "selector"]
+    __slots__ = ["acknowledge", "acknowledges", "partial", "progress_interval_ms", "read", "require_read", "resume_token", "selector"]
     ACKNOWLEDGES_FIELD_NUMBER: _ClassVar[int]
     ACKNOWLEDGE_FIELD_NUMBER: _ClassVar[int]
     PARTIAL_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
     READ_FIELD_NUMBER: _ClassVar[int]
+    REQUIRE_READ_FIELD_NUMBER: _ClassVar[int]
     RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
     SELECTOR_FIELD_NUMBER: _ClassVar[int]
     acknowledge: int
@@ -309,27 +453,35 @@ class WatchRequest(_message.Message):
     partial: PartialAcknowledgement
     progress_interval_ms: int
     read: ReadOptions
+    require_read: bool
     resume_token: str
     selector: Selector
-    def __init__(self, selector: _Optional[_Union[Selector, _Mapping]] = ..., resume_token: _Optional[str] = ..., acknowledge: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., acknowledges: bool = ..., partial: _Optional[_Union[PartialAcknowledgement, _Mapping]] = ..., progress_interval_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, selector: _Optional[_Union[Selector, _Mapping]] = ..., resume_token: _Optional[str] = ..., acknowledge: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., acknowledges: bool = ..., partial: _Optional[_Union[PartialAcknowledgement, _Mapping]] = ..., progress_interval_ms: _Optional[int] = ..., require_read: bool = ...) -> None: ...
 
 class WatchResponse(_message.Message):
-    __slots__ = ["age_ms", "changes", "more", "reset", "resume_token", "revision"]
+    __slots__ = ["age_ms", "call_policies", "changes", "membership_index", "more", "reset", "resume_token", "revision"]
     AGE_MS_FIELD_NUMBER: _ClassVar[int]
+    CALL_POLICIES_FIELD_NUMBER: _ClassVar[int]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
+    MEMBERSHIP_INDEX_FIELD_NUMBER: _ClassVar[int]
     MORE_FIELD_NUMBER: _ClassVar[int]
     RESET_FIELD_NUMBER: _ClassVar[int]
     RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     age_ms: int
+    call_policies: _containers.RepeatedCompositeFieldContainer[ServiceCallPolicy]
     changes: _containers.RepeatedCompositeFieldContainer[Change]
+    membership_index: int
     more: bool
     reset: bool
     resume_token: str
     revision: int
-    def __init__(self, revision: _Optional[int] = ..., resume_token: _Optional[str] = ..., reset: bool = ..., more: bool = ..., changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., age_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, revision: _Optional[int] = ..., resume_token: _Optional[str] = ..., reset: bool = ..., more: bool = ..., changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., age_ms: _Optional[int] = ..., membership_index: _Optional[int] = ..., call_policies: _Optional[_Iterable[_Union[ServiceCallPolicy, _Mapping]]] = ...) -> None: ...
 
 class Status(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class CheckStatus(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class Consistency(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
