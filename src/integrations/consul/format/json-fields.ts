@@ -45,6 +45,12 @@ function isEmpty(value: RawValue, depth = 0): boolean {
   );
 }
 
+/** Repeated HCL blocks are read as a list of objects. Consul rejects them too. */
+const objectProblem = (value: RawValue | undefined): string =>
+  Array.isArray(value) && value.length > 1 && value.every(isRawMap)
+    ? `must be one object, but is repeated ${value.length} times: merge the blocks`
+    : 'must be a JSON object';
+
 /** The fields of one JSON object. Each reader throws an InputError that names the field. */
 export class Fields<Name extends string> {
   readonly path: string;
@@ -53,7 +59,7 @@ export class Fields<Name extends string> {
   /** `path` is '' for the whole body. */
   constructor(path: string, value: RawValue | undefined, spec: ObjectSpec<Name>) {
     this.path = path;
-    if (!isRawMap(value)) throw new InputError(path, 'must be a JSON object');
+    if (!isRawMap(value)) throw new InputError(path, objectProblem(value));
     for (const [key, item] of Object.entries(value)) {
       if (item === null) continue;
       const name = spec.names.get(normalize(key));
@@ -130,7 +136,7 @@ export class Fields<Name extends string> {
     const value = this.#values.get(name) ?? [];
     // PHP and Lua encode an empty map as `[]`.
     if (Array.isArray(value) && value.length === 0) return new Map();
-    if (!isRawMap(value)) throw this.error(name, 'must be a JSON object');
+    if (!isRawMap(value)) throw this.error(name, objectProblem(value));
     const path = this.pathTo(name);
     return new Map(
       Object.entries(value).map(([key, item]) => [key, read(`${path}.${shown(key)}`, item)]),

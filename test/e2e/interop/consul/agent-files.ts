@@ -1,7 +1,11 @@
 // Loads one directory of agent files into Consul and into `rollcall agent`, and compares the results.
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { readConsulConfig } from '../../../../src/programs/agent/consul-files.ts';
+import { parseHcl } from '../../../../src/programs/agent/hcl.ts';
+import type { RawMap } from '../../../../src/shared/input/raw-value.ts';
 import { installConsul, startConsul } from '../../../support/consul-agent.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { freeAddress } from '../../../support/free-ports.ts';
@@ -60,9 +64,33 @@ const FILES: Readonly<Record<string, string>> = {
     ],
   }),
   'repeated.json': '{"service": {"name": "repeated", "port": 1, "port": 2, "weights": []}}',
+  'objects.json': `{"service": {"name": "objects", "meta": {"a": "1"}, "meta": {"b": "2"},
+    "weights": {"passing": 2}, "weights": {"warning": 3}}}`,
 };
-const SERVICES = 15;
+const SERVICES = 16;
 const COMMANDS = 4;
+
+const REPEATED_BLOCKS = [
+  'weights { passing = 2 } weights { warning = 3 }',
+  'weights = { passing = 2 } weights = { passing = 2 }',
+  'meta { a = "1" } meta { b = "2" }',
+  'tagged_addresses "lan" { address = "a" } tagged_addresses "wan" { address = "b" }',
+  'tagged_addresses { lan { address = "a" } lan { port = 1 } }',
+  'check { http = "http://a", interval = "1s", header { a = ["1"] } header { b = ["1"] } }',
+]
+  .map((blocks) => `service { name = "a", ${blocks} }`)
+  .concat('node_meta { a = "1" } node_meta { b = "2" }');
+
+async function compareRepeatedBlocks(file: string): Promise<void> {
+  const parsed = await parseHcl(REPEATED_BLOCKS);
+  for (const [at, text] of REPEATED_BLOCKS.entries()) {
+    writeFileSync(file, text);
+    const { stderr } = spawnSync(installConsul(), ['validate', file], { encoding: 'utf8' });
+    expect(stderr, text).toContain('more than one element not supported');
+    const read = (): unknown => readConsulConfig(file, parsed[at]?.() as RawMap, () => undefined);
+    expect(read, text).toThrow('merge the blocks');
+  }
+}
 
 type Entries = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
@@ -94,6 +122,7 @@ export async function compareAgentFiles(): Promise<string> {
     nodes: 1,
     flags: ['--listen-consul', address],
   });
+  await compareRepeatedBlocks(join(cluster.directory, 'rejected.hcl'));
   const configDir = join(cluster.directory, 'consul.d');
   mkdirSync(configDir);
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(configDir, name), text);

@@ -58,6 +58,8 @@ test.each([
   [{ services: [web, { ...web, check: { args: ['x'] } }] }, 'services[1].Check.args: script'],
   [{ service: web, check: { name: 'disk', ttl: '5s' } }, 'move the check to its service'],
   [{ service: web, checks: [{ name: 'a', ttl: '5s', service_id: 'x' }] }, 'not in this file'],
+  [{ service: { ...web, weights: [{ passing: 2 }, {}] } }, 'Weights: must be one object'],
+  [{ service: { ...web, meta: [{ a: '1' }, { b: '2' }] } }, 'merge the blocks'],
   [web, 'is a Consul service definition: wrap it in {"service": …}'],
   ['service {\n  name = "web"\n}', 'is Consul HCL: use'],
   ['# web\nservice {\n  name = "web" # a\n  port = 80\n}', 'is Consul HCL: use'],
