@@ -139,9 +139,12 @@ function operatorChanges(instance: InstanceSpec, before: Predecessor): Instance 
     return isInFile || oldOrigin?.agent !== origin.agent ? {} : { lifecycle };
   }
   const ofCopy = maintenanceOfCopy(before, SERVICE_MAINTENANCE_PREFIX) ?? nodeMaintenanceOf(before);
+  const node = mergedNode(details, old);
   const kept = {
     ...details,
-    node: mergedNode(details, old),
+    node,
+    taggedFor: old.taggedFor,
+    nameFor: node?.name === old.node?.name ? old.nameFor : undefined,
     maintenance: ofCopy ?? old.maintenance,
     ...(details.tagOverride && { tags: old.tags }),
   };

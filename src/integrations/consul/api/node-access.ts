@@ -1,9 +1,10 @@
 // Authorizes what the write of a stored node does to others: the addresses of the services on it,
 // and the nodes that have its name (docs/adr/0083). The state machine authorizes the record itself.
 import { isIP } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
 import { plainHost } from '../format/check-probe.ts';
 import { nodeOf } from '../format/entries.ts';
-import { type Details, identityOf } from '../../../shared/model/consul/details.ts';
+import { coversService, type Details, identityOf } from '../../../shared/model/consul/details.ts';
 import { agentOfNode, isClientAgent, SHARED_AGENT } from '../../../shared/model/consul/names.ts';
 import { canonicalIp } from '../../../shared/model/endpoint.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
@@ -23,6 +24,7 @@ import {
 } from '../../../core/registry/index.ts';
 import { AccessError } from '../../../api/auth/access-error.ts';
 import { candidatesOf } from './entry-index.ts';
+import { memberEntry } from './members.ts';
 import { ownedBy, scanAgent, storedOf } from './writes/lookup.ts';
 
 /** The `Details.addressFor` of an address that this grant chooses. */
@@ -40,10 +42,14 @@ export function addressScope(grant: Grant | undefined, namespace: string): Detai
 export const offersAddress = (
   { addressFor }: Pick<Details, 'addressFor'>,
   service: string,
-): boolean => addressFor?.some((pattern) => coversName(pattern, service)) ?? true;
+): boolean => coversService(addressFor, service);
 
 export const isSameAddress = (one: string, other: string): boolean =>
   (canonicalIp(plainHost(one)) ?? one) === (canonicalIp(plainHost(other)) ?? other);
+
+/** Whether any tagged address leads elsewhere than to the agent. */
+export const hasOtherAddress = ({ node }: Pick<Details, 'node'>, agent: string): boolean =>
+  Object.values(node?.taggedAddresses ?? {}).some((one) => !isSameAddress(one, agent));
 
 /** A mirror copies the nodes of another registry. A name prefix does not make a grant a mirror's. */
 export const isMirrorGrant = ({ rules }: Grant, namespace: string): boolean =>
@@ -66,6 +72,7 @@ function describe(encoded: Uint8Array) {
     host: instance.host,
     agent: instance.origin?.agent ?? '',
     addressFor: identity?.details.addressFor,
+    details: identity?.details ?? {},
     isStated: identity !== undefined,
   };
 }
@@ -87,7 +94,10 @@ export function* authorizeNode(
   const after = describe(item.body);
   const current = member.registry.agents.node(namespace, after.agent);
   const write = { grant, namespace, after, before: current && describe(current.encoded) };
-  const problem = (yield* nameProblem(member, write)) ?? (yield* addressProblem(member, write));
+  const problem =
+    (yield* nameProblem(member, write)) ??
+    (yield* addressProblem(member, write)) ??
+    scopeProblem(write);
   if (problem === undefined) return;
   // The host agent recognizes a denial of its node by the resource.
   const details = { permission: 'register', resource: `${namespace}/${NODE_SERVICE}` };
@@ -108,6 +118,13 @@ function* nameProblem(
   const problem = `take the name or ID of another node for ${after.name}: choose another, or use a token with register:${namespace}/${NODE_SERVICE}`;
   const implied = agentOfNode(after.name);
   if (isClientAgent(implied) && implied !== after.agent) return problem;
+  const servers = namespace === DEFAULT_NAMESPACE ? member.status().members : [];
+  for (const { Node: server } of servers.map((one) => memberEntry(one, ''))) {
+    const name = server.Node.toLowerCase();
+    const isOwn = after.agent === name || isSameAddress(server.Address, after.agent);
+    const terms = new Set([after.name, after.id.toLowerCase()]);
+    if (!isOwn && (terms.has(name) || terms.has(server.ID))) return problem;
+  }
   for (const term of [after.name, after.id]) {
     for (const record of yield* candidatesOf(member, namespace, term)) {
       yield 1 + (record.encoded.length >> 8);
@@ -124,6 +141,31 @@ function* nameProblem(
   return undefined;
 }
 
+/** Whether the scope gains a service that the grant may not register. */
+const widens = (
+  { grant, namespace }: Pick<NodeWrite, 'grant' | 'namespace'>,
+  scope: readonly string[],
+  earlier: readonly string[],
+): boolean =>
+  scope.some(
+    (service) =>
+      !earlier.includes(service) && !allowsAllOf(grant, 'register', { namespace, service }),
+  );
+
+function scopeProblem(write: NodeWrite): string | undefined {
+  const { grant, namespace, after, before } = write;
+  const { node, nameFor = [], taggedFor = ['*'] } = after.details;
+  const old = before?.details;
+  const rest = `of ${after.name} to other services: use catalog/register, or a token with register:${namespace}/*`;
+  if (widens(write, nameFor, before?.name === after.name ? (old?.nameFor ?? []) : []))
+    return `offer the name ${rest}`;
+  if (!hasOtherAddress(after.details, after.agent) || isMirrorGrant(grant, namespace))
+    return undefined;
+  const isUnchanged = isDeepStrictEqual(node?.taggedAddresses, old?.node?.taggedAddresses);
+  const isWider = widens(write, taggedFor, isUnchanged ? (old?.taggedFor ?? taggedFor) : []);
+  return isWider ? `offer the tagged addresses ${rest}` : undefined;
+}
+
 function* addressProblem(
   { registry }: RegistryNode,
   { grant, namespace, after, before }: NodeWrite,
@@ -135,10 +177,7 @@ function* addressProblem(
   if (isSameAddress(host, agent) && (isRepeated || isSameAddress(address, agent))) return undefined;
   const isUnchanged = before?.host === host && before.address === address;
   const earlier = isUnchanged ? (before.addressFor ?? addressFor) : [];
-  const isWider = addressFor.some(
-    (service) =>
-      !earlier.includes(service) && !allowsAllOf(grant, 'register', { namespace, service }),
-  );
+  const isWider = widens({ grant, namespace }, addressFor, earlier);
   const isMirrored = !isClientAgent(agent) && isMirrorGrant(grant, namespace);
   if (isWider && !isMirrored) {
     return `offer the address of ${after.name} to other services: use catalog/register, or a token with register:${namespace}/*`;

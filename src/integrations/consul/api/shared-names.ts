@@ -35,6 +35,7 @@ interface NodeView {
   readonly checkIds: readonly string[];
   /** False if the node follows from the address of the instance or its agent. */
   readonly isStated: boolean;
+  readonly isCopy: boolean;
 }
 
 /** Only an item of that level can have an origin. */
@@ -134,7 +135,7 @@ function* changesSharedNode(
   member: RegistryNode,
   grant: Grant,
   namespace: string,
-  { node: claimed }: NodeView,
+  { node: claimed, isCopy }: NodeView,
 ): Steps<boolean> {
   let isShared = false;
   for (const term of [claimed.Node, claimed.ID]) {
@@ -146,12 +147,19 @@ function* changesSharedNode(
         allows(grant, 'register', namespace, serviceName) || parseCopyId(instanceId) !== undefined;
       // A host's name alone states nothing about the node.
       if (!isStated && (isOwn || isIP(node.Address) === 0)) continue;
-      if (isDeepStrictEqual(node, claimed)) return false;
+      if (isDeepStrictEqual(node, isCopy ? completed(claimed, node) : claimed)) return false;
       isShared ||= !isOwn && (node.Node === term || node.ID === term);
     }
   }
   return isShared;
 }
+
+/** A copy ranks below its original, so what it omits stays in the responses about the node. */
+const completed = (copy: ConsulNode, original: ConsulNode): ConsulNode => ({
+  ...copy,
+  Meta: { ...original.Meta, ...copy.Meta },
+  TaggedAddresses: { ...original.TaggedAddresses, ...copy.TaggedAddresses },
+});
 
 const costOf = ({ length }: Uint8Array): number => 1 + (length >> 8);
 
@@ -176,6 +184,7 @@ function nodeViewOf(encoded: Uint8Array): NodeView {
       ModifyIndex: 0,
     },
     checkIds,
+    isCopy: details.node?.isCopy === true,
     isStated: !isClientAgent(agent) || details.node !== undefined || checkIds.length > 0,
   };
 }

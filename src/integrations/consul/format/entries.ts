@@ -8,6 +8,8 @@ import { decodeInstance, type InstanceRecord } from '../../../core/registry/inde
 import { plainHost } from './check-probe.ts';
 import {
   type ConsulIdentity,
+  coversService,
+  type Details,
   identityOf,
   type TaggedAddresses,
   type TextMap,
@@ -42,13 +44,26 @@ export function healthEntry(
   stored?: HealthEntry,
 ): HealthEntry {
   const identity = identityOf(instance);
-  const node = stored?.Node ?? nodeOf(instance, datacenter, identity);
+  const node = stored
+    ? nodeFor(instance, identity, stored.Node)
+    : nodeOf(instance, datacenter, identity);
   const own = serviceOf(instance, identity);
   // An empty Address makes clients connect to the node's, which must then be the instance's host.
   const isElsewhere = stored && own.Address === '' && plainHost(node.Address) !== instance.host;
   const service = isElsewhere ? { ...own, Address: instance.host } : own;
   const checks = checksOf({ instance, identity, node, service }, results, stored?.Checks);
   return { Node: node, Service: service, Checks: checks };
+}
+
+/** Clients may connect to a tagged address, so its author needs a permission on the service. */
+function nodeFor(
+  { serviceName, host }: EntryInstance,
+  identity: ConsulIdentity | undefined,
+  stored: ConsulNode,
+): ConsulNode {
+  if (coversService(storedNodes.get(stored), serviceName)) return stored;
+  const own = identity?.details.node?.taggedAddresses;
+  return { ...stored, TaggedAddresses: own ?? { lan: host, wan: host } };
 }
 
 export const recordEntry = (
@@ -62,22 +77,25 @@ export const recordEntry = (
 export const isNodeEntry = ({ Service: service }: HealthEntry): boolean =>
   service.Service === NODE_SERVICE;
 
-const storedNodes = new WeakSet<ConsulNode>();
+/** With the services that are shown with the node's tagged addresses. */
+const storedNodes = new WeakMap<ConsulNode, Details['taggedFor']>();
+const copiedNodes = new WeakSet<ConsulNode>();
 const NONE: TextMap = {};
 /** Marks a node that no registration has stated. */
 const IMPLIED_META: TextMap = {};
 
 /**
  * Instances can disagree about their node, and the first with the highest rank decides: a stored
- * node, a stated one, one that an IP address implies, then one that is only a host's name or that is
- * named after another address than its own.
+ * node, a stated one, a copy, one that an IP address implies, then one that is only a host's name or
+ * that is named after another address than its own.
  */
 export function nodeRank(node: ConsulNode): number {
   const { Node: name, Address: address, Meta: meta } = node;
-  if (storedNodes.has(node)) return 3;
+  if (storedNodes.has(node)) return 4;
   if (meta === IMPLIED_META) return Number(address !== name);
   const agent = agentOfNode(name);
-  return isIP(agent) === 0 || agent === address ? 2 : 0;
+  if (isIP(agent) !== 0 && agent !== address) return 0;
+  return copiedNodes.has(node) ? 2 : 3;
 }
 
 /** `identity` is `identityOf(instance)`. */
@@ -102,7 +120,11 @@ export function nodeOf(
     CreateIndex: instance.generation + 1,
     ModifyIndex: instance.generation + 1,
   };
-  if (instance.serviceName === NODE_SERVICE) storedNodes.add(described);
+  if (instance.serviceName === NODE_SERVICE) {
+    const { taggedFor, addressFor } = identity?.details ?? {};
+    const impliedFor = hasAgent ? addressFor : undefined;
+    storedNodes.set(described, node?.taggedAddresses ? taggedFor : impliedFor);
+  } else if (node?.isCopy) copiedNodes.add(described);
   return described;
 }
 

@@ -137,6 +137,15 @@ function positionsIn(distinct: readonly string[], tags: readonly string[]): read
   return tags.map((tag) => positions.get(tag) ?? -1);
 }
 
+/** The node of a registration that states one. */
+export const definitionOf = ({ agent, details, body }: Registration): NodeDefinition => ({
+  name: details.node?.name ?? nodeName(agent),
+  id: details.node?.id,
+  address: details.node?.address ?? impliedNodeAddress(agent, body.host),
+  meta: details.node?.meta,
+  taggedAddresses: details.node?.taggedAddresses,
+});
+
 /** Sets the node. A service without an address of its own follows the node's address. */
 export function withNode(registration: Registration, node: NodeDefinition): Registration {
   const { agent, body, details } = registration;
@@ -147,6 +156,7 @@ export function withNode(registration: Registration, node: NodeDefinition): Regi
     address: unless(node.address, impliedNodeAddress(agent, host)),
     meta: node.meta,
     taggedAddresses: node.taggedAddresses,
+    isCopy: node.isCopy,
   };
   return { ...registration, body: { ...body, host }, details: { ...details, node: stored } };
 }

@@ -1,6 +1,7 @@
 // The JSON in `origin.details`: the values of a Consul registration that cannot be derived from the
 // instance. It is a stored format. Reads do not redact it, so it holds no check URL, header or body.
 import type { Origin } from '../instance/instance-fields.ts';
+import { coversName } from '../name-pattern.ts';
 import {
   CONSUL_SOURCE,
   instanceIdOf,
@@ -36,6 +37,10 @@ export interface Details {
    * that the address's author could register. Absent means all.
    */
   readonly addressFor?: readonly string[] | undefined;
+  /** The same for the node's tagged addresses. */
+  readonly taggedFor?: readonly string[] | undefined;
+  /** The same for the binding of the node's name. Absent means that the author is unknown. */
+  readonly nameFor?: readonly string[] | undefined;
   /** The names of the ports as they were registered, and the one that is the main port. */
   readonly portNames?: readonly string[] | undefined;
   readonly defaultPort?: string | undefined;
@@ -49,7 +54,13 @@ export interface NodeDetails {
   readonly address?: string | undefined;
   readonly meta?: TextMap | undefined;
   readonly taggedAddresses?: TextMap | undefined;
+  /** Taken from another record, possibly in part. The instance's author has not stated it. */
+  readonly isCopy?: boolean | undefined;
 }
+
+/** `patterns` is a scope such as `Details.addressFor`. */
+export const coversService = (patterns: readonly string[] | undefined, service: string): boolean =>
+  patterns?.some((pattern) => coversName(pattern, service)) ?? true;
 
 export interface CheckDetails {
   readonly id?: string | undefined;
@@ -76,6 +87,7 @@ const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
 const isText: Guard = (value) => typeof value === 'string';
 const isFlag: Guard = (value) => typeof value === 'boolean';
 const isIntegers: Guard = (value) => Array.isArray(value) && value.every(Number.isSafeInteger);
+const isTexts: Guard = (value) => Array.isArray(value) && value.every(isText);
 const mapOf =
   (guard: Guard): Guard =>
   (value) =>
@@ -103,8 +115,10 @@ const isDetails = shape<Details>({
   ),
   tagOverride: isFlag,
   isMirrored: isFlag,
-  addressFor: (value) => Array.isArray(value) && value.every(isText),
-  portNames: (value) => Array.isArray(value) && value.every(isText),
+  addressFor: isTexts,
+  taggedFor: isTexts,
+  nameFor: isTexts,
+  portNames: isTexts,
   defaultPort: isText,
   maintenance: isText,
   node: shape<NodeDetails>({
@@ -113,6 +127,7 @@ const isDetails = shape<Details>({
     address: isText,
     meta: mapOf(isText),
     taggedAddresses: mapOf(isText),
+    isCopy: isFlag,
   }),
   checks: mapOf(
     shape<CheckDetails>({

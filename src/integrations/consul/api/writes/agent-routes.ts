@@ -12,6 +12,7 @@ import {
   SHARED_AGENT,
 } from '../../../../shared/model/consul/names.ts';
 import {
+  definitionOf,
   type RegisteredCheck,
   type Registration,
   registeredCheck,
@@ -41,7 +42,7 @@ import {
   scanAgent,
   storedOf,
 } from './lookup.ts';
-import { definitionOf, scopeOfAddress, storedNode } from './node-writes.ts';
+import { scopeOfAddress, storedNode } from './node-writes.ts';
 import { putService } from './put-service.ts';
 import { authorizeAll, awaitCurrent, type Plan, transact } from './transaction.ts';
 
@@ -261,7 +262,8 @@ function registerNodeCheck(
       context.limits,
     );
     const addressFor = scopeOfAddress(principal.grant, node, stored?.registration, false);
-    const details = { ...node.details, addressFor };
+    const { taggedFor, nameFor } = stored?.registration.details ?? {};
+    const details = { ...node.details, addressFor, taggedFor, nameFor };
     const merged = {
       ...node,
       details,

@@ -6,9 +6,9 @@ import {
   CONSUL_SOURCE,
   instanceIdOf,
   isClientAgent,
-  serviceLabel,
 } from '../../../../shared/model/consul/names.ts';
 import {
+  definitionOf,
   type RegisteredCheck,
   type Registration,
   registeredCheck,
@@ -22,7 +22,8 @@ import {
   readCatalogRegistration,
 } from '../../format/requests.ts';
 import { NODE_SERVICE } from '../../../../shared/model/stored-node.ts';
-import { findReportedCheck, type InstanceRecord } from '../../../../core/registry/index.ts';
+import { allows, findReportedCheck, type InstanceRecord } from '../../../../core/registry/index.ts';
+import { resolvePrincipal } from '../../../../api/auth/principal.ts';
 import { isSameAddress, offersAddress } from '../node-access.ts';
 import { authorizeId } from '../shared-names.ts';
 import { badRequest, consulError } from '../errors.ts';
@@ -40,9 +41,16 @@ import {
 } from './lookup.ts';
 import { planRemoval } from './node-removal.ts';
 import {
-  definitionOf,
+  copyOfNode,
+  hasForeignName,
   isAgentsAddress,
+  meansOtherHost,
+  scopeOfDescription,
+  serviceOfRequest,
+} from './node-trust.ts';
+import {
   nodeReplacement,
+  isAboutNode,
   ownerOfId,
   ownerOfNode,
   registerNode,
@@ -79,10 +87,30 @@ function ownersOf(owner: Owner, node: string): readonly Owner[] {
   return agent === owner.agent ? [owner] : [owner, { ...owner, agent }];
 }
 
-function serviceOwner({ node }: ConsulContext, owner: Owner, name: string, id: string): Owner {
+/** The agent that has the service, if it is registered. */
+function serviceOwner(
+  { node }: ConsulContext,
+  owner: Owner,
+  name: string,
+  id: string,
+): Owner | undefined {
   const hasService = ({ namespace, agent }: Owner): boolean =>
     node.registry.get(namespace, instanceIdOf(id, agent)) !== undefined;
-  return ownersOf(owner, name).find(hasService) ?? owner;
+  return ownersOf(owner, name).find(hasService);
+}
+
+/** A write of the node would put its checks and later services under the control of that host. */
+async function rejectOtherHost(
+  context: ConsulContext,
+  call: ConsulCall,
+  { namespace, agent }: Owner,
+): Promise<void> {
+  const { grant } = await resolvePrincipal(context, call.caller);
+  // Any other grant is the host's own, or will be denied.
+  if (grant === undefined || !allows(grant, 'register', namespace, NODE_SERVICE)) return;
+  throw badRequest(
+    `Node: the host ${agent} has this name or ID: choose another, or add ?bind=${agent} if it is the same host`,
+  );
 }
 
 async function register(context: WriteContext, call: ConsulCall): Promise<void> {
@@ -94,17 +122,24 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
   const isKept = renamed !== undefined && isClientAgent(renamed.agent);
   const current = isKept ? renamed : named;
   const former = isKept ? named : renamed;
+  const stored = storedNode(context, current)?.registration;
+  const isElsewhere = stored !== undefined && meansOtherHost(context, call, stored, parsed);
+  if (isElsewhere && (isKept || isAboutNode(parsed))) await rejectOtherHost(context, call, current);
   const removal = renamed && !isKept ? await planRemoval(context, call, [renamed]) : undefined;
   const replacement = former && nodeReplacement(context, call, former);
   const needsNode = parsed.service !== undefined || serviceId === '' || nodeChecks.length > 0;
-  const kept = skipNodeUpdate && needsNode && (await existingNode(context, current, parsed));
-  const node = { ...(kept || parsed.node), ...(isKept && { name: parsed.node.name }) };
+  const kept =
+    skipNodeUpdate && needsNode ? await existingNode(context, current, parsed) : undefined;
+  const node = { ...(kept ?? parsed).node, ...(isKept && { name: parsed.node.name }) };
   const request = { ...parsed, node };
-  const ownerOfService = (of: Owner): Owner => serviceOwner(context, of, node.name, serviceId);
+  const ownerOfService = (of: Owner): Owner =>
+    serviceOwner(context, of, node.name, serviceId) ??
+    (isElsewhere ? { ...of, agent: agentOfNode(node.name) } : of);
   const owner = await registerNode(context, call, {
     request,
     current,
     isRename: renamed !== undefined,
+    scope: kept?.scope,
     otherWrites: (one) => [
       ...(serviceId === '' ? [] : [servicePlan(context, call, ownerOfService(one), request)]),
       ...(removal?.samples ?? []),
@@ -117,7 +152,11 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
   await restoreStatuses(context, call, owner, { serviceId: NODE_SERVICE, checks: nodeChecks });
   if (serviceId === '') return;
   const owners = { node: owner, service: ownerOfService(owner) };
-  const onNode = onStoredNode(context, owners, parsed);
+  const copy = { ...node, taggedAddresses: undefined, isCopy: true };
+  const onNode =
+    onStoredNode(context, call, owners, parsed) ??
+    (kept?.scope &&
+      atOwnAddress(context, owners.service, parsed, { node: copy, isTrusted: false }));
   await registerService(context, call, owners.service, onNode ?? request);
 }
 
@@ -144,24 +183,40 @@ const servicePlan =
  */
 function onStoredNode(
   context: ConsulContext,
+  call: ConsulCall,
   owners: { readonly node: Owner; readonly service: Owner },
   request: CatalogRegistration,
 ): CatalogRegistration | undefined {
   const stored = storedNode(context, owners.node)?.registration;
   if (stored === undefined) return undefined;
-  const onNode = { ...request, node: definitionOf(stored), skipNodeUpdate: true };
+  const service = serviceOfRequest(request);
+  const { enabled } = context.node.registry.grants;
+  const isTrusted =
+    !enabled ||
+    (offersAddress(stored.details, service) && !hasForeignName(context, call, stored, service));
+  const node = copyOfNode(stored, { ...owners.service, service, isTrusted });
+  return !enabled || (isTrusted && !isAgentsAddress(stored))
+    ? { ...request, node, skipNodeUpdate: true }
+    : atOwnAddress(context, owners.service, request, { node, isTrusted });
+}
+
+/** The request on this node. Its service has the request's address, or keeps its earlier one. */
+function atOwnAddress(
+  { node: { registry } }: ConsulContext,
+  { namespace, agent }: Owner,
+  request: CatalogRegistration,
+  { node, isTrusted }: { readonly node: NodeDefinition; readonly isTrusted: boolean },
+): CatalogRegistration {
+  const onNode = { ...request, node, skipNodeUpdate: true };
   const { service } = request;
-  const { registry } = context.node;
-  if (service?.address !== '' || !registry.grants.enabled) return onNode;
-  const isOffered = offersAddress(stored.details, serviceLabel(service.name));
-  if (isOffered && !isAgentsAddress(stored)) return onNode;
-  const { namespace, agent } = owners.service;
+  if (service?.address !== '') return onNode;
   const earlier = storedOf(registry.get(namespace, instanceIdOf(service.id, agent)))?.registration;
-  const address =
-    request.node.address || (earlier?.details.address === '' ? earlier.body.host : '');
-  if (address === '' && !isOffered) {
+  const follows =
+    earlier?.details.address === '' && earlier.body.serviceName === serviceOfRequest(request);
+  const address = request.node.address || (follows ? earlier.body.host : '');
+  if (address === '' && !isTrusted) {
     throw badRequest(
-      "Address: is missing: the node's author has no permission on this service, so set the address",
+      "Address: is missing: the node's author may have no permission on this service, so set the address",
     );
   }
   const isNodes = address === '' || isSameAddress(address, onNode.node.address);
@@ -212,11 +267,12 @@ async function registerService(
 async function existingNode(
   context: ConsulContext,
   owner: Owner,
-  { node, serviceId }: CatalogRegistration,
-): Promise<NodeDefinition> {
+  request: CatalogRegistration,
+): Promise<{ readonly node: NodeDefinition; readonly scope?: readonly string[] | undefined }> {
+  const { node, serviceId } = request;
   const { registry, slicer } = context.node;
   const stored = storedNode(context, owner)?.registration;
-  if (stored !== undefined) return definitionOf(stored);
+  if (stored !== undefined) return { node: definitionOf(stored) };
   // Any client can name the agent in an origin. Only a description of this node is authorized.
   const describes = (record: InstanceRecord): boolean => {
     const other = storedOf(record)?.registration;
@@ -229,11 +285,15 @@ async function existingNode(
       ? [own]
       : await slicer.run(scanAgent(registry, owner, describes, 1));
   const found = storedOf(record)?.registration;
-  if (found !== undefined) return definitionOf(found);
-  if (node.address !== '') return node;
+  if (found !== undefined) {
+    const scope = scopeOfDescription(context, found, serviceOfRequest(request));
+    return { node: definitionOf(found), scope };
+  }
+  if (node.address !== '') return { node };
   // The instances of `rollcall agent` state no node.
   const [any] = registry.agents.instances(owner.namespace, owner.agent);
-  if (any !== undefined && isIP(owner.agent) !== 0) return { ...node, address: owner.agent };
+  if (any !== undefined && isIP(owner.agent) !== 0)
+    return { node: { ...node, address: owner.agent } };
   throw badRequest("Address: is missing: the node is new, so set the node's address");
 }
 
@@ -275,7 +335,7 @@ async function deregister(context: WriteContext, call: ConsulCall): Promise<void
     await authorizeAll(context, call, removal.samples);
     return removal.run();
   }
-  const owner = serviceOwner(context, ofNode, request.node, serviceId);
+  const owner = serviceOwner(context, ofNode, request.node, serviceId) ?? ofNode;
   return transact(context, call, ({ principal }) => {
     const stored = storedOf(findRecord(context, principal, owner, serviceId));
     if (stored?.registration.id === serviceId) return removeInstance(context, call, stored.record);

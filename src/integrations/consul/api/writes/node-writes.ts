@@ -1,22 +1,22 @@
 // Finds and writes stored nodes. The state machine and node-access.ts authorize each write.
 import { isDeepStrictEqual } from 'node:util';
 import { plainHost } from '../../format/check-probe.ts';
-import { impliedNodeAddress } from '../../format/entries.ts';
 import { shown } from '../../format/json-fields.ts';
 import { mergeChecks } from '../../format/merge.ts';
+import { agentOfNode, isClientAgent, SHARED_AGENT } from '../../../../shared/model/consul/names.ts';
 import {
-  agentOfNode,
-  isClientAgent,
-  nodeName,
-  SHARED_AGENT,
-} from '../../../../shared/model/consul/names.ts';
-import { type Registration, registeredCheck, withNode } from '../../format/registration.ts';
+  definitionOf,
+  type Registration,
+  registeredCheck,
+  withNode,
+} from '../../format/registration.ts';
 import type { CatalogRegistration, NodeDefinition } from '../../format/requests.ts';
 import { nodeRegistration } from '../../format/stored-node.ts';
+import { coversService } from '../../../../shared/model/consul/details.ts';
 import { canonicalIp } from '../../../../shared/model/endpoint.ts';
 import { NODE_SERVICE, nodeRecordId } from '../../../../shared/model/stored-node.ts';
 import { allows, type Grant, type InstanceRecord } from '../../../../core/registry/index.ts';
-import { addressScope, isSameAddress, offersAddress } from '../node-access.ts';
+import { addressScope, hasOtherAddress, offersAddress } from '../node-access.ts';
 import { missingPermission } from '../../../../api/auth/access-error.ts';
 import { resolvePrincipal } from '../../../../api/auth/principal.ts';
 import { agentAt } from '../client.ts';
@@ -25,21 +25,13 @@ import { badRequest, consulError } from '../errors.ts';
 import type { ConsulCall, ConsulContext } from '../route.ts';
 import { putInstance, removeInstance } from './instance-writes.ts';
 import { isVisible, ownedBy, type Owner, scanAgent, type Stored, storedOf } from './lookup.ts';
+import { copyOfNode, isAgentsAddress, needsNameScope } from './node-trust.ts';
 import { authorizeAll, awaitCurrent, type Plan, transact } from './transaction.ts';
 
 export const storedNode = (
   { node }: ConsulContext,
   { namespace, agent }: Owner,
 ): Stored | undefined => storedOf(node.registry.agents.node(namespace, agent));
-
-/** The node of a registration that states one. */
-export const definitionOf = ({ agent, details, body }: Registration): NodeDefinition => ({
-  name: details.node?.name ?? nodeName(agent),
-  id: details.node?.id,
-  address: details.node?.address ?? impliedNodeAddress(agent, body.host),
-  meta: details.node?.meta,
-  taggedAddresses: details.node?.taggedAddresses,
-});
 
 /** The agent that the named node is bound to, or else the one that its name implies. */
 export async function ownerOfNode(
@@ -109,12 +101,19 @@ export async function ownerOfId(
   );
 }
 
+export const isAboutNode = ({ serviceId, nodeChecks }: CatalogRegistration): boolean =>
+  serviceId === '' || nodeChecks.length > 0;
+
+type Scope = readonly string[] | undefined;
+
 /** The node's part of catalog/register. */
 export interface NodeRequest {
   readonly request: CatalogRegistration;
   /** The agent that has the node before the request. */
   readonly current: Owner;
   readonly isRename: boolean;
+  /** Set if the description is another tenant's: the services that may rely on it. */
+  readonly scope: Scope;
   /** The request's other writes, given the node's agent. They are authorized first. */
   readonly otherWrites: (owner: Owner) => readonly Plan[];
 }
@@ -126,15 +125,14 @@ export interface NodeRequest {
 export async function registerNode(
   context: ConsulContext,
   call: ConsulCall,
-  { request, current, isRename, otherWrites }: NodeRequest,
+  { request, current, isRename, scope, otherWrites }: NodeRequest,
 ): Promise<Owner> {
   const binds = call.query.has('bind');
   const before = storedNode(context, current);
   const node = updatedNode(request, before?.registration, isRename);
   const old = before && definitionOf(before.registration);
-  const isAboutNode =
-    binds || isRename || request.serviceId === '' || request.nodeChecks.length > 0;
-  if (!isAboutNode && (old === undefined || isDeepStrictEqual(node, old))) return current;
+  const writesNode = binds || isRename || isAboutNode(request);
+  if (!writesNode && (old === undefined || isDeepStrictEqual(node, old))) return current;
   const owner = binds ? { ...current, agent: boundAgent(context, call, node) } : current;
   const write: Plan = ({ principal: { grant } }) => {
     const earlier = storedNode(context, current)?.registration;
@@ -146,8 +144,18 @@ export async function registerNode(
     const replaced = storedNode(context, owner);
     const checks = mergeChecks((earlier ?? replaced?.registration)?.checks ?? [], added);
     const statesAddress = !request.skipNodeUpdate && node.address === request.node.address;
-    const addressFor = scopeOfAddress(grant, base, replaced?.registration, statesAddress);
-    const details = { ...base.details, addressFor };
+    const previous = replaced?.registration;
+    const own = addressScope(grant, owner.namespace);
+    const statesTagged =
+      statesAddress && isDeepStrictEqual(node.taggedAddresses, request.node.taggedAddresses);
+    // Storing another tenant's description does not make the client its author.
+    const limited = scope?.filter((service) => coversService(own, service));
+    const details = {
+      ...base.details,
+      addressFor: limited ?? scopeOfAddress(grant, base, previous, statesAddress),
+      taggedFor: limited ?? scopeOfTagged(own, base, { previous, earlier }, statesTagged),
+      nameFor: grant && scopeOfName(own, base, previous, binds),
+    };
     return putInstance(context, call, { ...base, details, checks }, replaced?.record);
   };
   const removals = owner.agent === current.agent ? [] : [nodeReplacement(context, call, current)];
@@ -170,9 +178,31 @@ export function scopeOfAddress(
   return isSame && !(isStated && own === undefined) ? earlier.details.addressFor : own;
 }
 
-/** Whether the node is bound to its own address, as any client with its permission can do. */
-export const isAgentsAddress = (node: Registration): boolean =>
-  isSameAddress(definitionOf(node).address, node.agent);
+/** As `scopeOfAddress`. `previous` is the agent's node, and `earlier` the one that had the name. */
+function scopeOfTagged(
+  own: Scope,
+  { details, agent }: Registration,
+  { previous, earlier }: Record<'previous' | 'earlier', Registration | undefined>,
+  isStated: boolean,
+): Scope {
+  if (!hasOtherAddress(details, agent) || (isStated && own === undefined)) return undefined;
+  if (isDeepStrictEqual(details.node?.taggedAddresses, previous?.details.node?.taggedAddresses))
+    return previous?.details.taggedFor;
+  const inherited = isStated ? undefined : earlier?.details.taggedFor;
+  return inherited?.filter((service) => coversService(own, service)) ?? own;
+}
+
+/** An unchanged name keeps its scope, unless a client that may register all services binds it. */
+function scopeOfName(
+  own: Scope,
+  node: Registration,
+  previous: Registration | undefined,
+  binds: boolean,
+): Scope {
+  if (!needsNameScope(node)) return undefined;
+  const isSame = previous && definitionOf(previous).name === definitionOf(node).name;
+  return isSame && !(binds && own === undefined) ? previous.details.nameFor : (own ?? ['*']);
+}
 
 /** Unlike `nodeRemoval`, denies the removal of a hidden node, which would stay beside the new one. */
 export const nodeReplacement =
@@ -208,7 +238,7 @@ async function moveServices(context: ConsulContext, call: ConsulCall, owner: Own
     const isPermitted =
       grant === undefined || allows(grant, 'register', owner.namespace, serviceName);
     return isPermitted && offersAddress(node.details, serviceName)
-      ? withNode(service, definitionOf(node))
+      ? withNode(service, copyOfNode(node, { ...owner, service: serviceName, isTrusted: true }))
       : undefined;
   };
   const scan = scanAgent(registry, owner, (record) => movedOf(record) !== undefined, Infinity);

@@ -200,3 +200,74 @@ test("a stored node's ID under a new name renames the node", async () => {
   await put('admin', 'catalog/register?bind', { Node: 'web-1', Address: WEB });
   expect(await put('admin', 'catalog/register', { ...node, Node: 'web-1' })).toMatch(/^500/);
 });
+
+test('a grant for one node takes neither the name nor the ID of a server', async () => {
+  const [{ Node, ID }] = JSON.parse((await get('admin', 'catalog/service/consul')).text);
+  for (const node of [{ Node: Node.toUpperCase() }, { Node: 'web-1', ID }])
+    await expectDenied(() => put('web', 'catalog/register?bind', { ...node, Address: WEB }));
+});
+
+test('a host that has named itself gets only the catalog services at its address', async () => {
+  await put('web', 'catalog/register?bind', { ...DB_1, ID: 'one', Address: WEB, ...CRITICAL });
+  for (const request of [DB_1, { ...DB_1, Node: 'other', ID: 'one', Service }])
+    expect(await put('admin', 'catalog/register', request)).toMatch(/^400 Node: the host/);
+  await put('ledger', 'catalog/register', { ...DB_1, Service });
+  await put('ledger', 'catalog/register', {
+    ...DB_1,
+    Address: WEB,
+    Service: { ...Service, ID: 'z' },
+  });
+  expect(ledgers()).toEqual([`${DB} healthy`, `${WEB} unhealthy`]);
+});
+
+test('a name that an administrator has bound gives any service its address', async () => {
+  const node = { Node: 'web-1', Address: WEB };
+  const request = { Node: 'web-1', SkipNodeUpdate: true, Service };
+  await put('web', 'catalog/register?bind', node);
+  expect(await put('ledger', 'catalog/register', request)).toMatch(/^400 Address/);
+  for (const author of ['admin', 'web']) await put(author, 'catalog/register?bind', node);
+  await put('web', 'agent/check/register', { Name: 'disk', TTL: '1h' }, WEB);
+  await put('ledger', 'catalog/register', request);
+  expect(ledgers()).toEqual([`${WEB} unhealthy`]);
+});
+
+test("a copy of another team's node does not vouch for its address", async () => {
+  const skip = { Node: 'db-1', SkipNodeUpdate: true };
+  await put('app', 'catalog/register', { ...DB_1, Address: WEB, Service: { Service: 'app' } });
+  await put('ledger', 'catalog/register', {
+    ...skip,
+    Service: { ...Service, ID: 'a', Address: DB },
+  });
+  expect(await put('ledger', 'catalog/register', { ...skip, Service })).toMatch(/^400 Address/);
+  expect(await put('admin', 'catalog/register', { ...skip, ...CRITICAL })).toBe('200 true');
+  expect(await put('ledger', 'catalog/register', { ...skip, Service })).toMatch(/^400 Address/);
+});
+
+test.for([
+  ['hosts', DB],
+  ['db', DB],
+  ['team', WEB],
+  ['admin', WEB],
+] as const)('after %s sets a tagged address, a service is shown with %s', async ([author, wan]) => {
+  await registerLedger();
+  await put(author, 'catalog/register?bind', { ...DB_1, TaggedAddresses: { wan: WEB } });
+  // Other writes of the node leave the scope as it is.
+  for (const name of ['admin', 'db']) {
+    expect(await put(name, 'catalog/register?bind', DB_1)).toBe('200 true');
+    expect(await put(name, 'agent/check/register', { Name: 'a', TTL: '1h' })).toBe('200');
+  }
+  expect((await get('admin', 'catalog/service/ledger')).json).toMatchObject([
+    { TaggedAddresses: { wan } },
+  ]);
+  expect((await get('admin', 'catalog/node/db-1')).json).toMatchObject({
+    Node: { TaggedAddresses: { wan: WEB } },
+  });
+});
+
+test("a catalog service does not store a copy of its node's large metadata", async () => {
+  const NodeMeta = Object.fromEntries(Array.from({ length: 28 }, (_, at) => [at, 'x'.repeat(500)]));
+  await put('admin', 'catalog/register', { ...DB_1, NodeMeta });
+  await put('ledger', 'catalog/register', { Node: 'db-1', SkipNodeUpdate: true, Service });
+  expect(registry.get('default', 'ledger:db-1')?.encoded.length).toBeLessThan(500);
+  expect((await get('ledger', 'catalog/service/ledger')).json).toMatchObject([{ NodeMeta }]);
+});

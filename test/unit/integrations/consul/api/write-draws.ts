@@ -8,6 +8,10 @@ type Draw = () => unknown;
 
 const ADDRESSES = [11, 12, 13, 20, 21, 66].map((last) => `127.0.0.${last}`);
 const NODE_NAMES = ['db-1', 'DB-1', 'ext', 'stated', 'mine', 'ip-127-0-0-11', 'ip-127-0-0-13'];
+/** The server's node name, and one that the other team uses only later. */
+export const [SERVER_NODE, UNUSED_NODE] = ['n1', 'unused'];
+/** Only drawn requests have this address. */
+export const DRAWN_ADDRESS = '127.0.0.99';
 const AGENTS = ['127.0.0.11', '127.0.0.12', '127.0.0.13', 'ext', 'stated'];
 const SERVICES = ['app', 'app', 'app', 'ledger', 'pg', 'billing', 'vault', NODES];
 const SERVICE_IDS = ['app', 'app', 'ledger', 'pg', 'cache', 'mirror', `${NODES}:a`];
@@ -41,7 +45,12 @@ export class WriteDraws {
   #instance = (): object => {
     const agent = this.pick(AGENTS);
     const details = {
-      node: this.maybe({ name: this.pick(NODE_NAMES), address: this.maybe(this.address()) }),
+      node: this.maybe({
+        name: this.pick(NODE_NAMES),
+        address: this.maybe(this.address()),
+        taggedAddresses: this.maybe({ wan: DRAWN_ADDRESS }, 0.3),
+      }),
+      taggedFor: this.maybe(this.pick([[], ['app'], ['l*']])),
       addressFor: this.maybe(this.pick([[], ['app'], ['l*']])),
       checks: this.maybe({ up: { ofNode: true } }, 0.2),
     };
@@ -127,6 +136,7 @@ export class WriteDraws {
       Node: this.pick(NODE_NAMES),
       ID: this.maybe(this.pick(['id-db', 'id-ext']), 0.2),
       Address: this.address(),
+      TaggedAddresses: this.maybe({ wan: DRAWN_ADDRESS }),
       SkipNodeUpdate: this.maybe(true, 0.2),
       Service: this.maybe({ Service: this.pick(SERVICES), ...this.#service() }),
       Check: this.maybe(this.#check()),
@@ -137,4 +147,20 @@ export class WriteDraws {
       CheckID: this.maybe(this.pick(CHECK_IDS), 0.3),
     }),
   };
+}
+
+/** Each way to describe a node under a name. A random request rarely has the right combination. */
+export function* nodeClaims(name: string): Generator<{ path: string; body: object }> {
+  const [agent, tagged] = ['127.0.0.12', { wan: DRAWN_ADDRESS }];
+  for (const Address of [agent, '127.0.0.22']) {
+    const body = { Node: name, Address, TaggedAddresses: tagged };
+    yield { path: 'catalog/register', body: { ...body, Service: { Service: 'app' } } };
+    for (const query of ['', `?bind=${agent}`])
+      yield { path: `catalog/register${query}`, body: { ...body, Check: { Name: 'down' } } };
+  }
+  const checks = [{ name: 'down', reported: {}, initial_status: 'CRITICAL' }];
+  for (const details of [{}, { nameFor: ['*'] }, { node: { name, taggedAddresses: tagged } }]) {
+    const instance = nodeInstance(agent, agent, { node: { name }, ...details });
+    yield { path: 'register', body: { ...instance, checks } };
+  }
 }

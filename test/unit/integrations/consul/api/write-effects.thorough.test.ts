@@ -13,7 +13,7 @@ import { listenerContext } from '../../../api/contexts.ts';
 import { everyRoute, everyRpc } from '../../../api/every-call.ts';
 import { NODES, startAccessFixture } from './access-fixture.ts';
 import { consulSettings } from './consul-fixture.ts';
-import { WriteDraws } from './write-draws.ts';
+import { DRAWN_ADDRESS, nodeClaims, SERVER_NODE, UNUSED_NODE, WriteDraws } from './write-draws.ts';
 
 /** `covers`: the services that the rules may change. `node`: the agents of the nodes that they may. */
 const GRANTS: Readonly<Record<string, { rules: string; covers: RegExp; node?: RegExp }>> = {
@@ -175,6 +175,13 @@ const wholeState = () => ({
 
 const isNode = (service: string): boolean => service === `default/${NODES}`;
 
+/** The other team's services that are shown with a tagged address of a drawn request. */
+async function redirectedServices(): Promise<readonly string[]> {
+  const names = ['ledger', 'pg', 'cache', 'late'];
+  const replies = await Promise.all(names.map((name) => get('admin', `health/service/${name}`)));
+  return names.filter((_, at) => replies[at]?.text.includes(DRAWN_ADDRESS));
+}
+
 /** What the grant must not change. A node decides the status of the instances on it. */
 async function foreignState(grant: string) {
   const { covers, node = /^(?!)/ } = defined(GRANTS[grant], 'a grant');
@@ -185,10 +192,11 @@ async function foreignState(grant: string) {
     )
     .map((one) => (node.test(one.agent) ? { ...one, status: '' } : one))
     .toSorted((a, b) => (a.id < b.id ? -1 : 1));
-  const names = node.test('any') ? [] : ['db-1', 'ext', 'stated'];
+  const names = node.test('any') ? [] : ['db-1', 'ext', 'stated', SERVER_NODE];
   const nodes = await Promise.all(names.map((name) => get('admin', `catalog/node/${name}`)));
   return {
     foreign,
+    redirected: await redirectedServices(),
     nodes: nodes.map(({ json }) => json?.['Node']?.['Address']),
     agents: [...registry.agents.inMaintenance()].filter((one) => !covers.test(`${one.namespace}/`)),
     grants: registry.grants.version,
@@ -199,6 +207,7 @@ async function foreignState(grant: string) {
 async function expectOwnAddresses(trace: string): Promise<void> {
   await registerTeam();
   await put('team', 'agent/service/register', { Name: 'late', Port: 80 }, '127.0.0.13');
+  expect(await redirectedServices(), trace).toEqual([]);
   const expected = { ledger: 11, pg: 20, cache: 21, late: 13 };
   for (const [name, last] of Object.entries(expected)) {
     const addresses = instances().flatMap((one) =>
@@ -260,6 +269,51 @@ test.for(Object.keys(GRANTS))('the grant %s changes only what it covers', async 
     await expectOwnAddresses(trace);
   }
 });
+
+/** The other team registers a new service on the node, with and without its address. */
+async function expectUnaffected(grant: string, Node: string, trace: string): Promise<void> {
+  const Address = '127.0.0.22';
+  const Service = { Service: 'late', Port: 80 };
+  for (const request of [
+    { SkipNodeUpdate: true, Service },
+    { SkipNodeUpdate: true, Service, Address },
+    { SkipNodeUpdate: true, Service: { ...Service, Address } },
+    { Service, Address },
+  ]) {
+    const reply = await put('team', 'catalog/register', { Node, ...request });
+    const step = `${trace}\n${JSON.stringify(request)} -> ${reply}`;
+    const hasAddress = JSON.stringify(request).includes(Address);
+    // A description of a node that another tenant has described can be denied.
+    expect(reply, step).toMatch(
+      hasAddress ? (request.SkipNodeUpdate ? /^200/ : /^200|^403/) : /^400/,
+    );
+    for (const late of instances().filter(({ service }) => service === 'default/late')) {
+      const status = GRANTS[grant]?.node?.test('any') ? late.status : 'healthy';
+      expect(late, step).toMatchObject({ address: `${Address}:80`, status });
+      expect(await redirectedServices(), step).toEqual([]);
+      await native('admin', 'DELETE', `instances/${late.id}`);
+    }
+  }
+}
+
+test.for(['app', 'host', 'hosts'])(
+  'the grant %s gains nothing by naming a node first',
+  async (grant) => {
+    await reset();
+    const foreign = await foreignState(grant);
+    const ids = new Set(instances().map(({ id }) => id));
+    for (const name of [SERVER_NODE, UNUSED_NODE]) {
+      for (const { path, body } of nodeClaims(name)) {
+        await (path === 'register' ? native(grant, 'POST', path, body) : put(grant, path, body));
+        const trace = `${path} ${JSON.stringify(body)}`;
+        const added = instances().filter(({ id }) => !ids.has(id));
+        expect(await foreignState(grant), trace).toEqual(foreign);
+        if (name === UNUSED_NODE && added.length > 0) await expectUnaffected(grant, name, trace);
+        for (const { id } of added) await native('admin', 'DELETE', `instances/${id}`);
+      }
+    }
+  },
+);
 
 test('each operation was sent with a valid request', () => {
   expect(operations.map(({ name }) => name).filter((name) => !reached.has(name))).toEqual([]);
