@@ -115,7 +115,11 @@ export function copyOfNode(
   const whole = definitionOf(node);
   const hasTagged = coversService(node.details.taggedFor, service);
   const isOnNode = agent === node.agent;
-  const hasMeta = !isOnNode || JSON.stringify(whole.meta ?? {}).length <= MAX_COPIED_META_LENGTH;
+  const metaLength = Object.entries(whole.meta ?? {}).reduce(
+    (sum, [key, value]) => sum + key.length + value.length,
+    0,
+  );
+  const hasMeta = !isOnNode || metaLength <= MAX_COPIED_META_LENGTH;
   if (isTrusted && hasTagged && hasMeta) return whole;
   return {
     ...whole,

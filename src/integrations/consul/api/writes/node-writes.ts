@@ -28,10 +28,21 @@ import { isVisible, ownedBy, type Owner, scanAgent, type Stored, storedOf } from
 import { copyOfNode, isAgentsAddress, needsNameScope } from './node-trust.ts';
 import { authorizeAll, awaitCurrent, type Plan, transact } from './transaction.ts';
 
+/** A request consults its node several times. Weakly held, so it needs no limit. */
+const decodedNodes = new WeakMap<InstanceRecord, WeakRef<Stored>>();
+
+function decodedNode(record: InstanceRecord | undefined): Stored | undefined {
+  const known = record && decodedNodes.get(record)?.deref();
+  if (known !== undefined) return known;
+  const stored = storedOf(record);
+  if (stored !== undefined) decodedNodes.set(stored.record, new WeakRef(stored));
+  return stored;
+}
+
 export const storedNode = (
   { node }: ConsulContext,
   { namespace, agent }: Owner,
-): Stored | undefined => storedOf(node.registry.agents.node(namespace, agent));
+): Stored | undefined => decodedNode(node.registry.agents.node(namespace, agent));
 
 /** The agent that the named node is bound to, or else the one that its name implies. */
 export async function ownerOfNode(
@@ -42,7 +53,7 @@ export async function ownerOfNode(
 ): Promise<Owner> {
   await awaitCurrent(context, call);
   const record = await context.node.slicer.run(findStoredNode(context.node, namespace, name));
-  return { namespace, agent: storedOf(record)?.registration.agent ?? agentOfNode(name) };
+  return { namespace, agent: decodedNode(record)?.registration.agent ?? agentOfNode(name) };
 }
 
 /** The agent in `?bind`, which defaults to the node's address. */
