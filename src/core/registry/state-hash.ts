@@ -44,9 +44,10 @@ export function hashRecord(key: string, value: Uint8Array): Hash64 {
   }
   const aligned = value.length & ~3;
   // For a short value, creating the view costs more than it saves.
-  const words = aligned > 128 ? new DataView(value.buffer, value.byteOffset, aligned) : undefined;
-  for (let index = 0; index < aligned; index += 4) {
-    const word = words === undefined ? wordAt(value, index) : words.getInt32(index, true);
+  const isLong = aligned > 128;
+  if (isLong) ({ a, b } = mixWords(a, b, new DataView(value.buffer, value.byteOffset, aligned)));
+  for (let index = isLong ? aligned : 0; index < aligned; index += 4) {
+    const word = wordAt(value, index);
     a = mixA(a, word);
     b = mixB(b, word);
   }
@@ -64,6 +65,23 @@ export function hashRecord(key: string, value: Uint8Array): Hash64 {
   b = avalanche(b);
   a = (a + b) | 0;
   b = (b + a) | 0;
+  return { a, b };
+}
+
+/** `mixA` and `mixB` for each word. Written out, they are more than twice as fast. */
+function mixWords(startA: number, startB: number, words: DataView): Hash64 {
+  let a = startA | 0;
+  let b = startB | 0;
+  const { byteLength } = words;
+  for (let index = 0; index < byteLength; index += 4) {
+    const word = words.getInt32(index, true);
+    const wordA = Math.imul(word, 0xcc9e2d51);
+    const wordB = Math.imul(word, 0x239b961b);
+    a ^= Math.imul((wordA << 15) | (wordA >>> 17), 0x1b873593);
+    b ^= Math.imul((wordB << 17) | (wordB >>> 15), 0xab0e9789);
+    a = (Math.imul((a << 13) | (a >>> 19), 5) + (0xe6546b64 | 0)) | 0;
+    b = (Math.imul((b << 19) | (b >>> 13), 5) + 0x561ccd1b) | 0;
+  }
   return { a, b };
 }
 

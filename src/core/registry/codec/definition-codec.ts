@@ -113,6 +113,11 @@ export interface StoredDefinition
    * of its namespace, or the fan-out of an instance. Since command level 20.
    */
   readonly waitsFor?: 'reserve' | 'instance' | undefined;
+  /**
+   * Every service of the namespace that has a selector counts as incomplete. At most one definition
+   * of a namespace has this flag. Since command level 20.
+   */
+  readonly marksNamespace?: boolean | undefined;
 }
 
 export const { store: storeDefinition, load: loadDefinition } = versioned<StoredDefinition>(
@@ -128,6 +133,7 @@ export const { store: storeDefinition, load: loadDefinition } = versioned<Stored
     isDeleted: added(flag, false),
     restore: optional(indexed(['unconfirmed', 'suspended'])),
     waitsFor: independent(indexed(['reserve', 'instance'])),
+    marksNamespace: independent(flag),
   },
 );
 

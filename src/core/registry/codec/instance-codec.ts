@@ -104,6 +104,18 @@ export const decodeInstance = (encoded: Uint8Array): DecodedInstance => decode(e
 export const decodeWithoutMetadata = (encoded: Uint8Array): Omit<DecodedInstance, 'metadata'> =>
   decode(encoded, false);
 
+/** Decodes only the origin. Most records have none, and then no text is read or validated. */
+export function decodeOrigin(encoded: Uint8Array): InstanceBody['origin'] {
+  const reader = protobuf.Reader.create(encoded);
+  while (reader.pos < reader.len) {
+    const start = reader.pos;
+    const key = reader.uint32();
+    reader.skipType(key & 7);
+    if (key >>> 3 === ORIGIN) return decode(encoded.subarray(start, reader.pos), false).origin;
+  }
+  return undefined;
+}
+
 function decode(encoded: Uint8Array, hasMetadata: boolean): DecodedInstance {
   const reader = protobuf.Reader.create(withValidText(encoded));
   const draft: Draft = {

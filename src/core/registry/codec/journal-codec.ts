@@ -6,7 +6,7 @@ import {
   asFields,
   asList,
   MalformedArrayError,
-  pack,
+  packView,
   unpack,
   asCopy,
   asText,
@@ -14,6 +14,7 @@ import {
 } from '../../../shared/lib/positional.ts';
 import { hashRecord } from '../state-hash.ts';
 import type { InstanceRecord } from '../types.ts';
+import { ByteWriter } from './byte-writer.ts';
 import { loadInstance } from './record-codec.ts';
 
 /** Zero-padded, so that keys sort by block number. */
@@ -93,9 +94,12 @@ const block = versioned('journal block', {
   reweights: added(list(uint), undefined),
 });
 
+/** Holds the packed entries while their block is packed, which saves an allocation of their size. */
+const scratch = new ByteWriter();
+
 export function storeBlock(head: OpenHead, entries: readonly JournalEntry[]): Uint8Array {
   const rows = entries.map((entry, at) => entryToArray(entry, entries[at - 1] ?? baseline(head)));
-  return block.store({ ...head, entries: pack(rows) });
+  return block.store({ ...head, entries: scratch.begin().raw(packView(rows)).view() });
 }
 
 /** The baseline for delta-encoding the first entry of a block. */

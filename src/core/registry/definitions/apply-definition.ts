@@ -191,9 +191,12 @@ function resolveWrite(
   scan: Scan,
 ): DefinitionStatus {
   const { namespace, name } = stored.definition;
-  if (stored.isDeleted && findDefined(state.definitions, namespace, name) === undefined)
-    return currentStatus(state, namespace, name);
-  const written = saveDefinition(state, stored);
+  const before = findDefined(state.definitions, namespace, name)?.stored;
+  if (stored.isDeleted && before === undefined) return currentStatus(state, namespace, name);
+  const written = saveDefinition(
+    state,
+    before?.marksNamespace ? { ...stored, marksNamespace: true } : stored,
+  );
   state.definitions.queue.expedite(written);
   const isDeferred = new Resolver(state, writer).run([
     { service: written, reason: DEFINITION_CHANGED, scan },

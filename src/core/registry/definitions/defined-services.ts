@@ -42,6 +42,8 @@ export interface DefinedNamespace {
   readonly dependents: Map<string, Dependents>;
   /** The total `rulesSize`. */
   size: number;
+  /** The service with `marksNamespace`. */
+  flagged: DefinedService | undefined;
   /** Each is built on first use after a change that affects it. */
   sorted: readonly DefinedService[] | undefined;
   selectors: SelectorIndex<DefinedService> | undefined;
@@ -186,12 +188,14 @@ function addService(
     memberships: new Map(),
     dependents: new Map(),
     size: 0,
+    flagged: undefined,
     sorted: undefined,
     selectors: undefined,
   };
   definitions.namespaces.set(definition.namespace, namespace);
   namespace.services.set(definition.name, service);
   namespace.sorted = undefined;
+  if (stored.marksNamespace) namespace.flagged = service;
   definitions.count += 1;
   reindex(definitions, service, withoutRules(definition), definition);
   countLimit(definitions, stored.memberLimit, 1);
@@ -248,6 +252,8 @@ export function saveDefinition(
   const before = service.stored;
   replaceRecord(tracker, service.key, service, storeDefinition(before), value);
   service.stored = stored;
+  if (stored.marksNamespace !== before.marksNamespace)
+    namespaceOf(definitions, service).flagged = stored.marksNamespace ? service : undefined;
   if (definition !== before.definition)
     reindex(definitions, service, before.definition, definition);
   if (stored.memberLimit !== before.memberLimit) {

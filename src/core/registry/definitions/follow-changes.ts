@@ -20,10 +20,10 @@ import {
   type DefinedService,
   dependentsOf,
   findDefined,
-  saveDefinition,
   selectorsOf,
 } from './defined-services.ts';
 import { type Definition, selects, sharesOf, subsetOf } from './definition.ts';
+import { isMarked, markIncomplete } from './incomplete-marks.ts';
 import {
   growthOf,
   isListedAs,
@@ -38,11 +38,13 @@ import {
 } from './members.ts';
 import { NO_LONGER_MATCHES, type RecordWriter } from './record-writer.ts';
 import { listedHealthy, Resolver } from './resolver.ts';
+import { mayRescue } from './search.ts';
 import { lacksCopy } from './selection.ts';
 import { Exclusions } from './selector-index.ts';
 import {
   complexityOf,
   CONDITIONS_PER_UNIT,
+  MARK_BUDGET,
   MATCH_BUDGET,
   MATCHES_PER_UNIT,
   URGENT_BUDGET,
@@ -55,6 +57,8 @@ import {
  * level.
  */
 const COPY_BUDGET = 1000;
+/** The same for the new copies of one instance, including those for services that were empty. */
+const NEW_COPIES_BUDGET = 1500;
 
 interface Update {
   readonly state: RegistryState;
@@ -65,6 +69,7 @@ interface Update {
   readonly scanning: Exclusions<DefinedService>;
   readonly urgent: WorkBudget;
   readonly matching: WorkBudget;
+  readonly marks: WorkBudget;
   /** The namespaces with an instance that was not matched, and the last such healthy instance. */
   readonly unmatched: Map<DefinedNamespace, InstanceRecord | undefined>;
   budget: number;
@@ -81,7 +86,7 @@ export function followChanges(
 ): void {
   const affected = new Map(failing.map((service) => [service, false]));
   const scanning = new Exclusions<DefinedService>(
-    (one) => one.stored.incomplete && affected.get(one) === true && listedHealthy(state, one) > 0,
+    (one) => isMarked(state, one) && affected.get(one) === true && listedHealthy(state, one) > 0,
   );
   const update: Update = {
     state,
@@ -90,6 +95,7 @@ export function followChanges(
     scanning,
     urgent: new WorkBudget(state.level, URGENT_BUDGET),
     matching: new WorkBudget(state.level, MATCH_BUDGET),
+    marks: new WorkBudget(state.level, MARK_BUDGET),
     unmatched: new Map(),
     budget: COPY_BUDGET,
   };
@@ -126,7 +132,7 @@ function resolveAffected(
   for (const [{ services }, record] of update.unmatched) {
     for (const service of services.values()) {
       if (service.conditions === undefined) continue;
-      markIncomplete(state, service);
+      markIncomplete(state, service, update.marks);
       affect(update, service, record);
     }
   }
@@ -152,11 +158,6 @@ function affect(
   record: InstanceRecord | undefined,
 ): void {
   affected.set(service, record?.status === 'healthy' || affected.get(service) === true);
-}
-
-/** The leader's scan then finds the instances that lack a copy. */
-function markIncomplete(state: RegistryState, { stored }: DefinedService): void {
-  if (!stored.incomplete) saveDefinition(state, { ...stored, incomplete: true });
 }
 
 /** A quick test of the first instances, because thousands of services may have the same source. */
@@ -202,7 +203,7 @@ const byService = (one: InstanceEntry, other: InstanceEntry): number =>
   one.record.serviceName < other.record.serviceName ? -1 : 1;
 
 function updateCopy(
-  { state, writer }: Update,
+  { state, writer, marks }: Update,
   service: DefinedService,
   copy: InstanceEntry,
   reason: string,
@@ -211,12 +212,12 @@ function updateCopy(
   const { role, record, status, isOutdated } = member;
   if (!isOutdated && status === copy.record.status) return;
   if (outgrowsLimit(state, service, member)) {
-    markIncomplete(state, service);
+    markIncomplete(state, service, marks);
     return writer.remove(copy.record, NO_LONGER_MATCHES);
   }
   if (role === 'selected' || staysInFailover(state, member)) {
     const listing = provisionalListing(member, member.listing);
-    if (!isListedAs(member, listing)) writer.put(member, listing, reason);
+    if (!isListedAs(member, listing)) writer.putCopy(member, listing, reason);
     return;
   }
   // The SDK keeps a failed instance as a last resort, and recognizes it by the reason.
@@ -270,11 +271,32 @@ function publish(
   const exclusions = update.budget > 0 ? undefined : update.scanning;
   const { items, tests } = selectorsOf(namespace).candidates(record, exclusions);
   let matches = 0;
+  let mayCopy = true;
+  const minBudget = state.level < PROTECTION_LEVEL ? -Infinity : update.budget - NEW_COPIES_BUDGET;
   for (const service of items) {
-    offer(update, service, entry, reason);
+    mayCopy &&=
+      update.budget > minBudget && (mayRescue(state, record) || fitsEntry(update, record));
+    if (mayCopy) offer(update, service, entry, reason);
+    else {
+      // This entry copies the instance no further, so it need not resolve even an empty service.
+      markIfLacking(update, service, entry);
+      state.definitions.queue.add(service);
+    }
     matches += complexityOf(service);
   }
   matching.spend(record.namespace, tests / CONDITIONS_PER_UNIT + matches / MATCHES_PER_UNIT);
+}
+
+const fitsEntry = ({ state, budget }: Update, record: InstanceRecord): boolean =>
+  budget > 0 && freeFanOut(state, record, false) > 0;
+
+function markIfLacking(
+  { state, marks }: Update,
+  service: DefinedService,
+  entry: InstanceEntry,
+): void {
+  if (!isMarked(state, service) && lacksCopy(state.catalog, service.stored.definition, entry))
+    markIncomplete(state, service, marks);
 }
 
 function offer(
@@ -288,17 +310,14 @@ function offer(
   const { definition } = stored;
   const { record } = entry;
   const fits =
-    update.budget > 0 &&
-    freeFanOut(state, record, false) > 0 &&
-    capacityOf(state, definition, stored.memberLimit).free > 0;
+    fitsEntry(update, record) && capacityOf(state, definition, stored.memberLimit).free > 0;
   if (!fits && !rescues(update, service, record)) {
-    if (!stored.incomplete && lacksCopy(state.catalog, definition, entry))
-      markIncomplete(state, service);
+    markIfLacking(update, service, entry);
     return affect(update, service, record);
   }
   if (!selects(definition, record) || !lacksCopy(state.catalog, definition, entry)) return;
   const member = newMember(state, definition, entry);
-  writer.put(member, provisionalListing(member, undefined), reason);
+  writer.putCopy(member, provisionalListing(member, undefined), reason);
   update.budget -= recordCost(record);
   update.urgent.spend(record.namespace, recordCost(record));
   affect(update, service, undefined);

@@ -8,6 +8,7 @@ import { endRestoreIfDue, isRestoreDue } from '../protection/restore.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { hasCapacity } from './capacity.ts';
 import { findDefined, saveDefinition } from './defined-services.ts';
+import { continueMarking } from './incomplete-marks.ts';
 import { DEFINITION_CHANGED, type RecordWriter } from './record-writer.ts';
 import { MAX_SERVICES, Resolver, type Task } from './resolver.ts';
 import { MAX_SCAN_IDS, scanNamespace } from './selection.ts';
@@ -68,6 +69,10 @@ export function applyFollowUp(
   { services, memberLimit }: ResolveDefinitions,
 ): void {
   endRestoreIfDue(state);
+  const marking = services
+    .map(({ namespace }) => state.definitions.namespaces.get(namespace))
+    .find((namespace) => namespace?.flagged !== undefined);
+  if (marking !== undefined) continueMarking(state, marking);
   const tasks = new Map<string, Task>();
   for (const { namespace, name, version, scan } of services) {
     const standIn = findLastResort(state, { namespace, name })?.standIn;

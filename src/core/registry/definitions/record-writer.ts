@@ -1,5 +1,6 @@
 // Writes the instance records that follow from the definitions, as part of one command's revision.
 // Each instance appears at most once in the result, even if the command itself also changed it.
+import { defined } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { copyId, parseCopyId } from '../../../shared/model/copy-id.ts';
 import { findInstance } from '../catalog.ts';
@@ -7,7 +8,7 @@ import { putRecord, type RegistryState, removeRecord } from '../registry-state.t
 import type { Change, InstanceRecord } from '../types.ts';
 import { freeFanOut } from './capacity.ts';
 import { copyBody } from './copy-body.ts';
-import type { Listing, Member } from './members.ts';
+import { type Listing, listingOf, type Member } from './members.ts';
 
 /** The reason of a copy's removal while its original is still registered. */
 export const NO_LONGER_MATCHES = 'no_longer_matches';
@@ -81,6 +82,23 @@ export class RecordWriter {
       { reason, actor: this.#actor },
     );
     this.#add(isReweight ? Object.assign(change, { isReweight }) : change);
+  }
+
+  /** Like `put`, and caches the result, so that the resolver need not compare the copy's bytes. */
+  putCopy(member: Member, listing: Listing, reason: string): void {
+    this.put(member, listing, reason);
+    const { namespace, name } = member.definition;
+    const published = defined(
+      member.published ??
+        findInstance(this.#state.catalog, namespace, copyId(member.record.instanceId, name)),
+      'a written copy exists',
+    );
+    published.member = {
+      ...member,
+      published,
+      listing: listingOf(published.record),
+      isOutdated: false,
+    };
   }
 
   remove(copy: InstanceRecord, reason: string): void {

@@ -13,6 +13,7 @@ import type { RegistryState } from '../registry-state.ts';
 import { type DefinedService, dropDefinition, saveDefinition } from './defined-services.ts';
 import type { Scan } from './definition.ts';
 import { FailoverSources } from './failover-sources.ts';
+import { isMarked } from './incomplete-marks.ts';
 import { Membership } from './membership.ts';
 import { planWrites, type Write } from './plan.ts';
 import { NO_LONGER_MATCHES, type RecordWriter } from './record-writer.ts';
@@ -99,7 +100,7 @@ export class Resolver {
     ): Membership => this.#membership(service, entries, { sources, allowance });
     const hasUnknown = scan
       ? scan.instanceIds.length > MAX_SCAN_IDS
-      : stored.incomplete && definition.selector !== undefined;
+      : isMarked(state, service) && definition.selector !== undefined;
     let entries = scan ? selectedEntries(state.catalog, definition, scan) : [];
     let healthy = membershipWith(entries);
     if (
@@ -130,6 +131,8 @@ export class Resolver {
     // At the limit, another scan is of no use until capacity is free or the service changes.
     const needsScan = hasUnknown && !(scan && membership.isLimited);
     if (isDeferred || membership.isDeferred || needsScan) return false;
+    // Staying in the queue makes the leader propose the entries that store the remaining marks.
+    if (stored.marksNamespace) return false;
     if (stored.isDeleted) dropDefinition(state, service);
     forgetLastResort(state, service);
     return true;

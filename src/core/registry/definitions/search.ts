@@ -6,9 +6,11 @@ import { entriesOf, type InstanceEntry } from '../catalog.ts';
 import { ownStatus } from '../health/status.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
+import type { InstanceRecord } from '../types.ts';
 import { freeFanOut } from './capacity.ts';
 import { type DefinedService, namespaceOf, selectorsOf } from './defined-services.ts';
 import { type Definition, selects, sharesOf, subsetOf } from './definition.ts';
+import { isMarked } from './incomplete-marks.ts';
 import { hasPortIn } from './members.ts';
 import { changedServices, lacksCopy, selectedEntries } from './selection.ts';
 import { Exclusions } from './selector-index.ts';
@@ -22,6 +24,13 @@ import {
 
 /** From this many searches in one command on, one pass through the selector index is faster. */
 const MAX_SEARCHES = 4;
+
+/** Whether a further copy of the instance could get traffic, if only as a last resort. */
+export function mayRescue(state: RegistryState, record: InstanceRecord): boolean {
+  if (state.level < PROTECTION_LEVEL) return true;
+  const mayServe = ownStatus(record) === 'healthy' || record.health?.failure !== undefined;
+  return mayServe && freeFanOut(state, record, true) > 0;
+}
 
 /** The instances that a service may copy. From PROTECTION_LEVEL on, only the first of each kind. */
 class Matches {
@@ -48,7 +57,6 @@ class Matches {
     if (!selects(definition, record)) return;
     if (this.#state.level >= PROTECTION_LEVEL) {
       if (!lacksCopy(this.#state.catalog, definition, entry)) return;
-      if (freeFanOut(this.#state, record, true) <= 0) return;
       const subset = subsetOf(definition, record);
       const isHealthy = ownStatus(record) === 'healthy';
       const hasPort = hasPortIn(definition.ports, record);
@@ -82,7 +90,7 @@ export class Search {
       const matches = new Matches(this.#state, definition);
       const everything = { revision: revision(0), instanceIds: [] };
       for (const entry of selectedEntries(this.#state.catalog, definition, everything)) {
-        if (this.#mayServe(entry)) matches.add(entry);
+        if (mayRescue(this.#state, entry.record)) matches.add(entry);
         if (matches.isComplete) break;
       }
       return [...matches.entries];
@@ -92,30 +100,26 @@ export class Search {
     return [...(all.get(service)?.entries ?? [])];
   }
 
-  #mayServe({ record }: InstanceEntry): boolean {
-    if (this.#state.level < PROTECTION_LEVEL) return true;
-    return ownStatus(record) === 'healthy' || record.health?.failure !== undefined;
-  }
-
   #matchAll(first: DefinedService): ReadonlyMap<DefinedService, Matches> {
     const state = this.#state;
     const { namespace } = first.stored.definition;
     const defined = namespaceOf(state.definitions, first);
     const all = new Map<DefinedService, Matches>();
-    for (const service of defined.services.values())
-      if (service.stored.incomplete)
-        all.set(service, new Matches(state, service.stored.definition));
     const selectors = selectorsOf(defined);
-    const exclusions = new Exclusions<DefinedService>((one) => all.get(one)?.isComplete ?? true);
+    const exclusions = new Exclusions<DefinedService>(
+      (one) => all.get(one)?.isComplete ?? !isMarked(state, one),
+    );
     for (const source of changedServices(state.catalog, namespace, [], 0)) {
       for (const entry of entriesOf(source, STATUSES)) {
         if (!this.#budget.has(namespace)) return all;
-        if (!this.#mayServe(entry)) continue;
+        if (!mayRescue(state, entry.record)) continue;
         const { items, tests } = selectors.candidates(entry.record, exclusions);
         this.#budget.spend(namespace, tests / CONDITIONS_PER_UNIT);
         // The matches are not copied yet, so they are counted here against the fan-out.
-        for (const service of items.slice(0, Math.max(0, freeFanOut(state, entry.record, true)))) {
-          all.get(service)?.add(entry);
+        for (const service of items.slice(0, freeFanOut(state, entry.record, true))) {
+          const matches = all.get(service) ?? new Matches(state, service.stored.definition);
+          all.set(service, matches);
+          matches.add(entry);
           this.#budget.spend(namespace, complexityOf(service) / MATCHES_PER_UNIT);
         }
       }

@@ -7,6 +7,8 @@ import type { DefinedService } from './defined-services.ts';
 export const URGENT_BUDGET = 7500;
 /** For finding the selectors that match instances. */
 export const MATCH_BUDGET = 4000;
+/** For marking services as incomplete. */
+export const MARK_BUDGET = 250;
 /** Testing this many conditions in the selector index, or this many matches, is one unit. */
 export const CONDITIONS_PER_UNIT = 1024;
 export const MATCHES_PER_UNIT = 32;

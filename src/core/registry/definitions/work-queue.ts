@@ -21,7 +21,9 @@ export class WorkQueue<T extends Queued> {
   /** A service that is already queued keeps its place. */
   add(service: T): void {
     const lane = this.#laneOf(service);
-    this.#lanes.set(lane, (this.#lanes.get(lane) ?? new Set<T>()).add(service));
+    const services = this.#lanes.get(lane);
+    if (services === undefined) this.#lanes.set(lane, new Set([service]));
+    else services.add(service);
   }
 
   /** A client waits for this service, as for a rollback, so it bypasses its namespace's backlog. */

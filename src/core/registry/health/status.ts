@@ -2,7 +2,7 @@
 // liveness and health check results. Only a traffic split (definitions/plan.ts) and a last resort
 // (protection/last-resort.ts) override it.
 import { type Condition, deriveCondition } from '../../../shared/model/condition.ts';
-import { decodeWithoutMetadata } from '../codec/instance-codec.ts';
+import { decodeOrigin } from '../codec/instance-codec.ts';
 import type { Health, InstanceRecord, Lifecycle, Status } from '../types.ts';
 
 /**
@@ -44,7 +44,7 @@ export function recordCondition(
   return deriveCondition({
     status,
     maintenance,
-    origin: status === 'draining' ? decodeWithoutMetadata(body).origin : undefined,
+    origin: status === 'draining' ? decodeOrigin(body) : undefined,
     checks: health?.checks ?? [],
     hasMissedTtl: health?.removeAtMs !== undefined,
     hasZeroShare: status !== deriveStatus(lifecycle, maintenance, health),

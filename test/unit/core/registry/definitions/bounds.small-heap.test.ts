@@ -18,11 +18,11 @@ const counter = new WorkCounter();
 afterAll(() => counter[Symbol.dispose]());
 
 /** Applies a command and its follow-up entries, and checks every bound. */
-function writeWithinBounds(tenants: Tenants, body: CommandBody): void {
+function writeWithinBounds(tenants: Tenants, body: CommandBody, maxWork = MAX_ENTRY_WORK): void {
   const { written } = tenants;
   const { definitions } = tenants.registry;
   for (const entry of [() => tenants.apply(body), () => tenants.followUp()])
-    expect(counter.count(entry)).toBeLessThan(MAX_ENTRY_WORK);
+    expect(counter.count(entry)).toBeLessThan(maxWork);
   const entries = tenants.finish();
   const count = definitions.list('shop').length;
   expect(entries).toBeLessThanOrEqual(2 * count + (tenants.written - written) / 100);
@@ -71,12 +71,17 @@ test('10,000 definitions select an instance of 14 KiB that registers, drains and
   const tenants = new Tenants(250_000);
   const tags = ['web', padding(14)];
   defineAll(tenants, 10_000, () => ({ selector: inShop({ tags: ['web'] }) }));
-  for (const lifecycle of ['serving', 'draining'] as const)
-    writeWithinBounds(
-      tenants,
-      batch(1, () => ({ tags, lifecycle })),
-    );
-  writeWithinBounds(tenants, leave('i0'));
+  const register = (lifecycle: 'serving' | 'draining') => batch(1, () => ({ tags, lifecycle }));
+  // Hashing the bytes of 500 copies once takes 1,800,000 blocks.
+  for (const [body, maxWork, copies] of [
+    [register('serving'), 1_200_000, 500],
+    [register('draining'), 7_000_000, 500],
+    [leave('i0'), 4_500_000, 0],
+  ] as const) {
+    writeWithinBounds(tenants, body, maxWork);
+    expect(tenants.registry.definitions.copiesOf('shop', 'i0')).toHaveLength(copies);
+  }
+  expect(tenants.maxStoredDefinitions).toBeLessThanOrEqual(500);
 });
 
 test.for(range(SEEDS).map((at) => TEST_SEED + at))('seed %i stays within the bounds', (seed) => {

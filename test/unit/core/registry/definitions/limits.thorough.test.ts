@@ -4,7 +4,7 @@ import { definitionProblems } from '../../../../../src/core/node/status/definiti
 import { PORT_SHARES_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import type { CommandBody, Definition } from '../../../../../src/core/registry/index.ts';
 import { sessionOf } from '../fixtures.ts';
-import { followUp, newSession, put, subset } from './definition-fixture.ts';
+import { finish, followUp, newSession, put, subset } from './definition-fixture.ts';
 import { batch, inShop, leave, padding, range, Tenants } from './tenant-fixture.ts';
 
 const selector = inShop({ tags: ['web'] });
@@ -143,3 +143,23 @@ test('a replica that has restarted stops its work at the same point', () => {
     expect(replica.registry.meta()).toEqual(session.registry.meta());
   }
 });
+
+test.for(['kept', 'put', 'deleted'] as const)(
+  'services without a mark get their copies after a restart, if the flagged definition is %s',
+  (action) => {
+    const session = newSession();
+    const define = (name: string) => put(session.registry, { namespace: 'shop', name, selector });
+    for (const at of range(480)) session.apply(define(`s${1000 + at}`));
+    session.apply(batch(1, large));
+    // 100 services have a copy and 250 a mark, so the next one has the flag.
+    if (action !== 'kept') session.apply(action === 'put' ? define('s1350') : undefine('s1350'));
+    const replica = sessionOf({}, session.contents());
+    for (const one of [session, replica]) {
+      expect(one.registry.definitions.copiesIn('shop', 's1479')).toBe(0);
+      finish(one, 250_000);
+      const { definitions } = one.registry;
+      expect(definitions.copiesOf('shop', 'i0')).toHaveLength(action === 'deleted' ? 479 : 480);
+      expect(definitions.incomplete()).toEqual([]);
+    }
+  },
+);

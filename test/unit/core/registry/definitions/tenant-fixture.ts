@@ -45,6 +45,8 @@ export class Tenants {
   largestEntry = 0;
   /** The same for all entries. */
   written = 0;
+  /** The highest number of definitions that one entry has stored. */
+  maxStoredDefinitions = 0;
   limit: number;
 
   constructor(limit: number, level = NEWEST_LEVEL) {
@@ -54,7 +56,8 @@ export class Tenants {
 
   apply(body: CommandBody): ApplyResult {
     const { result, group } = this.registry.apply(commandOf(body));
-    this.registry.takeDirty();
+    const stored = this.registry.takeDirty().filter(({ key }) => key.startsWith('f/'));
+    this.maxStoredDefinitions = Math.max(this.maxStoredDefinitions, stored.length);
     let cost = 0;
     for (const { before, after } of group?.changes ?? [])
       cost += 1 + (((after ?? before)?.bodyLength ?? 0) >>> 10);
