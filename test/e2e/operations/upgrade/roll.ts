@@ -98,7 +98,7 @@ export async function rollUpgrade(plan: UpgradePlan): Promise<string> {
   return [summary, ...gaps].join('; ');
 }
 
-async function levelOf(node: ProcessNode): Promise<number> {
+export async function levelOf(node: ProcessNode): Promise<number> {
   return (await node.status(2000).catch(() => undefined))?.command_level ?? 0;
 }
 

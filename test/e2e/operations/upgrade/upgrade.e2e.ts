@@ -9,7 +9,7 @@ import { FULL, scenario } from '../../../support/scenario.ts';
 import { TEST_SEED } from '../../../support/test-variables.ts';
 import { saveWithEarlier } from './backups.ts';
 import { Builds } from './builds.ts';
-import { enableDefinitions } from './definitions.ts';
+import { enableDefinitions, keepZonePreference } from './definitions.ts';
 import { rejectsCompacted } from './refusal.ts';
 import { type Build, raiseLevel, rollUpgrade } from './roll.ts';
 
@@ -104,3 +104,7 @@ for (const { commit, what, canRollBack, secure, hasSdk, level } of earlierBuilds
   scenario(named('command level'), () => raiseLevel(build(), current));
   if (hasSdk) scenario(named('service definitions'), () => enableDefinitions(build(), current));
 }
+
+scenario('a6967ec (release 0.3.0): zone preference under a split', () =>
+  keepZonePreference({ name: 'a6967ec', main: earlier.mainOf('a6967ec') }, current),
+);
