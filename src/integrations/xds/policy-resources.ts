@@ -17,12 +17,15 @@ const MANAGER = 'filters.network.http_connection_manager.v3.HttpConnectionManage
 const PROTOCOL_OPTIONS = 'upstreams.http.v3.HttpProtocolOptions';
 const EDS = 3;
 const API_V3 = 2;
-/**
- * A gRPC retry may pick the same instance again. With these times, two failures eject the instance
- * before the fifth attempt of the call that had them (docs/adr/0071).
- */
+/** Spreads five attempts over about 600 ms, because a gRPC retry may pick the same instance. */
 const GRPC_BACKOFF_MS = 40;
-const GRPC_INTERVAL_MS_PER_FAILURE = 125;
+/** With 30 % ordinary errors, at most one sample in 15,000 of this size exceeds this percentage. */
+const GRPC_MIN_SAMPLE = 8;
+const GRPC_FAILURE_PERCENT = 90;
+/** Eight calls per second fill any sample. */
+const GRPC_INTERVAL_MS_PER_CALL = 125;
+/** Two calls per second fill the smallest sample. */
+const GRPC_LOW_RATE_INTERVAL_MS = 4000;
 /** gRPC's C core ends a call 1 to 2 s before a configured timeout (grpc/grpc#40633). */
 const C_CORE_EARLY_MS = 2000;
 /**
@@ -127,7 +130,16 @@ function protocolOptions(protocol: string): object {
   return { explicit_http_config: protocol === 'http' ? http1 : http2 };
 }
 
-/** gRPC cannot count consecutive failures, only their percentage in an interval (gRFC A50). */
+/**
+ * gRPC cannot count consecutive failures, only the percentage of all errors in an interval (gRFC
+ * A50). A low setting therefore shortens the interval, and only 1 shrinks the sample (docs/adr/0071).
+ */
+function grpcSample(failures: number): { readonly calls: number; readonly intervalMs: number } {
+  const calls = failures === 1 ? 1 : Math.max(failures, GRPC_MIN_SAMPLE);
+  const lowRateMs = Math.min(1000 * (failures - 1), GRPC_LOW_RATE_INTERVAL_MS);
+  return { calls, intervalMs: Math.max(GRPC_INTERVAL_MS_PER_CALL * calls, lowRateMs) };
+}
+
 function outlierDetection({ ejectionFailures, ejectionMs }: CallPolicy, isGrpc: boolean): object {
   const common = {
     base_ejection_time: duration(ejectionMs || DEFAULT_EJECTION_MS),
@@ -141,16 +153,16 @@ function outlierDetection({ ejectionFailures, ejectionMs }: CallPolicy, isGrpc: 
       max_ejection_percent: uint(50),
     };
   }
+  const { calls, intervalMs } = grpcSample(ejectionFailures);
   return {
     ...common,
-    interval: duration(GRPC_INTERVAL_MS_PER_FAILURE * ejectionFailures),
+    interval: duration(intervalMs),
     // gRPC checks this before it ejects one more, so it also ejects at most half.
     max_ejection_percent: uint(33),
-    // The default, which grpc-js does not apply.
-    failure_percentage_threshold: uint(85),
+    failure_percentage_threshold: uint(GRPC_FAILURE_PERCENT),
     enforcing_failure_percentage: uint(100),
     failure_percentage_minimum_hosts: uint(1),
-    failure_percentage_request_volume: uint(ejectionFailures),
+    failure_percentage_request_volume: uint(calls),
   };
 }
 

@@ -170,9 +170,6 @@ export function addFailover(program: Command, context: CliContext): void {
   });
 }
 
-/** With 30 % ordinary errors, 9 of this many calls fail in about one interval of 7000. */
-const MIN_GRPC_SAMPLE = 10;
-
 export function addPolicy(program: Command, context: CliContext): void {
   const command = program
     .command('policy')
@@ -210,13 +207,9 @@ export function addPolicy(program: Command, context: CliContext): void {
     .option('--off', 'remove the call policy');
   addWriteOptions(command).action((name: string, flags: WriteFlags & PolicyFlags) => {
     const { namespace = '', ejectionFailures = 0, protocol = '' } = flags;
-    if (
-      ejectionFailures > 0 &&
-      ejectionFailures < MIN_GRPC_SAMPLE &&
-      !protocol.startsWith('http')
-    ) {
+    if (ejectionFailures === 1 && !protocol.startsWith('http')) {
       context.warn(
-        `warning: gRPC clients count every status other than OK, so ordinary errors can eject a healthy instance: use --ejection-failures ${MIN_GRPC_SAMPLE} or more`,
+        'warning: gRPC clients count every status other than OK, so one ordinary error can eject a healthy instance: use --ejection-failures 2 or more',
       );
     }
     return applyUpdates([flagUpdate(name, namespace, policyFromFlags(flags))], flags, context);

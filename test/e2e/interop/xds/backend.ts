@@ -17,6 +17,8 @@ export class Backend implements Disposable {
   mode: 'serving' | 'failing' | 'holding' = 'serving';
   /** The status of a response over HTTP/1.1, unless the backend is failing. */
   statusOf: (request: IncomingMessage) => number = () => 200;
+  /** The same over gRPC. */
+  grpcStatus: () => number = () => 0;
   readonly held: (() => void)[] = [];
   readonly #latencyMs: number;
   readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
@@ -83,9 +85,10 @@ export class Backend implements Disposable {
   #serveGrpc(stream: ServerHttp2Stream): void {
     stream.on('error', () => undefined).resume();
     this.#serve(stream, () => {
-      if (this.mode === 'failing')
+      const status = this.mode === 'failing' ? 14 : this.grpcStatus();
+      if (status !== 0)
         return stream.respond(
-          { 'content-type': 'application/grpc', 'grpc-status': '14' },
+          { 'content-type': 'application/grpc', 'grpc-status': String(status) },
           { endStream: true },
         );
       const { length } = this.name;

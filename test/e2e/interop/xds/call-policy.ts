@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { text } from 'node:stream/consumers';
+import { setInterval } from 'node:timers/promises';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { eventually } from '../eventually.ts';
 import { Clients, sample } from './clients.ts';
@@ -13,7 +14,7 @@ import type { Scenario } from './scenario.ts';
 
 const CALLS = 300;
 const FLAKY = 'flaky.default.svc.cluster.local:50051';
-const RESILIENT = '--max-attempts 5 --ejection-failures 2';
+const RESILIENT = '--max-attempts 5 --ejection-failures 1';
 
 const assertOnly = (clients: Clients, target: string, ...names: readonly string[]): Promise<void> =>
   clients.each(async (client) => {
@@ -35,6 +36,33 @@ async function failingInstance({ cluster, clients, backends }: Fixture): Promise
   await clients.reach(FLAKY, 'a', 'b', 'c');
   failing.mode = 'failing';
   await assertOnly(clients, FLAKY, 'b', 'c');
+}
+
+/** An ejection would last until the scenario ends, so the last check sees any. */
+async function ordinaryErrors({ cluster, clients, backends }: Fixture): Promise<void> {
+  await cluster.rollcall('policy lookup --max-attempts 5 --ejection-failures 2 --ejection-ms 5m');
+  const names = ['x', 'y', 'z'] as const;
+  const all = await Promise.all(names.map((name) => backends.serve('lookup', name)));
+  await clients.reach('lookup', ...names);
+  // One client at a time, so that each sees three NOT_FOUND in every ten calls of an instance.
+  for (const client of clients.all) {
+    for (const backend of all) {
+      let calls = 0;
+      backend.grpcStatus = () => (calls++ % 10 < 3 ? 5 : 0);
+    }
+    let remaining = 200;
+    for await (const _ of setInterval(25)) {
+      await client.call('lookup');
+      if (--remaining === 0) break;
+    }
+  }
+  for (const backend of all) backend.grpcStatus = () => 0;
+  await clients.reach('lookup', ...names);
+  // INTERNAL and 500 are not retried, so only an ejection ends these errors.
+  const broken = defined(all[0], 'a backend');
+  broken.grpcStatus = () => 13;
+  broken.statusOf = () => 500;
+  await clients.reach('lookup', 'y', 'z');
 }
 
 async function onlyInstance({ cluster, clients, backends }: Fixture): Promise<void> {
@@ -104,12 +132,12 @@ export const callPolicy: Scenario = async ({ grpcServer, installation }) => {
   await using cluster = await Cluster.start(grpcServer);
   using backends = new Backends(cluster);
   using clients = new Clients(cluster, {
-    targets: [FLAKY, 'single', 'zoned'],
+    targets: [FLAKY, 'lookup', 'single', 'zoned'],
     flags: ['--zone', 'east'],
     withCallPolicy: true,
   });
   await clients.start(installation);
-  for (const step of [failingInstance, onlyInstance, protocol, zones]) {
+  for (const step of [failingInstance, ordinaryErrors, onlyInstance, protocol, zones]) {
     await step({ cluster, clients, backends }).catch((error: unknown) =>
       assert.fail(`${step.name}: ${String(error)}`),
     );

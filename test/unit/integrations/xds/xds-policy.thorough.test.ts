@@ -118,9 +118,51 @@ const errorOf = async (failures: number) =>
   (await runAt(env.address, `policy sampled --ejection-failures ${failures}`)).err;
 
 test('a sample that ordinary errors can fill gets a warning', async () => {
-  expect(await errorOf(2)).toContain('can eject a healthy instance');
-  expect(await errorOf(10)).not.toContain('eject');
+  expect(await errorOf(1)).toContain('can eject a healthy instance');
+  expect(await errorOf(2)).not.toContain('eject');
 });
+
+/** The probability that at least `failures` of the calls fail, with 30 % ordinary errors. */
+function chanceOf(failures: number, calls: number): number {
+  let term = 0.3 ** calls;
+  let sum = 0;
+  for (let count = calls; count >= failures; count--) {
+    sum += term;
+    term *= (count / (calls - count + 1)) * (0.7 / 0.3);
+  }
+  return sum;
+}
+
+test.for([
+  [2, 8],
+  [3, 4],
+  [5, 2],
+  [10, 2.5],
+  [96, 8],
+] as const)(
+  'with %i failures, gRPC ejects at %d calls per second, but not for ordinary errors',
+  async ([failures, rate]) => {
+    const name = `sample${failures}`;
+    for (const at of [1, 2]) await add(name, at);
+    await cli(`policy ${name} --ejection-failures ${failures}`);
+    using client = subscriber(name, GRPC);
+    client.subscribe('cds', [name]);
+    const { outlierDetection: sent } = (await client.accept('cds')).resources[0] as unknown as {
+      outlierDetection: {
+        interval: { seconds: string };
+        failurePercentageRequestVolume: { value: number };
+        failurePercentageThreshold: { value: number };
+      };
+    };
+    const volume = sent.failurePercentageRequestVolume.value;
+    for (let calls = volume; calls < 2 * volume; calls++) {
+      const tolerated = Math.floor((calls * sent.failurePercentageThreshold.value) / 100);
+      expect(tolerated).toBeLessThan(calls);
+      expect(chanceOf(tolerated + 1, calls)).toBeLessThan(1 / 15_000);
+    }
+    expect(volume / Number(sent.interval.seconds)).toBe(rate);
+  },
+);
 
 test('a cluster has no call limit, and gRPC cannot eject the only endpoint', async () => {
   await add('ejecting', 1);
@@ -135,7 +177,7 @@ test('a cluster has no call limit, and gRPC cannot eject the only endpoint', asy
   await cli('policy ejecting --ejection-failures 2');
   expect(await cluster()).toHaveProperty(
     'outlierDetection.failurePercentageRequestVolume.value',
-    2,
+    8,
   );
   await rpc(registry, 'deregister', { instance_id: 'ejecting-2' });
   expect(await cluster()).toHaveProperty('outlierDetection', null);
