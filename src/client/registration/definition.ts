@@ -21,7 +21,7 @@ export interface Definition {
   readonly id?: string;
   /**
    * The advertised host. Default: the server's listen address or, for a wildcard, this host's
-   * address on the route to the registry.
+   * address on the route to the registry. `0.0.0.0` and `::` select that default.
    */
   readonly host?: string;
   /** The advertised port. Default: the port that the server listens on. */

@@ -7,6 +7,7 @@ import { validNamespace, validService } from '../core/names.ts';
 import { checkOptions, warnInvalidOption } from '../core/option-names.ts';
 import type { Outage } from '../core/outage.ts';
 import { randomHex } from '../core/process.ts';
+import { isWildcard } from '../../shared/lib/address.ts';
 import { advertisedHost } from './advertised-host.ts';
 import { CheckReports } from './check-reports.ts';
 import type { InstanceSpec } from './registration.ts';
@@ -97,7 +98,9 @@ export class Provider {
   ): Promise<OwnInstance> {
     validService(service);
     checkOptions(options, REGISTER_OPTIONS);
-    const { namespace = this.#namespace, signals = true, signal, ...definition } = options;
+    const { namespace = this.#namespace, signals = true, signal, host: given, ...rest } = options;
+    const definition: Definition =
+      given === undefined || isWildcard(given) ? rest : { ...rest, host: given };
     validNamespace(namespace);
     const close = closeOption(options);
     const timeouts = parseTimeouts(options);
