@@ -85,6 +85,8 @@ export class FilteredView implements ServiceView {
     const { name, namespace, watchStatus, rejection } = this.#service;
     if (rejection !== undefined) return `the registry rejected the watch: ${rejection.message}`;
     if (watchStatus === undefined) return 'the registry has not responded yet';
+    if (!this.#service.isReadable)
+      return `the grant does not cover ${name}: it needs read:${namespace}/${name}`;
     const all = [...this.#service.records];
     const matching = all.filter(({ instance }) => this.#matches(instance));
     const counts = countEach([

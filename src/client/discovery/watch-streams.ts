@@ -188,6 +188,7 @@ export class WatchStreams {
     const confirmedMs = this.#api.runtime.now() - ageMs;
     stream.lastMessageMs = isSnapshot ? confirmedMs : Math.max(stream.lastMessageMs, confirmedMs);
     if (!stream.isReplaced && (isSnapshot || changes.length === 0)) setPolicies(stream, message);
+    if (!stream.isReplaced && isSnapshot) setReadable(stream, message);
     this.#dispatch(
       stream,
       Number(message.revision),
@@ -327,4 +328,8 @@ function setPolicies({ services }: Stream, { call_policies }: WatchResponse__Out
       call_policies.find((one) => one.service_name === service.name)?.policy,
     );
   }
+}
+
+function setReadable({ services }: Stream, { unreadable_services }: WatchResponse__Output): void {
+  for (const service of services) service.isReadable = !unreadable_services.includes(service.name);
 }

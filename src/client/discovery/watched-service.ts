@@ -80,6 +80,8 @@ export class WatchedService {
   /** The revision of the cached records; -1 until the registry has sent a snapshot. */
   revision = -1;
   callPolicy = NO_POLICY;
+  /** False if the service only looks empty, because the client's grant does not cover it. */
+  isReadable = true;
   /** The error with which the registry rejected the watch, if any. */
   rejection: ClientError | undefined;
   /** The instances that this process still uses, whose drains must wait. */

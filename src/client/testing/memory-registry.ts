@@ -267,6 +267,7 @@ const message = (
   age_ms: 0,
   membership_index: '0',
   call_policies: [],
+  unreadable_services: [],
 });
 
 const put = (record: InstanceRecord, reason: string, actor: string): Change__Output => ({

@@ -2282,17 +2282,18 @@ func (x *PartialAcknowledgement) GetInUse() []string {
 }
 
 type WatchResponse struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Revision        uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	ResumeToken     string                 `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	Reset_          bool                   `protobuf:"varint,3,opt,name=reset,proto3" json:"reset,omitempty"`
-	More            bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
-	Changes         []*Change              `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
-	AgeMs           uint32                 `protobuf:"varint,6,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
-	MembershipIndex uint64                 `protobuf:"varint,7,opt,name=membership_index,json=membershipIndex,proto3" json:"membership_index,omitempty"`
-	CallPolicies    []*ServiceCallPolicy   `protobuf:"bytes,8,rep,name=call_policies,json=callPolicies,proto3" json:"call_policies,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Revision           uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	ResumeToken        string                 `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	Reset_             bool                   `protobuf:"varint,3,opt,name=reset,proto3" json:"reset,omitempty"`
+	More               bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
+	Changes            []*Change              `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
+	AgeMs              uint32                 `protobuf:"varint,6,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	MembershipIndex    uint64                 `protobuf:"varint,7,opt,name=membership_index,json=membershipIndex,proto3" json:"membership_index,omitempty"`
+	CallPolicies       []*ServiceCallPolicy   `protobuf:"bytes,8,rep,name=call_policies,json=callPolicies,proto3" json:"call_policies,omitempty"`
+	UnreadableServices []string               `protobuf:"bytes,9,rep,name=unreadable_services,json=unreadableServices,proto3" json:"unreadable_services,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *WatchResponse) Reset() {
@@ -2377,6 +2378,13 @@ func (x *WatchResponse) GetMembershipIndex() uint64 {
 func (x *WatchResponse) GetCallPolicies() []*ServiceCallPolicy {
 	if x != nil {
 		return x.CallPolicies
+	}
+	return nil
+}
+
+func (x *WatchResponse) GetUnreadableServices() []string {
+	if x != nil {
+		return x.UnreadableServices
 	}
 	return nil
 }
@@ -2938,7 +2946,7 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\frequire_read\x18\t \x01(\bR\vrequireRead\"K\n" +
 	"\x16PartialAcknowledgement\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x15\n" +
-	"\x06in_use\x18\x02 \x03(\tR\x05inUse\"\xb6\x02\n" +
+	"\x06in_use\x18\x02 \x03(\tR\x05inUse\"\xe7\x02\n" +
 	"\rWatchResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12!\n" +
 	"\fresume_token\x18\x02 \x01(\tR\vresumeToken\x12\x14\n" +
@@ -2947,7 +2955,8 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\achanges\x18\x05 \x03(\v2\x17.rollcall.client.ChangeR\achanges\x12\x15\n" +
 	"\x06age_ms\x18\x06 \x01(\rR\x05ageMs\x12)\n" +
 	"\x10membership_index\x18\a \x01(\x04R\x0fmembershipIndex\x12G\n" +
-	"\rcall_policies\x18\b \x03(\v2\".rollcall.client.ServiceCallPolicyR\fcallPolicies\"\xb8\x01\n" +
+	"\rcall_policies\x18\b \x03(\v2\".rollcall.client.ServiceCallPolicyR\fcallPolicies\x12/\n" +
+	"\x13unreadable_services\x18\t \x03(\tR\x12unreadableServices\"\xb8\x01\n" +
 	"\n" +
 	"CallPolicy\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\tR\bprotocol\x12\x1d\n" +

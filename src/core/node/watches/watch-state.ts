@@ -4,7 +4,13 @@ import type { Revision } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import { mapInSteps, type Steps } from '../../../shared/lib/time-slicing.ts';
 import type { WatchFormat, WatchHub } from '../../ports/watch-hub.ts';
-import type { ListPosition, Page, PinnedRevision, Registry } from '../../registry/index.ts';
+import {
+  canSee,
+  type ListPosition,
+  type Page,
+  type PinnedRevision,
+  type Registry,
+} from '../../registry/index.ts';
 import type { MessageGroup, WatchMessages } from './watch-messages.ts';
 import { asPut } from './watch-projection.ts';
 
@@ -82,7 +88,11 @@ export function* readStatePart(
     reset: after === undefined,
     more,
     callPolicies: more ? [] : messages.callPolicies(watcherGroup),
+    unreadableServices: more ? [] : unreadableServices(selector),
     ...messages.restamp(),
   });
   return { message, more, last: records.at(-1) };
 }
+
+const unreadableServices = ({ namespace, services, view }: MessageGroup['selector']): string[] =>
+  namespace === '*' ? [] : services.filter((service) => !canSee(view, namespace, service));

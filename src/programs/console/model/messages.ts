@@ -31,6 +31,7 @@ type Added =
   | 'age_ms'
   | 'current'
   | 'call_policies'
+  | 'unreadable_services'
   | 'call_policy'
   | 'membership_index';
 type AddedToInstance =

@@ -26,6 +26,7 @@ const recorded = recordMessage(
     more: false,
     age_ms: 250,
     call_policies: [],
+    unreadable_services: [],
     membership_index: '1',
     changes: [
       { kind: 'PUT', instance, reason: '', actor: 'ann' },

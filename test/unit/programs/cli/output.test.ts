@@ -111,6 +111,7 @@ describe('a watch message', () => {
     changes: [],
     age_ms: 250,
     call_policies: [],
+    unreadable_services: [],
     membership_index: '1',
   };
 

@@ -90,6 +90,7 @@ describe('the proto folder', () => {
       age_ms: 6,
       membership_index: 7,
       call_policies: 8,
+      unreadable_services: 9,
     });
     expect(numbersOf('Selector')).toEqual({
       namespace: 1,
