@@ -13,6 +13,7 @@ import { install, type Installation, PROGRAMS } from './installation.ts';
 import * as faults from './node-faults.ts';
 import * as registration from './registration.ts';
 import * as settings from './settings.ts';
+import { FEATURES, supportTable, verifyRow } from './support-table.ts';
 import { CLIENTS, generate, shell } from './toolchain.ts';
 
 // Scenarios mostly wait for timeouts.
@@ -97,6 +98,13 @@ const THIS_RELEASE = Object.entries({
 describe('this release', () => {
   for (const [name, run] of [...ANY_RELEASE, ...THIS_RELEASE])
     test.concurrent(name, () => run(setup));
+});
+
+describe('support table', () => {
+  test('has one row for each feature', () =>
+    expect([...supportTable().keys()]).toEqual(Object.keys(FEATURES)));
+  for (const feature of Object.keys(FEATURES))
+    test.concurrent(feature, () => verifyRow(feature, setup));
 });
 
 describe('release 0.3.0', FULL, () => {

@@ -121,3 +121,22 @@ export const manyWatches: Scenario = async (setup) => {
   await clients.send('close');
   await until('the watches to end', async () => (await fixture.first.status()).watches === '0');
 };
+
+export const probation: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  const picks = (port: string): Promise<unknown> =>
+    clients.each(async (client) =>
+      assert.deepEqual(Object.keys(await client.send('sample')), [port], client.name),
+    );
+  await fixture.put('pay', 'expired', { port: 1 });
+  await clients.watch('pay', ['expired']);
+  await fixture.put('pay', 'expired', { port: 1, ttl_ms: 2000 });
+  await fixture.hasStatuses('pay', []);
+  await fixture.put('pay', 'healthy', { port: 2 });
+  await clients.list(['healthy']);
+  await picks('2');
+  // A deregistered instance gets no probation.
+  await fixture.drainWaitsFor('healthy', 0);
+  await picks('1');
+};

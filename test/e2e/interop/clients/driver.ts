@@ -10,6 +10,12 @@ export interface Arguments {
   readonly tags?: readonly string[];
   /** A named port. */
   readonly port?: string;
+  /** The host to advertise. */
+  readonly host?: string;
+  /** Adds an HTTP check of /healthz with this Host header. */
+  readonly checkHost?: string;
+  readonly method?: 'GET' | 'POST';
+  readonly path?: string;
 }
 
 /** The commands and their results. They refer to the latest registration and watch. */
@@ -30,6 +36,10 @@ export interface Results {
   release: null;
   /** Sends an HTTP request to an instance, without retries, and returns the body. */
   get: string;
+  /** Sends a request to the service through the library's HTTP integration. POST sends "x". */
+  call: { status: number; body: string };
+  /** Watches the service, and waits at most 5 s for an instance. */
+  ready: null;
   /** Closes the client. */
   close: null;
 }

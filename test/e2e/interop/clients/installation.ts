@@ -18,6 +18,15 @@ export interface Installation {
   readonly drivers: Readonly<Record<string, readonly string[]>>;
 }
 
+/** `CLIENTS=go,node` restricts the shared scenarios to those drivers. */
+const SELECTED = process.env['CLIENTS']?.split(',');
+
+export const only = (
+  drivers: Installation['drivers'],
+  names: readonly string[] = Object.keys(drivers),
+): Installation['drivers'] =>
+  Object.fromEntries(Object.entries(drivers).filter(([name]) => names.includes(name)));
+
 /** The first code block of a page that contains `text`. */
 export function codeBlock(page: string, text: string): string {
   const content = readFileSync(join(repositoryRoot(), 'docs', page), 'utf8');
@@ -54,5 +63,5 @@ export async function install(directory: string): Promise<Installation> {
     python: [join(oldest, 'python'), join(PROGRAMS, 'driver.py')],
     asyncio: [join(newest, 'python'), join(PROGRAMS, 'driver.py'), '--asyncio'],
   };
-  return { goModule, python: { oldest, newest }, drivers };
+  return { goModule, python: { oldest, newest }, drivers: only(drivers, SELECTED) };
 }

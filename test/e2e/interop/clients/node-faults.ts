@@ -1,10 +1,12 @@
 // Clients keep their registrations and watches while nodes fail.
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
-import { until } from '../../../support/poll.ts';
+import { pollUntil, until } from '../../../support/poll.ts';
 import { ScriptedRegistry } from '../../../support/scripted-registry.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
+import { Driver } from './driver.ts';
 import { Fixture, type Scenario } from './fixture.ts';
 
 /** Leaves 5 s for a busy host, after an interval of 4 s and an attempt of 3 s. */
@@ -122,4 +124,47 @@ export const outage: Scenario = async (setup) => {
 
   await first.kill();
   assert.ok(!(await clients.send('deregister')).includes(true));
+};
+
+export const learnedMembers: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup, { first: 'follower' });
+  using clients = fixture.drivers({ ROLLCALL_ENDPOINTS: fixture.first.clientAddress });
+  await clients.register('pay', TTL_MS);
+  await clients.watch('pay', clients.names);
+  // Clients ask for the members in the background.
+  await fixture.outlast(4000);
+  await fixture.first.kill();
+  await fixture.put('pay', 'new');
+  await clients.list([...clients.names, 'new']);
+  await clients.send('setDraining');
+  await clients.list(['new']);
+};
+
+export const cacheFile: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  const fileOf = (name: string): string => join(fixture.cluster.directory, `${name}.cache`);
+  const run = (action: (client: Driver) => Promise<void>): Promise<unknown> =>
+    Promise.all(
+      Object.entries(setup.drivers).map(async ([name, command]) => {
+        const env = { ...fixture.env, ROLLCALL_CACHE_FILE: fileOf(name) };
+        using client = new Driver(name, command, env);
+        await client.send('watch', { service: 'pay' });
+        await client.lists(['saved']);
+        await action(client);
+      }),
+    );
+  await fixture.put('pay', 'saved');
+  await run(async ({ name }) => {
+    const file = fileOf(name);
+    const isSaved = (): boolean => existsSync(file) && readFileSync(file).includes('saved');
+    await pollUntil(isSaved, { what: `the cache file of ${name}`, timeoutMs: 20_000 });
+  });
+  await fixture.remove('saved');
+  await fixture.put('pay', 'new');
+  await fixture.first.kill();
+  let waiting = Object.keys(setup.drivers).length;
+  await run(async (client) => {
+    if (--waiting === 0) fixture.first.start();
+    await client.lists(['new']);
+  });
 };

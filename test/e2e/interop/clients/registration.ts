@@ -88,7 +88,11 @@ export const rollingReplacement: Scenario = async (setup) => {
   };
   let load: Promise<unknown> | undefined;
   try {
-    for (const [round, name] of [...callers.names, ...callers.names, 'go'].entries()) {
+    for (const [round, name] of [
+      ...callers.names,
+      ...callers.names,
+      ...callers.names.slice(0, 1),
+    ].entries()) {
       const old = providers.at(-1);
       const next = new Driver(name, setup.drivers[name] ?? [], fixture.env);
       providers.push(next);
@@ -114,4 +118,14 @@ export const rollingReplacement: Scenario = async (setup) => {
     for (const provider of providers) provider[Symbol.dispose]();
   }
   assert.deepEqual(failures, []);
+};
+
+export const hostAndCheck: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  await clients.send('register', { service: 'pay', host: '0.0.0.0', checkHost: 'pay.example' });
+  assert.deepEqual(
+    (await fixture.instances('pay')).map(({ host, checks }) => [host, checks[0]?.http?.host]),
+    clients.names.map(() => ['127.0.0.1', 'pay.example']),
+  );
 };

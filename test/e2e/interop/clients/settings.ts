@@ -107,3 +107,22 @@ export const environment: Scenario = async (setup) => {
     });
   }
 };
+
+export const missingPermission: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  const path = (name: string): string => join(fixture.cluster.directory, name);
+  const admin = { ROLLCALL_TOKEN_FILE: path('admin.token') };
+  await fixture.put('pay', 'a');
+  await fixture.rollcall('token bootstrap --out admin.token');
+  await fixture.rollcall('token create shop --allow read:default/ledger --out shop.token', admin);
+  using clients = fixture.drivers({ ROLLCALL_TOKEN_FILE: path('shop.token') });
+  await clients.each(async (client) => {
+    await assert.rejects(client.send('ready', { service: 'ledger' }), /ledger/);
+    // The registry reports this in WatchResponse.unreadable_services.
+    const denial = /does not cover pay: it needs read:default\/pay/;
+    await assert.rejects(client.send('ready', { service: 'pay' }), denial);
+    await assert.rejects(client.send('hold'), denial);
+  });
+  await fixture.rollcall('token change shop --allow read:default/pay', admin);
+  await clients.list(['a']);
+};

@@ -12,9 +12,10 @@ let watched: ReturnType<typeof client.service>;
 let held: Disposable;
 
 const commands: Record<keyof Results, (args: Arguments) => unknown> = {
-  async register({ service = '', port: _port, ...fields }) {
+  async register({ service = '', port: _port, checkHost, ...fields }) {
     const server = createServer((_, response) => setTimeout(() => response.end('node'), 20));
-    me = await client.register(service, server.listen(0, '127.0.0.1'), fields);
+    const check = checkHost && { check: { http: '/healthz', host: checkHost } };
+    me = await client.register(service, server.listen(0, '127.0.0.1'), { ...fields, ...check });
   },
   state: () => ({ id: me.id, generation: Number(me.generation), fenced: me.signal.aborted }),
   setDraining: () => me.status('draining'),
@@ -36,6 +37,14 @@ const commands: Record<keyof Results, (args: Arguments) => unknown> = {
   async get() {
     using target = watched.pick();
     return await (await fetch(target.url('/'), { headers: { connection: 'close' } })).text();
+  },
+  async call({ method = 'GET', path = '/' }) {
+    const response = await watched.fetch(path, { method, ...(method === 'POST' && { body: 'x' }) });
+    return { status: response.status, body: await response.text() };
+  },
+  async ready({ service = '' }) {
+    watched = client.service(service);
+    await watched.ready({ signal: AbortSignal.timeout(5000) }).catch(() => watched.pick());
   },
   close: () => client.close(),
 };
