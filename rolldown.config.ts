@@ -1,6 +1,7 @@
 // Bundles the server and the CLI into a few files. With one file for each of the 570 modules, a
 // server took 50 % longer to start and used 8 MB more memory.
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { defineConfig, type Plugin } from 'rolldown';
 import { sdkBundle } from './packaging/sdk-bundle.ts';
 
@@ -14,6 +15,18 @@ const withLicense: Plugin = {
       const source = readFileSync(`node_modules/${name}/LICENSE`, 'utf8');
       this.emitFile({ type: 'asset', fileName: `parts/${name}.LICENSE`, source });
     }
+  },
+};
+
+/** This CommonJS module exports a Buffer, for each byte of which an import would define a getter. */
+const wasmAsModule: Plugin = {
+  name: 'wasm-as-module',
+  load: {
+    filter: { id: /llhttp-wasm\.js$/ },
+    handler(id) {
+      const bytes: Buffer = createRequire(import.meta.url)(id);
+      return `export default Buffer.from('${bytes.toString('base64')}', 'base64');`;
+    },
   },
 };
 
@@ -34,7 +47,7 @@ export default defineConfig([
     platform: 'node',
     external: outside,
     transform: { target: 'es2023' },
-    plugins: [withLicense],
+    plugins: [withLicense, wasmAsModule],
     logLevel: 'warn',
     output: {
       dir: 'dist/cli',

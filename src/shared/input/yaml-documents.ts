@@ -1,8 +1,8 @@
 // Reads YAML in linear time, with every scalar as text. The library builds the syntax tree. Aliases
 // and duplicate keys are handled here, because its own handling is quadratic and counts aliases
 // instead of their size.
-import { createRequire } from 'node:module';
 import type { Alias, LineCounter, ParsedNode, YAMLMap } from 'yaml';
+import { yamlLibrary } from './yaml-library.ts';
 
 export type YamlValue =
   | string
@@ -53,8 +53,7 @@ interface Anchor {
 }
 
 class YamlReader {
-  /** Loaded lazily: most nodes read no YAML and would keep the parser in memory. */
-  readonly #yaml: typeof import('yaml') = createRequire(import.meta.url)('yaml');
+  readonly #yaml = yamlLibrary();
   readonly #lines = new this.#yaml.LineCounter();
   readonly #text: string;
   readonly #anchors = new Map<string, Anchor>();

@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { parse } from 'yaml';
+import { yamlLibrary } from '../../../shared/input/yaml-library.ts';
 import { DEFAULT_CLUSTER } from '../../../shared/config/address-lists.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { clusterOf } from '../../../shared/net/tls/subject.ts';
@@ -102,7 +102,8 @@ export class ClusterDirectory {
     return readdirSync(this.#path).flatMap((host) => {
       const file = join(this.#path, host, CONFIG_FILE);
       if (!existsSync(file)) return [];
-      return { host, id: (parse(readFileSync(file, 'utf8')) as { node_id: string }).node_id };
+      const settings = yamlLibrary().parse(readFileSync(file, 'utf8')) as { node_id: string };
+      return { host, id: settings.node_id };
     });
   }
 

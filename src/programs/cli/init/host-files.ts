@@ -1,7 +1,7 @@
 // The text of the files that `rollcall init` writes for each host and for the operator.
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { stringify } from 'yaml';
+import { yamlLibrary } from '../../../shared/input/yaml-library.ts';
 import { formatAddress } from '../../../shared/lib/address.ts';
 import { shellWord } from '../../../shared/lib/printable.ts';
 import { CA_NAME, certificatePaths } from '../certificate-files.ts';
@@ -41,7 +41,7 @@ export function configOf(
   const bound = isIP(host) === 0 ? '0.0.0.0' : host;
   const initial = members.map((one) => `${one.id}=${addressOf(one.host, 'peer')}`);
   // Each setting is one line, which the restore procedure relies on.
-  const settings = stringify(
+  const settings = yamlLibrary().stringify(
     {
       cluster_id: cluster,
       node_id: id,

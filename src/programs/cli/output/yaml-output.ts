@@ -1,5 +1,5 @@
 // Formats a JSON value as YAML that parsers of both YAML 1.1 and 1.2 read back unchanged.
-import { Document, Scalar, visit } from 'yaml';
+import { yamlLibrary } from '../../../shared/input/yaml-library.ts';
 import { jsonText } from '../../../shared/lib/json-text.ts';
 
 /** Text that no YAML version reads as a number, a date or syntax. */
@@ -8,6 +8,7 @@ const PLAIN = /^[a-z][\w./@-]*(?: [\w./@-]+)*$/i;
 const RESERVED = /^(?:y|n|yes|no|on|off|true|false|null|e[-+]?\d+)$/i;
 
 export function yamlText(value: unknown): string {
+  const { Document, Scalar, visit } = yamlLibrary();
   const document = new Document(value);
   visit(document, {
     Scalar(_key, node) {
