@@ -1,15 +1,13 @@
 // Builds Rollcall at another commit, as the baseline for comparisons within one run.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { haveSameDependencies } from '../../test/support/locked-dependencies.ts';
 import { repositoryRoot } from '../../test/support/repository-root.ts';
 
 const run = (directory: string, program: string, ...rest: readonly string[]): string =>
   execFileSync(program, rest, { cwd: directory, encoding: 'utf8', maxBuffer: 1 << 26 });
-
-const lockfile = (directory: string): string =>
-  readFileSync(join(directory, 'package-lock.json'), 'utf8');
 
 /**
  * Returns the path of a built checkout of `commit`, cached by full hash in the temporary directory.
@@ -36,7 +34,7 @@ export function buildBaseline(commit: string): string {
 
 /** Returns false if the checkout needs different packages. */
 function sharePackages(root: string, checkout: string): boolean {
-  if (lockfile(root) !== lockfile(checkout)) return false;
+  if (!haveSameDependencies(root, checkout)) return false;
   const packages = join(checkout, 'node_modules');
   rmSync(packages, { recursive: true, force: true });
   symlinkSync(join(root, 'node_modules'), packages);

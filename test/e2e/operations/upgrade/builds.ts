@@ -1,8 +1,9 @@
 // Builds earlier commits, each in its own temporary directory.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { haveSameDependencies } from '../../../support/locked-dependencies.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 
 const buildTimeoutMs = 300_000;
@@ -40,19 +41,12 @@ export class Builds {
   }
 }
 
-/** The locked dependencies, without the entry of the package itself, which has its version. */
-function lockOf(path: string): string {
-  const text = readFileSync(join(path, 'package-lock.json'), 'utf8');
-  const { packages } = JSON.parse(text) as { readonly packages: object };
-  return JSON.stringify({ ...packages, '': undefined });
-}
-
 /**
  * Reuses this checkout's dependencies if they are the same. Otherwise installs them, without the
  * script `prepare`, which would build a second time.
  */
 function installAt(directory: string, root: string): void {
-  if (lockOf(directory) === lockOf(root) && existsSync(join(root, 'node_modules'))) {
+  if (haveSameDependencies(directory, root) && existsSync(join(root, 'node_modules'))) {
     symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
   } else
     run(
