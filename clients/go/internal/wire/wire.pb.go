@@ -328,7 +328,7 @@ func (x Change_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Change_Kind.Descriptor instead.
 func (Change_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{31, 0}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{34, 0}
 }
 
 type Instance struct {
@@ -1837,6 +1837,154 @@ func (x *GetInstanceResponse) GetInstance() *Instance {
 	return nil
 }
 
+type ListServicesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	PageToken     string                 `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListServicesRequest) Reset() {
+	*x = ListServicesRequest{}
+	mi := &file_rollcall_client__wire_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListServicesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListServicesRequest) ProtoMessage() {}
+
+func (x *ListServicesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_rollcall_client__wire_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListServicesRequest.ProtoReflect.Descriptor instead.
+func (*ListServicesRequest) Descriptor() ([]byte, []int) {
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ListServicesRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *ListServicesRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+type ListServicesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Services      []*ServiceSummary      `protobuf:"bytes,2,rep,name=services,proto3" json:"services,omitempty"`
+	NextPageToken string                 `protobuf:"bytes,4,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListServicesResponse) Reset() {
+	*x = ListServicesResponse{}
+	mi := &file_rollcall_client__wire_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListServicesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListServicesResponse) ProtoMessage() {}
+
+func (x *ListServicesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_rollcall_client__wire_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListServicesResponse.ProtoReflect.Descriptor instead.
+func (*ListServicesResponse) Descriptor() ([]byte, []int) {
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *ListServicesResponse) GetServices() []*ServiceSummary {
+	if x != nil {
+		return x.Services
+	}
+	return nil
+}
+
+func (x *ListServicesResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+type ServiceSummary struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ServiceName   string                 `protobuf:"bytes,2,opt,name=service_name,json=serviceName,proto3" json:"service_name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServiceSummary) Reset() {
+	*x = ServiceSummary{}
+	mi := &file_rollcall_client__wire_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServiceSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServiceSummary) ProtoMessage() {}
+
+func (x *ServiceSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_rollcall_client__wire_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServiceSummary.ProtoReflect.Descriptor instead.
+func (*ServiceSummary) Descriptor() ([]byte, []int) {
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *ServiceSummary) GetServiceName() string {
+	if x != nil {
+		return x.ServiceName
+	}
+	return ""
+}
+
 type HistoryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -1848,7 +1996,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[21]
+	mi := &file_rollcall_client__wire_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1860,7 +2008,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[21]
+	mi := &file_rollcall_client__wire_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1873,7 +2021,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{21}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *HistoryRequest) GetNamespace() string {
@@ -1906,7 +2054,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[22]
+	mi := &file_rollcall_client__wire_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1918,7 +2066,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[22]
+	mi := &file_rollcall_client__wire_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1931,7 +2079,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{22}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *HistoryResponse) GetEntries() []*HistoryEntry {
@@ -1950,7 +2098,7 @@ type HistoryEntry struct {
 
 func (x *HistoryEntry) Reset() {
 	*x = HistoryEntry{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[23]
+	mi := &file_rollcall_client__wire_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2110,7 @@ func (x *HistoryEntry) String() string {
 func (*HistoryEntry) ProtoMessage() {}
 
 func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[23]
+	mi := &file_rollcall_client__wire_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2123,7 @@ func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEntry.ProtoReflect.Descriptor instead.
 func (*HistoryEntry) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{23}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *HistoryEntry) GetChange() *Change {
@@ -1994,7 +2142,7 @@ type ReadOptions struct {
 
 func (x *ReadOptions) Reset() {
 	*x = ReadOptions{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[24]
+	mi := &file_rollcall_client__wire_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2006,7 +2154,7 @@ func (x *ReadOptions) String() string {
 func (*ReadOptions) ProtoMessage() {}
 
 func (x *ReadOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[24]
+	mi := &file_rollcall_client__wire_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2019,7 +2167,7 @@ func (x *ReadOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOptions.ProtoReflect.Descriptor instead.
 func (*ReadOptions) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{24}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReadOptions) GetConsistency() Consistency {
@@ -2045,7 +2193,7 @@ type Selector struct {
 
 func (x *Selector) Reset() {
 	*x = Selector{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[25]
+	mi := &file_rollcall_client__wire_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2205,7 @@ func (x *Selector) String() string {
 func (*Selector) ProtoMessage() {}
 
 func (x *Selector) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[25]
+	mi := &file_rollcall_client__wire_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2218,7 @@ func (x *Selector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selector.ProtoReflect.Descriptor instead.
 func (*Selector) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{25}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Selector) GetNamespace() string {
@@ -2145,7 +2293,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[26]
+	mi := &file_rollcall_client__wire_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2157,7 +2305,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[26]
+	mi := &file_rollcall_client__wire_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2170,7 +2318,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{26}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WatchRequest) GetSelector() *Selector {
@@ -2239,7 +2387,7 @@ type PartialAcknowledgement struct {
 
 func (x *PartialAcknowledgement) Reset() {
 	*x = PartialAcknowledgement{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[27]
+	mi := &file_rollcall_client__wire_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2251,7 +2399,7 @@ func (x *PartialAcknowledgement) String() string {
 func (*PartialAcknowledgement) ProtoMessage() {}
 
 func (x *PartialAcknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[27]
+	mi := &file_rollcall_client__wire_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2264,7 +2412,7 @@ func (x *PartialAcknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartialAcknowledgement.ProtoReflect.Descriptor instead.
 func (*PartialAcknowledgement) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{27}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PartialAcknowledgement) GetRevision() uint64 {
@@ -2298,7 +2446,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[28]
+	mi := &file_rollcall_client__wire_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2310,7 +2458,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[28]
+	mi := &file_rollcall_client__wire_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2323,7 +2471,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{28}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WatchResponse) GetRevision() uint64 {
@@ -2402,7 +2550,7 @@ type CallPolicy struct {
 
 func (x *CallPolicy) Reset() {
 	*x = CallPolicy{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[29]
+	mi := &file_rollcall_client__wire_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2562,7 @@ func (x *CallPolicy) String() string {
 func (*CallPolicy) ProtoMessage() {}
 
 func (x *CallPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[29]
+	mi := &file_rollcall_client__wire_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2427,7 +2575,7 @@ func (x *CallPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallPolicy.ProtoReflect.Descriptor instead.
 func (*CallPolicy) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{29}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CallPolicy) GetProtocol() string {
@@ -2475,7 +2623,7 @@ type ServiceCallPolicy struct {
 
 func (x *ServiceCallPolicy) Reset() {
 	*x = ServiceCallPolicy{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[30]
+	mi := &file_rollcall_client__wire_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2635,7 @@ func (x *ServiceCallPolicy) String() string {
 func (*ServiceCallPolicy) ProtoMessage() {}
 
 func (x *ServiceCallPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[30]
+	mi := &file_rollcall_client__wire_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +2648,7 @@ func (x *ServiceCallPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceCallPolicy.ProtoReflect.Descriptor instead.
 func (*ServiceCallPolicy) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{30}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ServiceCallPolicy) GetServiceName() string {
@@ -2528,7 +2676,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[31]
+	mi := &file_rollcall_client__wire_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2540,7 +2688,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[31]
+	mi := &file_rollcall_client__wire_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2553,7 +2701,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{31}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Change) GetKind() Change_Kind {
@@ -2585,7 +2733,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[32]
+	mi := &file_rollcall_client__wire_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2597,7 +2745,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[32]
+	mi := &file_rollcall_client__wire_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2610,7 +2758,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{32}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{35}
 }
 
 type StatusResponse struct {
@@ -2628,7 +2776,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[33]
+	mi := &file_rollcall_client__wire_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2640,7 +2788,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[33]
+	mi := &file_rollcall_client__wire_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2653,7 +2801,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{33}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StatusResponse) GetLeaderId() string {
@@ -2714,7 +2862,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_rollcall_client__wire_proto_msgTypes[34]
+	mi := &file_rollcall_client__wire_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2874,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_rollcall_client__wire_proto_msgTypes[34]
+	mi := &file_rollcall_client__wire_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2887,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{34}
+	return file_rollcall_client__wire_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Member) GetClientAddress() string {
@@ -2911,7 +3059,16 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\vinstance_id\x18\x02 \x01(\tR\n" +
 	"instanceId\"L\n" +
 	"\x13GetInstanceResponse\x125\n" +
-	"\binstance\x18\x02 \x01(\v2\x19.rollcall.client.InstanceR\binstance\"l\n" +
+	"\binstance\x18\x02 \x01(\v2\x19.rollcall.client.InstanceR\binstance\"R\n" +
+	"\x13ListServicesRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x04 \x01(\tR\tpageToken\"{\n" +
+	"\x14ListServicesResponse\x12;\n" +
+	"\bservices\x18\x02 \x03(\v2\x1f.rollcall.client.ServiceSummaryR\bservices\x12&\n" +
+	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\"3\n" +
+	"\x0eServiceSummary\x12!\n" +
+	"\fservice_name\x18\x02 \x01(\tR\vserviceName\"l\n" +
 	"\x0eHistoryRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1f\n" +
 	"\vinstance_id\x18\x03 \x01(\tR\n" +
@@ -3018,7 +3175,7 @@ func file_rollcall_client__wire_proto_rawDescGZIP() []byte {
 }
 
 var file_rollcall_client__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_rollcall_client__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_rollcall_client__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_rollcall_client__wire_proto_goTypes = []any{
 	(Status)(0),                    // 0: rollcall.client.Status
 	(CheckStatus)(0),               // 1: rollcall.client.CheckStatus
@@ -3047,29 +3204,32 @@ var file_rollcall_client__wire_proto_goTypes = []any{
 	(*SetStatusResponse)(nil),      // 24: rollcall.client.SetStatusResponse
 	(*GetInstanceRequest)(nil),     // 25: rollcall.client.GetInstanceRequest
 	(*GetInstanceResponse)(nil),    // 26: rollcall.client.GetInstanceResponse
-	(*HistoryRequest)(nil),         // 27: rollcall.client.HistoryRequest
-	(*HistoryResponse)(nil),        // 28: rollcall.client.HistoryResponse
-	(*HistoryEntry)(nil),           // 29: rollcall.client.HistoryEntry
-	(*ReadOptions)(nil),            // 30: rollcall.client.ReadOptions
-	(*Selector)(nil),               // 31: rollcall.client.Selector
-	(*WatchRequest)(nil),           // 32: rollcall.client.WatchRequest
-	(*PartialAcknowledgement)(nil), // 33: rollcall.client.PartialAcknowledgement
-	(*WatchResponse)(nil),          // 34: rollcall.client.WatchResponse
-	(*CallPolicy)(nil),             // 35: rollcall.client.CallPolicy
-	(*ServiceCallPolicy)(nil),      // 36: rollcall.client.ServiceCallPolicy
-	(*Change)(nil),                 // 37: rollcall.client.Change
-	(*StatusRequest)(nil),          // 38: rollcall.client.StatusRequest
-	(*StatusResponse)(nil),         // 39: rollcall.client.StatusResponse
-	(*Member)(nil),                 // 40: rollcall.client.Member
-	nil,                            // 41: rollcall.client.Instance.MetadataEntry
-	nil,                            // 42: rollcall.client.Instance.PortsEntry
-	nil,                            // 43: rollcall.client.HttpCheck.HeadersEntry
-	nil,                            // 44: rollcall.client.Selector.MetadataEntry
+	(*ListServicesRequest)(nil),    // 27: rollcall.client.ListServicesRequest
+	(*ListServicesResponse)(nil),   // 28: rollcall.client.ListServicesResponse
+	(*ServiceSummary)(nil),         // 29: rollcall.client.ServiceSummary
+	(*HistoryRequest)(nil),         // 30: rollcall.client.HistoryRequest
+	(*HistoryResponse)(nil),        // 31: rollcall.client.HistoryResponse
+	(*HistoryEntry)(nil),           // 32: rollcall.client.HistoryEntry
+	(*ReadOptions)(nil),            // 33: rollcall.client.ReadOptions
+	(*Selector)(nil),               // 34: rollcall.client.Selector
+	(*WatchRequest)(nil),           // 35: rollcall.client.WatchRequest
+	(*PartialAcknowledgement)(nil), // 36: rollcall.client.PartialAcknowledgement
+	(*WatchResponse)(nil),          // 37: rollcall.client.WatchResponse
+	(*CallPolicy)(nil),             // 38: rollcall.client.CallPolicy
+	(*ServiceCallPolicy)(nil),      // 39: rollcall.client.ServiceCallPolicy
+	(*Change)(nil),                 // 40: rollcall.client.Change
+	(*StatusRequest)(nil),          // 41: rollcall.client.StatusRequest
+	(*StatusResponse)(nil),         // 42: rollcall.client.StatusResponse
+	(*Member)(nil),                 // 43: rollcall.client.Member
+	nil,                            // 44: rollcall.client.Instance.MetadataEntry
+	nil,                            // 45: rollcall.client.Instance.PortsEntry
+	nil,                            // 46: rollcall.client.HttpCheck.HeadersEntry
+	nil,                            // 47: rollcall.client.Selector.MetadataEntry
 }
 var file_rollcall_client__wire_proto_depIdxs = []int32{
 	0,  // 0: rollcall.client.Instance.status:type_name -> rollcall.client.Status
-	41, // 1: rollcall.client.Instance.metadata:type_name -> rollcall.client.Instance.MetadataEntry
-	42, // 2: rollcall.client.Instance.ports:type_name -> rollcall.client.Instance.PortsEntry
+	44, // 1: rollcall.client.Instance.metadata:type_name -> rollcall.client.Instance.MetadataEntry
+	45, // 2: rollcall.client.Instance.ports:type_name -> rollcall.client.Instance.PortsEntry
 	7,  // 3: rollcall.client.Instance.checks:type_name -> rollcall.client.HealthCheck
 	3,  // 4: rollcall.client.Instance.lifecycle:type_name -> rollcall.client.Instance.Lifecycle
 	8,  // 5: rollcall.client.HealthCheck.http:type_name -> rollcall.client.HttpCheck
@@ -3077,7 +3237,7 @@ var file_rollcall_client__wire_proto_depIdxs = []int32{
 	10, // 7: rollcall.client.HealthCheck.grpc:type_name -> rollcall.client.GrpcCheck
 	11, // 8: rollcall.client.HealthCheck.reported:type_name -> rollcall.client.ReportedCheck
 	1,  // 9: rollcall.client.HealthCheck.initial_status:type_name -> rollcall.client.CheckStatus
-	43, // 10: rollcall.client.HttpCheck.headers:type_name -> rollcall.client.HttpCheck.HeadersEntry
+	46, // 10: rollcall.client.HttpCheck.headers:type_name -> rollcall.client.HttpCheck.HeadersEntry
 	1,  // 11: rollcall.client.ReportCheckRequest.status:type_name -> rollcall.client.CheckStatus
 	6,  // 12: rollcall.client.RegisterRequest.instance:type_name -> rollcall.client.Instance
 	17, // 13: rollcall.client.DeregisterRequest.drain:type_name -> rollcall.client.Drain
@@ -3086,24 +3246,25 @@ var file_rollcall_client__wire_proto_depIdxs = []int32{
 	4,  // 16: rollcall.client.BeatFailure.reason:type_name -> rollcall.client.BeatFailure.Reason
 	0,  // 17: rollcall.client.SetStatusRequest.status:type_name -> rollcall.client.Status
 	6,  // 18: rollcall.client.GetInstanceResponse.instance:type_name -> rollcall.client.Instance
-	29, // 19: rollcall.client.HistoryResponse.entries:type_name -> rollcall.client.HistoryEntry
-	37, // 20: rollcall.client.HistoryEntry.change:type_name -> rollcall.client.Change
-	2,  // 21: rollcall.client.ReadOptions.consistency:type_name -> rollcall.client.Consistency
-	44, // 22: rollcall.client.Selector.metadata:type_name -> rollcall.client.Selector.MetadataEntry
-	31, // 23: rollcall.client.WatchRequest.selector:type_name -> rollcall.client.Selector
-	30, // 24: rollcall.client.WatchRequest.read:type_name -> rollcall.client.ReadOptions
-	33, // 25: rollcall.client.WatchRequest.partial:type_name -> rollcall.client.PartialAcknowledgement
-	37, // 26: rollcall.client.WatchResponse.changes:type_name -> rollcall.client.Change
-	36, // 27: rollcall.client.WatchResponse.call_policies:type_name -> rollcall.client.ServiceCallPolicy
-	35, // 28: rollcall.client.ServiceCallPolicy.policy:type_name -> rollcall.client.CallPolicy
-	5,  // 29: rollcall.client.Change.kind:type_name -> rollcall.client.Change.Kind
-	6,  // 30: rollcall.client.Change.instance:type_name -> rollcall.client.Instance
-	40, // 31: rollcall.client.StatusResponse.members:type_name -> rollcall.client.Member
-	32, // [32:32] is the sub-list for method output_type
-	32, // [32:32] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	29, // 19: rollcall.client.ListServicesResponse.services:type_name -> rollcall.client.ServiceSummary
+	32, // 20: rollcall.client.HistoryResponse.entries:type_name -> rollcall.client.HistoryEntry
+	40, // 21: rollcall.client.HistoryEntry.change:type_name -> rollcall.client.Change
+	2,  // 22: rollcall.client.ReadOptions.consistency:type_name -> rollcall.client.Consistency
+	47, // 23: rollcall.client.Selector.metadata:type_name -> rollcall.client.Selector.MetadataEntry
+	34, // 24: rollcall.client.WatchRequest.selector:type_name -> rollcall.client.Selector
+	33, // 25: rollcall.client.WatchRequest.read:type_name -> rollcall.client.ReadOptions
+	36, // 26: rollcall.client.WatchRequest.partial:type_name -> rollcall.client.PartialAcknowledgement
+	40, // 27: rollcall.client.WatchResponse.changes:type_name -> rollcall.client.Change
+	39, // 28: rollcall.client.WatchResponse.call_policies:type_name -> rollcall.client.ServiceCallPolicy
+	38, // 29: rollcall.client.ServiceCallPolicy.policy:type_name -> rollcall.client.CallPolicy
+	5,  // 30: rollcall.client.Change.kind:type_name -> rollcall.client.Change.Kind
+	6,  // 31: rollcall.client.Change.instance:type_name -> rollcall.client.Instance
+	43, // 32: rollcall.client.StatusResponse.members:type_name -> rollcall.client.Member
+	33, // [33:33] is the sub-list for method output_type
+	33, // [33:33] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_rollcall_client__wire_proto_init() }
@@ -3123,7 +3284,7 @@ func file_rollcall_client__wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rollcall_client__wire_proto_rawDesc), len(file_rollcall_client__wire_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   39,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

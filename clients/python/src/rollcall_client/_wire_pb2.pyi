@@ -291,6 +291,22 @@ class Instance(_message.Message):
     zone: str
     def __init__(self, namespace: _Optional[str] = ..., service_name: _Optional[str] = ..., instance_id: _Optional[str] = ..., host: _Optional[str] = ..., port: _Optional[int] = ..., status: _Optional[_Union[Status, str]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., tags: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., region: _Optional[str] = ..., zone: _Optional[str] = ..., weight: _Optional[int] = ..., ports: _Optional[_Mapping[str, int]] = ..., checks: _Optional[_Iterable[_Union[HealthCheck, _Mapping]]] = ..., ttl_ms: _Optional[int] = ..., generation: _Optional[int] = ..., revision: _Optional[int] = ..., maintenance: bool = ..., lifecycle: _Optional[_Union[Instance.Lifecycle, str]] = ..., copy_of: _Optional[str] = ..., condition: _Optional[str] = ...) -> None: ...
 
+class ListServicesRequest(_message.Message):
+    __slots__ = ["namespace", "page_token"]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    namespace: str
+    page_token: str
+    def __init__(self, namespace: _Optional[str] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class ListServicesResponse(_message.Message):
+    __slots__ = ["next_page_token", "services"]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    SERVICES_FIELD_NUMBER: _ClassVar[int]
+    next_page_token: str
+    services: _containers.RepeatedCompositeFieldContainer[ServiceSummary]
+    def __init__(self, services: _Optional[_Iterable[_Union[ServiceSummary, _Mapping]]] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+
 class Member(_message.Message):
     __slots__ = ["client_address"]
     CLIENT_ADDRESS_FIELD_NUMBER: _ClassVar[int]
@@ -389,6 +405,12 @@ class ServiceCallPolicy(_message.Message):
     policy: CallPolicy
     service_name: str
     def __init__(self, service_name: _Optional[str] = ..., policy: _Optional[_Union[CallPolicy, _Mapping]] = ...) -> None: ...
+
+class ServiceSummary(_message.Message):
+    __slots__ = ["service_name"]
+    SERVICE_NAME_FIELD_NUMBER: _ClassVar[int]
+    service_name: str
+    def __init__(self, service_name: _Optional[str] = ...) -> None: ...
 
 class SetStatusRequest(_message.Message):
     __slots__ = ["generation", "instance_id", "namespace", "request_id", "status"]
