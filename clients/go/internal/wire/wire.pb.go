@@ -354,6 +354,7 @@ type Instance struct {
 	Lifecycle     Instance_Lifecycle     `protobuf:"varint,22,opt,name=lifecycle,proto3,enum=rollcall.client.Instance_Lifecycle" json:"lifecycle,omitempty"`
 	CopyOf        string                 `protobuf:"bytes,23,opt,name=copy_of,json=copyOf,proto3" json:"copy_of,omitempty"`
 	Condition     string                 `protobuf:"bytes,27,opt,name=condition,proto3" json:"condition,omitempty"`
+	Subset        string                 `protobuf:"bytes,28,opt,name=subset,proto3" json:"subset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -531,6 +532,13 @@ func (x *Instance) GetCopyOf() string {
 func (x *Instance) GetCondition() string {
 	if x != nil {
 		return x.Condition
+	}
+	return ""
+}
+
+func (x *Instance) GetSubset() string {
+	if x != nil {
+		return x.Subset
 	}
 	return ""
 }
@@ -2901,7 +2909,7 @@ var File_rollcall_client__wire_proto protoreflect.FileDescriptor
 
 const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\n" +
-	"\x1brollcall_client/_wire.proto\x12\x0frollcall.client\"\x9b\a\n" +
+	"\x1brollcall_client/_wire.proto\x12\x0frollcall.client\"\xb3\a\n" +
 	"\bInstance\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12!\n" +
 	"\fservice_name\x18\x02 \x01(\tR\vserviceName\x12\x1f\n" +
@@ -2927,7 +2935,8 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\vmaintenance\x18\x15 \x01(\bR\vmaintenance\x12A\n" +
 	"\tlifecycle\x18\x16 \x01(\x0e2#.rollcall.client.Instance.LifecycleR\tlifecycle\x12\x17\n" +
 	"\acopy_of\x18\x17 \x01(\tR\x06copyOf\x12\x1c\n" +
-	"\tcondition\x18\x1b \x01(\tR\tcondition\x1a;\n" +
+	"\tcondition\x18\x1b \x01(\tR\tcondition\x12\x16\n" +
+	"\x06subset\x18\x1c \x01(\tR\x06subset\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +

@@ -226,7 +226,7 @@ class HttpCheck(_message.Message):
     def __init__(self, path: _Optional[str] = ..., port: _Optional[int] = ..., method: _Optional[str] = ..., headers: _Optional[_Mapping[str, str]] = ..., tls: bool = ..., host: _Optional[str] = ..., expected_statuses: _Optional[str] = ..., body_contains: _Optional[str] = ..., tls_verify: bool = ..., tls_ca: _Optional[str] = ..., tls_server_name: _Optional[str] = ..., body: _Optional[str] = ..., max_redirects: _Optional[int] = ..., warning_statuses: _Optional[str] = ...) -> None: ...
 
 class Instance(_message.Message):
-    __slots__ = ["checks", "condition", "copy_of", "generation", "host", "instance_id", "lifecycle", "maintenance", "metadata", "namespace", "port", "ports", "region", "revision", "service_name", "status", "tags", "ttl_ms", "version", "weight", "zone"]
+    __slots__ = ["checks", "condition", "copy_of", "generation", "host", "instance_id", "lifecycle", "maintenance", "metadata", "namespace", "port", "ports", "region", "revision", "service_name", "status", "subset", "tags", "ttl_ms", "version", "weight", "zone"]
     class Lifecycle(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     class MetadataEntry(_message.Message):
@@ -262,6 +262,7 @@ class Instance(_message.Message):
     SERVING: Instance.Lifecycle
     STARTING: Instance.Lifecycle
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    SUBSET_FIELD_NUMBER: _ClassVar[int]
     TAGS_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     UNSPECIFIED: Instance.Lifecycle
@@ -284,12 +285,13 @@ class Instance(_message.Message):
     revision: int
     service_name: str
     status: Status
+    subset: str
     tags: _containers.RepeatedScalarFieldContainer[str]
     ttl_ms: int
     version: str
     weight: int
     zone: str
-    def __init__(self, namespace: _Optional[str] = ..., service_name: _Optional[str] = ..., instance_id: _Optional[str] = ..., host: _Optional[str] = ..., port: _Optional[int] = ..., status: _Optional[_Union[Status, str]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., tags: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., region: _Optional[str] = ..., zone: _Optional[str] = ..., weight: _Optional[int] = ..., ports: _Optional[_Mapping[str, int]] = ..., checks: _Optional[_Iterable[_Union[HealthCheck, _Mapping]]] = ..., ttl_ms: _Optional[int] = ..., generation: _Optional[int] = ..., revision: _Optional[int] = ..., maintenance: bool = ..., lifecycle: _Optional[_Union[Instance.Lifecycle, str]] = ..., copy_of: _Optional[str] = ..., condition: _Optional[str] = ...) -> None: ...
+    def __init__(self, namespace: _Optional[str] = ..., service_name: _Optional[str] = ..., instance_id: _Optional[str] = ..., host: _Optional[str] = ..., port: _Optional[int] = ..., status: _Optional[_Union[Status, str]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., tags: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., region: _Optional[str] = ..., zone: _Optional[str] = ..., weight: _Optional[int] = ..., ports: _Optional[_Mapping[str, int]] = ..., checks: _Optional[_Iterable[_Union[HealthCheck, _Mapping]]] = ..., ttl_ms: _Optional[int] = ..., generation: _Optional[int] = ..., revision: _Optional[int] = ..., maintenance: bool = ..., lifecycle: _Optional[_Union[Instance.Lifecycle, str]] = ..., copy_of: _Optional[str] = ..., condition: _Optional[str] = ..., subset: _Optional[str] = ...) -> None: ...
 
 class ListServicesRequest(_message.Message):
     __slots__ = ["namespace", "page_token"]
