@@ -439,9 +439,10 @@ class StatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class StatusResponse(_message.Message):
-    __slots__ = ["age_ms", "cluster_uuid", "current", "leader_id", "members", "membership_index", "withheld"]
+    __slots__ = ["age_ms", "cluster_uuid", "command_level", "current", "leader_id", "members", "membership_index", "withheld"]
     AGE_MS_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_UUID_FIELD_NUMBER: _ClassVar[int]
+    COMMAND_LEVEL_FIELD_NUMBER: _ClassVar[int]
     CURRENT_FIELD_NUMBER: _ClassVar[int]
     LEADER_ID_FIELD_NUMBER: _ClassVar[int]
     MEMBERSHIP_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -449,12 +450,13 @@ class StatusResponse(_message.Message):
     WITHHELD_FIELD_NUMBER: _ClassVar[int]
     age_ms: int
     cluster_uuid: str
+    command_level: int
     current: bool
     leader_id: str
     members: _containers.RepeatedCompositeFieldContainer[Member]
     membership_index: int
     withheld: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, leader_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., withheld: _Optional[_Iterable[str]] = ..., cluster_uuid: _Optional[str] = ..., age_ms: _Optional[int] = ..., current: bool = ..., membership_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, leader_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., command_level: _Optional[int] = ..., withheld: _Optional[_Iterable[str]] = ..., cluster_uuid: _Optional[str] = ..., age_ms: _Optional[int] = ..., current: bool = ..., membership_index: _Optional[int] = ...) -> None: ...
 
 class TcpCheck(_message.Message):
     __slots__ = ["port"]
