@@ -4,26 +4,47 @@ from __future__ import annotations
 
 import asyncio
 import atexit
-import math
-import threading
-from collections.abc import Callable, Mapping, Sequence
+import signal
+import socket
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Literal
 
 from . import _wire_pb2 as wire
-from ._config import TLS, Token, env, is_random_order, parse_endpoints, tls_from_env
-from ._errors import ClosedError
-from ._lease import DRAIN_TIMEOUT
+from ._cache import CacheFile
+from ._channel import close_inherited
+from ._checks import Check, parse_checks
+from ._config import (
+    TLS,
+    Token,
+    build,
+    env,
+    is_random_order,
+    milliseconds,
+    parse_endpoints,
+    read_tls,
+    tls_from_env,
+)
+from ._endpoints import Endpoints
+from ._errors import ClosedError, log
+from ._host import is_wildcard
+from ._lease import DRAIN_TIMEOUT, Lease
 from ._nodes import Nodes
-from ._registration import Registration, Status, deregister_all, parse_status
+from ._process import PerProcess
+from ._registration import Registration, Status, parse_status
+from ._runtime import Runtime
 from ._service import Service
+from ._signals import defer_signals
+
+# The shortest TTL that nodes accept by default, if it were in milliseconds.
+_SUSPECT_TTL = 2000
 
 
 class Client:
     """A connection to a cluster. One is enough for a process.
 
-    It connects on first use, so it can be created before a server forks its workers. It is closed
-    at interpreter exit. An invalid setting raises ValueError.
+    It connects on first use, and again in a forked child, which leaves the parent's registrations
+    alone. It is closed at interpreter exit. An invalid setting raises ValueError.
 
     Args:
         endpoints: The nodes as ``host:port``. A name may resolve to several nodes.
@@ -33,6 +54,7 @@ class Client:
         token: An access token, or the path of a file that is read for every call.
             Default: ROLLCALL_TOKEN, or ROLLCALL_TOKEN_FILE.
         tls: Default: ROLLCALL_TLS_CA, ROLLCALL_TLS_CERT and ROLLCALL_TLS_KEY.
+        cache_file: Keeps the lists for a start during an outage. Default: ROLLCALL_CACHE_FILE.
     """
 
     def __init__(
@@ -43,30 +65,35 @@ class Client:
         namespace: str | None = None,
         token: str | Path | None = None,
         tls: TLS | None = None,
+        cache_file: str | Path | None = None,
     ) -> None:
         token = token or env("TOKEN") or env("TOKEN_FILE")
+        known = Endpoints(parse_endpoints(endpoints), is_random_order(endpoint_order))
+        source = Token(token) if token else None
+        if tls := tls or tls_from_env():
+            read_tls(tls)
+        cache_file = cache_file or env("CACHE_FILE")
+        path = Path(cache_file).absolute() if cache_file else None
+
+        def create_runtime() -> Runtime:
+            close_inherited()
+            file = CacheFile(path) if path else None
+            return Runtime(Nodes(known, tls, source), file, self._runtime.inherited())
+
         self._namespace = namespace or env("NAMESPACE") or "default"
-        self._nodes = Nodes(
-            parse_endpoints(endpoints),
-            is_random_order(endpoint_order),
-            tls or tls_from_env(),
-            Token(token) if token else None,
-        )
-        self._lock = threading.RLock()
+        self._runtime: PerProcess[Runtime] = PerProcess(create_runtime)
         self._closed = False
-        self._registrations: set[Registration] = set()
-        self._services: set[Service] = set()
         atexit.register(self.close)
 
     def register(
         self,
         service: str,
-        port: int,
+        port: int | socket.socket,
         *,
         id: str = "",
         host: str = "",
         ttl: float = 30,
-        check: str | None = None,
+        check: str | Check | Sequence[str | Check] | None = None,
         status: Status = "healthy",
         weight: int = 0,
         version: str = "",
@@ -82,24 +109,35 @@ class Client:
         Call it once the port accepts connections.
 
         Args:
+            port: A number, or the listening socket. With a socket, the registration is rejected
+                if other hosts of the cluster cannot reach its address.
             id: Unique in the namespace. Default: ``service-host-port-`` and 8 random hex digits.
-            host: Default: this host's address on the route to the registry.
+            host: Default, also for a wildcard: this host's address on the route to the registry.
             ttl: The time without a heartbeat after which the instance expires.
-            check: A health check that the registry runs: an HTTP path, ``tcp`` or ``grpc``.
+            check: An HTTP path, ``tcp``, ``grpc``, an object such as HttpCheck, or a list of these.
             weight: The relative share of traffic; 0 means 100.
             ports: Additional named ports.
             on_fenced: Called in a background thread when another process has registered the id.
         """
-        if ttl <= 0:
+        if not (ttl_ms := milliseconds("ttl", ttl)):
             raise ValueError("ttl: must be a positive number of seconds")
-        record = wire.Instance(
+        if ttl >= _SUSPECT_TTL and ttl % 1000 == 0:
+            log.warning("ttl is in seconds: for %g milliseconds, pass ttl=%g", ttl, ttl / 1000)
+        bound = None
+        if hasattr(port, "getsockname"):
+            address = port.getsockname()
+            if not isinstance(address, tuple) or not address[1]:
+                raise ValueError("port: the socket must listen on a TCP port")
+            bound, port = address[:2]
+        record = build(
+            wire.Instance,
             namespace=self._namespace,
             service_name=service,
             instance_id=id,
             host=host,
             port=port,
-            ttl_ms=math.ceil(ttl * 1000),
-            checks=[] if check is None else [_parse_check(check)],
+            ttl_ms=ttl_ms,
+            checks=parse_checks(check),
             lifecycle=parse_status(status)[1],
             weight=weight,
             version=version,
@@ -109,12 +147,27 @@ class Client:
             metadata=metadata,
             ports=ports,
         )
-        self._nodes.claim()
-        with self._lock:
+        if is_wildcard(record.host):
+            record.host = ""
+        runtime = self._runtime.get()
+        lease = Lease(runtime.nodes, record, bound)
+        with runtime.lock:
             self._require_open()
-            registration = Registration(self._nodes, record, on_fenced, self._registrations.discard)
-            self._registrations.add(registration)
+            registered = runtime.registrations
+            registration = Registration(runtime.nodes, lease, on_fenced, registered.discard)
+            registered.add(registration)
         return registration
+
+    def drain_on_signal(self, *signals: int, timeout: float = DRAIN_TIMEOUT) -> None:
+        """Deregisters and drains all instances on a signal, while the main thread keeps serving.
+
+        Then the handler that was installed before runs, or ``sys.exit()`` if there was none. A
+        second signal runs it at once. Call it in the main thread. Default: SIGTERM and SIGINT.
+        """
+        runtime = self._runtime.get()
+        defer_signals(
+            signals or (signal.SIGTERM, signal.SIGINT), lambda: runtime.deregister(timeout)
+        )
 
     def watch(
         self,
@@ -129,36 +182,24 @@ class Client:
     ) -> Service:
         """Returns the healthy instances that match all arguments.
 
-        Keep the result: each one has its own stream. ``port`` selects the instances that have this
+        Equal queries share one stream and thread. ``port`` selects the instances that have this
         named port, and makes it their ``Instance.port``.
         """
-        selector = wire.Selector(
-            namespace=self._namespace,
-            services=[service],
-            healthy_only=True,
+        self._require_open()
+        return self._watch(
+            service,
+            port,
             version=version,
             region=region,
             zone=zone,
             tags=_tag_list(tags),
             metadata=metadata,
         )
-        with self._lock:
-            self._require_open()
-            watched = Service(self._nodes, selector, port, self._services.discard)
-            self._services.add(watched)
-        return watched
 
     def close(self, timeout: float = DRAIN_TIMEOUT) -> None:
-        """Deregisters and drains the remaining instances, and ends all watches."""
-        if self._nodes.inherited:  # The instances belong to the parent process.
-            return
-        with self._lock:
-            self._closed = True
-        deregister_all(list(self._registrations), timeout)
-        # Watches end last, because the requests that are served during a drain may need them.
-        for service in list(self._services):
-            service.close()
-        self._nodes.close()
+        """Deregisters and drains this process's remaining instances, and ends its watches."""
+        self._closed = True
+        self._runtime.get().close(timeout)
         atexit.unregister(self.close)
 
     async def aclose(self, timeout: float = DRAIN_TIMEOUT) -> None:
@@ -176,21 +217,18 @@ class Client:
     async def __aexit__(self, *_: object) -> None:
         await self.aclose()
 
+    def _watch(self, service: str, port: str | None = None, **filters: object) -> Service:
+        """Also works while ``close`` drains, for the requests that are still being served."""
+        selector = build(wire.Selector, namespace=self._namespace, services=[service], **filters)
+        return Service(self._runtime, selector, port)
+
     def _require_open(self) -> None:
         if self._closed:
             raise ClosedError("the client is closed")
 
 
-def _parse_check(check: str) -> wire.HealthCheck:
-    if check.startswith("/"):
-        return wire.HealthCheck(http=wire.HttpCheck(path=check))
-    if check == "tcp":
-        return wire.HealthCheck(tcp=wire.TcpCheck())
-    if check == "grpc":
-        return wire.HealthCheck(grpc=wire.GrpcCheck())
-    raise ValueError(f"check: invalid value {check!r}: use a path such as /healthz, tcp or grpc")
-
-
 def _tag_list(tags: Sequence[str]) -> Sequence[str]:
     # A string is a sequence too, of one-letter tags.
-    return [tags] if isinstance(tags, str) else tags
+    if isinstance(tags, str):
+        return [tags]
+    return list(tags) if isinstance(tags, Iterable) else tags

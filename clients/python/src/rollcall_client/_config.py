@@ -1,14 +1,18 @@
-"""Endpoints and credentials, from arguments or the environment."""
+"""Settings from arguments or the environment, and their validation."""
 
+import math
 import os
 import random
 import re
-from collections.abc import Sequence
-from contextlib import suppress
+import ssl
+import tempfile
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any, TypeVar
 
-import grpc
+Built = TypeVar("Built")
 
 _DEV_ENDPOINTS = "127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420"
 _ENDPOINT = re.compile(r"(?:\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})", re.ASCII)
@@ -17,11 +21,41 @@ _TOKEN = re.compile(
     r"[^\w/]*(?:bearer\s+)?(rct_[\w-]{43}|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})\W*",
     re.ASCII | re.IGNORECASE,
 )
+_MAX_SECONDS = 2**32 // 1000
+_ARGUMENTS = {"service_name": "service", "services": "service", "instance_id": "id"}
+_EXPECTED = {
+    "int": "a non-negative 32-bit integer",
+    "bool": "True or False",
+    "tags": "a list of strings",
+    "ports": "a mapping of names to integers",
+    **dict.fromkeys(("metadata", "headers"), "a mapping of strings to strings"),
+}
 
 # Independent of the application's seed, and different in each forked worker.
-rng = random.Random()
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=rng.seed)
+rng = random.SystemRandom()
+
+
+def build(kind: Callable[..., Built], prefix: str = "", /, **fields: Any) -> Built:
+    """Creates a message. Unlike protobuf, it names the argument that has an invalid value."""
+    for name, value in fields.items():
+        try:
+            kind(**{name: value})
+        except (TypeError, ValueError, AttributeError) as error:
+            default = getattr(kind(), name)
+            expected = _EXPECTED.get(name) or _EXPECTED.get(type(default).__name__, "a string")
+            argument = prefix + _ARGUMENTS.get(name, name.removesuffix("_ms"))
+            raised = ValueError if isinstance(error, ValueError) else TypeError
+            raise raised(f"{argument}: must be {expected}") from None
+    return kind(**fields)
+
+
+def milliseconds(name: str, seconds: float) -> int:
+    try:
+        if 0 <= seconds <= _MAX_SECONDS:
+            return math.ceil(seconds * 1000)
+    except TypeError:
+        raise TypeError(f"{name}: must be a number of seconds") from None
+    raise ValueError(f"{name}: must be a number of seconds from 0 to {_MAX_SECONDS}")
 
 
 def env(name: str) -> str:
@@ -76,11 +110,35 @@ def tls_from_env() -> TLS | None:
     return TLS(*sources) if any(sources) else None
 
 
-def load_tls(tls: TLS) -> grpc.ChannelCredentials:
+def read_tls(tls: TLS) -> tuple[bytes, bytes]:
+    """Returns the CA, and the certificate with its key."""
     ca = _read_pem("ca", tls.ca)
     if not tls.cert and not tls.key:
-        return grpc.ssl_channel_credentials(ca)
-    return grpc.ssl_channel_credentials(ca, _read_pem("key", tls.key), _read_pem("cert", tls.cert))
+        return ca, b""
+    return ca, _read_pem("key", tls.key) + b"\n" + _read_pem("cert", tls.cert)
+
+
+def load_tls(tls: TLS) -> ssl.SSLContext:
+    ca, identity = read_tls(tls)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.set_alpn_protocols(["h2"])
+    context.load_verify_locations(cadata=ca.decode("ascii", "ignore"))
+    if not identity:
+        return context
+    # The module ssl loads a key only from a path, and would prompt for a missing password.
+    with ExitStack() as stack:
+        if "-----BEGIN" not in f"{tls.cert}{tls.key}":
+            context.load_cert_chain(str(tls.cert), tls.key, password="")
+            return context
+        if hasattr(os, "memfd_create"):
+            descriptor = os.memfd_create("rollcall-key")
+            stack.callback(os.close, descriptor)
+            path = Path(f"/proc/self/fd/{descriptor}")
+        else:
+            path = Path(stack.enter_context(tempfile.TemporaryDirectory()), "key.pem")
+        path.write_bytes(identity)
+        context.load_cert_chain(path, password="")
+    return context
 
 
 def _read_pem(name: str, source: str | Path | None) -> bytes:

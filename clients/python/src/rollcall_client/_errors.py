@@ -1,6 +1,11 @@
-"""The library's exceptions, and the classification of gRPC errors."""
+"""The library's logger and exceptions, and the classification of gRPC errors."""
 
-from grpc import RpcError, StatusCode
+import logging
+
+# The only use of grpcio: applications compare `RollcallError.code` with its members.
+from grpc import StatusCode
+
+log = logging.getLogger("rollcall_client")
 
 
 class RollcallError(Exception):
@@ -46,14 +51,18 @@ _REJECTIONS = DENIALS | {
 }
 
 
-def from_grpc(error: RpcError, address: str) -> RollcallError:
-    if error.code() in _REJECTIONS:
-        return RejectedError(error.details() or error.code().name, error.code())
-    return UnavailableError(f"{address}: {error.details()}", error.code())
+def from_status(code: StatusCode, details: str, address: str) -> RollcallError:
+    if code in _REJECTIONS:
+        return RejectedError(details or code.name, code)
+    return UnavailableError(f"{address}: {details}", code)
+
+
+def connect_error(address: str, reason: str) -> RollcallError:
+    return UnavailableError(f"failed to connect to {address}: {reason}", StatusCode.UNAVAILABLE)
 
 
 def was_never_sent(error: RollcallError) -> bool:
-    return error.code is None or "failed to connect to all addresses" in str(error)
+    return error.code is None or str(error).startswith("failed to connect")
 
 
 def is_other_generation(error: RollcallError) -> bool:

@@ -10,6 +10,8 @@ from operator import attrgetter
 from grpc import StatusCode
 
 from . import _wire_pb2 as wire
+from ._checks import CheckStatus, parse_check_status, reported_name
+from ._config import build
 from ._errors import (
     ClosedError,
     FencedError,
@@ -17,22 +19,32 @@ from ._errors import (
     RejectedError,
     RollcallError,
     is_other_generation,
+    log,
 )
-from ._nodes import ATTEMPT_TIMEOUT, Nodes, log
+from ._host import advertised_host
+from ._nodes import ATTEMPT_TIMEOUT, Nodes
 
 # Also the time for which a node waits in one call.
 DRAIN_TIMEOUT = 15.0
 _MAX_ID_LENGTH = 128
 
 
+def _is_lost(error: RollcallError) -> bool:
+    return error.code is StatusCode.NOT_FOUND or is_other_generation(error)
+
+
 class Lease:
-    def __init__(self, nodes: Nodes, record: wire.Instance) -> None:
+    def __init__(self, nodes: Nodes, record: wire.Instance, bound: str | None) -> None:
         self.id = record.instance_id
         self.generation = 0
         self.interval = 0.0
         self.stop = threading.Event()
         self._nodes = nodes
         self._record = record
+        self._bound = bound
+        self._reports: dict[str, wire.ReportCheckRequest] = {}  # The latest of each check.
+        self._unsent: set[str] = set()
+        self._reporting = threading.Lock()
         self._namespace = record.namespace
         self._unconfirmed = False  # A Register call has not succeeded, but may have been applied.
         self._removal: wire.DeregisterRequest | None = None
@@ -42,7 +54,10 @@ class Lease:
 
     def register(self) -> None:
         record = self._record
-        record.host = record.host or self._nodes.advertised_host(self.stop)
+        if not record.host:
+            record.host = advertised_host(
+                self._nodes.addresses(self.stop), self._bound, record.port
+            )
         if not self.id:
             suffix = f"-{record.port}-{secrets.token_hex(4)}"
             prefix = f"{record.service_name}-{record.host}"[: _MAX_ID_LENGTH - len(suffix)]
@@ -59,6 +74,7 @@ class Lease:
             self._unconfirmed = True
             raise
         self._unconfirmed = False
+        self._unsent.update(self._reports)  # A lost registration has lost its results too.
         self.generation, self.interval = response.generation, response.heartbeat_interval_ms / 1000
 
     def renew(self) -> None:
@@ -72,6 +88,7 @@ class Lease:
             # Allows for WAN latency, but leaves a frozen node within a short TTL.
             attempt_timeout=min(ATTEMPT_TIMEOUT, max(1, self.interval)),
         )
+        self._nodes.learn_members(response.membership_index)
         if not response.failures:
             return
         if response.failures[0].reason == wire.BeatFailure.FENCED:
@@ -106,12 +123,42 @@ class Lease:
                 stop=self.stop,
             )
         except RejectedError as error:
-            if error.code is StatusCode.NOT_FOUND or is_other_generation(error):
+            if _is_lost(error):
                 return False
             raise
         with self._lock:
             self._lifecycle, self._lifecycle_revision = lifecycle, response.revision
         return True
+
+    def queue_report(self, status: CheckStatus, output: str, check: str | None) -> None:
+        name = reported_name(self._record.checks, check)
+        parsed = parse_check_status("status", status)
+        self._reports[name] = build(
+            wire.ReportCheckRequest, check=name, status=parsed, output=output
+        )
+        self._unsent.add(name)
+
+    def send_reports(self) -> bool:
+        """Sends one at a time, so that an older status never wins. Returns False if any remain."""
+        with self._reporting:
+            while self._unsent and self.generation:
+                report = self._reports[self._unsent.pop()]
+                report.namespace, report.instance_id = self._namespace, self.id
+                report.generation = self.generation
+                try:
+                    self._nodes.call(
+                        "Registry/ReportCheck",
+                        report,
+                        wire.ReportCheckResponse,
+                        deadline=time.monotonic() + min(ATTEMPT_TIMEOUT, max(1, self.interval)),
+                        stop=self.stop,
+                    )
+                except RollcallError as error:
+                    if isinstance(error, RejectedError) and not _is_lost(error):
+                        raise
+                    self._unsent.add(report.check)
+                    break
+            return not self._unsent
 
     def remove(self, deadline: float) -> None:
         """A call of its own, because the long wait of a drain would hide a frozen node."""

@@ -1,47 +1,36 @@
 """Connections to the nodes, and unary calls with failover."""
 
-import itertools
-import logging
 import math
 import os
-import socket
 import threading
 import time
-from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass
-from ipaddress import ip_address
-from typing import ClassVar, TypeVar
 
-import grpc
 from google.protobuf.message import Message
+from grpc import StatusCode
 
 from . import _wire_pb2 as wire
-from ._config import TLS, Token, join_address, load_tls, rng, split_address
+from ._channel import Channel, Metadata, Response
+from ._config import TLS, Token, load_tls, rng
+from ._endpoints import Endpoints
 from ._errors import (
     DENIALS,
     OutcomeUnknownError,
     RejectedError,
     RollcallError,
     UnavailableError,
+    connect_error,
     depends_on_node,
-    from_grpc,
+    log,
     was_never_sent,
 )
-
-log = logging.getLogger("rollcall_client")
+from ._process import park_if_forked
 
 # A node reports a missing quorum within 2 s, so one that takes longer than this is stuck.
 ATTEMPT_TIMEOUT = 3.0
-_CHANNEL_OPTIONS: list[tuple[str, int | str]] = [
-    ("grpc.enable_http_proxy", 0),
-    # Otherwise a new channel would share the connection that it is meant to replace.
-    ("grpc.use_local_subchannel_pool", 1),
-    # Despite its name, this is the connect timeout.
-    ("grpc.min_reconnect_backoff_ms", 2000),
-]
-
-Response = TypeVar("Response", bound=Message)
+_CONNECT_TIMEOUT = 2.0
+_LEARN_TIMEOUT = 1.0
+_LEARN_RETRY_DELAY = 5.0
 
 
 def retry_delay(failures: int, limit: float) -> float:
@@ -53,69 +42,73 @@ def retry_delay(failures: int, limit: float) -> float:
 class Connection:
     """Closes when its last user has released it."""
 
-    channel: grpc.Channel
-    address: str
+    channel: Channel
+    endpoint: str
     users: int = 1
 
 
 class Nodes:
-    """Keeps one connection for new calls, and moves it to the next node when a call fails.
+    """Keeps one connection for new calls, and moves it to the next node when a call fails."""
 
-    gRPC's own balancing would stay with a frozen or partitioned node, which remains connected.
-    """
-
-    # Process-wide: even a new client in a forked child would share gRPC's poller with the parent,
-    # and stall its heartbeats.
-    _pid: ClassVar[int | None] = None
-
-    def __init__(
-        self, endpoints: list[str], shuffle: bool, tls: TLS | None, token: Token | None
-    ) -> None:
-        if tls:
-            load_tls(tls)
-        self.count = len(endpoints)
-        self._addresses = 1  # The most that one endpoint has resolved to.
+    def __init__(self, endpoints: Endpoints, tls: TLS | None, token: Token | None) -> None:
+        self.count = len(endpoints.configured)
+        self.owner = os.getpid()
+        self._endpoints = endpoints
         self._tls = tls
         self._token = token
-        self._candidates = _resolve_in_turn(endpoints, shuffle)
+        self._candidates = endpoints.in_turn()
         self._address = ""
         self._dialing = threading.Lock()
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
         self._current: Connection | None = None
+        self._membership: tuple[str, int] | None = None  # The last node and index learned from.
+        self._learn_at = 0.0
 
     @property
     def inherited(self) -> bool:
-        """Whether a client was used before this process was forked."""
-        return self._pid not in (None, os.getpid())
+        return self.owner != os.getpid()
 
     @property
     def round(self) -> int:
         """The number of attempts that reach every node."""
-        return self.count * self._addresses
-
-    def claim(self) -> None:
-        """Binds the library to this process. Call it before taking a lock, which a fork copies."""
-        if self.inherited:
-            raise RuntimeError(
-                "a Rollcall client was used before fork(), which its threads and gRPC do not "
-                "survive: first use it in the worker, or start workers with the method 'spawn'"
-            )
-        Nodes._pid = os.getpid()
+        return self.count * self._endpoints.addresses + len(self._endpoints.learned)
 
     def metadata(self) -> tuple[tuple[str, str], ...]:
         return (("authorization", f"Bearer {self._token.current()}"),) if self._token else ()
 
-    def acquire(self) -> Connection:
+    def acquire(self, timeout: float = ATTEMPT_TIMEOUT) -> Connection:
         """Returns the current connection, which the caller must release."""
-        with self._dialing:
-            with self._lock:
-                if self._current:
-                    self._current.users += 1
-                    return self._current
-            connection = self._dial_next()
+        park_if_forked(self.owner)
+        deadline = time.monotonic() + timeout
+        if not self._dialing.acquire(timeout=max(0, timeout)):
+            raise connect_error(self._address, "timed out")
+        try:
+            if connection := self._share():
+                if connection.channel.is_open():
+                    return connection
+                self.fail_over(connection)
+                self.release(connection)
+            # A shorter attempt would skip a node that works.
+            connection = self._dial_next(min(_CONNECT_TIMEOUT, max(1, deadline - time.monotonic())))
             connection.users += 1
             self._current = connection
             return connection
+        finally:
+            self._dialing.release()
+
+    def learn_members(self, index: int | None) -> None:
+        """Takes the membership index of a response, or None if the response has none."""
+        is_known = index == 0 or self._membership == (self._address, index)
+        if is_known or time.monotonic() < self._learn_at or not (connection := self._share()):
+            return
+        try:
+            status = _status(connection.channel, _LEARN_TIMEOUT, self.metadata())
+            self._endpoints.learn(status, connection.endpoint)
+            self._membership = connection.channel.address, index or status.membership_index
+        except RollcallError:
+            self._learn_at = time.monotonic() + _LEARN_RETRY_DELAY
+        finally:
+            self.release(connection)
 
     def release(self, connection: Connection) -> None:
         with self._lock:
@@ -159,9 +152,9 @@ class Nodes:
                 timeout = min(attempt_timeout or ATTEMPT_TIMEOUT, left)
                 if not (attempt_timeout or failures) and self.round > 1:
                     timeout = min(timeout, max(1, left / 2))  # Leaves time for a second node.
-                result = response.FromString(self._attempt(method, request, timeout))
+                result = self._attempt(method, request, response, timeout)
             except RollcallError as error:
-                if error.code is grpc.StatusCode.UNAUTHENTICATED:
+                if error.code is StatusCode.UNAUTHENTICATED:
                     denials += 1
                     if denials < self.round and time.monotonic() < deadline and not stop.is_set():
                         continue
@@ -183,65 +176,60 @@ class Nodes:
                     log.info("the registry is available again")
                 return result
 
-    def advertised_host(self, stop: threading.Event) -> str:
-        """The local address on the route to the registry.
-
-        An endpoint on loopback may be one node of a larger cluster, so the members count too.
-        """
+    def addresses(self, stop: threading.Event) -> list[str]:
+        """An endpoint on loopback may be one node of a larger cluster, so the members count too."""
         status = self.call("Cluster/Status", wire.StatusRequest(), wire.StatusResponse, stop=stop)
-        for address in (self._address, *(member.client_address for member in status.members)):
-            with suppress(OSError, ValueError):
-                family, *_, remote = socket.getaddrinfo(*split_address(address))[0]
-                # Connecting a UDP socket selects a route, and sends nothing.
-                with socket.socket(family, socket.SOCK_DGRAM) as probe:
-                    probe.connect(remote)
-                    local: str = probe.getsockname()[0]
-                if not ip_address(local).is_loopback:
-                    return local
-        return "127.0.0.1"
+        return [self._address, *(member.client_address for member in status.members)]
 
-    def _attempt(self, method: str, request: Message, timeout: float) -> bytes:
-        connection = self.acquire()
+    def _share(self) -> Connection | None:
+        with self._lock:
+            if self._current:
+                self._current.users += 1
+            return self._current
+
+    def _attempt(
+        self, method: str, request: Message, kind: type[Response], timeout: float
+    ) -> Response:
+        began = time.monotonic()
+        connection = self.acquire(timeout)
         try:
-            send: grpc.UnaryUnaryMultiCallable[bytes, bytes]
-            send = connection.channel.unary_unary(f"/rollcall.v1.{method}")
-            return send(request.SerializeToString(), timeout, self.metadata())
-        except grpc.RpcError as cause:
-            error = from_grpc(cause, connection.address)
+            # Time spent behind another caller's failed connection must not count against this node.
+            left = max(timeout / 2, began + timeout - time.monotonic())
+            return connection.channel.unary(method, request, kind, left, self.metadata())
+        except RollcallError as error:
             # New connections would add to the load of a cluster that is at a limit.
-            if depends_on_node(error) and error.code is not grpc.StatusCode.RESOURCE_EXHAUSTED:
+            if depends_on_node(error) and error.code is not StatusCode.RESOURCE_EXHAUSTED:
                 self.fail_over(connection)
-            raise error from None
+            raise
         finally:
             self.release(connection)
 
-    def _dial_next(self) -> Connection:
-        endpoint, address, addresses = next(self._candidates)
-        self._addresses = max(self._addresses, addresses)
+    def _dial_next(self, timeout: float) -> Connection:
+        try:
+            endpoint, address = next(self._candidates)
+        except BaseException:  # An interrupt has ended the generator.
+            self._candidates = self._endpoints.in_turn()
+            raise
+        park_if_forked(self.owner)
         if address is None:
             raise UnavailableError(f"{endpoint} cannot be resolved")
         self._address = address
-        target = f"ipv6:{address}" if address.startswith("[") else f"ipv4:{address}"
-        options = [*_CHANNEL_OPTIONS, ("grpc.default_authority", endpoint)]
-        if not self._tls:
-            return Connection(grpc.insecure_channel(target, options), address)
         try:
-            credentials = load_tls(self._tls)
-        except ValueError as error:  # The files may be in the middle of a rotation.
-            raise UnavailableError(str(error)) from None
-        return Connection(grpc.secure_channel(target, credentials, options), address)
+            tls = load_tls(self._tls) if self._tls else None
+        except (ValueError, OSError) as error:  # The files may be in the middle of a rotation.
+            raise UnavailableError(f"unusable TLS certificate or key: {error}") from None
+        channel = Channel(address, endpoint, tls, timeout)
+        if endpoint in self._endpoints.configured:
+            return Connection(channel, endpoint)
+        # A member's address may lead anywhere from this host, so it gets no token yet.
+        try:
+            if not self._endpoints.is_own_cluster(_status(channel, timeout, ())):
+                raise UnavailableError("it is not a member of this cluster")
+        except RollcallError as error:
+            channel.close()
+            raise connect_error(address, str(error)) from None
+        return Connection(channel, endpoint)
 
 
-def _resolve_in_turn(endpoints: list[str], shuffle: bool) -> Iterator[tuple[str, str | None, int]]:
-    """Endlessly yields each endpoint with each of its addresses, or None, and their number."""
-    if shuffle:
-        rng.shuffle(endpoints)
-    for endpoint in itertools.cycle(endpoints):
-        host, port = split_address(endpoint)
-        try:
-            ips = list({str(address[0]) for *_, address in socket.getaddrinfo(host, port)})
-        except (OSError, UnicodeError):
-            yield endpoint, None, 0
-        else:
-            rng.shuffle(ips)
-            yield from ((endpoint, join_address(ip, port), len(ips)) for ip in ips)
+def _status(channel: Channel, timeout: float, meta: Metadata) -> wire.StatusResponse:
+    return channel.unary("Cluster/Status", wire.StatusRequest(), wire.StatusResponse, timeout, meta)

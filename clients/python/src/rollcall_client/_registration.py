@@ -9,10 +9,12 @@ from collections.abc import Callable, Sequence
 from typing import Literal
 
 from . import _wire_pb2 as wire
-from ._errors import ClosedError, FencedError, OutcomeUnknownError, RollcallError
+from ._checks import CheckStatus
+from ._errors import ClosedError, FencedError, OutcomeUnknownError, RollcallError, log
 from ._lease import DRAIN_TIMEOUT, Lease
 from ._monitor import Monitor
-from ._nodes import ATTEMPT_TIMEOUT, Nodes, log
+from ._nodes import ATTEMPT_TIMEOUT, Nodes
+from ._process import has_uwsgi_fork_hooks, is_uwsgi_master
 
 Status = Literal["starting", "healthy", "draining"]
 
@@ -41,12 +43,12 @@ class Registration:
     def __init__(
         self,
         nodes: Nodes,
-        record: wire.Instance,
+        lease: Lease,
         on_fenced: Callable[[], object] | None,
         on_close: Callable[[Registration], None],
     ) -> None:
         self._nodes = nodes
-        self._lease = Lease(nodes, record)
+        self._lease = lease
         self._on_fenced = on_fenced
         self._on_close = on_close
         self._monitor = Monitor()
@@ -54,8 +56,17 @@ class Registration:
         self._leaving = threading.RLock()
         self._removed: bool | None = None
         self._drained: bool | None = None
+        self._is_idle = threading.Event()
         self._thread = threading.Thread(target=self._run, name="rollcall-heartbeat", daemon=True)
         self._thread.start()
+        if is_uwsgi_master() and not has_uwsgi_fork_hooks():
+            log.warning(
+                "a worker that uWSGI forks during a heartbeat hangs: "
+                "start uWSGI with --py-call-uwsgi-fork-hooks, or register it with `rollcall run`"
+            )
+            # The first workers are forked next, and the thread must be asleep by then.
+            self._is_idle.wait(_OUTAGE_TIMEOUT)
+            time.sleep(0.1)
 
     @property
     def id(self) -> str:
@@ -75,13 +86,16 @@ class Registration:
     def ready(self, timeout: float | None = None) -> bool:
         """Waits for the first registration. Returns False if it is still being retried.
 
-        Raises RejectedError, FencedError or ClosedError if the registration has ended.
+        Raises RejectedError, FencedError or ClosedError if the registration has ended. In a forked
+        child, it returns the state at the time of the fork.
         """
-        self._nodes.claim()
+        if self._nodes.inherited:
+            return self._is_registered()
         return self._monitor.until(self._is_registered, timeout)
 
     async def aready(self, timeout: float | None = None) -> bool:
-        self._nodes.claim()
+        if self._nodes.inherited:
+            return self._is_registered()
         return await self._monitor.auntil(self._is_registered, timeout)
 
     def set_status(self, status: Status, timeout: float = 30) -> None:
@@ -89,18 +103,38 @@ class Registration:
 
         Raises OutcomeUnknownError after the timeout; call it again then.
         """
-        self._nodes.claim()
-        deadline = time.monotonic() + timeout
-        while not self._error:
-            if self._lease.set_status(*parse_status(status), deadline):
-                return
-            if time.monotonic() >= deadline:
-                raise OutcomeUnknownError(f"status {status}: the instance is not registered yet")
-            self._lease.stop.wait(0.25)
-        raise self._error
+        self._require_owner()
+        parsed = parse_status(status)
+        self._retry(lambda until: self._lease.set_status(*parsed, until), status, timeout)
 
     async def aset_status(self, status: Status, timeout: float = 30) -> None:
         await asyncio.to_thread(self.set_status, status, timeout)
+
+    def report(
+        self,
+        status: CheckStatus,
+        output: str = "",
+        *,
+        check: str | None = None,
+        timeout: float = 30,
+    ) -> None:
+        """Sets the result of a ReportedCheck, and restarts its TTL. ``check`` selects one by name.
+
+        Raises OutcomeUnknownError after the timeout, and then retries after each heartbeat.
+        """
+        self._require_owner()
+        self._lease.queue_report(status, output, check)
+        self._retry(lambda _: self._lease.send_reports(), status, timeout)
+
+    async def areport(
+        self,
+        status: CheckStatus,
+        output: str = "",
+        *,
+        check: str | None = None,
+        timeout: float = 30,
+    ) -> None:
+        await asyncio.to_thread(self.report, status, output, check=check, timeout=timeout)
 
     def deregister(self, timeout: float = DRAIN_TIMEOUT) -> bool:
         """Removes the instance, and waits until every watcher has stopped using it.
@@ -135,6 +169,21 @@ class Registration:
     async def __aexit__(self, *_: object) -> None:
         await self.aderegister()
 
+    def _require_owner(self) -> None:
+        if self._nodes.inherited:
+            raise RuntimeError("the instance was registered before fork(): change it in the parent")
+
+    def _retry(self, write: Callable[[float], bool], status: str, timeout: float) -> None:
+        deadline = time.monotonic() + timeout
+        while not self._error:
+            if write(deadline):
+                return
+            if time.monotonic() >= deadline:
+                reason = "the instance is not registered yet, or the registry is unavailable"
+                raise OutcomeUnknownError(f"status {status}: {reason}")
+            self._lease.stop.wait(0.25)
+        raise self._error
+
     def _is_registered(self) -> bool:
         if self._error:
             raise self._error
@@ -151,11 +200,13 @@ class Registration:
         began = time.monotonic()
         try:
             lease.register()
+            self._nodes.learn_members(None)
         except RollcallError as error:
             if not lease.stop.is_set():
                 log.error("registration of %s was rejected: %s", self.id or "an instance", error)
             self._end(error)
         self._monitor.notify_all()
+        self._is_idle.set()
         logged = None
         # Each interval counts from the start of the previous call. After an outage, a response may
         # be the stored result of an early attempt, and the immediate heartbeat detects an expiry.
@@ -163,6 +214,7 @@ class Registration:
             began = time.monotonic()
             try:
                 lease.renew()
+                lease.send_reports()
                 logged = None
             except FencedError as error:
                 log.warning("%s", error)

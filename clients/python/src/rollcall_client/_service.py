@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-import threading
 import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import suppress
 
 from . import _wire_pb2 as wire
+from ._balancer import Picked, causes, is_unreachable, pick
 from ._errors import ClosedError, NoInstanceError, RejectedError, UnavailableError
-from ._nodes import ATTEMPT_TIMEOUT, Nodes
+from ._process import PerProcess
+from ._runtime import Runtime
 from ._view import Instance, View
 from ._watch import Watch
+
+LIST_TIMEOUT = 10
 
 
 class Service:
@@ -24,93 +27,101 @@ class Service:
     """
 
     def __init__(
-        self,
-        nodes: Nodes,
-        selector: wire.Selector,
-        port_name: str | None,
-        on_close: Callable[[Service], None],
+        self, runtime: PerProcess[Runtime], selector: wire.Selector, port_name: str | None
     ) -> None:
         self.name: str = selector.services[0]
-        self._nodes = nodes
-        self._view = View(port_name)
-        self._watch = Watch(nodes, self._view, selector)
-        self._thread: threading.Thread | None = None
-        self._on_close = on_close
+        self._namespace = selector.namespace
+        self._runtime = runtime
+        self._watches = PerProcess(lambda: runtime.get().acquire(selector, port_name))
+        self._closed = False
 
     @property
     def age(self) -> float:
         """How long ago the list was known to be current; infinite before the first list."""
-        return time.monotonic() - self._start().confirmed_at
+        with suppress(ClosedError):
+            self._until(lambda: True, 0)
+        watch = self._watches.peek()
+        return time.monotonic() - watch.view.confirmed_at if watch else float("inf")
 
-    def instances(self, timeout: float | None = 10) -> tuple[Instance, ...]:
+    def instances(self, timeout: float | None = LIST_TIMEOUT) -> tuple[Instance, ...]:
         """Returns the list, sorted by id."""
-        self._start().monitor.until(self._is_after(0), timeout)
+        self._until(self._is_after(0), timeout)
         return self._snapshot()[1]
 
-    async def ainstances(self, timeout: float | None = 10) -> tuple[Instance, ...]:
-        await self._start().monitor.auntil(self._is_after(0), timeout)
+    async def ainstances(self, timeout: float | None = LIST_TIMEOUT) -> tuple[Instance, ...]:
+        await self._auntil(self._is_after(0), timeout)
         return self._snapshot()[1]
 
     def ready(self, timeout: float | None = None) -> None:
         """Waits until the service has an instance, or raises NoInstanceError."""
-        self._start().monitor.until(self._is_ready, timeout)
+        self._until(self._is_ready, timeout)
         self._require_instance()
 
     async def aready(self, timeout: float | None = None) -> None:
-        await self._start().monitor.auntil(self._is_ready, timeout)
+        await self._auntil(self._is_ready, timeout)
         self._require_instance()
 
     def updates(self) -> Iterator[tuple[Instance, ...]]:
         """Yields the list, and the latest list after each change, until the service is closed."""
         version = 0
         with suppress(ClosedError):
-            while self._start().monitor.until(self._is_after(version), None):
+            while self._until(self._is_after(version), None):
                 version, instances = self._snapshot()
                 yield instances
 
     async def aupdates(self) -> AsyncIterator[tuple[Instance, ...]]:
         version = 0
         with suppress(ClosedError):
-            while await self._start().monitor.auntil(self._is_after(version), None):
+            while await self._auntil(self._is_after(version), None):
                 version, instances = self._snapshot()
                 yield instances
 
-    def pick(self, timeout: float | None = 10) -> Pick:
+    def pick(self, timeout: float | None = LIST_TIMEOUT) -> Pick:
         """Returns a context manager that draws an instance by weight, or raises NoInstanceError.
 
-        Finish the request inside the block: a drain of the instance waits until it is left.
+        Finish the request inside the block: a drain of the instance waits until it is left. A
+        connection error or timeout that leaves the block counts for its circuit breaker.
         """
         return Pick(self, timeout)
 
     def close(self) -> None:
-        """Ends the watch. Drains no longer wait for its requests."""
-        if self._nodes.inherited:
-            return
-        with self._view.monitor:
-            self._view.closed = True
-            self._view.monitor.notify_all()
-        if self._thread:
-            self._thread.join(ATTEMPT_TIMEOUT)
-        self._on_close(self)
+        """Ends the watch, unless an equal query shares it. Drains then no longer wait for it."""
+        runtime = self._runtime.get()
+        with runtime.lock:
+            was_closed, self._closed = self._closed, True
+        if not was_closed and (watch := self._watches.peek()):
+            watch.view.monitor.notify_all()
+            runtime.release(watch)
 
     async def aclose(self) -> None:
         await asyncio.to_thread(self.close)
 
-    def _start(self) -> View:
-        self._nodes.claim()
-        with self._view.monitor:
-            if not self._thread:
-                name = f"rollcall-watch-{self.name}"
-                self._thread = threading.Thread(target=self._watch.run, name=name, daemon=True)
-                self._thread.start()
-        return self._view
+    @property
+    def _watch(self) -> Watch:
+        if watch := self._watches.peek():
+            return watch
+        with self._runtime.get().lock:
+            if self._closed:
+                raise ClosedError(f"the watch of {self.name} is closed")
+            return self._watches.get()
+
+    @property
+    def _view(self) -> View:
+        return self._watch.view
+
+    def _until(self, is_done: Callable[[], bool], timeout: float | None) -> bool:
+        return self._view.monitor.until(is_done, self._watch.start(is_done, timeout))
+
+    async def _auntil(self, is_done: Callable[[], bool], timeout: float | None) -> bool:
+        return await self._view.monitor.auntil(is_done, self._watch.start(is_done, timeout))
 
     def _has_failed(self) -> bool:
-        view = self._view
-        return view.closed or (not view.version and isinstance(view.error, RejectedError))
+        is_rejected = not self._view.has_list and isinstance(self._view.error, RejectedError)
+        return self._closed or self._watch.closed or is_rejected
 
     def _is_after(self, version: int) -> Callable[[], bool]:
-        return lambda: self._view.version > version or self._has_failed()
+        view = self._view
+        return lambda: (view.has_list and view.version > version) or self._has_failed()
 
     def _is_ready(self) -> bool:
         return bool(self._view.instances) or self._has_failed()
@@ -118,16 +129,27 @@ class Service:
     def _snapshot(self) -> tuple[int, tuple[Instance, ...]]:
         view = self._view
         with view.monitor:
-            if view.closed:
+            if self._closed or self._watch.closed:
                 raise ClosedError(f"the watch of {self.name} is closed")
-            if not view.version:
+            if not view.has_list:
                 error = view.error or UnavailableError("the registry has not responded yet")
                 raise type(error)(f"watch of {self.name}: {error}", error.code)
             return view.version, view.instances
 
     def _require_instance(self) -> None:
         if not self._snapshot()[1]:
-            raise NoInstanceError(f"no healthy instance of {self.name}")
+            raise self._no_instance()
+
+    def _no_instance(self) -> NoInstanceError:
+        name, namespace = self.name, self._namespace
+        denial = f": the grant does not cover {name}: it needs read:{namespace}/{name}"
+        detail = f" in namespace {namespace}" if self._view.is_readable else denial
+        return NoInstanceError(f"no healthy instance of {name}{detail}")
+
+    def _pick(self) -> Picked:
+        if picked := pick(self._view):
+            return picked
+        raise self._no_instance()
 
 
 class Pick:
@@ -135,26 +157,36 @@ class Pick:
 
     def __init__(self, service: Service, timeout: float | None) -> None:
         self._service = service
-        self._view = service._view
         self._timeout = timeout
-        self._instance: Instance | None = None
+        self._picked: Picked | None = None
+
+    def fail(self) -> None:
+        """Reports a failure that raises no connection error, such as the status 503."""
+        if self._picked:
+            self._picked.fail()
 
     def __enter__(self) -> Instance:
         self._service.instances(self._timeout)
-        with self._view.monitor:
-            if self._instance:
+        with self._service._view.monitor:
+            if self._picked:
                 raise RuntimeError("this pick is in use: call pick() for each request")
-            self._service._require_instance()
-            self._instance = self._view.pick()
-            return self._instance
+            self._picked = self._service._pick()
+            return self._picked.instance
 
     def __exit__(self, *raised: object) -> None:
-        with self._view.monitor:
-            if self._instance:
-                self._view.release(self._instance)
-                if any(isinstance(one, Exception) for one in raised):
-                    self._view.drop_if_lost(self._instance.id)
-            self._instance = None
+        picked, self._picked = self._picked, None
+        if not picked:
+            return
+        error = next((one for one in raised if isinstance(one, BaseException)), None)
+        is_broken = any(isinstance(one, ConnectionError | TimeoutError) for one in causes(error))
+        if error is None:
+            picked.succeed()
+        elif is_broken or is_unreachable(error):
+            picked.fail(error)
+        elif isinstance(error, Exception):
+            with picked.view.monitor:
+                picked.view.end_probation(picked.instance.id, only_if_lost=True)
+        picked.release()
 
     async def __aenter__(self) -> Instance:
         await self._service.ainstances(self._timeout)

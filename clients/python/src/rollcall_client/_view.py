@@ -1,23 +1,29 @@
 """The local list of a service's instances, and the requests in flight to them."""
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from itertools import accumulate
+from typing import NamedTuple
 
 from . import _wire_pb2 as wire
-from ._config import join_address, rng
+from ._breaker import Breaker, RetryBudget
+from ._config import join_address
 from ._errors import RollcallError
 from ._monitor import Monitor
 
 _MAX_IN_USE = 256
 # Long enough for an instance to register again.
-_LOST_TIMEOUT = 30.0
+_PROBATION = 30.0
+_FAILURE_REASONS = ("ttl_expired", "checks_failed", "silent")
 
 
 @dataclass(frozen=True, slots=True)
 class Instance:
-    """A healthy instance. Its ``weight`` reflects traffic splits."""
+    """An instance that may receive traffic. Its ``weight`` reflects traffic splits.
+
+    ``probation`` marks one that the registry has lost or considers failed, but that may still work.
+    """
 
     service: str
     id: str
@@ -30,6 +36,7 @@ class Instance:
     tags: tuple[str, ...]
     metadata: Mapping[str, str] = field(hash=False)
     ports: Mapping[str, int] = field(hash=False)
+    probation: bool = field(default=False, compare=False)
 
     @property
     def address(self) -> str:
@@ -40,77 +47,111 @@ class Instance:
         return f"{scheme}://{self.address}/{path.removeprefix('/')}"
 
 
+class Update(NamedTuple):
+    """What a change says about one id. ``instance`` is None unless it may receive traffic."""
+
+    instance: Instance | None
+    has_failed: bool = False
+    is_last_resort: bool = False
+    generation: int = 0
+    subset: str = ""
+
+
+@dataclass
+class _Probation:
+    instance: Instance
+    is_lost: bool  # That says nothing about its health, so it is used beside healthy instances.
+    left: float = _PROBATION
+
+
 class View:
     """Every access requires ``monitor``, so that no pick slips past an acknowledgement."""
 
-    def __init__(self, port_name: str | None) -> None:
+    def __init__(self, port_name: str | None, on_unused: Callable[[], None]) -> None:
         self.monitor = Monitor()
         self.version = 0  # Counts the lists received.
         self.confirmed_at = -float("inf")
         self.error: RollcallError | None = None
-        self.closed = False
+        self.is_readable = True
+        self.policy = wire.CallPolicy()
+        self.budget = RetryBudget()
+        self.healthy: dict[str, Update] = {}
+        self.breakers: dict[str, Breaker] = {}  # Only of healthy instances that have failed.
+        self.cumulative_weights: list[int] = []
         self._port_name = port_name
-        self._by_id: dict[str, Instance] = {}
-        # How much longer to keep each instance that the registry has lost.
-        self._lost: dict[str, float] = {}
+        self._on_unused = on_unused
+        self._probations: dict[str, _Probation] = {}
         self._sorted: tuple[Instance, ...] | None = None
-        self._cumulative_weights: list[int] = []
-        self._in_flight: Counter[Instance] = Counter()
+        self._in_flight: Counter[tuple[str, str]] = Counter()  # By id and address.
 
     @property
     def instances(self) -> tuple[Instance, ...]:
         # Built on demand, so that a burst of changes is sorted once.
         if self._sorted is None:
-            self._sorted = tuple(self._by_id[key] for key in sorted(self._by_id))
-            self._cumulative_weights = list(accumulate(one.weight for one in self._sorted))
+            healthy = [one.instance for one in self.healthy.values() if one.instance]
+            self._sorted = tuple(sorted(healthy + self._on_probation(), key=lambda one: one.id))
+            self.cumulative_weights = list(accumulate(one.weight for one in self._sorted))
         return self._sorted
 
-    def decode(self, changes: Iterable[wire.Change]) -> dict[str, Instance | None]:
-        """Maps removed ids to None. Needs no lock, so that a large state does not delay picks."""
-        return {change.instance.instance_id: self._decode(change) for change in changes}
+    @property
+    def has_list(self) -> bool:
+        return self.confirmed_at > -float("inf")
 
-    def apply(self, reset: bool, changes: Mapping[str, Instance | None]) -> None:
-        if reset:
-            self._by_id = {key: self._by_id[key] for key in self._lost}
-        for key, instance in changes.items():
-            self._lost.pop(key, None)
-            if instance:
-                self._by_id[key] = instance
-            else:
-                self._by_id.pop(key, None)
-        self._sorted = None
-        self.version += 1
-        self.monitor.notify_all()
+    def record_of(self, instance: Instance) -> Update:
+        return self.healthy.get(instance.id) or Update(None)
 
-    def mark_lost(self) -> None:
-        """Keeps what the next complete state lacks, because the registry has lost its state."""
-        self._lost = dict.fromkeys(self._by_id, _LOST_TIMEOUT)
+    def decode(self, changes: Iterable[wire.Change]) -> list[tuple[str, Update]]:
+        """Needs no lock, so that a large state does not delay picks."""
+        return [(change.instance.instance_id, self._decode(change)) for change in changes]
 
-    def age_lost(self, elapsed: float) -> None:
-        self._lost = {key: left - elapsed for key, left in self._lost.items()}
-        for key in [key for key, left in self._lost.items() if left <= 0]:
-            self.drop_if_lost(key)
+    def apply(self, reset: bool, changes: list[tuple[str, Update]], is_lost: bool = False) -> None:
+        """``is_lost``: the registry has lost its state, so what the reset lacks may still run."""
+        gone = self.healthy.keys() - dict(changes).keys() if reset else set()
+        is_changed = reset
+        for key, update in [*changes, *((key, Update(None, is_lost)) for key in gone)]:
+            before = self.healthy.pop(key, Update(None))
+            is_changed |= bool(before.instance or update.instance or key in self._probations)
+            if update.instance:
+                self.healthy[key] = update
+            if not update.instance or update.generation != before.generation:
+                self.breakers.pop(key, None)
+            if not update.has_failed:
+                self._probations.pop(key, None)
+            elif before.instance and (key in gone or not before.is_last_resort):
+                instance = replace(before.instance, probation=True)
+                self._probations[key] = _Probation(instance, is_lost=key in gone)
+        if is_changed:
+            self._publish()
 
-    def drop_if_lost(self, key: str) -> None:
-        if key in self._lost:
-            self.apply(False, {key: None})
+    def age_probations(self, elapsed: float) -> None:
+        for key, probation in list(self._probations.items()):
+            probation.left -= elapsed
+            if probation.left <= 0:
+                self.end_probation(key)
 
-    def pick(self) -> Instance:
-        instances = self.instances
-        [instance] = rng.choices(instances, cum_weights=self._cumulative_weights)
-        self._in_flight[instance] += 1
-        return instance
+    def end_probation(self, key: str, only_if_lost: bool = False) -> None:
+        probation = self._probations.get(key)
+        if probation and (probation.is_lost or not only_if_lost):
+            del self._probations[key]
+            if probation.is_lost or not self.healthy:
+                self._publish()
+                self._on_unused()
+
+    def hold(self, instance: Instance) -> None:
+        self._in_flight[instance.id, instance.address] += 1
 
     def release(self, instance: Instance) -> None:
-        self._in_flight[instance] -= 1
-        if not self._in_flight[instance]:
-            del self._in_flight[instance]
-            if not self._is_listed(instance):
-                self.monitor.notify_all()
+        key = instance.id, instance.address
+        self._in_flight[key] -= 1
+        if not self._in_flight[key]:
+            del self._in_flight[key]
+            if not self._is_healthy(*key):
+                self._on_unused()
 
     def acknowledgement(self, revision: int) -> wire.WatchRequest:
-        """Covers the revision, except for removed instances with requests in flight."""
-        ids = sorted({one.id for one in self._in_flight if not self._is_listed(one)})
+        """Covers the revision, except for removed instances that are still in use."""
+        busy = {key[0] for key in list(self._in_flight) if not self._is_healthy(*key)}
+        ids = sorted(busy | {one.id for one in self._on_probation()})
         if not ids:
             return wire.WatchRequest(acknowledge=revision)
         in_use = ids if len(ids) <= _MAX_IN_USE else ["*"]
@@ -118,17 +159,30 @@ class View:
             partial=wire.PartialAcknowledgement(revision=revision, in_use=in_use)
         )
 
-    def _is_listed(self, instance: Instance) -> bool:
-        # An id may move to another address while requests to it are in flight.
-        listed = self._by_id.get(instance.id)
-        return listed is not None and listed.address == instance.address
+    def _publish(self) -> None:
+        self._sorted = None
+        self.version += 1
+        self.monitor.notify_all()
 
-    def _decode(self, change: wire.Change) -> Instance | None:
+    def _on_probation(self) -> list[Instance]:
+        return [
+            one.instance for one in self._probations.values() if one.is_lost or not self.healthy
+        ]
+
+    def _is_healthy(self, key: str, address: str) -> bool:
+        # An id may move to another address while requests to it are in flight.
+        listed = self.healthy.get(key, Update(None)).instance
+        return listed is not None and listed.address == address
+
+    def _decode(self, change: wire.Change) -> Update:
         record = change.instance
         port = record.ports.get(self._port_name) if self._port_name else record.port
-        if change.kind != wire.Change.PUT or not port:
-            return None
-        return Instance(
+        if change.kind != wire.Change.PUT:
+            return Update(None, change.reason in _FAILURE_REASONS)
+        if record.status != wire.HEALTHY or not port:
+            is_deliberate = record.maintenance or record.condition == "maintenance"
+            return Update(None, record.status == wire.UNHEALTHY and not is_deliberate)
+        instance = Instance(
             service=record.service_name,
             id=record.instance_id,
             host=record.host,
@@ -141,3 +195,5 @@ class View:
             metadata=dict(record.metadata),
             ports=dict(record.ports),
         )
+        is_last_resort = record.condition == "last_resort"
+        return Update(instance, False, is_last_resort, record.generation, record.subset)

@@ -1,16 +1,20 @@
 """Feeds a view from one watch stream after another."""
 
 import base64
+import math
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable
+from contextlib import suppress
 
-import grpc
+from grpc import StatusCode
 
 from . import _wire_pb2 as wire
-from ._errors import RejectedError, RollcallError, UnavailableError, depends_on_node, from_grpc
-from ._nodes import Connection, Nodes, log, retry_delay
-from ._view import Instance, View
+from ._errors import DENIALS, RejectedError, RollcallError, UnavailableError, depends_on_node, log
+from ._nodes import ATTEMPT_TIMEOUT, Connection, Nodes, retry_delay
+from ._process import is_uwsgi_master, park_if_forked
+from ._saved_list import SavedList
+from ._view import Update, View
 
 _PROGRESS_INTERVAL_MS = 2000
 _STALE_AFTER_MS = 3000
@@ -22,6 +26,9 @@ _LEGACY_IDLE_TIMEOUT = 6.5
 _OVERLAP = 0.5
 # Leaves time to rotate a token.
 _REJECTION_DELAY = 5.0
+# How long a start waits for a registry that neither responds nor refuses connections.
+_RESTORE_AFTER = 3.0
+_POLL_INTERVAL = 1.0
 
 
 def _cluster_of(token: str) -> bytes:
@@ -30,70 +37,65 @@ def _cluster_of(token: str) -> bytes:
 
 
 class _Stream:
-    """One call. A thread reads it, because gRPC offers no read with a timeout."""
+    """One call."""
 
     def __init__(self, nodes: Nodes, view: View, request: wire.WatchRequest) -> None:
         self.connection = nodes.acquire()
         self.in_reset = False
-        self.buffer: dict[str, Instance | None] = {}
+        self.buffer: list[tuple[str, Update]] = []
         self.applied = 0
+        self.close_at = math.inf
         self._nodes = nodes
         self._view = view
-        self._closed = False
-        self._received: wire.WatchResponse | RollcallError | None = None
-        self._call = self.connection.channel.stream_stream(
-            "/rollcall.v1.Registry/Watch",
-            wire.WatchRequest.SerializeToString,
-            wire.WatchResponse.FromString,
-        )(self._requests(request), metadata=nodes.metadata())
-        threading.Thread(target=self._read, name="rollcall-stream", daemon=True).start()
+        self._channel = self.connection.channel
+        with view.monitor:
+            self._sent = view.acknowledgement(0)
+        request.MergeFrom(self._sent)
+        try:
+            self._call = self._channel.start("Registry/Watch", request, nodes.metadata())
+        except RollcallError:
+            nodes.fail_over(self.connection)
+            nodes.release(self.connection)
+            raise
+
+    def acknowledge(self) -> None:
+        with self._view.monitor:
+            request = self._view.acknowledgement(self.applied)
+        if request != self._sent:
+            self._sent = request
+            self._channel.send(self._call, request)
 
     def next(self, timeout: float) -> wire.WatchResponse | RollcallError | None:
-        monitor = self._view.monitor
-        with monitor:
-            monitor.wait_for(lambda: self._received is not None or self._view.closed, timeout)
-            received, self._received = self._received, None
-            monitor.notify_all()
-            return received
+        try:
+            return self._channel.receive(self._call, wire.WatchResponse, timeout)
+        except RollcallError as error:
+            return error
+
+    def interrupt(self) -> None:
+        self._channel.interrupt(self._call)
 
     def close(self) -> None:
-        self._call.cancel()
-        self._closed = True
-        self._view.monitor.notify_all()
+        self._channel.cancel(self._call)
         self._nodes.release(self.connection)
-
-    def _read(self) -> None:
-        try:
-            for message in self._call:
-                self._deliver(message)
-            self._deliver(UnavailableError(f"{self.connection.address} ended the stream"))
-        except grpc.RpcError as error:
-            self._deliver(from_grpc(error, self.connection.address))
-
-    def _deliver(self, received: wire.WatchResponse | RollcallError) -> None:
-        monitor = self._view.monitor
-        with monitor:
-            monitor.wait_for(lambda: self._received is None or self._closed)
-            self._received = received
-            monitor.notify_all()
-
-    def _requests(self, request: wire.WatchRequest) -> Iterator[wire.WatchRequest]:
-        view = self._view
-        with view.monitor:
-            sent = view.acknowledgement(0)
-        request.MergeFrom(sent)
-        while not self._closed:
-            yield request
-            with view.monitor:
-                while (request := view.acknowledgement(self.applied)) == sent and not self._closed:
-                    view.monitor.wait()
-            sent = request
 
 
 class Watch:
-    def __init__(self, nodes: Nodes, view: View, selector: wire.Selector) -> None:
+    """Shared by the equal queries of one process."""
+
+    def __init__(
+        self, nodes: Nodes, selector: wire.Selector, port_name: str | None, saved: SavedList
+    ) -> None:
+        self.view = View(port_name, self._interrupt)
+        self.closed = False
+        self.users = 0
         self._nodes = nodes
-        self._view = view
+        self._saved = saved
+        self._restore_at = time.monotonic() + _RESTORE_AFTER
+        self._starting = threading.RLock()
+        self._thread: threading.Thread | None = None
+        self._polled_at = -math.inf
+        self._streams: list[_Stream] = []
+        self._candidate: _Stream | None = None  # Has not responded yet.
         self._selector = selector
         self._token = ""  # Of the last complete state.
         self._active: _Stream | None = None
@@ -104,22 +106,107 @@ class Watch:
         self._received_at = 0.0  # When that state, or the last progress, arrived.
         self._logged: RollcallError | None = None
 
-    def run(self) -> None:
-        view = self._view
-        while not view.closed:
-            timeout = self._search_at - time.monotonic()
-            if timeout <= 0:
-                self._move()
-            elif not self._active:
-                view.monitor.until(lambda: view.closed, timeout)
-            elif isinstance(received := self._active.next(timeout), RollcallError):
-                self._fail(self._active.connection, received)
-                self._active.close()
-                self._active = None
-            elif received is not None:
-                self._receive(self._active, received)
-        if self._active:
-            self._active.close()
+    def start(self, is_done: Callable[[], bool], timeout: float | None) -> float | None:
+        """Returns how long the caller has yet to wait for ``is_done``.
+
+        Where no thread can run, the caller itself updates the list.
+        """
+        if self._thread:
+            return timeout
+        with self._starting:
+            if not self._thread and not is_uwsgi_master():
+                name = f"rollcall-watch-{self._selector.services[0]}"
+                thread = threading.Thread(target=self._run, name=name, daemon=True)
+                # Python 3.12 starts no thread once the main thread has returned.
+                with suppress(RuntimeError):
+                    thread.start()
+                    self._thread = thread
+            if self._thread:
+                return timeout
+            self._poll(is_done, math.inf if timeout is None else timeout)
+            return 0
+
+    def close(self) -> None:
+        self.closed = True
+        self._interrupt()
+        self.view.monitor.notify_all()
+
+    def join(self) -> None:
+        if self._thread:
+            self._thread.join(ATTEMPT_TIMEOUT)
+
+    def _poll(self, is_done: Callable[[], bool], timeout: float) -> None:
+        began, failures = time.monotonic(), self._failures
+
+        def is_finished() -> bool:
+            is_recent = max(self._received_at, self._polled_at) > began - _POLL_INTERVAL
+            with self.view.monitor:
+                return (is_recent or self._failures > failures) and is_done()
+
+        if not is_finished():
+            self._run(is_finished, began + timeout)
+            self._polled_at = time.monotonic()
+
+    def _run(self, is_done: Callable[[], bool] = lambda: False, deadline: float = math.inf) -> None:
+        while not self.closed and not is_done() and time.monotonic() < deadline:
+            park_if_forked(self._nodes.owner)
+            try:
+                self._step(deadline)
+            except Exception as error:
+                log.exception("watch of %s failed, retrying", self._selector.services[0])
+                self._disconnect()
+                self._fail(None, UnavailableError(repr(error)))
+        self._disconnect()
+        self._saved.save(self.view, is_final=True)
+
+    def _step(self, deadline: float) -> None:
+        for one in list(self._streams):
+            if one.close_at <= time.monotonic():
+                self._close(one)
+            else:
+                one.acknowledge()
+        if self._restore_at <= time.monotonic():
+            self._restore_at = math.inf
+            self._saved.restore(self.view)
+            return
+        self._saved.save(self.view)
+        times = (self._search_at, self._restore_at, *(one.close_at for one in self._streams))
+        timeout = min(deadline, *times) - time.monotonic()
+        stream = self._candidate or self._active
+        if not stream:
+            self.view.monitor.until(lambda: self.closed, timeout)
+        elif isinstance(received := stream.next(timeout), RollcallError):
+            self._abandon(stream, received)
+        elif received is not None and (stream is self._active or self._adopts(stream, received)):
+            self._receive(stream, received)
+        if self.closed or time.monotonic() < self._search_at:
+            return
+        if self._candidate:
+            address = self._candidate.connection.channel.address
+            self._abandon(self._candidate, UnavailableError(f"{address} did not respond in time"))
+        else:
+            self._move()
+
+    def _interrupt(self) -> None:
+        for stream in list(self._streams):
+            stream.interrupt()
+
+    def _close(self, stream: _Stream) -> None:
+        self._streams.remove(stream)
+        if stream is self._active:
+            self._active = None
+        if stream is self._candidate:
+            self._candidate = None
+        stream.close()
+
+    def _abandon(self, stream: _Stream, error: RollcallError) -> None:
+        self._fail(stream.connection, error)
+        self._close(stream)
+
+    def _disconnect(self) -> None:
+        self._search_at = 0
+        for stream in list(self._streams):
+            self._close(stream)
 
     def _move(self) -> None:
         """Tries the next node.
@@ -127,9 +214,8 @@ class Watch:
         The old stream stays open, so that drains keep waiting for this watcher. It is not read
         meanwhile, so the new one continues exactly at the token.
         """
-        old = self._active
-        if old:
-            self._nodes.fail_over(old.connection)
+        if self._active:
+            self._nodes.fail_over(self._active.connection)
         request = wire.WatchRequest(
             selector=self._selector,
             resume_token=self._token,
@@ -140,33 +226,32 @@ class Watch:
             # Without a quorum, a node's local state is better than none.
             request.read.consistency = wire.STALE
         try:
-            stream = _Stream(self._nodes, self._view, request)
+            self._candidate = _Stream(self._nodes, self.view, request)
         except RollcallError as error:
             self._fail(None, error)
             return
-        first = stream.next(_LEGACY_IDLE_TIMEOUT)
-        if not isinstance(first, wire.WatchResponse):
-            timeout = UnavailableError(f"{stream.connection.address} did not respond in time")
-            self._fail(stream.connection, first or timeout)
-            stream.close()
-            return
+        self._streams.append(self._candidate)
+        self._search_at = time.monotonic() + _LEGACY_IDLE_TIMEOUT
+
+    def _adopts(self, stream: _Stream, first: wire.WatchResponse) -> bool:
         if first.age_ms > _STALE_AFTER_MS:
             self._fail_stale(stream.connection)
-            if old:
-                stream.close()
-                return
-        if old:
-            threading.Timer(_OVERLAP, old.close).start()
-        self._active = stream
-        self._receive(stream, first)
+            if self._active:
+                self._close(stream)
+                return False
+        if self._active:
+            self._active.close_at = time.monotonic() + _OVERLAP
+        self._active, self._candidate = stream, None
+        return True
 
     def _receive(self, stream: _Stream, message: wire.WatchResponse) -> None:
-        view = self._view
+        view = self.view
         confirmed_at = time.monotonic() - message.age_ms / 1000
         if message.reset:
-            stream.in_reset, stream.buffer = True, {}
-        stream.buffer |= view.decode(message.changes)
+            stream.in_reset, stream.buffer = True, []
+        stream.buffer += view.decode(message.changes)
         if not message.more:
+            self._nodes.learn_members(message.membership_index)
             is_lost = stream.in_reset and (
                 message.revision < self._revision
                 or _cluster_of(message.resume_token) != _cluster_of(self._token)
@@ -177,13 +262,18 @@ class Watch:
             self._received_at = time.monotonic()
             with view.monitor:
                 if message.age_ms <= _STALE_AFTER_MS:
-                    view.age_lost(elapsed)
-                if is_lost:
-                    view.mark_lost()
+                    view.age_probations(elapsed)
+                self._restore_at = math.inf
+                self._saved.supersede(view)
+                if stream.in_reset:
+                    view.is_readable = not message.unreadable_services
+                if stream.in_reset or not stream.buffer:
+                    policies = (one.policy for one in message.call_policies)
+                    view.policy.CopyFrom(next(policies, wire.CallPolicy()))
                 view.error, view.confirmed_at = None, max(view.confirmed_at, confirmed_at)
                 if stream.in_reset or stream.buffer:
-                    view.apply(stream.in_reset, stream.buffer)
-                    stream.in_reset, stream.buffer, stream.applied = False, {}, message.revision
+                    view.apply(stream.in_reset, stream.buffer, is_lost)
+                    stream.in_reset, stream.buffer, stream.applied = False, [], message.revision
 
         if message.age_ms <= _STALE_AFTER_MS:
             if self._logged:
@@ -195,17 +285,17 @@ class Watch:
             self._fail_stale(stream.connection)
 
     def _fail_stale(self, connection: Connection) -> None:
-        self._fail(connection, UnavailableError(f"{connection.address} is not current"))
+        self._fail(connection, UnavailableError(f"{connection.channel.address} is not current"))
 
     def _fail(self, connection: Connection | None, error: RollcallError) -> None:
         """Records the error, and schedules the next attempt."""
-        if self._view.closed:
+        if self.closed:
             return
         if depends_on_node(error):
             self._nodes.fail_over(connection)
         delay = retry_delay(self._failures, 3)
         self._failures += 1
-        if error.code is grpc.StatusCode.UNAUTHENTICATED:
+        if error.code is StatusCode.UNAUTHENTICATED:
             self._denials += 1
             if self._denials < self._nodes.round:  # This node's clock may be wrong.
                 self._search_at = 0
@@ -216,11 +306,15 @@ class Watch:
             if self._failures > 1:
                 delay = _REJECTION_DELAY
             is_new = not self._logged or self._logged.code is not error.code
+            self._restore_at = math.inf
+            self._saved.reject(self.view, is_denied=error.code in DENIALS)
+        elif self._failures >= self._nodes.round and self._restore_at < math.inf:
+            self._restore_at = 0
         if is_new:
             self._logged = error
             name = self._selector.services[0]
             log.warning("watch of %s failed, keeping the last list: %s", name, error)
         self._search_at = time.monotonic() + delay
-        with self._view.monitor:
-            self._view.error = error
-            self._view.monitor.notify_all()
+        with self.view.monitor:
+            self.view.error = error
+            self.view.monitor.notify_all()

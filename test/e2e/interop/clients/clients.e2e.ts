@@ -11,6 +11,7 @@ import * as discovery from './discovery.ts';
 import * as examples from './examples.ts';
 import { install, type Installation, PROGRAMS } from './installation.ts';
 import * as faults from './node-faults.ts';
+import * as python from './python.ts';
 import * as registration from './registration.ts';
 import * as settings from './settings.ts';
 import { FEATURES, supportTable, verifyRow } from './support-table.ts';
@@ -36,9 +37,9 @@ describe.concurrent('static checks', () => {
   test('ruff and mypy pass', () =>
     shell(
       join(CLIENTS, 'python'),
-      `set -- src ../../examples/fastapi "${PROGRAMS}"
-      ruff check --no-cache --config pyproject.toml "$@"
-      ruff format --no-cache --config pyproject.toml --diff "$@"
+      `set -- src tests ../../examples/fastapi "${PROGRAMS}"
+      ruff check --no-cache --config pyproject.toml "$@" "${python.SERVERS}"
+      ruff format --no-cache --config pyproject.toml --diff "$@" "${python.SERVERS}"
       mypy --cache-dir /dev/null "$@"`,
       setup.python.newest,
     ));
@@ -92,7 +93,7 @@ const THIS_RELEASE = Object.entries({
   'environment variables apply, and invalid ones are named': settings.environment,
   'the stub examples register on every run': examples.stubs,
   'gunicorn workers each watch with a preloaded client': examples.gunicorn,
-  'a forked child neither uses nor ends the client of its parent': examples.forkAfterUse,
+  ...python.SCENARIOS,
 });
 
 describe('this release', () => {
@@ -112,4 +113,9 @@ describe('release 0.3.0', FULL, () => {
   afterAll(() => builds.remove());
   for (const [name, run] of ANY_RELEASE)
     test.concurrent(name, () => run({ ...setup, main: builds.mainOf('a6967ec') }));
+});
+
+describe('other Python servers', FULL, () => {
+  for (const [name, run] of Object.entries(python.FULL_SCENARIOS))
+    test.concurrent(name, () => run(setup));
 });

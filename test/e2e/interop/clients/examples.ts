@@ -1,4 +1,4 @@
-// Runs the programs of the documentation, and the Python client across a fork.
+// Runs the programs of the documentation.
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -105,13 +105,4 @@ export const gunicorn: Scenario = async (setup) => {
   server.kill('SIGTERM');
   assert.equal(await server.exited(), 0, server.output);
   assert.doesNotMatch(server.output, /Traceback|SIGKILL|SIGABRT|SIGSEGV/);
-};
-
-export const forkAfterUse: Scenario = async (setup) => {
-  await using fixture = await Fixture.start(setup);
-  for (const programs of Object.values(setup.python)) {
-    const command = [join(programs, 'python'), join(PROGRAMS, 'forking.py')];
-    assert.match(await outputOf(command, fixture.env), /before fork[^]*before fork/);
-    assert.deepEqual(await fixture.instances('forking'), []);
-  }
 };

@@ -10,10 +10,12 @@ import threading
 import time
 from collections import Counter
 from contextlib import AsyncExitStack
+from functools import cached_property
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 from urllib.request import ProxyHandler, build_opener
 
+import rollcall_client
 from rollcall_client import Client, Instance
 
 ASYNC = "--asyncio" in sys.argv
@@ -38,9 +40,37 @@ class Driver:
         pick = self.watched.pick()
         return await self.held.enter_async_context(pick) if ASYNC else self.held.enter_context(pick)
 
+    # The traffic suite also runs this program with releases that lack the later imports.
+    @cached_property
+    def session(self) -> Any:
+        if ASYNC:
+            from httpx import AsyncClient
+
+            from rollcall_client.httpx import AsyncTransport
+
+            return AsyncClient(transport=AsyncTransport(self.client))
+        from rollcall_client.requests import Session
+
+        return Session(self.client)
+
+    async def call(self, service: str, method: str = "GET", path: str = "") -> object:
+        url, body = f"http://{service}/{path.lstrip('/')}", "x" if method == "POST" else None
+        if ASYNC:
+            response = await self.session.request(method, url, content=body)
+        else:
+            response = self.session.request(method, url, data=body)
+        return {"status": response.status_code, "body": response.text}
+
     async def run(self, op: str, ttlMs: int, **args: Any) -> object:
         match op:
+            case "call":
+                return await self.call(**args)
+            case "ready":
+                self.watched = self.client.watch(**args)
+                await self.watched.aready(5) if ASYNC else self.watched.ready(5)
             case "register":
+                if host := args.pop("checkHost", None):
+                    args["check"] = rollcall_client.HttpCheck("/healthz", host=host)
                 server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
                 threading.Thread(target=server.serve_forever, daemon=True).start()
                 self.me = self.client.register(

@@ -8,6 +8,7 @@ import { cached, digestOf } from '../../../../interop/install.ts';
 import { envoy, GRPCIO, PYTHON_CLIENT } from '../../../../interop/xds/installation.ts';
 
 const PROTOBUF = '7.37.1';
+const LIBRARIES = ['h2==4.4.1', 'requests==2.34.2'];
 
 export type Commands = Readonly<Record<'go' | 'python' | 'grpc' | 'envoy', readonly string[]>>;
 
@@ -21,8 +22,13 @@ function goDriver(checkout: string): Promise<string> {
 }
 
 const venv = (): Promise<string> =>
-  cached(`grpcio-${GRPCIO}-protobuf-${PROTOBUF}`, (cwd) =>
-    shell(cwd, `python -m venv .; bin/pip install -q grpcio==${GRPCIO} protobuf==${PROTOBUF}`),
+  cached(
+    `grpcio-${GRPCIO}-protobuf-${PROTOBUF}-${LIBRARIES.join('-').replaceAll('==', '-')}`,
+    (cwd) =>
+      shell(
+        cwd,
+        `python -m venv .; bin/pip install -q grpcio==${GRPCIO} protobuf==${PROTOBUF} ${LIBRARIES.join(' ')}`,
+      ),
   );
 
 /** `main` is the dist/cli/main.js of a checkout. */

@@ -1,0 +1,112 @@
+"""Chooses an instance by weight and circuit breaker, and records the outcome of its request."""
+
+import errno
+import os
+import socket
+import time
+from collections.abc import Collection, Iterator
+
+from ._breaker import Breaker
+from ._config import rng
+from ._view import Instance, View
+
+_UNREACHABLE = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH)
+_MAX_CAUSES = 32
+
+
+def causes(error: BaseException | None) -> Iterator[BaseException]:
+    """HTTP libraries wrap the socket's error in several layers."""
+    for _ in range(_MAX_CAUSES):
+        if error is None:
+            return
+        yield error
+        error = error.__cause__ or error.__context__
+
+
+def is_unreachable(error: BaseException | None) -> bool:
+    for one in causes(error):
+        if isinstance(one, OSError) and one.errno:
+            return one.errno in _UNREACHABLE or isinstance(one, socket.gaierror)
+    return False
+
+
+class Picked:
+    """A request in flight. Without a call of ``succeed`` or ``fail``, it counts as cancelled."""
+
+    def __init__(self, view: View, instance: Instance) -> None:
+        self.instance = instance
+        self.view = view
+        self._owner = os.getpid()
+        self._began = time.monotonic()
+        self._generation = view.record_of(instance).generation
+        self._is_in_flight = True
+        self._has_failed = False
+        self._probed: Breaker | None = None
+        breaker = view.breakers.get(instance.id)
+        if breaker and breaker.opened_at and breaker.allows(self._began):
+            self._probed, breaker.probed_at = breaker, self._began
+        view.hold(instance)
+
+    def succeed(self) -> None:
+        view = self.view
+        with view.monitor:
+            breaker = view.breakers.get(self.instance.id)
+            if breaker and not self._has_failed:
+                breaker.record(False, time.monotonic())
+                if breaker.opened_at and self._began > breaker.opened_at:
+                    del view.breakers[self.instance.id]
+
+    def fail(self, error: BaseException | None = None) -> None:
+        view, key, now = self.view, self.instance.id, time.monotonic()
+        with view.monitor:
+            if self._has_failed:
+                return
+            self._has_failed = True
+            if self.instance.probation:
+                view.end_probation(key)
+            record = view.record_of(self.instance)
+            if not record.instance or record.generation != self._generation:
+                return
+            breaker = view.breakers.setdefault(key, Breaker())
+            breaker.record(True, now)
+            # Other failures eject at most half, because a shared dependency may be at fault.
+            ejected = sum(bool(one.opened_at) for one in view.breakers.values())
+            is_outlier = is_unreachable(error) or (
+                breaker.is_over(view.policy.ejection_failures)
+                and ejected + 1 <= len(view.instances) / 2
+            )
+            if self._probed if breaker.opened_at else is_outlier:
+                breaker.open(now, view.policy.ejection_ms / 1000)
+
+    def release(self) -> None:
+        if self._owner != os.getpid():  # A finalizer in a forked child, where the lock may be held.
+            return
+        with self.view.monitor:
+            if self._is_in_flight:
+                self._is_in_flight = False
+                if self._probed:
+                    self._probed.probed_at = None
+                self.view.release(self.instance)
+
+
+def pick(view: View, tried: Collection[str] = ()) -> Picked | None:
+    """Skips the addresses in ``tried``. Uses an open breaker's instance only as a last resort."""
+    with view.monitor:
+        now, instances = time.monotonic(), view.instances
+
+        def is_allowed(one: Instance) -> bool:
+            return one.id not in view.breakers or view.breakers[one.id].allows(now)
+
+        if not instances:
+            return None
+        [drawn] = rng.choices(instances, cum_weights=view.cumulative_weights)
+        if drawn.address in tried or not is_allowed(drawn):
+            untried = [one for one in instances if one.address not in tried]
+            usable = [one for one in untried if is_allowed(one)] or untried
+            if not usable:
+                return None
+            # An ejected instance's share stays in its subset, so that a canary gets no more.
+            subset = view.record_of(drawn).subset
+            usable = [one for one in usable if view.record_of(one).subset == subset] or usable
+            [drawn] = rng.choices(usable, [one.weight for one in usable])
+        return Picked(view, drawn)

@@ -1,0 +1,195 @@
+"""Calls services by name with httpx, as in ``web.get("http://payment/charge")``."""
+
+import weakref
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import contextmanager
+from typing import Any, Generic, TypeVar
+
+import httpx
+
+from ._attempts import CONNECT_TIMEOUT, IDLE_TIMEOUT, Attempts, Router, is_idempotent
+from ._client import Client
+from ._errors import RollcallError
+from ._process import PerProcess
+from ._service import LIST_TIMEOUT, Service
+
+__all__ = ["AsyncTransport", "Transport"]
+
+_LIMITS = httpx.Limits(max_keepalive_connections=100, keepalive_expiry=IDLE_TIMEOUT)
+_DEFAULT_TIMEOUTS = [{}, httpx.Timeout(5).as_dict(), httpx.Timeout(None).as_dict()]
+_CONNECT_ERRORS = (httpx.ConnectError, httpx.ConnectTimeout)
+_LOCAL_ERRORS = (httpx.PoolTimeout, httpx.LocalProtocolError, httpx.UnsupportedProtocol)
+
+Pool = TypeVar("Pool")
+
+
+class _Routing(Generic[Pool]):
+    _create_pool: Callable[..., Pool]
+
+    def __init__(self, client: Client, *services: Service, **options: Any) -> None:
+        self._router = Router(client, services)
+        self._options = {"limits": _LIMITS, **options}
+        self._pools: PerProcess[dict[str | None, Pool]] = PerProcess(dict)
+        self._pool("")  # Validates the options.
+
+    def _pool(self, key: str | None) -> Pool:
+        """None is for the hosts that bypass the registry, which alone use a proxy."""
+        pools = self._pools.get()
+        options = self._options if key is None else {**self._options, "proxy": None}
+        return pools.get(key) or pools.setdefault(key, self._create_pool(**options))
+
+    def _pool_for(self, url: httpx.URL) -> Pool:
+        # Services may share an address, but a TLS connection is verified for one name only.
+        return self._pool(url.host if url.scheme == "https" else "")
+
+
+class Transport(_Routing[httpx.HTTPTransport], httpx.BaseTransport):
+    """Sends a request for a host without a dot to an instance of that service, with retries.
+
+    A service without an instance raises ``httpx.ConnectError``, caused by a RollcallError.
+
+    Args:
+        services: Watches with a filter or a named port, to use for their names.
+        options: Those of ``httpx.HTTPTransport``, such as ``verify`` and ``limits``.
+    """
+
+    _create_pool = httpx.HTTPTransport
+
+    def handle_request(self, request: httpx.Request) -> httpx.Response:
+        service = self._router.service(request.url.host, request.url.port)
+        if not service:
+            return self._pool(None).handle_request(request)
+        with _Exchange(request) as exchange:
+            service.instances(exchange.list_timeout)
+            exchange.begin(service)
+            while True:
+                with exchange.attempt() as routed:
+                    response = self._pool_for(request.url).handle_request(routed)
+                    if exchange.accepts(response):
+                        return response
+                    response.close()
+
+    def close(self) -> None:
+        for pool in list(self._pools.get().values()):
+            pool.close()
+
+
+class AsyncTransport(_Routing[httpx.AsyncHTTPTransport], httpx.AsyncBaseTransport):
+    """``Transport`` for ``httpx.AsyncClient`` on asyncio."""
+
+    _create_pool = httpx.AsyncHTTPTransport
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        service = self._router.service(request.url.host, request.url.port)
+        if not service:
+            return await self._pool(None).handle_async_request(request)
+        with _Exchange(request) as exchange:
+            await service.ainstances(exchange.list_timeout)
+            exchange.begin(service)
+            while True:
+                with exchange.attempt() as routed:
+                    response = await self._pool_for(request.url).handle_async_request(routed)
+                    if exchange.accepts(response):
+                        return response
+                    await response.aclose()
+
+    async def aclose(self) -> None:
+        for pool in list(self._pools.get().values()):
+            await pool.aclose()
+
+
+class _Exchange:
+    """The steps of a request that need no I/O."""
+
+    def __init__(self, request: httpx.Request) -> None:
+        self._request = request
+        self._timeouts = request.extensions.get("timeout", {})
+        self._has_own_timeout = self._timeouts not in _DEFAULT_TIMEOUTS
+        self._has_begun = False
+        self.list_timeout = self._timeouts.get("connect") if self._has_own_timeout else LIST_TIMEOUT
+
+    def __enter__(self) -> "_Exchange":
+        return self
+
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        if error and self._has_begun:
+            self._attempts.picked.release()
+        elif isinstance(error, RollcallError):
+            raise httpx.ConnectError(str(error)) from error
+
+    def begin(self, service: Service) -> None:
+        request = self._request
+        is_buffered = isinstance(request.stream, httpx.ByteStream)
+        may_resend = is_buffered and is_idempotent(request.method, request.headers)
+        self._attempts = Attempts(service._pick(), may_resend, self._has_own_timeout)
+        self._has_begun = True
+
+    @contextmanager
+    def attempt(self) -> Iterator[httpx.Request]:
+        """Suppresses an error that is to be retried."""
+        request, attempts = self._request, self._attempts
+        instance = attempts.picked.instance
+        extensions = {"sni_hostname": request.url.host, **request.extensions}
+        if left := attempts.time_left:
+            timeout = httpx.Timeout(left, connect=min(left, CONNECT_TIMEOUT))
+            extensions["timeout"] = timeout.as_dict()
+        try:
+            yield httpx.Request(
+                request.method,
+                request.url.copy_with(host=instance.host, port=instance.port),
+                headers=request.headers,
+                stream=request.stream,
+                extensions=extensions,
+            )
+        except _LOCAL_ERRORS:
+            raise
+        except httpx.TransportError as error:
+            was_sent = not isinstance(error, _CONNECT_ERRORS)
+            is_timeout = isinstance(error, httpx.TimeoutException)
+            if not attempts.retries_error(error, was_sent=was_sent, is_timeout=is_timeout):
+                raise
+
+    def accepts(self, response: httpx.Response) -> bool:
+        if self._attempts.retries_status(response.status_code):
+            return False
+        response.stream = _Body(response.stream, self._attempts)
+        return True
+
+
+class _Body(httpx.SyncByteStream, httpx.AsyncByteStream):
+    """Delays the instance's drain until it has been read, closed or garbage-collected."""
+
+    def __init__(self, stream: Any, attempts: Attempts) -> None:
+        self._stream = stream
+        self._attempts = attempts
+        self._release = weakref.finalize(self, attempts.picked.release)
+
+    def __iter__(self) -> Iterator[bytes]:
+        with self._reporting():
+            yield from map(self._in_time, self._stream)
+
+    async def __aiter__(self) -> AsyncIterator[bytes]:
+        with self._reporting():
+            async for chunk in self._stream:
+                yield self._in_time(chunk)
+
+    def close(self) -> None:
+        self._release()
+        self._stream.close()
+
+    async def aclose(self) -> None:
+        self._release()
+        await self._stream.aclose()
+
+    def _in_time(self, chunk: bytes) -> bytes:
+        if self._attempts.has_expired:
+            raise httpx.ReadTimeout(self._attempts.timeout_message)
+        return chunk
+
+    @contextmanager
+    def _reporting(self) -> Iterator[None]:
+        try:
+            yield
+        except httpx.TransportError as error:
+            self._attempts.picked.fail(error)
+            raise
