@@ -7,11 +7,16 @@ import { repositoryRoot } from '../support/repository-root.ts';
 
 const read = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
 
-test('the lock file, the chart and the Python client have the version of the server', () => {
+test('the lock file, the chart and the clients have the version of the server', () => {
   const { version } = JSON.parse(read('package.json')) as { readonly version: string };
   expect(JSON.parse(read('package-lock.json'))).toHaveProperty('version', version);
   const chart: unknown = parse(read('cluster/helm/rollcall/Chart.yaml'));
   expect(chart).toMatchObject({ version, appVersion: version });
   const pep440 = version.replace('-dev', '.dev0');
   expect(read('clients/python/pyproject.toml')).toContain(`\nversion = "${pep440}"\n`);
+  const poms = ['.', 'client', 'starter'].map((module) => `clients/java/${module}/pom.xml`);
+  for (const path of [...poms, 'docs/guides/java.md', 'docs/guides/spring.md'])
+    expect(/\d+\.\d+\.\d+[\w-]*(?=<\/version>|`)/.exec(read(path))?.[0], path).toBe(
+      version.replace('-dev', '-SNAPSHOT'),
+    );
 });

@@ -10,6 +10,7 @@ import { Builds } from '../../operations/upgrade/builds.ts';
 import * as discovery from './discovery.ts';
 import * as examples from './examples.ts';
 import { install, type Installation, PROGRAMS } from './installation.ts';
+import * as java from './java-package.ts';
 import * as faults from './node-faults.ts';
 import * as python from './python.ts';
 import * as registration from './registration.ts';
@@ -99,6 +100,11 @@ const THIS_RELEASE = Object.entries({
 describe('this release', () => {
   for (const [name, run] of [...ANY_RELEASE, ...THIS_RELEASE])
     test.concurrent(name, () => run(setup));
+});
+
+describe.runIf(process.env['CLIENTS']?.includes('java') ?? true)('Java', () => {
+  test('the jar has no class or service that an application could also have', java.isolation);
+  test('the programs of the guide call each other, and deregister', () => java.guide(setup));
 });
 
 describe('support table', () => {

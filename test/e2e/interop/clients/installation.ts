@@ -1,9 +1,10 @@
 // Installs the clients outside the checkout, with the commands of their guides.
-import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { defined } from '../../../../src/shared/lib/assert.ts';
 import { condaInstall } from '../../../support/conda.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
+import { codeBlock } from './code-block.ts';
+import { buildJavaDriver } from './java.ts';
 import { shell, toolchain } from './toolchain.ts';
 
 const HERE = 'test/e2e/interop/clients';
@@ -27,13 +28,7 @@ export const only = (
 ): Installation['drivers'] =>
   Object.fromEntries(Object.entries(drivers).filter(([name]) => names.includes(name)));
 
-/** The first code block of a page that contains `text`. */
-export function codeBlock(page: string, text: string): string {
-  const content = readFileSync(join(repositoryRoot(), 'docs', page), 'utf8');
-  const blocks = [...content.matchAll(/^```\w*\n([^]*?)^```$/gm)].map(([, code = '']) => code);
-  const block = blocks.find((code) => code.includes(text));
-  return defined(block, `${page} has ${text}`).replaceAll('/path/to/rollcall', repositoryRoot());
-}
+export { codeBlock };
 
 /** Makes `goModule` a module that depends on the client in `checkout`, and builds `driver` there. */
 export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Promise<void> {
@@ -57,7 +52,9 @@ export async function install(directory: string): Promise<Installation> {
     venv('oldest', toolchain()),
     venv('newest', condaInstall('python=3.14.8')),
   ]);
+  const needsJava = SELECTED?.includes('java') ?? true;
   const drivers = {
+    java: needsJava ? await buildJavaDriver(join(directory, 'java'), PROGRAMS) : [],
     node: [process.execPath, join(repositoryRoot(), 'build', HERE, 'programs/driver.js')],
     go: [join(goModule, 'driver')],
     python: [join(oldest, 'python'), join(PROGRAMS, 'driver.py')],

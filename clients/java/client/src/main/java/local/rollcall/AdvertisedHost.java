@@ -1,0 +1,60 @@
+package local.rollcall;
+
+import com.google.common.net.HostAndPort;
+import com.google.common.net.InetAddresses;
+import io.grpc.Status.Code;
+import java.io.IOException;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Chooses the address at which other hosts reach this one. */
+final class AdvertisedHost {
+  private AdvertisedHost() {}
+
+  /** Returns the given host, unless it is empty or a wildcard. The bound address may be null. */
+  static String choose(Nodes nodes, String given, InetAddress bound) {
+    String host = given.replaceAll("^\\[|]$", "");
+    boolean isWildcard =
+        InetAddresses.isInetAddress(host) && InetAddresses.forString(host).isAnyLocalAddress();
+    if (!host.isEmpty() && !isWildcard) {
+      return host;
+    }
+    boolean isBound = bound != null && !bound.isAnyLocalAddress();
+    if (isBound && !bound.isLoopbackAddress()) {
+      return InetAddresses.toAddrString(bound);
+    }
+    // An endpoint on loopback may be one node of a larger cluster, so the members count too.
+    List<String> addresses = new ArrayList<>(nodes.configured);
+    addresses.addAll(Members.addressesOf(nodes.call(Rpc.STATUS, Tasks.FOREVER_MS)));
+    for (String address : addresses) {
+      InetAddress local = routeTo(HostAndPort.fromString(address));
+      if (local == null || local.isLoopbackAddress() || local.isAnyLocalAddress()) {
+        continue;
+      }
+      if (isBound) {
+        throw new RollcallException(
+            Code.INVALID_ARGUMENT,
+            "the server listens on "
+                + bound.getHostAddress()
+                + ", where the registry at "
+                + address
+                + " cannot reach it: listen on 0.0.0.0, or set host");
+      }
+      return InetAddresses.toAddrString(local);
+    }
+    return isBound ? InetAddresses.toAddrString(bound) : "127.0.0.1";
+  }
+
+  /** Connecting a UDP socket selects a route, and sends nothing. Returns null without a route. */
+  private static InetAddress routeTo(HostAndPort address) {
+    try (DatagramSocket socket = new DatagramSocket()) {
+      socket.connect(new InetSocketAddress(address.getHost(), address.getPort()));
+      return socket.getLocalAddress();
+    } catch (IOException e) {
+      return null;
+    }
+  }
+}

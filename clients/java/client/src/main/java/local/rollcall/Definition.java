@@ -1,0 +1,106 @@
+package local.rollcall;
+
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import rollcall.client.Wire;
+
+/** An instance to register. The registry validates its fields. */
+public final class Definition {
+  final Wire.Instance.Builder record = Wire.Instance.newBuilder();
+  final InetAddress bound;
+
+  /** Describes a server that listens on all addresses. */
+  public Definition(String service, int port) {
+    this(service, new InetSocketAddress(port));
+  }
+
+  /** Describes a server by its socket. Loopback is rejected if the registry is on another host. */
+  public Definition(String service, InetSocketAddress address) {
+    bound = address.getAddress();
+    record
+        .setServiceName(service)
+        .setPort(address.getPort())
+        .setTtlMs(30_000)
+        .setLifecycle(Wire.Instance.Lifecycle.SERVING);
+  }
+
+  /** Sets an id that is unique in the namespace. Default: service-host-port- and 8 hex digits. */
+  public Definition id(String id) {
+    record.setInstanceId(id);
+    return this;
+  }
+
+  /** Sets the host. Default, also for a wildcard: the address on the route to the registry. */
+  public Definition host(String host) {
+    record.setHost(host);
+    return this;
+  }
+
+  /** Adds named ports. */
+  public Definition ports(Map<String, Integer> ports) {
+    record.putAllPorts(ports);
+    return this;
+  }
+
+  /** Sets the relative share of traffic. Default, also for 0: 100. */
+  public Definition weight(int weight) {
+    record.setWeight(weight);
+    return this;
+  }
+
+  /** Sets the version, by which traffic can be split. */
+  public Definition version(String version) {
+    record.setVersion(version);
+    return this;
+  }
+
+  /** Sets the region. */
+  public Definition region(String region) {
+    record.setRegion(region);
+    return this;
+  }
+
+  /** Sets the zone. */
+  public Definition zone(String zone) {
+    record.setZone(zone);
+    return this;
+  }
+
+  /** Adds tags. */
+  public Definition tags(List<String> tags) {
+    record.addAllTags(tags);
+    return this;
+  }
+
+  /** Adds metadata. */
+  public Definition metadata(Map<String, String> metadata) {
+    record.putAllMetadata(metadata);
+    return this;
+  }
+
+  /** Sets the time without a heartbeat after which the instance expires. Default: 30 s. */
+  public Definition ttl(Duration ttl) {
+    record.setTtlMs(millis(ttl));
+    return this;
+  }
+
+  /** Sets the initial status. Default: SERVING. */
+  public Definition status(Lifecycle status) {
+    record.setLifecycle(status.toWire());
+    return this;
+  }
+
+  /** Adds a health check. */
+  public Definition check(Check check) {
+    record.addChecks(check.record);
+    return this;
+  }
+
+  /** Maps a duration that is out of range to one that the registry rejects; 0 would mean unset. */
+  static int millis(Duration duration) {
+    return (int) Math.max(1, Math.min(0xffffffffL, Tasks.toMs(duration)));
+  }
+}

@@ -1,0 +1,128 @@
+package local.rollcall;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import rollcall.client.Wire;
+
+/** The healthy instances of a watch, and those on probation. Not thread-safe. */
+final class InstanceTable {
+  /** Long enough for an instance to register again. */
+  private static final long PROBATION_MS = 30_000;
+
+  private static final Set<String> FAILURE_REASONS =
+      Set.of("ttl_expired", "checks_failed", "silent");
+
+  private enum State {
+    HEALTHY,
+    /** The registry keeps it in use although it has failed, so it gets no probation afterwards. */
+    LAST_RESORT,
+    /** On probation, and still registered. Listed only if there is no other instance. */
+    FAILING,
+    /** Like FAILING, but no longer registered. */
+    EXPIRED,
+    /** On probation because the registry has lost its state. Listed beside healthy instances. */
+    LOST
+  }
+
+  private record Entry(Instance instance, State state, long sinceMs) {
+    boolean isOnProbation() {
+      return state != State.HEALTHY && state != State.LAST_RESORT;
+    }
+
+    boolean hasFailed() {
+      return state == State.FAILING || state == State.EXPIRED;
+    }
+  }
+
+  private final String port;
+  private final Map<String, Entry> entries = new TreeMap<>();
+
+  /** Stands still during an outage, in which no instance can register again. */
+  private long connectedMs;
+
+  /** Built on demand, so that a burst of changes costs one pass. */
+  private List<Instance> listed;
+
+  InstanceTable(String port) {
+    this.port = port;
+  }
+
+  List<Instance> list() {
+    if (listed == null) {
+      boolean allFailed = entries.values().stream().allMatch(Entry::hasFailed);
+      listed =
+          entries.values().stream()
+              .filter(entry -> allFailed || !entry.hasFailed())
+              .map(Entry::instance)
+              .toList();
+    }
+    return listed;
+  }
+
+  /** Compares the address too, because an id may move while requests to it are in flight. */
+  boolean contains(Instance instance) {
+    Entry entry = entries.get(instance.id());
+    return entry != null
+        && entry.instance.host().equals(instance.host())
+        && entry.instance.port() == instance.port();
+  }
+
+  /** Removes the instances that a complete state lacks. */
+  void retain(List<Wire.Change> state, boolean hasLostState) {
+    Map<String, Entry> missing = new HashMap<>(entries);
+    state.forEach(change -> missing.remove(change.getInstance().getInstanceId()));
+    missing.forEach(
+        (id, entry) -> {
+          if (hasLostState && !entry.isOnProbation()) {
+            entries.put(id, new Entry(entry.instance, State.LOST, connectedMs));
+          } else if (!hasLostState && entry.state != State.EXPIRED && entry.state != State.LOST) {
+            entries.remove(id);
+          }
+        });
+    listed = null;
+  }
+
+  void apply(Wire.Change change) {
+    Wire.Instance record = change.getInstance();
+    String id = record.getInstanceId();
+    Entry before = entries.remove(id);
+    boolean isPut = change.getKind() == Wire.Change.Kind.PUT;
+    boolean hasFailed = isPut ? isFailing(record) : FAILURE_REASONS.contains(change.getReason());
+    if (isPut && record.getStatus() == Wire.Status.HEALTHY) {
+      Instance instance = Instance.of(record, port);
+      State state = record.getCondition().equals("last_resort") ? State.LAST_RESORT : State.HEALTHY;
+      if (instance.port() != 0) {
+        entries.put(id, new Entry(instance, state, connectedMs));
+      }
+    } else if (hasFailed && before != null && before.state != State.LAST_RESORT) {
+      long sinceMs = before.isOnProbation() ? before.sinceMs : connectedMs;
+      entries.put(id, new Entry(before.instance, isPut ? State.FAILING : State.EXPIRED, sinceMs));
+    }
+    listed = null;
+  }
+
+  private static boolean isFailing(Wire.Instance record) {
+    return record.getStatus() == Wire.Status.UNHEALTHY
+        && !record.getMaintenance()
+        && !record.getCondition().equals("maintenance");
+  }
+
+  void advance(long elapsedMs) {
+    connectedMs += elapsedMs;
+    if (entries
+        .values()
+        .removeIf(entry -> entry.isOnProbation() && connectedMs - entry.sinceMs >= PROBATION_MS)) {
+      listed = null;
+    }
+  }
+
+  void endProbation(Instance instance) {
+    if (contains(instance) && entries.get(instance.id()).isOnProbation()) {
+      entries.remove(instance.id());
+      listed = null;
+    }
+  }
+}

@@ -1,0 +1,77 @@
+package local.rollcall.spring;
+
+import local.rollcall.Rollcall;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.cloud.client.CommonsClientAutoConfiguration;
+import org.springframework.cloud.client.ConditionalOnDiscoveryEnabled;
+import org.springframework.cloud.client.ReactiveCommonsClientAutoConfiguration;
+import org.springframework.cloud.loadbalancer.annotation.LoadBalancerClients;
+import org.springframework.context.ApplicationEventPublisher;
+import org.springframework.context.annotation.Bean;
+import org.springframework.core.env.Environment;
+
+/** Connects the registration, discovery and load balancing of Spring Cloud to Rollcall. */
+@AutoConfiguration(
+    before = {CommonsClientAutoConfiguration.class, ReactiveCommonsClientAutoConfiguration.class})
+@ConditionalOnDiscoveryEnabled
+@ConditionalOnProperty(name = "rollcall.enabled", matchIfMissing = true)
+@EnableConfigurationProperties(RollcallProperties.class)
+@LoadBalancerClients(defaultConfiguration = LoadBalancerPostProcessor.Registrar.class)
+public class RollcallAutoConfiguration {
+  private static final String WEB_CLIENT =
+      "org.springframework.web.reactive.function.client.WebClient";
+
+  @Bean
+  static StarterConflictCheck rollcallStarterConflictCheck() {
+    return new StarterConflictCheck();
+  }
+
+  @Bean
+  static CachePostProcessor rollcallCachePostProcessor() {
+    return new CachePostProcessor();
+  }
+
+  @Bean
+  @ConditionalOnClass(name = WEB_CLIENT)
+  static BeanPostProcessor rollcallCancellationPostProcessor() {
+    return new CancellationPostProcessor();
+  }
+
+  @Bean
+  @ConditionalOnMissingBean
+  Rollcall rollcall(RollcallProperties properties) {
+    return new Rollcall(properties.toConfig());
+  }
+
+  @Bean
+  RollcallDiscoveryClient rollcallDiscoveryClient(
+      Rollcall client, ApplicationEventPublisher events) {
+    return new RollcallDiscoveryClient(client, events);
+  }
+
+  @Bean
+  @ConditionalOnClass(name = WEB_CLIENT)
+  @ConditionalOnProperty(name = "spring.cloud.discovery.reactive.enabled", matchIfMissing = true)
+  RollcallReactiveDiscoveryClient rollcallReactiveDiscoveryClient(RollcallDiscoveryClient client) {
+    return new RollcallReactiveDiscoveryClient(client);
+  }
+
+  @Bean
+  RequestTracker rollcallRequestTracker() {
+    return new RequestTracker();
+  }
+
+  @Bean
+  @ConditionalOnProperty(
+      name = {"rollcall.register", "spring.cloud.service-registry.auto-registration.enabled"},
+      matchIfMissing = true)
+  RegistrationLifecycle rollcallRegistration(
+      Rollcall client, RollcallProperties properties, Environment environment) {
+    return new RegistrationLifecycle(client, properties, environment);
+  }
+}

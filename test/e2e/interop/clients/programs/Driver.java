@@ -1,0 +1,153 @@
+import com.google.gson.Gson;
+import com.sun.net.httpserver.HttpServer;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import local.rollcall.Check;
+import local.rollcall.Definition;
+import local.rollcall.Instance;
+import local.rollcall.Lifecycle;
+import local.rollcall.Pick;
+import local.rollcall.Query;
+import local.rollcall.Registration;
+import local.rollcall.Rollcall;
+import local.rollcall.RollcallException;
+import local.rollcall.Service;
+
+/** The conformance driver of the Java client; see ../driver.ts. */
+final class Driver {
+  record Command(
+      String op,
+      String service,
+      String id,
+      long ttlMs,
+      List<String> tags,
+      String port,
+      String host,
+      String checkHost) {}
+
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+  private final Rollcall client = new Rollcall();
+  private Registration me;
+  private Service watched;
+  private Pick held;
+
+  public static void main(String[] args) throws IOException {
+    Driver driver = new Driver();
+    Gson json = new Gson().newBuilder().serializeNulls().create();
+    var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+    for (String line; (line = input.readLine()) != null; ) {
+      Map<String, Object> response = new HashMap<>();
+      try {
+        response.put("result", driver.run(json.fromJson(line, Command.class)));
+      } catch (IOException | RuntimeException e) {
+        response.put("error", e.toString());
+      }
+      System.out.println(json.toJson(response));
+    }
+    System.exit(0);
+  }
+
+  private Object run(Command command) throws IOException {
+    switch (command.op) {
+      case "register" -> register(command);
+      case "setDraining" -> me.setStatus(Lifecycle.DRAINING).ready(TIMEOUT);
+      case "watch" -> watch(command);
+      case "ready" -> watch(command).ready(Duration.ofSeconds(5));
+      case "hold" -> held = watched.pick();
+      case "release" -> held.close();
+      case "close" -> client.close();
+      default -> {
+        return query(command.op);
+      }
+    }
+    return null;
+  }
+
+  private Object query(String op) throws IOException {
+    return switch (op) {
+      case "state" -> Map.of("id", me.id(), "generation", me.generation(), "fenced", me.isFenced());
+      case "deregister" -> deregister();
+      case "list" -> watched.instances().stream().map(Instance::id).toList();
+      case "sample" -> sample();
+      case "get" -> get();
+      default -> throw new UnsupportedOperationException(op);
+    };
+  }
+
+  private void register(Command command) throws IOException {
+    HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    server.setExecutor(CompletableFuture.delayedExecutor(20, TimeUnit.MILLISECONDS));
+    server.createContext(
+        "/",
+        exchange -> {
+          exchange.sendResponseHeaders(200, 4);
+          exchange.getResponseBody().write("java".getBytes(StandardCharsets.UTF_8));
+          exchange.close();
+        });
+    server.start();
+    var definition =
+        new Definition(command.service, server.getAddress())
+            .id(Objects.toString(command.id, ""))
+            .host(Objects.toString(command.host, ""))
+            .ttl(Duration.ofMillis(command.ttlMs));
+    if (command.checkHost != null) {
+      definition.check(Check.http("/healthz").header("Host", command.checkHost));
+    }
+    me = client.register(definition);
+    try {
+      me.ready(TIMEOUT);
+    } catch (RollcallException e) {
+      me.close();
+      throw e;
+    }
+  }
+
+  private boolean deregister() {
+    try {
+      return me.deregister(Duration.ofSeconds(15));
+    } catch (RollcallException e) {
+      System.err.println(e);
+      return false;
+    }
+  }
+
+  private Service watch(Command command) {
+    watched =
+        client.watch(
+            new Query(command.service)
+                .port(Objects.toString(command.port, ""))
+                .tags(Objects.requireNonNullElse(command.tags, List.of())));
+    return watched;
+  }
+
+  private Map<Integer, Integer> sample() {
+    Map<Integer, Integer> counts = new TreeMap<>();
+    for (int i = 0; i < 4000; i++) {
+      try (Pick pick = watched.pick()) {
+        counts.merge(pick.instance().port(), 1, Integer::sum);
+      }
+    }
+    return counts;
+  }
+
+  private String get() throws IOException {
+    try (Pick pick = watched.pick();
+        InputStream body = URI.create("http://" + pick.instance().address()).toURL().openStream()) {
+      return new String(body.readAllBytes(), StandardCharsets.UTF_8);
+    }
+  }
+}
