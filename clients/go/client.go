@@ -2,6 +2,8 @@
 //
 // [Client.Register] keeps an instance registered, and [Client.Watch] keeps a local list of a
 // service's healthy instances. Both fail over between nodes and outlast an outage of the registry.
+// [Client.Transport] and [Client.DialOptions] call services by name over HTTP and gRPC.
+//
 // All methods are safe for concurrent use. Use [google.golang.org/grpc/status.Code] to classify an
 // error that the registry returned.
 package rollcall
@@ -31,6 +33,7 @@ type Client struct {
 	namespace string
 	log       *slog.Logger
 	nodes     *nodes
+	cache     *cache
 	watchCtx  context.Context
 	stopWatch context.CancelFunc
 	watches   sync.WaitGroup
@@ -39,6 +42,7 @@ type Client struct {
 	mu            sync.Mutex
 	closed        bool
 	registrations map[*Registration]struct{}
+	views         map[string]*view
 }
 
 // New returns a client. It fails only for an invalid configuration, and connects on first use.
@@ -56,10 +60,24 @@ func New(config Config) (*Client, error) {
 		log:           config.Logger,
 		nodes:         nodes,
 		registrations: map[*Registration]struct{}{},
+		views:         map[string]*view{},
 	}
 	c.watchCtx, c.stopWatch = context.WithCancel(context.Background())
 	c.close = sync.OnceValue(c.shutdown)
+	if config.CacheFile != "" {
+		c.cache = &cache{path: config.CacheFile, log: c.log, wake: make(chan struct{}, 1), pending: map[string]*view{}}
+		c.spawn(func() { c.cache.run(c.watchCtx) })
+	}
 	return c, nil
+}
+
+// spawn starts a goroutine that Close waits for.
+func (c *Client) spawn(run func()) {
+	c.watches.Add(1)
+	go func() {
+		defer c.watches.Done()
+		run()
+	}()
 }
 
 // Close deregisters and drains the remaining instances, for at most 15 s, and ends all watches.
@@ -82,7 +100,9 @@ func (c *Client) shutdown() error {
 		c.log.Warn("rollcall: graceful shutdown was incomplete", "error", err)
 	}
 	// Watches end last, because the requests that are served during a drain may need them.
+	c.mu.Lock()
 	c.stopWatch()
+	c.mu.Unlock()
 	c.watches.Wait()
 	c.nodes.close()
 	return err

@@ -29,20 +29,26 @@ type Config struct {
 	TLS TLS
 	// Logger receives outages, rejections and lost registrations. Default: [slog.Default].
 	Logger *slog.Logger
+	// CacheFile saves the watched lists, so that the client can start while the registry is
+	// unavailable. Default: ROLLCALL_CACHE_FILE, or none.
+	CacheFile string
+	// IgnoreEnvironment disables the environment variables.
+	IgnoreEnvironment bool
 }
 
 func (c Config) withDefaults() (Config, error) {
-	c.Namespace = cmp.Or(c.Namespace, env("NAMESPACE"), "default")
-	c.Token = cmp.Or(c.Token, env("TOKEN"), env("TOKEN_FILE"))
-	c.TLS = cmp.Or(c.TLS, TLS{CA: env("TLS_CA"), Cert: env("TLS_CERT"), Key: env("TLS_KEY")})
+	c.CacheFile = cmp.Or(c.CacheFile, c.env("CACHE_FILE"))
+	c.Namespace = cmp.Or(c.Namespace, c.env("NAMESPACE"), "default")
+	c.Token = cmp.Or(c.Token, c.env("TOKEN"), c.env("TOKEN_FILE"))
+	c.TLS = cmp.Or(c.TLS, TLS{CA: c.env("TLS_CA"), Cert: c.env("TLS_CERT"), Key: c.env("TLS_KEY")})
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 
-	list, err := parseEndpoints(cmp.Or(strings.Join(c.Endpoints, ","), env("ENDPOINTS"), devEndpoints))
+	list, err := parseEndpoints(cmp.Or(strings.Join(c.Endpoints, ","), c.env("ENDPOINTS"), devEndpoints))
 	if err != nil {
 		return c, fmt.Errorf("rollcall: Endpoints (ROLLCALL_ENDPOINTS): %w", err)
 	}
 	c.Endpoints = list
-	switch order := cmp.Or(c.EndpointOrder, env("ENDPOINT_ORDER"), "random"); strings.ToLower(order) {
+	switch order := cmp.Or(c.EndpointOrder, c.env("ENDPOINT_ORDER"), "random"); strings.ToLower(order) {
 	case "listed":
 	case "random":
 		shuffle(c.Endpoints)
@@ -68,7 +74,10 @@ func parseEndpoints(text string) ([]string, error) {
 }
 
 // env strips quotes, which the env files of containers leave in place.
-func env(name string) string {
+func (c Config) env(name string) string {
+	if c.IgnoreEnvironment {
+		return ""
+	}
 	return strings.Trim(os.Getenv("ROLLCALL_"+name), "\"' \t\r\n")
 }
 

@@ -96,7 +96,13 @@ func (t *tokenSource) reload() error {
 	return nil
 }
 
-func (t *tokenSource) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+// anonymousKey marks the context of a call that must not carry the token.
+type anonymousKey struct{}
+
+func (t *tokenSource) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
+	if ctx.Value(anonymousKey{}) != nil {
+		return nil, nil
+	}
 	_ = t.reload() // The file may be partly written; the last token then stays in use.
 	return map[string]string{"authorization": "Bearer " + *t.last.Load()}, nil
 }

@@ -2,7 +2,6 @@ package rollcall
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"time"
@@ -18,31 +17,48 @@ const (
 )
 
 // Deregister removes the instance and drains it: it returns once every watcher has stopped using
-// it. Keep serving until then. If ctx has no deadline, the limit is 15 s.
+// it. Keep serving until then. If ctx has no deadline, the limit is 15 s. A cancellation before the
+// call is ignored, so the context of [os/signal.NotifyContext] can be passed after the signal.
 //
 // The error is [ErrDrainIncomplete] if only the wait failed. After any other error, the instance
-// expires after its TTL at the latest. A fenced instance is left alone. Later calls return the
-// result of the first.
+// expires after its TTL at the latest. A fenced instance is left alone. If ctx ends before the
+// removal, a later call or [Client.Close] completes it. Otherwise later calls return the same result.
 func (r *Registration) Deregister(ctx context.Context) error {
-	r.deregisterOnce.Do(func() {
-		r.stop(ErrClosed)
-		<-r.stopped
-		if err := r.deregister(ctx); err != nil && !isOtherGeneration(err) {
-			r.deregisterErr = fmt.Errorf("rollcall: deregister %s: %w", r.ID(), err)
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		deadline = time.Now().Add(drainTimeout)
+	}
+	if ctx.Err() != nil {
+		ctx = context.WithoutCancel(ctx)
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	r.stop(ErrClosed)
+	<-r.stopped
+	r.deregisterMu.Lock()
+	defer r.deregisterMu.Unlock()
+	if r.isDeregistered {
+		return r.deregisterErr
+	}
+	if err := r.deregister(ctx); err != nil && !isOtherGeneration(err) {
+		err = fmt.Errorf("rollcall: deregister %s: %w", r.ID(), err)
+		if ctx.Err() != nil && !errors.Is(err, ErrDrainIncomplete) {
+			return err
 		}
-		r.client.mu.Lock()
-		defer r.client.mu.Unlock()
-		delete(r.client.registrations, r)
-	})
+		r.deregisterErr = err
+	}
+	r.isDeregistered = true
+	r.forget()
 	return r.deregisterErr
 }
 
+func (r *Registration) forget() {
+	r.client.mu.Lock()
+	defer r.client.mu.Unlock()
+	delete(r.client.registrations, r)
+}
+
 func (r *Registration) deregister(ctx context.Context) error {
-	if _, ok := ctx.Deadline(); !ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, drainTimeout)
-		defer cancel()
-	}
 	removalCtx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
 	if err := r.confirm(removalCtx); err != nil {
@@ -53,7 +69,7 @@ func (r *Registration) deregister(ctx context.Context) error {
 		return nil
 	}
 	request := &wire.DeregisterRequest{
-		Namespace: r.record.Namespace, InstanceId: r.ID(), Generation: r.Generation(), RequestId: rand.Text(),
+		Namespace: r.record.Namespace, InstanceId: r.ID(), Generation: r.Generation(), RequestId: r.deregisterID,
 	}
 	var response wire.DeregisterResponse
 	call := &rpc{method: "Registry/Deregister", request: request, response: &response}

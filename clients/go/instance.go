@@ -2,7 +2,6 @@ package rollcall
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -21,7 +20,8 @@ type Instance struct {
 	Service string
 	// ID is unique in the namespace. Default: service-host-port- and 8 random hex digits.
 	ID string
-	// Host defaults to this host's address on the route to the registry.
+	// Host defaults to this host's address on the route to the registry, which also replaces a
+	// wildcard such as 0.0.0.0.
 	Host string
 	Port int
 	// Ports are additional named ports.
@@ -31,44 +31,32 @@ type Instance struct {
 	Version, Region, Zone string
 	Tags                  []string
 	Metadata              map[string]string
+	// Probation is set in a watch for an instance that has failed in the last 30 s. It is listed only
+	// while no instance is healthy, and until a request to it fails.
+	Probation bool
 }
 
 // Addr returns host:port.
 func (i Instance) Addr() string { return net.JoinHostPort(i.Host, strconv.Itoa(i.Port)) }
 
 // A RegisterOption configures [Client.Register].
-type RegisterOption struct{ apply func(*wire.Instance) }
+type RegisterOption struct{ apply func(*Registration) error }
 
 // WithTTL sets the time without a heartbeat after which the instance expires. Default: 30 s.
 func WithTTL(ttl time.Duration) RegisterOption {
-	return RegisterOption{func(record *wire.Instance) {
+	return RegisterOption{func(r *Registration) error {
 		// The registry rejects 1 ms, whereas 0 would mean no TTL for an instance with checks.
-		record.TtlMs = cmp.Or(toUint32(ttl.Milliseconds()), 1)
+		r.record.TtlMs = cmp.Or(toUint32(ttl.Milliseconds()), 1)
+		return nil
 	}}
 }
 
 // WithStatus sets the initial status. Default: [Healthy].
 func WithStatus(status Status) RegisterOption {
-	return RegisterOption{func(record *wire.Instance) { record.Lifecycle = status.lifecycle() }}
-}
-
-// WithHTTPCheck makes the registry request a path, such as /healthz, on the instance's port.
-func WithHTTPCheck(path string) RegisterOption {
-	return withCheck(&wire.HealthCheck{Kind: &wire.HealthCheck_Http{Http: &wire.HttpCheck{Path: path}}})
-}
-
-// WithTCPCheck makes the registry connect to the instance's port.
-func WithTCPCheck() RegisterOption {
-	return withCheck(&wire.HealthCheck{Kind: &wire.HealthCheck_Tcp{Tcp: &wire.TcpCheck{}}})
-}
-
-// WithGRPCCheck makes the registry call grpc.health.v1 on the instance's port.
-func WithGRPCCheck() RegisterOption {
-	return withCheck(&wire.HealthCheck{Kind: &wire.HealthCheck_Grpc{Grpc: &wire.GrpcCheck{}}})
-}
-
-func withCheck(check *wire.HealthCheck) RegisterOption {
-	return RegisterOption{func(record *wire.Instance) { record.Checks = append(record.Checks, check) }}
+	return RegisterOption{func(r *Registration) error {
+		r.record.Lifecycle = status.lifecycle()
+		return nil
+	}}
 }
 
 // Status is the state that an instance reports for itself.
@@ -93,16 +81,19 @@ func (s Status) lifecycle() wire.Instance_Lifecycle {
 	return wire.Instance_SERVING
 }
 
-func (i Instance) toWire(namespace string) *wire.Instance {
+func defaultID(record *wire.Instance, host string) string {
 	const maxIDLength = 128
-	suffix := fmt.Sprintf("-%d-%08x", i.Port, rand.Uint32())
-	id := fmt.Sprintf("%.*s%s", maxIDLength-len(suffix), i.Service+"-"+i.Host, suffix)
+	suffix := fmt.Sprintf("-%d-%08x", record.Port, rand.Uint32())
+	return fmt.Sprintf("%.*s%s", maxIDLength-len(suffix), record.ServiceName+"-"+host, suffix)
+}
+
+func (i Instance) toWire(namespace string) *wire.Instance {
 	ports := make(map[string]uint32, len(i.Ports))
 	for name, port := range i.Ports {
 		ports[name] = toUint32(port)
 	}
 	return &wire.Instance{
-		Namespace: namespace, ServiceName: i.Service, InstanceId: cmp.Or(i.ID, id),
+		Namespace: namespace, ServiceName: i.Service, InstanceId: i.ID,
 		Host: i.Host, Port: toUint32(i.Port), Ports: ports, Weight: toUint32(i.Weight),
 		Version: i.Version, Region: i.Region, Zone: i.Zone,
 		Tags: slices.Clone(i.Tags), Metadata: maps.Clone(i.Metadata),
@@ -124,29 +115,4 @@ func fromWire(record *wire.Instance) Instance {
 		Version: record.Version, Region: record.Region, Zone: record.Zone,
 		Tags: record.Tags, Metadata: record.Metadata,
 	}
-}
-
-// advertisedHost returns the local address on the route to the registry. An endpoint on loopback
-// may be one node of a larger cluster, so the routes to the other members count too.
-func (n *nodes) advertisedHost(ctx context.Context) (string, error) {
-	var response wire.StatusResponse
-	call := &rpc{method: "Cluster/Status", request: &wire.StatusRequest{}, response: &response}
-	if err := n.call(ctx, call); err != nil {
-		return "", err
-	}
-	addresses := []string{call.address}
-	for _, member := range response.Members {
-		addresses = append(addresses, member.ClientAddress)
-	}
-	for _, address := range addresses {
-		// Connecting a UDP socket selects a route, and sends nothing.
-		if socket, err := new(net.Dialer).DialContext(ctx, "udp", address); err == nil {
-			ip := socket.LocalAddr().(*net.UDPAddr).IP
-			_ = socket.Close()
-			if !ip.IsLoopback() {
-				return ip.String(), nil
-			}
-		}
-	}
-	return "127.0.0.1", ctx.Err()
 }

@@ -11,6 +11,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+
+	"rollcall.local/rollcall/internal/wire"
 )
 
 const (
@@ -22,8 +24,10 @@ const (
 // A conn is a connection to one node. It closes when its last user has released it.
 type conn struct {
 	*grpc.ClientConn
-	address string
-	users   atomic.Int32
+	address    string
+	users      atomic.Int32
+	hasWorked  atomic.Bool
+	membership atomic.Uint64 // The last index that the node reported.
 }
 
 func (c *conn) release() {
@@ -42,13 +46,16 @@ type nodes struct {
 
 	addresses atomic.Int32 // The most that one endpoint has resolved to.
 
-	dialing  chan struct{} // A cancellable lock for the next three fields.
+	dialing  chan struct{} // A cancellable lock for the fields of this group.
 	next     int
 	endpoint string
 	untried  []string // The remaining addresses of endpoint.
+	last     *conn
+	failures int // The endpoints tried since a connection worked or the members were tried.
 
 	mu      sync.Mutex
 	current *conn
+	cluster *wire.StatusResponse // The source of the members; nil if unknown.
 	closed  bool
 }
 
@@ -94,6 +101,7 @@ func (n *nodes) acquire(ctx context.Context) (*conn, error) {
 		return c, nil
 	}
 	c, err := n.dialNext(ctx)
+	n.last = c
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +125,17 @@ func (n *nodes) share() *conn {
 }
 
 func (n *nodes) dialNext(ctx context.Context) (*conn, error) {
+	if n.last != nil && n.last.hasWorked.Load() {
+		n.failures = 0
+	}
 	if len(n.untried) == 0 {
+		if n.failures >= len(n.endpoints) {
+			n.failures = 0
+			if c := n.dialMember(ctx); c != nil {
+				return c, nil
+			}
+		}
+		n.failures++
 		n.endpoint = n.endpoints[n.next]
 		n.next = (n.next + 1) % len(n.endpoints)
 		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
@@ -135,11 +153,15 @@ func (n *nodes) dialNext(ctx context.Context) (*conn, error) {
 	}
 	address := n.untried[0]
 	n.untried = n.untried[1:]
+	return n.dial(address, n.endpoint)
+}
+
+func (n *nodes) dial(address, authority string, options ...grpc.DialOption) (*conn, error) {
 	security, err := n.tls.load()
 	if err != nil {
 		return nil, err
 	}
-	options := []grpc.DialOption{grpc.WithAuthority(n.endpoint), grpc.WithTransportCredentials(security)}
+	options = append(options, grpc.WithAuthority(authority), grpc.WithTransportCredentials(security))
 	channel, err := grpc.NewClient("passthrough:///"+url.PathEscape(address), append(options, n.options...)...)
 	if err != nil {
 		return nil, err
@@ -163,6 +185,12 @@ func (n *nodes) failOver(c *conn) {
 func (n *nodes) close() {
 	n.mu.Lock()
 	n.closed = true
+	n.mu.Unlock()
+	n.leaveCurrent()
+}
+
+func (n *nodes) leaveCurrent() {
+	n.mu.Lock()
 	c := n.current
 	n.mu.Unlock()
 	n.failOver(c)

@@ -1,11 +1,13 @@
 package rollcall
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"math"
+	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +27,11 @@ type Registration struct {
 	ctx        context.Context // Its cause is ErrFenced or ErrClosed.
 	stop       context.CancelCauseFunc
 	fenced     chan struct{}
+	bound      net.IP // Of the listener, if known.
+	level      uint32 // The command level that the checks need.
+	reporters  map[string]*reporter
+	started    chan struct{} // Closed once the first registration has succeeded or set startErr.
+	startErr   error
 
 	// The heartbeat loop owns these until it closes stopped.
 	interval    time.Duration
@@ -35,7 +42,9 @@ type Registration struct {
 	lifecycle         wire.Instance_Lifecycle
 	lifecycleRevision uint64
 
-	deregisterOnce sync.Once
+	deregisterMu   sync.Mutex
+	deregisterID   string
+	isDeregistered bool
 	deregisterErr  error
 }
 
@@ -45,27 +54,80 @@ type Registration struct {
 // While the registry is unavailable, Register retries until ctx ends. After it has returned, ctx
 // has no effect: the registration lasts until [Registration.Deregister] or [Client.Close].
 func (c *Client) Register(ctx context.Context, instance Instance, options ...RegisterOption) (*Registration, error) {
-	r := &Registration{client: c, fenced: make(chan struct{}), stopped: make(chan struct{})}
+	r, err := c.newRegistration(instance, options)
+	if err == nil {
+		err = r.start(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// RegisterInBackground is like [Client.Register], but returns at once, so that a server can start
+// while the registry is unavailable. A rejection is logged, and returned by [Registration.Wait].
+// Without a Host, the default ID contains the machine's name.
+func (c *Client) RegisterInBackground(instance Instance, options ...RegisterOption) (*Registration, error) {
+	r, err := c.newRegistration(instance, options)
+	if err != nil {
+		return nil, err
+	}
+	host := instance.Host
+	if isWildcard(host) {
+		host, _ = os.Hostname()
+	}
+	r.record.InstanceId = cmp.Or(instance.ID, defaultID(r.record, host))
+	go func() {
+		if err := r.start(context.Background()); err != nil && !errors.Is(err, ErrClosed) {
+			c.log.Error("rollcall: the instance is not registered", "id", r.ID(), "error", err)
+		}
+	}()
+	return r, nil
+}
+
+func (c *Client) newRegistration(instance Instance, options []RegisterOption) (*Registration, error) {
+	r := &Registration{
+		client: c, record: instance.toWire(c.namespace), reporters: map[string]*reporter{}, deregisterID: requestID(),
+		fenced: make(chan struct{}), started: make(chan struct{}), stopped: make(chan struct{}),
+	}
+	var err error
+	for _, option := range options {
+		err = cmp.Or(err, option.apply(r))
+	}
+	if err == nil {
+		// gRPC reports invalid UTF-8 as an internal error, which would be retried.
+		_, err = proto.Marshal(r.record)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("rollcall: register %s: %w", instance.Service, err)
+	}
+	for _, check := range r.record.Checks {
+		if check.GetReported() != nil {
+			check.Name = cmp.Or(check.Name, "reported")
+			r.reporters[check.Name] = &reporter{sending: make(chan struct{}, 1)}
+		}
+	}
+	r.lifecycle = r.record.Lifecycle
 	r.ctx, r.stop = context.WithCancelCause(context.Background())
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.closed {
-		c.mu.Unlock()
 		return nil, ErrClosed
 	}
 	c.registrations[r] = struct{}{}
-	c.mu.Unlock()
-
-	began := time.Now()
-	if err := r.start(ctx, instance, options); err != nil {
-		close(r.stopped)
-		// If this cleanup fails too, an attempt that was applied expires after its TTL.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
-		defer cancel()
-		_ = r.Deregister(ctx)
-		return nil, fmt.Errorf("rollcall: register %s: %w", instance.Service, err)
-	}
-	go r.renew(began)
 	return r, nil
+}
+
+// Wait returns the result of [Client.RegisterInBackground]. The registration continues if ctx ends.
+func (r *Registration) Wait(ctx context.Context) error {
+	select {
+	case <-r.started:
+	case <-ctx.Done():
+		if !isClosed(r.started) {
+			return context.Cause(ctx)
+		}
+	}
+	return r.startErr
 }
 
 // ID returns the instance's ID.
@@ -82,23 +144,35 @@ func (r *Registration) SetStatus(ctx context.Context, to Status) error {
 	if to != Starting && to != Healthy && to != Draining {
 		return fmt.Errorf("rollcall: invalid status %d: use Starting, Healthy or Draining", to)
 	}
-	ctx, cancel := r.whileActive(ctx)
-	defer cancel()
 	// Until the write is applied, no record from the journal may override it.
 	r.setLifecycle(to.lifecycle(), math.MaxUint64)
-	for r.ctx.Err() == nil {
-		request := &wire.SetStatusRequest{
+	var response wire.SetStatusResponse
+	err := r.update(ctx, "set status", func() *rpc {
+		return &rpc{method: "Registry/SetStatus", response: &response, request: &wire.SetStatusRequest{
 			Namespace: r.record.Namespace, InstanceId: r.ID(), Generation: r.Generation(),
-			Status: wire.Status(to), RequestId: rand.Text(),
-		}
-		var response wire.SetStatusResponse
-		err := r.client.nodes.call(ctx, &rpc{method: "Registry/SetStatus", request: request, response: &response})
+			Status: wire.Status(to), RequestId: requestID(),
+		}}
+	})
+	if err == nil {
+		r.setLifecycle(to.lifecycle(), response.Revision)
+	}
+	return err
+}
+
+// update makes a call that needs the current generation.
+func (r *Registration) update(ctx context.Context, action string, newCall func() *rpc) error {
+	ctx, cancel := r.whileActive(ctx)
+	defer cancel()
+	if err := r.Wait(ctx); err != nil {
+		return err
+	}
+	for r.ctx.Err() == nil {
+		err := r.client.nodes.call(ctx, newCall())
 		if err == nil {
-			r.setLifecycle(to.lifecycle(), response.Revision)
 			return nil
 		}
 		if status.Code(err) != codes.NotFound && !isOtherGeneration(err) {
-			return fmt.Errorf("rollcall: set status of %s: %w", r.ID(), err)
+			return fmt.Errorf("rollcall: %s of %s: %w", action, r.ID(), err)
 		}
 		// The next heartbeat registers the instance again, or finds it fenced.
 		if !sleep(ctx, time.Second) {
@@ -121,31 +195,53 @@ func (r *Registration) whileActive(ctx context.Context) (context.Context, contex
 	return ctx, func() { detach(); cancel(nil) }
 }
 
-func (r *Registration) start(ctx context.Context, instance Instance, options []RegisterOption) (err error) {
+func (r *Registration) currentLifecycle() wire.Instance_Lifecycle {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.lifecycle
+}
+
+func (r *Registration) start(ctx context.Context) error {
+	defer close(r.started)
+	began := time.Now()
+	if err := r.registerFirst(ctx); err != nil {
+		r.startErr = fmt.Errorf("rollcall: register %s: %w", r.record.ServiceName, err)
+		close(r.stopped)
+		// If this cleanup fails too, an attempt that was applied expires after its TTL.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+		defer cancel()
+		_ = r.Deregister(ctx)
+		r.forget()
+		return r.startErr
+	}
+	go r.renew(began)
+	return nil
+}
+
+func (r *Registration) registerFirst(ctx context.Context) error {
 	ctx, cancel := r.whileActive(ctx)
 	defer cancel()
-	if instance.Host == "" {
-		if instance.Host, err = r.client.nodes.advertisedHost(ctx); err != nil {
+	if err := r.resolveHost(ctx); err != nil {
+		return err
+	}
+	if r.record.InstanceId == "" {
+		r.record.InstanceId = defaultID(r.record, r.record.Host)
+	}
+	if err := r.client.nodes.requireLevel(ctx, r.level); err != nil {
+		return err
+	}
+	// SetStatus may be called, and give up, while a background registration is in flight.
+	for {
+		sent := r.currentLifecycle()
+		if err := r.register(ctx); err != nil || sent == r.currentLifecycle() {
 			return err
 		}
 	}
-	r.record = instance.toWire(r.client.namespace)
-	for _, option := range options {
-		option.apply(r.record)
-	}
-	// gRPC reports invalid UTF-8 as an internal error, which would be retried.
-	if _, err := proto.Marshal(r.record); err != nil {
-		return err
-	}
-	r.setLifecycle(r.record.Lifecycle, 0)
-	return r.register(ctx)
 }
 
 func (r *Registration) register(ctx context.Context) error {
-	request := &wire.RegisterRequest{Instance: proto.CloneOf(r.record), RequestId: rand.Text()}
-	r.mu.Lock()
-	request.Instance.Lifecycle = r.lifecycle
-	r.mu.Unlock()
+	request := &wire.RegisterRequest{Instance: proto.CloneOf(r.record), RequestId: requestID()}
+	request.Instance.Lifecycle = r.currentLifecycle()
 	var response wire.RegisterResponse
 	err := r.client.nodes.call(ctx, &rpc{method: "Registry/Register", request: request, response: &response})
 	if err != nil {
@@ -154,7 +250,8 @@ func (r *Registration) register(ctx context.Context) error {
 	}
 	r.unconfirmed = false
 	r.generation.Store(response.Generation)
-	r.interval = time.Duration(response.HeartbeatIntervalMs) * time.Millisecond
+	r.interval = milliseconds(response.HeartbeatIntervalMs)
+	r.resendReports()
 	return nil
 }
 

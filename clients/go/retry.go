@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"rollcall.local/rollcall/internal/wire"
 )
 
 // A node reports a missing quorum within 2 s, so one that takes longer than this is stuck.
@@ -31,6 +33,7 @@ type rpc struct {
 // A node with a wrong clock rejects valid tokens, so that rejection counts once all had their turn.
 func (n *nodes) call(ctx context.Context, call *rpc) error {
 	_, isWrite := call.request.(interface{ GetRequestId() string })
+	isWrite = isWrite || call.method == "Registry/ReportCheck"
 	denials := 0
 	for failures := 0; ; failures++ {
 		err := n.attempt(ctx, call, failures == 0)
@@ -47,8 +50,7 @@ func (n *nodes) call(ctx context.Context, call *rpc) error {
 			return nil
 		case isRejection(err):
 			// A denial does not show whether an earlier attempt was applied.
-			code := status.Code(err)
-			if !call.maybeApplied || (code != codes.Unauthenticated && code != codes.PermissionDenied) {
+			if !call.maybeApplied || !isDenial(err) {
 				return err
 			}
 		case sleep(ctx, retryDelay(failures, time.Second)):
@@ -83,6 +85,11 @@ func (n *nodes) attempt(ctx context.Context, call *rpc, isFirst bool) error {
 	var node peer.Peer // Stays empty without a connection.
 	err = c.Invoke(attemptCtx, "/rollcall.v1."+call.method, call.request, call.response, grpc.Peer(&node))
 	call.maybeApplied = call.maybeApplied || (node.Addr != nil && !isRejection(err))
+	// A node without a quorum also responds to Status.
+	if err == nil && call.method != "Cluster/Status" {
+		heartbeat, _ := call.response.(*wire.HeartbeatResponse)
+		n.observe(c, heartbeat.GetMembershipIndex())
+	}
 	// New connections would add to the load of a cluster that is at a limit.
 	if dependsOnNode(err) && status.Code(err) != codes.ResourceExhausted && ctx.Err() != context.Canceled {
 		n.failOver(c)
@@ -100,6 +107,10 @@ func isRejection(err error) bool {
 	return false
 }
 
+func isDenial(err error) bool {
+	return status.Code(err) == codes.Unauthenticated || status.Code(err) == codes.PermissionDenied
+}
+
 // dependsOnNode reports whether another node, or a new TLS handshake, may give another result.
 func dependsOnNode(err error) bool {
 	switch status.Code(err) {
@@ -113,6 +124,9 @@ func isOtherGeneration(err error) bool {
 	s := status.Convert(err)
 	return s.Code() == codes.FailedPrecondition && strings.HasPrefix(s.Message(), "generation:")
 }
+
+// requestID relies on the runtime's generator, which is ChaCha8 with a seed from the system.
+func requestID() string { return fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()) }
 
 // retryDelay is exponential backoff with full jitter.
 func retryDelay(failures int, limit time.Duration) time.Duration {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -24,73 +23,79 @@ type Query struct {
 	Port string
 }
 
-// A Service is a local list of healthy instances. It keeps its contents while the registry is
-// unavailable. The maps and slices in its instances are shared, and must not be modified.
+// key is the same for equal queries. It also names their entry in the cache file.
+func (q Query) key(namespace string) string {
+	fields := []string{namespace, q.Service, q.Version, q.Region, q.Zone, q.Port}
+	return fmt.Sprintf("go %q %q %q", fields, slices.Sorted(slices.Values(q.Tags)), q.Metadata)
+}
+
+// A Service is a local list of healthy instances or, if there are none, of those on probation. It
+// keeps its contents while the registry is unavailable. The maps and slices in its instances are
+// shared, and must not be modified.
 type Service struct {
-	name, port string
-	ctx        context.Context
-	stop       context.CancelFunc
-
-	mu        sync.Mutex
-	byID      map[string]Instance      // Nil before the first complete state.
-	lost      map[string]time.Duration // How much longer to keep each instance that the registry has lost.
-	table     *table                   // Built on demand, so that a burst of changes is sorted once.
-	inFlight  map[target]int
-	confirmed time.Time
-	err       error         // The last failure of the watch.
-	changed   chan struct{} // Closed and replaced when the list, err or an acknowledgement changes.
+	*view
+	closed chan struct{}
+	close  func()
 }
 
-// Long enough for an instance to register again.
-const lostTimeout = 30 * time.Second
-
-// A target includes the address, because an ID may move while requests to it are in flight.
-type target struct {
-	id, host string
-	port     int
-}
-
-func targetOf(i Instance) target { return target{i.ID, i.Host, i.Port} }
-
-type table struct {
-	instances  []Instance
-	cumulative []int64 // The running total of the weights.
-}
-
-// Watch starts to watch a service in the background. Keep the result: each call opens a stream.
+// Watch starts to watch a service in the background. Equal queries share one stream and their
+// circuit breakers.
 func (c *Client) Watch(query Query) *Service {
-	s := &Service{name: query.Service, port: query.Port, inFlight: map[target]int{}, changed: make(chan struct{})}
-	s.ctx, s.stop = context.WithCancel(c.watchCtx)
-	w := &watch{client: c, service: s, selector: &wire.Selector{
-		Namespace: c.namespace, Services: []string{query.Service}, HealthyOnly: true,
-		Version: query.Version, Region: query.Region, Zone: query.Zone,
-		Tags: slices.Clone(query.Tags), Metadata: maps.Clone(query.Metadata),
-	}}
+	key := query.key(c.namespace)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed {
-		s.stop()
-	} else {
-		c.watches.Go(w.run)
+	v := c.views[key]
+	if v == nil {
+		v = newView(c.watchCtx, c.namespace, query)
+		c.views[key] = v
+		// Probation needs to see why an instance is not healthy, so the view filters by status.
+		w := &watch{client: c, view: v, selector: &wire.Selector{
+			Namespace: c.namespace, Services: []string{query.Service},
+			Version: query.Version, Region: query.Region, Zone: query.Zone,
+			Tags: slices.Clone(query.Tags), Metadata: maps.Clone(query.Metadata),
+		}}
+		if c.watchCtx.Err() == nil {
+			c.spawn(w.run)
+		}
 	}
+	v.users++
+	s := &Service{view: v, closed: make(chan struct{})}
+	s.close = sync.OnceFunc(func() {
+		close(s.closed)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if v.users--; v.users == 0 {
+			delete(c.views, key)
+			v.stop()
+		}
+	})
 	return s
 }
 
-// Close ends the watch. Drains no longer wait for its requests.
-func (s *Service) Close() { s.stop() }
+// Close ends the watch, unless another Service shares it. Drains do not wait for the requests of a
+// watch that has ended.
+func (s *Service) Close() { s.close() }
 
 // Instances returns the list, sorted by ID. It blocks only until the first list has arrived.
 func (s *Service) Instances(ctx context.Context) (instances []Instance, err error) {
 	err = s.await(ctx, func(t *table) bool {
-		instances = slices.Clone(t.instances)
+		instances = t.instances()
 		return true
 	})
 	return instances, err
 }
 
-// Ready waits until the service has an instance.
+// Ready waits until the service has an instance. If ctx ends first, the error has the reason.
 func (s *Service) Ready(ctx context.Context) error {
-	return s.await(ctx, func(t *table) bool { return len(t.instances) > 0 })
+	var reason error
+	err := s.await(ctx, func(t *table) bool {
+		reason = s.noInstanceError()
+		return len(t.endpoints) > 0
+	})
+	if err == nil || err != ctx.Err() {
+		return err
+	}
+	return fmt.Errorf("%w: %w", cmp.Or(reason, fmt.Errorf("rollcall: watch %s: no response", s.name)), err)
 }
 
 // Updates yields the list, and then the latest list after each change. It ends with an error when
@@ -98,17 +103,20 @@ func (s *Service) Ready(ctx context.Context) error {
 func (s *Service) Updates(ctx context.Context) iter.Seq2[[]Instance, error] {
 	return func(yield func([]Instance, error) bool) {
 		var last *table
+		var instances []Instance
 		isNew := func(t *table) bool {
-			previous := last
-			last = t
-			return t != previous
+			if t == last {
+				return false
+			}
+			last, instances = t, t.instances()
+			return true
 		}
 		for {
 			if err := cmp.Or(ctx.Err(), s.await(ctx, isNew)); err != nil {
 				yield(nil, err)
 				return
 			}
-			if !yield(slices.Clone(last.instances), nil) {
+			if !yield(instances, nil) {
 				return
 			}
 		}
@@ -124,39 +132,55 @@ func (s *Service) Confirmed() time.Time {
 
 // Pick draws an instance by weight, or returns [ErrNoInstance]. It blocks only until the first list
 // has arrived. Call done when the request has finished: a drain of the instance waits for that.
+// Pick does not learn of failures; [Service.Do] does.
 func (s *Service) Pick(ctx context.Context) (instance Instance, done func(), err error) {
-	err = s.await(ctx, func(t *table) bool {
-		if n := len(t.instances); n > 0 {
-			at, _ := slices.BinarySearch(t.cumulative, 1+rand.Int64N(t.cumulative[n-1]))
-			instance = t.instances[at]
-			picked := targetOf(instance)
-			s.inFlight[picked]++
-			done = sync.OnceFunc(func() { s.release(picked) })
+	a, err := s.firstAttempt(ctx)
+	if err != nil {
+		return Instance{}, nil, err
+	}
+	return a.instance, a.release, nil
+}
+
+// Do calls request with an instance, for protocols other than HTTP and gRPC. It applies the call
+// policy's timeout, and a drain waits for it. An error counts against the instance's circuit
+// breaker. If that error is from dialing the instance, Do calls request again with another one, so
+// request must not dial after it has sent something.
+func (s *Service) Do(ctx context.Context, request func(context.Context, Instance) error) error {
+	a, err := s.firstAttempt(ctx)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := s.withTimeout(ctx)
+	defer cancel()
+	for a != nil {
+		func(current *attempt) {
+			defer current.release()
+			err, a = request(ctx, current.instance), nil
+			result := current.outcomeOf(ctx, err)
+			if current.record(result); result == unreachable {
+				a = current.retry(ctx, false)
+			}
+		}(a)
+	}
+	return err
+}
+
+func (s *Service) firstAttempt(ctx context.Context) (a *attempt, err error) {
+	awaitErr := s.await(ctx, func(*table) bool {
+		s.budget.recordRequest()
+		if a = s.pick(func(*endpoint) bool { return true }); a == nil {
+			err = s.noInstanceError()
 		}
 		return true
 	})
-	if err == nil && done == nil {
-		err = fmt.Errorf("%w of %s", ErrNoInstance, s.name)
-	}
-	return instance, done, err
-}
-
-func (s *Service) release(t target) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.inFlight[t]--; s.inFlight[t] == 0 {
-		delete(s.inFlight, t)
-		if !s.isListed(t) {
-			s.notify()
-		}
-	}
+	return a, cmp.Or(awaitErr, err)
 }
 
 // await calls accept with the lock held, for each list until it returns true.
 func (s *Service) await(ctx context.Context, accept func(*table) bool) error {
-	for s.ctx.Err() == nil {
+	for s.ctx.Err() == nil && !isClosed(s.closed) {
 		s.mu.Lock()
-		hasList, err, changed := s.byID != nil, s.err, s.changed
+		hasList, err, changed := s.healthy != nil, s.err, s.changed
 		accepted := hasList && accept(s.currentTable())
 		s.mu.Unlock()
 		if accepted {
@@ -167,6 +191,7 @@ func (s *Service) await(ctx context.Context, accept func(*table) bool) error {
 		}
 		select {
 		case <-changed:
+		case <-s.closed:
 		case <-s.ctx.Done():
 		case <-ctx.Done():
 			if err == nil {
@@ -178,92 +203,11 @@ func (s *Service) await(ctx context.Context, accept func(*table) bool) error {
 	return ErrClosed
 }
 
-// apply takes a complete state or the changes of one message. The caller holds the lock, as it
-// does for the methods below.
-func (s *Service) apply(reset bool, changes []*wire.Change) {
-	if reset {
-		before := s.byID
-		s.byID = make(map[string]Instance, len(changes))
-		for id := range s.lost {
-			s.byID[id] = before[id]
-		}
+func isClosed(signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	default:
+		return false
 	}
-	for _, change := range changes {
-		instance := fromWire(change.Instance)
-		delete(s.lost, instance.ID)
-		if s.port != "" {
-			instance.Port = instance.Ports[s.port]
-		}
-		if change.Kind == wire.Change_PUT && instance.Port != 0 {
-			s.byID[instance.ID] = instance
-		} else {
-			delete(s.byID, instance.ID)
-		}
-	}
-	s.table = nil
-	s.notify()
-}
-
-// markLost keeps the instances that the next complete state lacks, because it comes from a
-// registry that has lost its state.
-func (s *Service) markLost() {
-	s.lost = make(map[string]time.Duration, len(s.byID))
-	for id := range s.byID {
-		s.lost[id] = lostTimeout
-	}
-}
-
-func (s *Service) ageLost(elapsed time.Duration) {
-	for id := range s.lost {
-		if s.lost[id] -= elapsed; s.lost[id] <= 0 {
-			s.dropIfLost(id)
-		}
-	}
-}
-
-func (s *Service) dropIfLost(id string) {
-	if _, ok := s.lost[id]; ok {
-		delete(s.lost, id)
-		delete(s.byID, id)
-		s.table = nil
-		s.notify()
-	}
-}
-
-func (s *Service) currentTable() *table {
-	if s.table == nil {
-		s.table = &table{}
-		var total int64
-		for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-			total += int64(s.byID[id].Weight)
-			s.table.instances = append(s.table.instances, s.byID[id])
-			s.table.cumulative = append(s.table.cumulative, total)
-		}
-	}
-	return s.table
-}
-
-// acknowledgement covers the revision, except for removed instances with requests in flight.
-func (s *Service) acknowledgement(revision uint64) *wire.WatchRequest {
-	const maxInUse = 256
-	var ids []string
-	for t := range s.inFlight {
-		if !s.isListed(t) {
-			ids = append(ids, t.id)
-		}
-	}
-	if len(ids) == 0 {
-		return &wire.WatchRequest{Acknowledge: revision}
-	}
-	if len(ids) > maxInUse {
-		ids = []string{"*"}
-	}
-	return &wire.WatchRequest{Partial: &wire.PartialAcknowledgement{Revision: revision, InUse: ids}}
-}
-
-func (s *Service) isListed(t target) bool { return targetOf(s.byID[t.id]) == t }
-
-func (s *Service) notify() {
-	close(s.changed)
-	s.changed = make(chan struct{})
 }

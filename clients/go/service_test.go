@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -18,17 +17,19 @@ import (
 	"rollcall.local/rollcall/internal/wire"
 )
 
-func newService(t *testing.T) *Service {
-	s := &Service{name: "pay", inFlight: map[target]int{}, changed: make(chan struct{})}
-	s.ctx, s.stop = context.WithCancel(t.Context())
-	return s
+func newService() *Service {
+	v := newView(context.Background(), "default", Query{Service: "pay"})
+	return &Service{view: v, close: v.stop}
+}
+
+func put(id string, port int) *wire.Change {
+	return &wire.Change{Kind: wire.Change_PUT, Instance: &wire.Instance{
+		InstanceId: id, Host: "127.0.0.1", Port: uint32(port), Weight: 1, Status: wire.Status_HEALTHY,
+	}}
 }
 
 // replace leaves the service with one instance, or with none for port 0.
-func replace(s *Service, id string, port int) {
-	instance := &wire.Instance{InstanceId: id, Host: "127.0.0.1", Port: uint32(port), Weight: 1}
-	s.apply(true, []*wire.Change{{Kind: wire.Change_PUT, Instance: instance}})
-}
+func replace(s *Service, id string, port int) { s.apply(true, []*wire.Change{put(id, port)}) }
 
 func wantInUse(t *testing.T, s *Service, want ...string) {
 	t.Helper()
@@ -45,7 +46,7 @@ func TestTransportHoldsDrainUntilBodyIsRead(t *testing.T) {
 		fmt.Fprint(w, r.Host, r.URL.Path)
 	}))
 	defer server.Close()
-	s := newService(t)
+	s := newService()
 	replace(s, "a", server.Listener.Addr().(*net.TCPAddr).Port)
 	web := http.Client{Transport: s.Transport(nil)}
 	response, err := web.Get("http://pay/old")
@@ -68,9 +69,9 @@ func TestTransportHoldsDrainUntilBodyIsRead(t *testing.T) {
 }
 
 func TestMovedInstanceStaysInUse(t *testing.T) {
-	s := newService(t)
+	s := newService()
 	replace(s, "a", 1)
-	_, done, _ := s.Pick(t.Context())
+	_, done, _ := s.Pick(context.Background())
 	replace(s, "a", 2)
 	wantInUse(t, s, "a")
 	done()
@@ -79,19 +80,19 @@ func TestMovedInstanceStaysInUse(t *testing.T) {
 }
 
 func TestTooManyInUseBecomeWildcard(t *testing.T) {
-	s := newService(t)
+	s := newService()
 	for i := range 258 {
 		replace(s, fmt.Sprint(i), 1)
-		s.Pick(t.Context())
+		s.Pick(context.Background())
 	}
 	wantInUse(t, s, "*")
 }
 
 func TestUpdatesYieldLatestListUntilClosed(t *testing.T) {
-	s := newService(t)
+	s := newService()
 	replace(s, "a", 1)
 	var seen []string
-	for instances, err := range s.Updates(t.Context()) {
+	for instances, err := range s.Updates(context.Background()) {
 		if err != nil {
 			seen = append(seen, err.Error())
 		} else if seen = append(seen, instances[0].ID); len(seen) == 1 {
@@ -107,20 +108,24 @@ func TestUpdatesYieldLatestListUntilClosed(t *testing.T) {
 }
 
 func TestLostInstanceStaysUntilTimeoutOrFailure(t *testing.T) {
-	s := newService(t)
+	s := newService()
 	wantListed := func(want ...string) {
 		t.Helper()
-		if got := slices.Sorted(maps.Keys(s.byID)); !slices.Equal(got, want) {
+		var got []string
+		for _, e := range s.currentTable().endpoints {
+			got = append(got, e.ID)
+		}
+		if !slices.Equal(got, want) {
 			t.Fatalf("listed: got %v, want %v", got, want)
 		}
 	}
 	replace(s, "a", 1)
 	s.markLost()
 	replace(s, "b", 1)
-	s.ageLost(lostTimeout - time.Second)
+	s.ageRetained(retention - time.Second)
 	replace(s, "c", 1)
 	wantListed("a", "c")
-	s.ageLost(time.Second)
+	s.ageRetained(time.Second)
 	wantListed("c")
 
 	server := httptest.NewServer(nil)

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"rollcall.local/rollcall/internal/wire"
 )
@@ -26,10 +27,10 @@ const (
 	rejectionDelay = 5 * time.Second
 )
 
-// A watch feeds a Service from one stream after another.
+// A watch feeds a view from one stream after another.
 type watch struct {
 	client   *Client
-	service  *Service
+	view     *view
 	selector *wire.Selector
 	token    string      // Of the last complete state.
 	active   *stream     // Nil while disconnected.
@@ -39,6 +40,7 @@ type watch struct {
 	logged   error
 	revision uint64    // Of the last complete state.
 	received time.Time // When that state, or the last progress, arrived.
+	saved    time.Time // When the list was last passed to the cache.
 }
 
 type stream struct {
@@ -48,18 +50,19 @@ type stream struct {
 	err      error // Set before messages is closed.
 	inReset  bool
 	buffer   []*wire.Change
-	applied  uint64 // Guarded by the service's lock.
+	applied  uint64 // Guarded by the view's lock.
 }
 
 func (w *watch) run() {
 	w.search = time.NewTimer(0)
-	for w.service.ctx.Err() == nil {
+	defer time.AfterFunc(cacheRestoreDelay, func() { w.client.cache.restore(w.view) }).Stop()
+	for w.view.ctx.Err() == nil {
 		var messages <-chan *wire.WatchResponse
 		if w.active != nil {
 			messages = w.active.messages
 		}
 		select {
-		case <-w.service.ctx.Done():
+		case <-w.view.ctx.Done():
 		case <-w.search.C:
 			w.move()
 		case message, ok := <-messages:
@@ -79,7 +82,7 @@ func (w *watch) move() {
 	if w.active != nil {
 		w.client.nodes.failOver(w.active.conn)
 	}
-	c, err := w.client.nodes.acquire(w.service.ctx)
+	c, err := w.client.nodes.acquire(w.view.ctx)
 	if err != nil {
 		w.fail(nil, err)
 		return
@@ -113,9 +116,10 @@ func (w *watch) receive(message *wire.WatchResponse) {
 	age := ageOf(message)
 	if age <= staleAfter {
 		if w.logged != nil {
-			w.client.log.Info("rollcall: watch has resumed", "service", w.service.name)
+			w.client.log.Info("rollcall: watch has resumed", "service", w.view.name)
 		}
 		w.failures, w.denials, w.logged = 0, 0, nil
+		w.client.nodes.observe(w.active.conn, message.MembershipIndex)
 		if age == 0 || message.More {
 			w.search.Reset(legacyIdleTimeout)
 		} else {
@@ -133,31 +137,55 @@ func (w *watch) receive(message *wire.WatchResponse) {
 	if message.More {
 		return
 	}
-	s := w.service
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	w.commit(message)
+}
+
+// commit applies the buffer, whose last part is message.
+func (w *watch) commit(message *wire.WatchResponse) {
+	v, from, age := w.view, w.active, ageOf(message)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.dropCached()
 	if age <= staleAfter {
 		// A longer gap is an outage, in which no instance can register again.
-		s.ageLost(min(time.Since(w.received), idleTimeout))
+		v.ageRetained(min(time.Since(w.received), idleTimeout))
 	}
 	if from.inReset && (message.Revision < w.revision || clusterOf(message.ResumeToken) != clusterOf(w.token)) {
-		s.markLost()
+		v.markLost()
 	}
 	w.revision, w.received = message.Revision, time.Now()
-	if from.inReset || len(from.buffer) > 0 {
-		s.apply(from.inReset, from.buffer)
+	if from.inReset {
+		v.unreadable = len(message.UnreadableServices) > 0
+	}
+	if from.inReset || len(from.buffer) == 0 {
+		var policy *wire.CallPolicy
+		if len(message.CallPolicies) > 0 {
+			policy = message.CallPolicies[0].Policy
+		}
+		if !proto.Equal(policy, v.policy) {
+			v.policy = policy
+			v.notify()
+		}
+	}
+	hasChanges := from.inReset || len(from.buffer) > 0
+	if hasChanges || time.Since(w.saved) > cacheRefreshInterval {
+		w.saved = time.Now()
+		w.client.cache.save(v)
+	}
+	if hasChanges {
+		v.apply(from.inReset, from.buffer)
 		from.inReset, from.buffer, from.applied = false, nil, message.Revision
 	}
-	w.token, s.err = message.ResumeToken, nil
-	if confirmed := time.Now().Add(-age); confirmed.After(s.confirmed) {
-		s.confirmed = confirmed
+	w.token, v.err = message.ResumeToken, nil
+	if confirmed := time.Now().Add(-age); confirmed.After(v.confirmed) {
+		v.confirmed = confirmed
 	}
 }
 
 // fail records an error, and schedules the next attempt.
 func (w *watch) fail(c *conn, err error) {
-	s := w.service
-	if s.ctx.Err() != nil {
+	v := w.view
+	if v.ctx.Err() != nil {
 		return
 	}
 	if dependsOnNode(err) {
@@ -181,36 +209,45 @@ func (w *watch) fail(c *conn, err error) {
 	}
 	if isNew {
 		w.logged = err
-		w.client.log.Warn("rollcall: watch failed, keeping the last list", "service", s.name, "error", err)
+		w.client.log.Warn("rollcall: watch failed, keeping the last list", "service", v.name, "error", err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.err = err
-	s.notify()
+	if w.failures == w.client.nodes.count() && !isRejection(err) {
+		w.client.cache.restore(v)
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if isDenial(err) {
+		v.dropCached()
+		if isNew {
+			w.client.cache.save(v)
+		}
+	}
+	v.err = err
+	v.notify()
 }
 
 // open starts a stream, which releases c when it ends.
 func (w *watch) open(c *conn) *stream {
-	s := w.service
-	s.mu.Lock()
-	first, changed := s.acknowledgement(0), s.changed
-	s.mu.Unlock()
+	v := w.view
+	v.mu.Lock()
+	first, changed := v.acknowledgement(0), v.changed
+	v.mu.Unlock()
 	first.Selector, first.ResumeToken, first.Acknowledges = w.selector, w.token, true
 	first.ProgressIntervalMs = uint32(progressInterval.Milliseconds())
 	if w.failures >= len(w.client.nodes.endpoints) {
 		// Without a quorum, a node's local state is better than none.
 		first.Read = &wire.ReadOptions{Consistency: wire.Consistency_STALE}
 	}
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancel(v.ctx)
 	next := &stream{conn: c, cancel: cancel, messages: make(chan *wire.WatchResponse)}
-	w.client.watches.Go(func() {
+	w.client.spawn(func() {
 		defer c.release()
 		defer cancel()
 		defer close(next.messages)
 		bidi := &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
 		var call grpc.ClientStream
 		if call, next.err = c.NewStream(ctx, bidi, "/rollcall.v1.Registry/Watch"); next.err == nil {
-			go next.send(call, s, first, changed)
+			go next.send(call, v, first, changed)
 			next.err = next.read(ctx, call)
 		}
 	})
@@ -231,21 +268,21 @@ func (st *stream) read(ctx context.Context, call grpc.ClientStream) error {
 }
 
 // send sends the request, and an acknowledgement after each change. read reports its errors.
-func (st *stream) send(call grpc.ClientStream, s *Service, request *wire.WatchRequest, changed <-chan struct{}) {
+func (st *stream) send(call grpc.ClientStream, v *view, request *wire.WatchRequest, changed <-chan struct{}) {
 	for call.SendMsg(request) == nil {
 		select {
 		case <-changed:
 		case <-call.Context().Done():
 			return
 		}
-		s.mu.Lock()
-		request, changed = s.acknowledgement(st.applied), s.changed
-		s.mu.Unlock()
+		v.mu.Lock()
+		request, changed = v.acknowledgement(st.applied), v.changed
+		v.mu.Unlock()
 	}
 }
 
 func ageOf(message *wire.WatchResponse) time.Duration {
-	return time.Duration(message.AgeMs) * time.Millisecond
+	return milliseconds(message.AgeMs)
 }
 
 // clusterOf returns the cluster's uuid, which every release puts after the first byte of a token.

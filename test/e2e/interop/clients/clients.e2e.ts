@@ -9,6 +9,7 @@ import { FULL } from '../../../support/scenario.ts';
 import { Builds } from '../../operations/upgrade/builds.ts';
 import * as discovery from './discovery.ts';
 import * as examples from './examples.ts';
+import * as go from './go.ts';
 import { install, type Installation, PROGRAMS } from './installation.ts';
 import * as java from './java-package.ts';
 import * as faults from './node-faults.ts';
@@ -29,10 +30,10 @@ beforeAll(async () => {
 afterAll(() => scratch[Symbol.dispose]());
 
 describe.concurrent('static checks', () => {
-  test('gofmt, go vet and go test pass', () =>
+  test('gofmt and go vet pass', () =>
     shell(
       join(CLIENTS, 'go'),
-      `if gofmt -l . "${PROGRAMS}" | grep .; then exit 1; fi; go vet ./...; go test -vet=off .`,
+      `if gofmt -l . "${PROGRAMS}" | grep .; then exit 1; fi; go vet ./...`,
     ));
 
   test('ruff and mypy pass', () =>
@@ -95,6 +96,13 @@ const THIS_RELEASE = Object.entries({
   'the stub examples register on every run': examples.stubs,
   'gunicorn workers each watch with a preloaded client': examples.gunicorn,
   ...python.SCENARIOS,
+});
+
+describe('Go', () => {
+  test('go test passes with the oldest grpc-go', () => go.ownTests(setup));
+  test('go test passes with the newest grpc-go', FULL, () => go.newestGrpc(setup));
+  test('go test passes with the oldest Go', FULL, () => go.oldestGo(setup));
+  test('the application test of the guide passes', () => go.guideTest(setup));
 });
 
 describe('this release', () => {

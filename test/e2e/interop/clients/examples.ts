@@ -33,7 +33,7 @@ export const guides: Scenario = async (setup) => {
     codeBlock(`guides/${page}.md`, text).replaceAll('8080', env.PORT);
   const python = join(setup.python.newest, 'python');
   const callers = [
-    await compile(setup, 'caller', code('go', 'Watch(')),
+    await compile(setup, 'caller', code('go', 'Transport(')),
     [python, '-c', code('python', 'watch(')],
   ];
   const servers = [

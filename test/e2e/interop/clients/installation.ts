@@ -1,5 +1,5 @@
 // Installs the clients outside the checkout, with the commands of their guides.
-import { copyFileSync, mkdirSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { condaInstall } from '../../../support/conda.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
@@ -34,6 +34,8 @@ export { codeBlock };
 export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Promise<void> {
   mkdirSync(goModule, { recursive: true });
   copyFileSync(join(PROGRAMS, 'driver.go'), join(goModule, 'main.go'));
+  if (existsSync(join(checkout, 'clients/go/check.go')))
+    copyFileSync(join(PROGRAMS, 'driver_unreleased.go'), join(goModule, 'unreleased.go'));
   const goEdit = codeBlock('guides/go.md', 'go mod edit').replaceAll(repositoryRoot(), checkout);
   return shell(goModule, `go mod init example.com/app\n${goEdit}go build -o driver`);
 }

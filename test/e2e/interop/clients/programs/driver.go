@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,24 +12,57 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strings"
 	"time"
 
 	"rollcall.local/rollcall"
 )
 
 type command struct {
-	Op, Service, ID, Port string
-	Tags                  []string
-	TTLMs                 int
+	Op, Service, ID, Port         string
+	Host, CheckHost, Method, Path string
+	Tags                          []string
+	TTLMs                         int
 }
 
 type driver struct {
-	client  *rollcall.Client
-	me      *rollcall.Registration
-	watched *rollcall.Service
-	web     http.Client
-	url     string
-	release func()
+	client    *rollcall.Client
+	me        *rollcall.Registration
+	watched   *rollcall.Service
+	service   string
+	transport http.RoundTripper
+	release   func()
+}
+
+// See driver_unreleased.go.
+var (
+	newTransport  = func(d *driver) http.RoundTripper { return d.watched.Transport(nil) }
+	withCheckHost func(string) rollcall.RegisterOption
+)
+
+var direct = &http.Transport{IdleConnTimeout: time.Second}
+
+// firstFailure exposes an error that a retry would hide.
+type firstFailure struct{ err error }
+
+func (f *firstFailure) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := direct.RoundTrip(request)
+	f.err = cmp.Or(f.err, err)
+	return response, err
+}
+
+func send(transport http.RoundTripper, method, url string) (status int, body string, err error) {
+	request, err := http.NewRequest(method, url, strings.NewReader(map[string]string{"POST": "x"}[method]))
+	if err != nil {
+		return 0, "", err
+	}
+	response, err := (&http.Client{Transport: transport}).Do(request)
+	if err != nil {
+		return 0, "", err
+	}
+	defer response.Body.Close()
+	content, err := io.ReadAll(response.Body)
+	return response.StatusCode, string(content), err
 }
 
 func main() {
@@ -56,8 +90,12 @@ func (d *driver) run(ctx context.Context, c command) (result any, err error) {
 			fmt.Fprint(w, "go")
 		}))
 		port := server.Listener.Addr().(*net.TCPAddr).Port
-		instance := rollcall.Instance{Service: c.Service, ID: c.ID, Port: port, Tags: c.Tags}
-		d.me, err = d.client.Register(ctx, instance, rollcall.WithTTL(time.Duration(c.TTLMs)*time.Millisecond))
+		instance := rollcall.Instance{Service: c.Service, ID: c.ID, Host: c.Host, Port: port, Tags: c.Tags}
+		options := []rollcall.RegisterOption{rollcall.WithTTL(time.Duration(c.TTLMs) * time.Millisecond)}
+		if c.CheckHost != "" {
+			options = append(options, withCheckHost(c.CheckHost))
+		}
+		d.me, err = d.client.Register(ctx, instance, options...)
 	case "state":
 		state := map[string]any{"id": d.me.ID(), "generation": d.me.Generation(), "fenced": false}
 		select {
@@ -74,9 +112,14 @@ func (d *driver) run(ctx context.Context, c command) (result any, err error) {
 			return false, nil
 		}
 		return true, nil
-	case "watch":
+	case "watch", "ready":
 		d.watched = d.client.Watch(rollcall.Query{Service: c.Service, Tags: c.Tags, Port: c.Port})
-		d.web.Transport, d.url = d.watched.Transport(nil), "http://"+c.Service
+		d.service = c.Service
+		if c.Op == "ready" {
+			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+			defer cancel()
+			err = d.watched.Ready(ctx)
+		}
 	case "list":
 		instances, err := d.watched.Instances(ctx)
 		ids := []string{}
@@ -100,13 +143,15 @@ func (d *driver) run(ctx context.Context, c command) (result any, err error) {
 	case "release":
 		d.release()
 	case "get":
-		response, err := d.web.Get(d.url)
-		if err != nil {
-			return nil, err
+		var first firstFailure
+		_, body, err := send(d.watched.Transport(&first), "GET", "http://"+d.service)
+		return body, cmp.Or(first.err, err)
+	case "call":
+		if d.transport == nil {
+			d.transport = newTransport(d)
 		}
-		defer response.Body.Close()
-		body, err := io.ReadAll(response.Body)
-		return string(body), err
+		status, body, err := send(d.transport, c.Method, "http://"+c.Service+c.Path)
+		return map[string]any{"status": status, "body": body}, err
 	case "close":
 		err = d.client.Close()
 	}

@@ -1,0 +1,210 @@
+package rollcall
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"time"
+)
+
+const defaultAttempts = 3
+
+// An attempt is a request to one instance. It delays that instance's drain until it is released.
+type attempt struct {
+	view     *view
+	endpoint *endpoint
+	instance Instance // A copy, which needs no lock.
+	tried    []target // By the earlier attempts of the request.
+	began    time.Time
+
+	isProbe, hasFailed, isReleased bool
+}
+
+type outcome int
+
+const (
+	cancelled outcome = iota
+	succeeded
+	failed
+	unreachable
+)
+
+// pick starts an attempt on an eligible endpoint, or returns nil. An endpoint with an open circuit
+// breaker is the last resort. The caller holds the lock.
+func (v *view) pick(eligible func(*endpoint) bool) *attempt {
+	t, now := v.currentTable(), time.Now()
+	e := t.draw(func(e *endpoint) bool { return e.breaker.allows(now) && eligible(e) })
+	isProbe := e != nil && e.breaker.isOpen()
+	if isProbe {
+		e.breaker.probed = now
+	} else if e == nil {
+		if e = t.draw(eligible); e == nil {
+			return nil
+		}
+	}
+	v.inFlight[targetOf(e.Instance)]++
+	return &attempt{view: v, endpoint: e, instance: e.Instance, began: now, isProbe: isProbe}
+}
+
+// draw chooses by weight. The share of an endpoint that is not eligible stays in its subset if
+// possible, so that a failure does not shift traffic to a canary.
+func (t *table) draw(eligible func(*endpoint) bool) *endpoint {
+	n := len(t.endpoints)
+	if n == 0 {
+		return nil
+	}
+	at, _ := slices.BinarySearch(t.cumulative, 1+rand.Int64N(t.cumulative[n-1]))
+	first := t.endpoints[at]
+	if eligible(first) {
+		return first
+	}
+	if e := t.scan(func(e *endpoint) bool { return e.subset == first.subset && eligible(e) }); e != nil {
+		return e
+	}
+	return t.scan(eligible)
+}
+
+func (t *table) scan(eligible func(*endpoint) bool) (chosen *endpoint) {
+	var total int64
+	for _, e := range t.endpoints {
+		if weight := int64(e.Weight); weight > 0 && eligible(e) {
+			if total += weight; rand.Int64N(total) < weight {
+				chosen = e
+			}
+		}
+	}
+	return chosen
+}
+
+// retry starts the next attempt on another instance, or returns nil. A request that was not sent
+// is exempt from the retry budget, and from a call policy with fewer attempts than the default.
+func (a *attempt) retry(ctx context.Context, wasSent bool) *attempt {
+	// http.Client enforces its timeout with a second timer, which may fire before that of ctx.
+	if deadline, ok := ctx.Deadline(); ctx.Err() != nil || (ok && time.Until(deadline) <= 0) {
+		return nil
+	}
+	a.view.mu.Lock()
+	defer a.view.mu.Unlock()
+	return a.next(wasSent, func(*endpoint) bool { return true })
+}
+
+// next requires the lock.
+func (a *attempt) next(wasSent bool, eligible func(*endpoint) bool) *attempt {
+	v, tried := a.view, append(slices.Clip(a.tried), targetOf(a.instance))
+	limit := cmp.Or(int(v.policy.GetMaxAttempts()), defaultAttempts)
+	if !wasSent {
+		limit = max(limit, defaultAttempts)
+	}
+	isUntried := func(e *endpoint) bool { return eligible(e) && !slices.Contains(tried, targetOf(e.Instance)) }
+	if len(tried) >= limit || !slices.ContainsFunc(v.currentTable().endpoints, isUntried) ||
+		(wasSent && !v.budget.take(time.Now())) {
+		return nil
+	}
+	next := v.pick(isUntried)
+	if next != nil {
+		next.tried = tried
+	}
+	return next
+}
+
+func (a *attempt) outcomeOf(ctx context.Context, err error) outcome {
+	var op *net.OpError
+	switch {
+	case err == nil:
+		return succeeded
+	case ctx.Err() == context.Canceled:
+		return cancelled
+	case ctx.Err() == nil && errors.As(err, &op) && op.Op == "dial":
+		// A failure to reach something else is not a reason to retry.
+		if to, ok := op.Addr.(*net.TCPAddr); !ok || to.Port == a.instance.Port {
+			return unreachable
+		}
+	}
+	return failed
+}
+
+// record updates the circuit breaker. A failure may follow a success, if the response is truncated.
+func (a *attempt) record(result outcome) {
+	v, b, now := a.view, &a.endpoint.breaker, time.Now()
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if result == cancelled || a.hasFailed || a.isReleased {
+		return
+	}
+	if result == succeeded {
+		b.recordSuccess(a.began, now)
+		return
+	}
+	a.hasFailed = true
+	v.dropIfRetained(a.endpoint)
+	isOverLimit := b.recordFailure(now, v.policy.GetEjectionFailures())
+	opens := a.isProbe
+	if !b.isOpen() {
+		opens = result == unreachable || (isOverLimit && v.currentTable().canEject())
+	}
+	if opens {
+		b.open(now, milliseconds(v.policy.GetEjectionMs()))
+	}
+}
+
+// canEject keeps half of the instances in use, because a shared dependency may be at fault.
+func (t *table) canEject() bool {
+	open := 0
+	for _, e := range t.endpoints {
+		if e.breaker.isOpen() {
+			open++
+		}
+	}
+	return open < len(t.endpoints)/2
+}
+
+func (a *attempt) release() {
+	v, t := a.view, targetOf(a.instance)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if a.isReleased {
+		return
+	}
+	if a.isReleased = true; a.isProbe {
+		a.endpoint.breaker.probed = time.Time{}
+	}
+	if v.inFlight[t]--; v.inFlight[t] == 0 {
+		delete(v.inFlight, t)
+		if !v.isHealthy(t) {
+			v.notify()
+		}
+	}
+}
+
+// withTimeout applies the timeout of the call policy.
+func (v *view) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if timeout := v.policy.GetTimeoutMs(); timeout > 0 {
+		return context.WithTimeout(ctx, milliseconds(timeout))
+	}
+	return ctx, func() {}
+}
+
+// A retryBudget is a token bucket that allows retries for 20 % of requests, and 10 per second.
+type retryBudget struct {
+	tokens   float64
+	refilled time.Time
+}
+
+func (b *retryBudget) recordRequest() { b.tokens = min(100, b.tokens+0.2) }
+
+func (b *retryBudget) take(now time.Time) bool {
+	const perSecond = 10
+	b.tokens = max(b.tokens, min(perSecond, b.tokens+perSecond*now.Sub(b.refilled).Seconds()))
+	if b.refilled = now; b.tokens < 1 {
+		return false
+	}
+	b.tokens--
+	return true
+}
+
+func milliseconds(n uint32) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -1,0 +1,109 @@
+package rollcall
+
+import (
+	"context"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/balancer"
+	"google.golang.org/grpc/balancer/base"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+const balancerName = "rollcall_weighted"
+
+func init() { balancer.Register(base.NewBalancerBuilder(balancerName, pickerBuilder{}, base.Config{})) }
+
+// A backend is the attribute that links a resolved address to its endpoint.
+type backend struct {
+	view     *view
+	endpoint *endpoint
+}
+
+type backendKey struct{}
+
+type pickerBuilder struct{}
+
+func (pickerBuilder) Build(info base.PickerBuildInfo) balancer.Picker {
+	p := &picker{ready: map[*endpoint]balancer.SubConn{}}
+	for connection, details := range info.ReadySCs {
+		if b, ok := details.Address.Attributes.Value(backendKey{}).(backend); ok {
+			p.view, p.ready[b.endpoint] = b.view, connection
+		}
+	}
+	if p.view == nil {
+		return base.NewErrPicker(balancer.ErrNoSubConnAvailable)
+	}
+	return p
+}
+
+// A picker draws from the view itself, because gRPC's copy of the list may still have an instance
+// whose removal was acknowledged.
+type picker struct {
+	view  *view
+	ready map[*endpoint]balancer.SubConn
+}
+
+func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
+	v, call := p.view, info.Ctx.Value(grpcCallKey{}).(*grpcCall)
+	isReady := func(e *endpoint) bool { return p.ready[e] != nil }
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	var a *attempt
+	if call.failed != nil {
+		if a = call.failed.next(true, isReady); a == nil {
+			return balancer.PickResult{}, call.err // A status ends the call.
+		}
+	} else if a = v.pick(isReady); a == nil {
+		return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
+	} else {
+		v.budget.recordRequest()
+	}
+	return balancer.PickResult{SubConn: p.ready[a.endpoint], Done: func(done balancer.DoneInfo) {
+		a.record(grpcOutcome(done))
+		a.release()
+		// Without a response, this may be a transparent retry, which may use the same instance.
+		if done.BytesReceived && status.Code(done.Err) == codes.Unavailable {
+			v.mu.Lock()
+			defer v.mu.Unlock()
+			call.failed, call.err = a, done.Err
+		}
+	}}, nil
+}
+
+func grpcOutcome(done balancer.DoneInfo) outcome {
+	if !done.BytesSent {
+		return cancelled
+	}
+	switch status.Code(done.Err) {
+	case codes.Canceled:
+		return cancelled
+	case codes.Unknown, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Internal,
+		codes.Unavailable, codes.DataLoss:
+		return failed
+	}
+	return succeeded
+}
+
+// A grpcCall links the attempts of a call, so that a retry goes to another instance. It is guarded
+// by the view's lock.
+type grpcCall struct {
+	failed *attempt
+	err    error
+}
+
+type grpcCallKey struct{}
+
+func trackUnary(
+	ctx context.Context, method string, request, response any,
+	channel *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption,
+) error {
+	return invoke(context.WithValue(ctx, grpcCallKey{}, &grpcCall{}), method, request, response, channel, options...)
+}
+
+func trackStream(
+	ctx context.Context, description *grpc.StreamDesc, channel *grpc.ClientConn,
+	method string, open grpc.Streamer, options ...grpc.CallOption,
+) (grpc.ClientStream, error) {
+	return open(context.WithValue(ctx, grpcCallKey{}, &grpcCall{}), description, channel, method, options...)
+}

@@ -1,0 +1,100 @@
+package rollcall
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"sync/atomic"
+	"time"
+)
+
+// A route sends HTTP requests to the instances of one service.
+type route struct {
+	service   *Service
+	instances http.RoundTripper
+	used      time.Time
+}
+
+func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
+	a, err := r.service.firstAttempt(request.Context())
+	if err != nil {
+		closeBody(request)
+		return nil, err
+	}
+	ctx, cancel := r.service.withTimeout(request.Context())
+	body := request.Body
+	var stream *streamedBody
+	if body != nil && body != http.NoBody && request.GetBody == nil {
+		stream = &streamedBody{source: body}
+		body = stream
+		defer stream.commit()
+	}
+	mayResend := stream == nil && isIdempotent(request)
+	for {
+		response, wasSent, err := r.send(ctx, a, request, body)
+		isUnavailable := err != nil ||
+			(response.StatusCode >= http.StatusBadGateway && response.StatusCode <= http.StatusGatewayTimeout)
+		var next *attempt
+		if isUnavailable && (mayResend || (!wasSent && (stream == nil || stream.isUnread()))) {
+			next = a.retry(ctx, wasSent)
+		}
+		if next == nil && err == nil {
+			response.Request = request
+			trackBody(ctx, cancel, a, response)
+			return response, nil
+		}
+		if err == nil && response.Body != nil {
+			_ = response.Body.Close()
+		}
+		a.release()
+		if a = next; a == nil {
+			cancel()
+			return nil, err
+		}
+		if stream != nil {
+			stream.reopen()
+		} else if request.GetBody != nil {
+			if body, err = request.GetBody(); err != nil {
+				a.release()
+				cancel()
+				return nil, err
+			}
+		}
+	}
+}
+
+// send makes one attempt. wasSent is false only if the instance cannot have processed it.
+func (r *route) send(
+	ctx context.Context, a *attempt, request *http.Request, body io.ReadCloser,
+) (response *http.Response, wasSent bool, err error) {
+	var isTraced, isConnected atomic.Bool
+	routed := request.Clone(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) {
+			isTraced.Store(true)
+			// net/http takes a second connection only if it is safe to repeat the request.
+			if _, ok := r.instances.(*http.Transport); ok {
+				isConnected.Store(false)
+			}
+		},
+		GotConn: func(httptrace.GotConnInfo) { isConnected.Store(true) },
+	}))
+	routed.URL.Host, routed.Host, routed.Body = a.instance.Addr(), cmp.Or(request.Host, request.URL.Host), body
+	response, err = r.instances.RoundTrip(routed)
+	if err == nil && response.StatusCode >= 500 && response.StatusCode != http.StatusNotImplemented {
+		a.record(failed)
+	} else {
+		a.record(a.outcomeOf(ctx, err))
+	}
+	return response, err == nil || !isTraced.Load() || isConnected.Load(), err
+}
+
+func isIdempotent(request *http.Request) bool {
+	switch request.Method {
+	case "", http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodPut, http.MethodDelete:
+		return true
+	}
+	_, hasKey := request.Header["Idempotency-Key"]
+	return hasKey
+}

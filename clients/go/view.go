@@ -1,0 +1,217 @@
+package rollcall
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"rollcall.local/rollcall/internal/wire"
+)
+
+// Long enough for an instance to register again.
+const retention = 30 * time.Second
+
+// A view is the state of one watch. The methods in this file require its lock.
+type view struct {
+	namespace, name, port, key string
+	ctx                        context.Context
+	stop                       context.CancelFunc
+	users                      int // Guarded by the client's lock.
+
+	mu         sync.Mutex
+	healthy    map[string]*endpoint // Nil before the first complete state.
+	retained   map[string]*endpoint // On probation, or lost by the registry.
+	excluded   map[string]bool      // Registered, but not healthy or without the port.
+	table      *table               // Built on demand, so that a burst of changes is sorted once.
+	inFlight   map[target]int
+	policy     *wire.CallPolicy
+	budget     retryBudget
+	unreadable bool
+	fromCache  bool
+	confirmed  time.Time
+	err        error         // The last failure of the watch.
+	changed    chan struct{} // Closed and replaced when the list, policy, err or an acknowledgement changes.
+}
+
+// An endpoint is one generation of an instance at one address.
+type endpoint struct {
+	Instance
+	generation uint64
+	subset     string        // Under a traffic split.
+	lastResort bool          // The registry kept it in use after it failed, so it gets no probation.
+	remaining  time.Duration // Of its retention.
+	breaker    breaker
+}
+
+// A target includes the address, because an ID may move while requests to it are in flight.
+type target struct {
+	id, host string
+	port     int
+}
+
+func targetOf(i Instance) target { return target{i.ID, i.Host, i.Port} }
+
+type table struct {
+	endpoints  []*endpoint
+	cumulative []int64 // The running total of the weights.
+}
+
+func (t *table) instances() (instances []Instance) {
+	for _, e := range t.endpoints {
+		instances = append(instances, e.Instance)
+	}
+	return instances
+}
+
+func newView(ctx context.Context, namespace string, query Query) *view {
+	v := &view{
+		namespace: namespace, name: query.Service, port: query.Port, key: query.key(namespace),
+		retained: map[string]*endpoint{}, inFlight: map[target]int{}, changed: make(chan struct{}),
+	}
+	v.ctx, v.stop = context.WithCancel(ctx)
+	return v
+}
+
+// apply takes a complete state or the changes of one message.
+func (v *view) apply(reset bool, changes []*wire.Change) {
+	before := v.healthy
+	if reset {
+		v.healthy, v.excluded, v.table = make(map[string]*endpoint, len(changes)), map[string]bool{}, nil
+	}
+	for _, change := range changes {
+		v.applyChange(change, before[change.Instance.InstanceId])
+	}
+	v.notify()
+}
+
+func (v *view) applyChange(change *wire.Change, wasHealthy *endpoint) {
+	record, instance := change.Instance, fromWire(change.Instance)
+	if v.port != "" {
+		instance.Port = instance.Ports[v.port]
+	}
+	id, isPut := instance.ID, change.Kind == wire.Change_PUT
+	e := cmp.Or(wasHealthy, v.retained[id])
+	delete(v.healthy, id)
+	delete(v.retained, id)
+	delete(v.excluded, id)
+	if isPut && record.Status == wire.Status_HEALTHY && instance.Port != 0 {
+		if e == nil || e.generation != record.Generation || targetOf(e.Instance) != targetOf(instance) {
+			e = &endpoint{generation: record.Generation}
+		}
+		e.Instance, e.subset = instance, record.Subset
+		e.lastResort, e.remaining = record.Condition == "last_resort", retention
+		v.healthy[id], v.table = e, nil
+		return
+	}
+	if isPut {
+		v.excluded[id] = true
+	}
+	if e != nil {
+		v.table = nil
+		if isFailure(change) && !e.lastResort {
+			e.Probation, v.retained[id] = true, e
+		}
+	}
+}
+
+// isFailure is false for an instance that was taken out of rotation deliberately.
+func isFailure(change *wire.Change) bool {
+	if record := change.Instance; change.Kind == wire.Change_PUT {
+		return record.Status == wire.Status_UNHEALTHY && !record.Maintenance && record.Condition != "maintenance"
+	}
+	return change.Reason == "ttl_expired" || change.Reason == "silent" || change.Reason == "checks_failed"
+}
+
+// markLost keeps the instances that the next complete state lacks, because it comes from a
+// registry that has lost its state.
+func (v *view) markLost() { maps.Copy(v.retained, v.healthy) }
+
+func (v *view) ageRetained(elapsed time.Duration) {
+	for _, e := range v.retained {
+		if e.remaining -= elapsed; e.remaining <= 0 {
+			v.dropIfRetained(e)
+		}
+	}
+}
+
+func (v *view) dropIfRetained(e *endpoint) {
+	if v.retained[e.ID] == e {
+		delete(v.retained, e.ID)
+		v.table = nil
+		v.notify()
+	}
+}
+
+func (v *view) dropCached() {
+	if v.fromCache {
+		v.fromCache, v.healthy, v.table, v.confirmed = false, nil, nil, time.Time{}
+	}
+}
+
+func (v *view) currentTable() *table {
+	if v.table == nil {
+		endpoints := slices.Collect(maps.Values(v.healthy))
+		for _, e := range v.retained {
+			if !e.Probation || len(v.healthy) == 0 {
+				endpoints = append(endpoints, e)
+			}
+		}
+		slices.SortFunc(endpoints, func(a, b *endpoint) int { return cmp.Compare(a.ID, b.ID) })
+		v.table = &table{endpoints: endpoints}
+		var total int64
+		for _, e := range endpoints {
+			total += int64(e.Weight)
+			v.table.cumulative = append(v.table.cumulative, total)
+		}
+	}
+	return v.table
+}
+
+func (v *view) noInstanceError() error {
+	reason := "no matching instance is registered in the namespace " + v.namespace
+	if v.unreadable {
+		reason = fmt.Sprintf("the grant does not cover %s: it needs read:%s/%[1]s", v.name, v.namespace)
+	} else if v.fromCache {
+		reason = "the registry is unavailable, and the cache file lists none"
+	} else if len(v.excluded) > 0 {
+		reason = fmt.Sprintf("%d registered: see `rollcall explain --service %s`", len(v.excluded), v.name)
+	}
+	return fmt.Errorf("%w of %s: %s", ErrNoInstance, v.name, reason)
+}
+
+// acknowledgement covers the revision, except for removed instances that are still in use.
+func (v *view) acknowledgement(revision uint64) *wire.WatchRequest {
+	const maxInUse = 256
+	var ids []string
+	for t := range v.inFlight {
+		if !v.isHealthy(t) {
+			ids = append(ids, t.id)
+		}
+	}
+	for id, e := range v.retained {
+		if e.Probation && len(v.healthy) == 0 && v.inFlight[targetOf(e.Instance)] == 0 {
+			ids = append(ids, id)
+		}
+	}
+	if len(ids) == 0 {
+		return &wire.WatchRequest{Acknowledge: revision}
+	}
+	if len(ids) > maxInUse {
+		ids = []string{"*"}
+	}
+	return &wire.WatchRequest{Partial: &wire.PartialAcknowledgement{Revision: revision, InUse: ids}}
+}
+
+func (v *view) isHealthy(t target) bool {
+	e := v.healthy[t.id]
+	return e != nil && targetOf(e.Instance) == t
+}
+
+func (v *view) notify() {
+	close(v.changed)
+	v.changed = make(chan struct{})
+}
