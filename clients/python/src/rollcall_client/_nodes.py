@@ -176,10 +176,12 @@ class Nodes:
                     log.info("the registry is available again")
                 return result
 
+    def status(self, stop: threading.Event) -> wire.StatusResponse:
+        return self.call("Cluster/Status", wire.StatusRequest(), wire.StatusResponse, stop=stop)
+
     def addresses(self, stop: threading.Event) -> list[str]:
         """An endpoint on loopback may be one node of a larger cluster, so the members count too."""
-        status = self.call("Cluster/Status", wire.StatusRequest(), wire.StatusResponse, stop=stop)
-        return [self._address, *(member.client_address for member in status.members)]
+        return [self._address, *(member.client_address for member in self.status(stop).members)]
 
     def _share(self) -> Connection | None:
         with self._lock:

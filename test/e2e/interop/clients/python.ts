@@ -228,6 +228,12 @@ const checks: Scenario = async (setup) => {
   }
 };
 
+const oldCluster: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup, { flags: ['--hold-command-level', 'true'] });
+  using program = await start(fixture, 'python -m checks /dev/null');
+  await program.prints('check.address: not supported at command level');
+};
+
 const unitTests: Scenario = async ({ python }) => {
   using certificates = new Certificates();
   certificates.issue('payment', { hosts: ['payment'] });
@@ -257,6 +263,7 @@ export const SCENARIOS = {
 };
 
 export const FULL_SCENARIOS = {
+  'Python: a check field that the cluster lacks is named': oldCluster,
   'Python: gunicorn serves during its drain': servesDuringDrain('when_ready', GUNICORN),
   'Python: sync gunicorn workers follow changes': workersFollow(GUNICORN),
   'Python: threaded gunicorn workers follow changes': workersFollow(`${GUNICORN} --threads 4`),
