@@ -1,4 +1,4 @@
-// The conformance suite of the Node, Go and Python clients (docs/reference/client-protocol.md).
+// The conformance suite of the client libraries (docs/reference/client-protocol.md).
 // Each scenario drives all clients at once through the same fault.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
