@@ -1,5 +1,6 @@
 // Converts the application's registration options to an instance record.
 import { Server as TlsServer } from 'node:tls';
+import { isWildcard } from '../../shared/lib/address.ts';
 import { ZERO_WEIGHT_WARNING } from '../../shared/model/zero-weight.ts';
 import { validService } from '../core/names.ts';
 import type { InstanceSpec } from './registration.ts';
@@ -113,3 +114,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
     lifecycle: status === 'starting' ? 'STARTING' : 'SERVING',
   };
 }
+
+/** Applications pass their listen address as `host`, but no client can dial a wildcard. */
+export const withoutWildcardHost = ({ host, ...rest }: Definition): Definition =>
+  host === undefined || isWildcard(host) ? rest : { ...rest, host };

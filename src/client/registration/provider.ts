@@ -7,12 +7,11 @@ import { validNamespace, validService } from '../core/names.ts';
 import { checkOptions, warnInvalidOption } from '../core/option-names.ts';
 import type { Outage } from '../core/outage.ts';
 import { randomHex } from '../core/process.ts';
-import { isWildcard } from '../../shared/lib/address.ts';
 import { advertisedHost } from './advertised-host.ts';
 import { CheckReports } from './check-reports.ts';
 import type { InstanceSpec } from './registration.ts';
 import { withoutRejectedField } from './rejected-fields.ts';
-import { type Definition, buildInstance } from './definition.ts';
+import { type Definition, buildInstance, withoutWildcardHost } from './definition.ts';
 import { OwnInstance } from './own-instance.ts';
 import { type ActiveInstance, ActiveInstances } from './active-instances.ts';
 import { untilListening, type OtherServer } from './server-address.ts';
@@ -98,9 +97,7 @@ export class Provider {
   ): Promise<OwnInstance> {
     validService(service);
     checkOptions(options, REGISTER_OPTIONS);
-    const { namespace = this.#namespace, signals = true, signal, host: given, ...rest } = options;
-    const definition: Definition =
-      given === undefined || isWildcard(given) ? rest : { ...rest, host: given };
+    const { namespace = this.#namespace, signals = true, signal, ...definition } = options;
     validNamespace(namespace);
     const close = closeOption(options);
     const timeouts = parseTimeouts(options);
@@ -112,7 +109,7 @@ export class Provider {
     try {
       const bound = await untilListening(server);
       const random = randomHex(4);
-      const input = { namespace, service, definition, server };
+      const input = { namespace, service, definition: withoutWildcardHost(definition), server };
       const instanceAt = (host: string): InstanceSpec =>
         buildInstance({ ...input, bound: { host, port: bound.port } }, random);
       const activate = (instance: InstanceSpec): ActiveInstance => {
@@ -125,7 +122,7 @@ export class Provider {
       const stopping = new AbortController();
       const stop = AbortSignal.any([cancelled, stopping.signal]);
       const register = async (): Promise<boolean> => {
-        const host = definition.host ?? (await this.#resolveHost(bound.host, stop));
+        const host = input.definition.host ?? (await this.#resolveHost(bound.host, stop));
         if (host === undefined) return false;
         active = activate(instanceAt(host));
         // Ends, because each further attempt has one field less.

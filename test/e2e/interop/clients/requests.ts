@@ -16,6 +16,7 @@ type Respond = (response: ServerResponse, request: string) => void;
 
 const echo: Respond = (response, request) => response.end(request);
 const unavailable: Respond = (response) => response.writeHead(503).end();
+const reset: Respond = (response) => response.destroy();
 
 /** Starts and registers an instance. `respond` gets the request's method, Host header and body. */
 async function provide(
@@ -90,7 +91,6 @@ export const refusedConnections: Scenario = async (setup) => {
 export const sentRequests: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
   using clients = fixture.drivers();
-  const reset: Respond = (response) => response.destroy();
   for (const [service, respond] of Object.entries({ unavailable, reset })) {
     await using a = await provide(fixture, service, `${service}-a`, respond);
     await using b = await provide(fixture, service, `${service}-b`, respond);
