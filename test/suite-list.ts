@@ -166,6 +166,10 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     about: 'short-lived services with ever-new names: memory must level off',
     variables: 'NAMES, the number of services (120000); NODES, the size of the cluster (3)',
   },
+  spring: {
+    scenarios: 'interop/spring/spring.e2e.ts',
+    about: 'Spring Boot applications with the starter, and with Spring Cloud Consul',
+  },
   syncs: {
     scenarios: 'faults/cluster/syncs.e2e.ts',
     about: 'how often a node syncs its disk',

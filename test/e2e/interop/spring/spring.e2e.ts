@@ -1,0 +1,79 @@
+// Spring Boot applications with the starter, and with Spring Cloud Consul as its guide sets it up.
+// The scenarios of a group share their callers, because a JVM starts slowly.
+import { afterAll, afterEach, beforeAll, describe, type TestOptions } from 'vitest';
+import { FULL, scenario } from '../../../support/scenario.ts';
+import { Cluster } from '../consul/cluster.ts';
+import { propertiesIn, type Release } from './application.ts';
+import * as callers from './callers.ts';
+import { Deployment, type Scenario } from './deployment.ts';
+import * as providers from './providers.ts';
+import * as traffic from './traffic.ts';
+
+const RELEASES = [
+  { boot: '4.0.10', cloud: '2025.1.5', options: {} },
+  { boot: '3.5.16', cloud: '2025.0.0', options: FULL },
+];
+
+const SHOP = 'spring.application.name=shop';
+const GATEWAY = [
+  'discovery.locator.enabled=true',
+  'routes[0].id=static',
+  'routes[0].uri=lb://PAY',
+  'routes[0].predicates[0]=Path=/static/**',
+  'routes[0].filters[0]=StripPrefix=1',
+].map((property) => `spring.cloud.gateway.server.webflux.${property}`);
+
+/** Returns the function that declares a scenario of the group. */
+function group(
+  release: Release,
+  addCallers: (deployment: Deployment) => Promise<unknown>,
+): (name: string, run: Scenario, options?: TestOptions) => void {
+  let deployment: Deployment;
+  beforeAll(async () => {
+    deployment = new Deployment(release, await Cluster.start());
+    await deployment.preferLeader();
+    await addCallers(deployment);
+  });
+  afterEach(() => deployment.reset());
+  afterAll(() => deployment.stop());
+  return (name, run, options) => scenario(name, () => run(deployment), options);
+}
+
+for (const release of RELEASES) {
+  describe(`Boot ${release.boot}, starter`, release.options, () => {
+    const add = group(release, async (deployment) => {
+      await deployment.addCaller(['rollcall', 'web', 'callers'], [SHOP]);
+      await deployment.addCaller(['rollcall', 'gateway'], [SHOP, ...GATEWAY]);
+    });
+    add('a drain waits for a request until it ends, fails or is cancelled', callers.completions);
+    add('replacements fail no request', traffic.replacements);
+    add('readiness sets the status, and the drain precedes the shutdown', providers.lifecycle);
+    add('a 10 % split gets 8 to 12 % of the requests', callers.split, FULL);
+    add('a gateway gets a route for a new service', callers.discoveredRoutes, FULL);
+    add('zone preference applies, without a cache', callers.zonePreference, FULL);
+    add('a check follows TLS and the management port', providers.secureServer, FULL);
+    add('an idle provider exits within 2 s', providers.idleExit, FULL);
+    add('a drain that exceeds its phase logs one warning', providers.longDrain, FULL);
+    add('another starter or an invalid setting fails the startup', providers.failedStartups, FULL);
+    add('applications serve, start and stop in an outage of two minutes', traffic.outage, FULL);
+  });
+
+  describe(`Boot ${release.boot}, Spring Retry`, FULL, () => {
+    const add = group(release, (deployment) =>
+      deployment.addCaller(
+        ['rollcall', 'web', 'callers', 'retry'],
+        [SHOP, ...propertiesIn('guides/spring.md', 'retry.enabled')],
+      ),
+    );
+    add('a drain waits for a request and its retries', callers.completions);
+    add('a killed provider fails no request', traffic.killedProvider);
+  });
+
+  describe(`Boot ${release.boot}, Spring Cloud Consul`, FULL, () => {
+    const add = group(release, (deployment) =>
+      deployment.addCaller(['consul', 'web'], traffic.recipeProperties(deployment)),
+    );
+    add('replacements fail no request', traffic.recipeReplacements);
+    add('requests fail during an outage, and succeed after it', traffic.recipeOutage);
+  });
+}
