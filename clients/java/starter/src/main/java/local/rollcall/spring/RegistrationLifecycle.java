@@ -20,7 +20,9 @@ final class RegistrationLifecycle
     implements SmartLifecycle, ApplicationListener<AvailabilityChangeEvent<ReadinessState>> {
   private static final Log LOG = LogFactory.getLog(RegistrationLifecycle.class);
   private static final String PHASE_TIMEOUT = "spring.lifecycle.timeout-per-shutdown-phase";
-  private static final Duration STARTUP_WAIT = Duration.ofSeconds(5);
+
+  /** The first call of a JVM with little CPU takes several seconds. */
+  private static final Duration STARTUP_WAIT = Duration.ofSeconds(20);
 
   private final Rollcall client;
   private final RollcallProperties properties;
