@@ -177,6 +177,8 @@ func (v *view) noInstanceError() error {
 		reason = fmt.Sprintf("the grant does not cover %s: it needs read:%s/%[1]s", v.name, v.namespace)
 	} else if v.fromCache {
 		reason = "the registry is unavailable, and the cache file lists none"
+	} else if len(v.excluded) > 0 && v.port != "" {
+		reason = fmt.Sprintf("%d registered, but none is healthy with a port named %s", len(v.excluded), v.port)
 	} else if len(v.excluded) > 0 {
 		reason = fmt.Sprintf("%d registered: see `rollcall explain --service %s`", len(v.excluded), v.name)
 	}

@@ -86,6 +86,10 @@ class RequestsTest(unittest.TestCase):
         self.me = self.client.register("payment", server.socket)
         return int(server.server_port)
 
+    def test_a_name_in_place_of_a_service_is_rejected(self) -> None:
+        with self.assertRaisesRegex(TypeError, r"^services: "):
+            self.session("payment")
+
     def test_redirects_and_cookies_keep_the_name(self) -> None:
         self.serve()
         response = self.web.get("http://payment/302")

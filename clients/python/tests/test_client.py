@@ -46,6 +46,9 @@ class ClientTest(unittest.TestCase):
                 self.client.register(**{"service": "a", "port": 1, name: value})
         with self.assertRaisesRegex(ValueError, r"^check\.interval: "):
             self.client.register("a", 1, check=HttpCheck(interval=-1))
+        number: Any = 8080
+        with self.assertRaisesRegex(TypeError, r"^port: must be the name"):
+            self.client.watch("a", port=number)
 
     def test_a_ttl_in_milliseconds_causes_a_warning(self) -> None:
         with self.assertLogs("rollcall_client") as logs:

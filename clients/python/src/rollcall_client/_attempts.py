@@ -2,7 +2,7 @@
 
 import re
 import time
-from collections.abc import Container, Iterable
+from collections.abc import Collection, Container
 
 from ._balancer import Picked, pick
 from ._client import Client
@@ -19,7 +19,11 @@ _SERVICE_NAME = re.compile(r"(?!localhost$)[a-z\d-]+")
 
 
 class Router:
-    def __init__(self, client: Client, services: Iterable[Service]) -> None:
+    def __init__(self, client: Client, services: Collection[Service]) -> None:
+        if not isinstance(client, Client):
+            raise TypeError("client: must be a Client, such as Client()")
+        if not all(isinstance(service, Service) for service in services):
+            raise TypeError("services: must be results of client.watch(name)")
         self._client = client
         self._services = {service.name: service for service in services}
 

@@ -186,6 +186,8 @@ class Client:
         named port, and makes it their ``Instance.port``.
         """
         self._require_open()
+        if port and not isinstance(port, str):
+            raise TypeError("port: must be the name of a port, such as 'admin'")
         return self._watch(
             service,
             port,

@@ -31,6 +31,7 @@ class Service:
     ) -> None:
         self.name: str = selector.services[0]
         self._namespace = selector.namespace
+        self._port_name = port_name
         self._runtime = runtime
         self._watches = PerProcess(lambda: runtime.get().acquire(selector, port_name))
         self._closed = False
@@ -143,7 +144,8 @@ class Service:
     def _no_instance(self) -> NoInstanceError:
         name, namespace = self.name, self._namespace
         denial = f": the grant does not cover {name}: it needs read:{namespace}/{name}"
-        detail = f" in namespace {namespace}" if self._view.is_readable else denial
+        port = f" with a port named {self._port_name}" if self._port_name else ""
+        detail = f" in namespace {namespace}{port}" if self._view.is_readable else denial
         return NoInstanceError(f"no healthy instance of {name}{detail}")
 
     def _pick(self) -> Picked:

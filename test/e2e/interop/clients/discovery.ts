@@ -108,6 +108,13 @@ export const weights: Scenario = async (setup) => {
   await fixture.rollcall('split pay v2=20');
   await clients.list(['a', 'b', 'c']);
   await hasShares({ 1: 0.2, 2: 0.6, 3: 0.2 });
+  await clients.watch('pay', [], { port: 'admn' });
+  await clients.each((client) =>
+    // The list is also empty before the first response.
+    until(`${client.name} to name the port`, async () =>
+      String(await client.send('hold').catch(String)).includes('a port named admn'),
+    ),
+  );
   await clients.watch('unknown', []);
   await clients.each((client) => assert.rejects(client.send('hold'), /unknown/));
 };

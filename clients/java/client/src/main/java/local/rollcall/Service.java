@@ -26,6 +26,7 @@ public final class Service {
   private final long firstListDueMs = Tasks.nowMs() + FIRST_LIST_MS;
 
   private final String name;
+  private final String description;
   private final InstanceTable table;
   private final Map<Instance, Integer> inFlight = new HashMap<>();
   private final Set<WatchStream> streams = new HashSet<>();
@@ -36,6 +37,7 @@ public final class Service {
 
   Service(String name, String port) {
     this.name = name;
+    description = port.isEmpty() ? name : name + " with a port named " + port;
     table = new InstanceTable(port);
   }
 
@@ -120,7 +122,7 @@ public final class Service {
     return missingPermission.isEmpty()
         ? new RollcallException(
             Code.UNAVAILABLE,
-            "no healthy instance of " + name + ": see rollcall explain --service " + name)
+            "no healthy instance of " + description + ": see rollcall explain --service " + name)
         : new RollcallException(Code.PERMISSION_DENIED, missingPermission);
   }
 
