@@ -25,7 +25,7 @@ vi.setConfig({ maxConcurrency: 3 });
 const scratch = tempDir('clients');
 let setup: Installation;
 beforeAll(async () => {
-  setup = await install(scratch.path);
+  [setup] = await Promise.all([install(scratch.path), python.installServers()]);
 });
 afterAll(() => scratch[Symbol.dispose]());
 

@@ -45,8 +45,7 @@ export const largeReset: Scenario = async (setup) => {
   await clients.watch('pay', ['old']);
   for (const { program } of clients.all) program.kill('SIGSTOP');
   await fixture.first.kill();
-  fixture.first.start();
-  await fixture.cluster.waitForLeader();
+  await fixture.restartFirst();
   await fixture.remove('old');
   const ids = Array.from({ length: 400 }, (_, at) => `pay-${at}`);
   await Promise.all(ids.map((id) => fixture.put('pay', id, { tags: ['x'.repeat(1000)] })));

@@ -58,6 +58,13 @@ export class Fixture implements AsyncDisposable {
     return new Drivers(this.#setup.drivers, { ...this.env, ...env });
   }
 
+  /** Starts the stopped first node, and waits until it knows a leader. */
+  restartFirst(): Promise<void> {
+    this.first.start();
+    const hasLeader = async (): Promise<boolean> => (await this.first.status()).leader_id !== '';
+    return eventually('the restarted node to have a leader', hasLeader, true);
+  }
+
   rollcall(args: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
     return build(this.cluster.directory, cliCommand(args), { ...this.env, ...env });
   }

@@ -69,8 +69,7 @@ export const lostState: Scenario = async (setup) => {
   await clients.watch('pay', ['a', 'b']);
   await first.kill();
   rmSync(first.dataDir, { recursive: true });
-  first.start();
-  await fixture.cluster.waitForLeader();
+  await fixture.restartFirst();
   await fixture.put('pay', 'new');
   await clients.list(['a', 'b', 'new']);
   await fixture.put('pay', 'a');
@@ -112,8 +111,7 @@ export const outage: Scenario = async (setup) => {
   await clients.send('get');
 
   rmSync(first.dataDir, { recursive: true });
-  first.start();
-  await fixture.cluster.waitForLeader();
+  await fixture.restartFirst();
   await fixture.put('pay', 'new');
   const all = [...clients.names, 'new'];
   await fixture.hasStatuses(

@@ -25,18 +25,22 @@ const GUNICORN = 'gunicorn flask_app:app --bind 127.0.0.1:$PORT --workers 2 --co
 const UWSGI =
   'pyuwsgi --module flask_app:app --http-socket 127.0.0.1:$PORT --master --processes 2 --die-on-term --disable-logging';
 
-async function start(
-  fixture: Fixture,
-  command: string,
-  env: NodeJS.ProcessEnv = {},
-): Promise<SpawnedProgram> {
-  const venv = await cached(`python-${VERSION}-${digestOf(SERVERS, 'requirements.txt')}`, (cwd) =>
+/** The first call blocks the event loop, and with it the relays of any scenario that is running. */
+export const installServers = (): Promise<string> =>
+  cached(`python-${VERSION}-${digestOf(SERVERS, 'requirements.txt')}`, (cwd) =>
     shell(
       cwd,
       `python -m venv .; bin/pip install -q --no-compile -r "${SERVERS}/requirements.txt"`,
       condaInstall(`python=${VERSION}`),
     ),
   );
+
+async function start(
+  fixture: Fixture,
+  command: string,
+  env: NodeJS.ProcessEnv = {},
+): Promise<SpawnedProgram> {
+  const venv = await installServers();
   const cwd = fixture.cluster.directory;
   const paths = {
     HOME: cwd,

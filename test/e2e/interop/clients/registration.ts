@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { status } from '@grpc/grpc-js';
 import { until } from '../../../support/poll.ts';
 import { ScriptedRegistry } from '../../../support/scripted-registry.ts';
-import { eventually } from '../eventually.ts';
 import { Driver, Drivers } from './driver.ts';
 import { Fixture, type Scenario } from './fixture.ts';
 
@@ -102,11 +101,7 @@ export const rollingReplacement: Scenario = async (setup) => {
       load ??= callers.each(call);
       if (round === callers.all.length) {
         await fixture.first.kill();
-        fixture.first.start();
-        // A drain may wait for this node, which can take longer than that to start on a busy host.
-        const hasLeader = async (): Promise<boolean> =>
-          (await fixture.first.status(10_000)).leader_id !== '';
-        await eventually('the restarted node to have a leader', hasLeader, true);
+        await fixture.restartFirst();
       }
       // Nothing but the drain protects the requests.
       assert.notEqual(await old?.send('deregister'), false, old?.program.output);
