@@ -110,6 +110,11 @@ export class NodeSelector {
     if (!this.#isFollowing) void this.#reviewRegularly();
   }
 
+  /** For a client without watches and heartbeats, which learns of changes at each review. */
+  followMembers(): void {
+    this.onMembership(this.route[0] ?? '', 'unknown');
+  }
+
   /** Calls the listener with the node that every watch should be on. Returns the unsubscribe function. */
   onRebalance(listener: (endpoint: string) => void): () => void {
     this.#listeners.add(listener);

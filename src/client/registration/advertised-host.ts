@@ -81,7 +81,8 @@ async function routeTo(address: string): Promise<Route> {
   try {
     await new Promise<void>((resolve, reject) => {
       socket.once('error', reject);
-      socket.connect(port, remote, resolve);
+      // A callback would receive the error, in place of the listener.
+      socket.once('connect', resolve).connect(port, remote);
     });
     return { address, local: socket.address().address };
   } finally {

@@ -9,10 +9,11 @@ import {
 } from '../../client/index.ts';
 import { CHECK_KINDS } from '../../shared/model/instance/check-fields.ts';
 import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
-import { CheckRunner, type RunCheck } from './check-runner.ts';
+import { CheckRunner, describeResult, type RunCheck } from './check-runner.ts';
 import type { AgentConfig } from './config-dir.ts';
-import { isOptional, requireStoredNodes, staleNodeAdvice } from './host-node.ts';
+import { isOptional, nodesToStore, staleNodeAdvice } from './host-node.ts';
 import { configDirOf, type HostService, type LocalCheck } from './host-service.ts';
+import { hostMatcher, readMoved } from './moved-host.ts';
 import { rejectionOf } from './registry-rules.ts';
 import { deregister, ServiceSync, type SyncContext, type SyncScope } from './service-sync.ts';
 import {
@@ -22,12 +23,11 @@ import {
   type Predecessor,
   readCopy,
   readRecord,
-  statusName,
 } from './takeover.ts';
 
 export interface AgentOptions extends SyncContext {
   readonly runCheck: RunCheck;
-  readonly configDir: string;
+  readonly configDirs: readonly string[];
   readonly ttlMs: number;
 }
 
@@ -61,12 +61,18 @@ export class Agent {
   constructor(options: AgentOptions) {
     this.#options = options;
     this.#checks = new CheckRunner(options.client.runtime, options.runCheck, (check, result) => {
-      const subject = `check ${check.definition.name} of ${check.owner || 'the host'}`;
-      const status = statusName(result.status).toLowerCase();
-      const text = `${subject} is ${status}${result.output && `: ${result.output}`}`;
-      options.log(result.status === 'healthy' ? 'info' : 'warn', 'check', text);
+      options.log(
+        result.status === 'healthy' ? 'info' : 'warn',
+        'check',
+        describeResult(check, result),
+      );
       this.#wake.abort();
     });
+  }
+
+  /** The latest configuration that the registry has not rejected. */
+  get config(): AgentConfig | undefined {
+    return this.#pending ?? this.#config;
   }
 
   /** Takes effect once the registry has accepted all of its services. */
@@ -112,6 +118,7 @@ export class Agent {
     await this.#sync().catch(onError);
     await this.#removeLeaving().catch(onError);
     await this.#sweep().catch(onError);
+    this.#options.client.nodes.followMembers();
     const [error] = errors;
     if (error?.status !== this.#problem) {
       if (error === undefined) log('info', 'synced', 'the registry is up to date again');
@@ -140,8 +147,7 @@ export class Agent {
     // Waits, because a new cluster raises its level after its first election.
     await requireLevel(client, { feature: 'the agent', level: CHECK_KINDS.reported.level });
     try {
-      await requireStoredNodes(client);
-      await this.#replaceServices([...nodes, ...services]);
+      await this.#replaceServices([...(await nodesToStore(client, config)), ...services]);
     } catch (error) {
       if (!isOptional(nodes, error)) throw error;
       await this.#replaceServices(services);
@@ -166,8 +172,12 @@ export class Agent {
       const { fate, status } = cause;
       throw new ClientError(describeRejection(cause, services), { fate, status, cause });
     };
-    await forEach(services, async ({ key, instance }) => {
-      records.set(key, (await readRecord(client, instance)) ?? (await readCopy(client, instance)));
+    await forEach(services, async (service) => {
+      const before =
+        (await readMoved(client, service, this.#config)) ??
+        (await readRecord(client, service.instance)) ??
+        (await readCopy(client, service.instance));
+      records.set(service.key, before);
     }).catch(onError);
     const planned = services.map((service) => {
       const before = records.get(service.key);
@@ -240,16 +250,18 @@ export class Agent {
 
   /**
    * Deregisters the services whose files were removed while the agent was stopped, or since the
-   * backup. They have expired by now, so only unhealthy instances have to be listed.
+   * backup, and those of an earlier address. They have expired by now, so only unhealthy
+   * instances have to be listed.
    */
   async #sweep(): Promise<void> {
-    const { client, configDir } = this.#options;
+    const { client, configDirs } = this.#options;
     if (client.runtime.now() < this.#sweepAtMs) return;
     this.#sweepAtMs = Number.POSITIVE_INFINITY;
-    const marker = JSON.stringify(configDir);
+    const markers = new Set(configDirs.map((one) => JSON.stringify(one)));
+    const isOfHost = hostMatcher(client, this.#config);
     for await (const one of eachInstance(client, { namespace: '*', statuses: ['UNHEALTHY'] })) {
-      const { origin, namespace, instance_id: id } = one;
-      const isOwn = origin?.agent === this.#config?.address && configDirOf(one) === marker;
+      const { namespace, instance_id: id } = one;
+      const isOwn = markers.has(configDirOf(one) ?? '') && (await isOfHost(one));
       if (isOwn && !this.#services.has(`${namespace}/${id}`)) {
         await deregister(this.#options, one, one.generation).catch(this.#tolerateDeniedNode(one));
       }

@@ -29,6 +29,15 @@ const GROUP_DELAY_MS = 50;
 
 const keyOf = ({ owner, definition }: LocalCheck): string => `${owner} ${definition.name}`;
 
+const LOGGED_STATUSES = { healthy: 'passing', warning: 'warning', unhealthy: 'critical' } as const;
+
+/** One line for the log. */
+export function describeResult(check: LocalCheck, { status, output }: CheckResult): string {
+  const subject = `check ${check.definition.name} of ${check.owner || 'the host'}`;
+  const text = output.replaceAll(/[\r\n]+/g, ' | ').replaceAll('\t', ' ');
+  return `${subject} is ${LOGGED_STATUSES[status]}${text && `: ${text}`}`;
+}
+
 export class CheckRunner {
   readonly #runtime: ClientRuntime;
   readonly #run: RunCheck;

@@ -1,6 +1,6 @@
-// Loads the agent's configuration directory: all of it, or nothing if any file is invalid.
+// Loads the agent's configuration directories: all files, or nothing if any file is invalid.
 import { readdir, readFile, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { ConfigError } from '../../shared/config/config-error.ts';
 import { decodeText } from '../../shared/input/decode-text.ts';
 import { parseHcl } from './hcl.ts';
@@ -22,18 +22,28 @@ import { checkBatch, WIDEST_LIMITS } from './registry-rules.ts';
 import { programsOf, type TrustedPath, worldWritable } from './writable-files.ts';
 
 export interface ConfigOptions extends NodeFlags {
-  /** An absolute path. */
-  readonly configDir: string;
+  /** Absolute paths. The last one identifies the agent in its records. */
+  readonly configDirs: readonly string[];
   readonly namespace: string;
   readonly ttlMs: number;
   readonly allowsCommands: boolean;
   readonly rejectsWritableFiles?: boolean;
-  /** Chooses the host's address, given the one in the files, if any. */
-  readonly addressOf: (configured: string | undefined) => Promise<string>;
+  /** Overrides the address in the files. */
+  readonly host?: string | undefined;
   readonly warn: (line: string) => void;
 }
 
+/** The parsed files, which do not depend on the host's address. */
+export interface HostFiles {
+  readonly texts: readonly FileText[];
+  readonly documents: readonly (readonly [file: string, document: RawValue])[];
+  readonly consul: readonly ConsulFile[];
+  /** A host, or a template that selects an address. */
+  readonly configuredAddress: string | undefined;
+}
+
 export interface AgentConfig {
+  readonly files: HostFiles;
   readonly address: string;
   readonly nodes: readonly HostService[];
   readonly services: readonly HostService[];
@@ -101,8 +111,6 @@ async function parseTexts(
   for (const entry of texts) {
     const [file, text] = entry;
     await inFile(file, () => {
-      // A file that is being written must not deregister its services.
-      if (text === '') throw new Error('is empty: remove it, or put a comment in it');
       if (/^\s*\/[/*]/.test(text) && !hcl.includes(entry))
         throw new Error('begins with a comment that only HCL allows: remove it');
       const fromHcl = parsed[hcl.indexOf(entry)];
@@ -112,11 +120,37 @@ async function parseTexts(
   return documents;
 }
 
-/** Throws ConfigError, naming the file. */
-export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
-  const { configDir, namespace } = options;
-  const texts = await readTexts(configDir);
-  const documents = await parseTexts(configDir, texts);
+/** Consul reads no YAML, so its directory may hold the files of other programs. */
+function isOfOtherProgram([file, text]: FileText): boolean {
+  if (!/\.ya?ml$/i.test(file)) return false;
+  try {
+    return parseRawDocuments(text).some((document) => {
+      const services = isRawMap(document) ? (document['services'] ?? null) : null;
+      const values = isRawMap(services) ? Object.values(services) : [];
+      // Compose lists its services by name.
+      return values.length > 0 && values.every(isRawMap);
+    });
+  } catch {
+    return /^(?:docker-)?compose\./i.test(basename(file));
+  }
+}
+
+/** `previous` is in effect before a reload. Throws ConfigError, naming the file. */
+export async function readFiles(options: ConfigOptions, previous?: HostFiles): Promise<HostFiles> {
+  const { configDirs } = options;
+  const texts: FileText[] = [];
+  for (const directory of configDirs) texts.push(...(await readTexts(directory)));
+  const used = texts.filter(([file, text]) => {
+    const isEmpty = text === '';
+    if (!isEmpty && !isOfOtherProgram([file, text])) return true;
+    const problem = isEmpty ? 'is empty' : 'is a Compose file';
+    // A file that is being written must not deregister its services.
+    if (previous?.documents.some(([one]) => one === file))
+      throw new ConfigError(`${file}: ${problem}: remove it, or put only a comment in it`);
+    options.warn(`${file}: skipped, because it ${problem}`);
+    return false;
+  });
+  const documents = await parseTexts(configDirs.join(', '), used);
   const consul: ConsulFile[] = [];
   for (const [file, document] of documents) {
     if (!isConsul(document)) continue;
@@ -125,7 +159,20 @@ export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
   }
   const last = (key: 'advertiseAddress' | 'bindAddress'): string | undefined =>
     consul.findLast((one) => one[key] !== '')?.[key];
-  const address = await options.addressOf(last('advertiseAddress') ?? last('bindAddress'));
+  const configuredAddress = options.host ?? last('advertiseAddress') ?? last('bindAddress');
+  return { texts, documents, consul, configuredAddress };
+}
+
+/** Throws ConfigError, naming the file. */
+export async function configAt(
+  options: ConfigOptions,
+  files: HostFiles,
+  address: string,
+): Promise<AgentConfig> {
+  const { texts, documents, consul } = files;
+  const { configDirs, namespace } = options;
+  const directories = configDirs.join(', ');
+  const settings = { ...options, address, configDir: configDirs.at(-1) ?? '' };
   const defined = [...(await inFile('', () => consulServices(consul, address, namespace)))];
   for (const [file, document] of documents.filter(([, one]) => !isConsul(one))) {
     defined.push(...(await inFile(file, () => readNativeFile(file, document, address, namespace))));
@@ -139,13 +186,13 @@ export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
   }
   if (defined.length > MAX_SERVICES) {
     throw new ConfigError(
-      `${configDir}: defines ${defined.length} services, limit ${MAX_SERVICES}`,
+      `${directories}: defines ${defined.length} services, limit ${MAX_SERVICES}`,
     );
   }
   const services = new Map<string, HostService>();
   const add = async (one: DefinedService): Promise<HostService> => {
     const subject = `${one.file}: ${one.instance.instance_id}`;
-    const service = await inFile(subject, () => hostService(one, { ...options, address }));
+    const service = await inFile(subject, () => hostService(one, settings));
     const other = services.get(service.key);
     if (other) throw new ConfigError(`${subject} is also defined in ${other.file}: change one id`);
     services.set(service.key, service);
@@ -156,16 +203,16 @@ export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
   const namespaces = new Set(list.map(({ instance }) => instance.namespace));
   if (namespaces.size === 0) namespaces.add(namespace);
   const nodes: HostService[] = [];
-  for (const one of hostNodes(consul, options, address, namespaces)) nodes.push(await add(one));
+  for (const one of hostNodes(consul, settings, address, namespaces)) nodes.push(await add(one));
   const batch = [...nodes, ...list];
-  checkBatch(configDir, batch, WIDEST_LIMITS);
+  checkBatch(directories, batch, WIDEST_LIMITS);
   await checkPermissions(options, texts, batch);
-  return { address, nodes, services: list };
+  return { files, address, nodes, services: list };
 }
 
 /** Covers the files without a command too, because a command can be added before the next reload. */
 async function checkPermissions(
-  { configDir, allowsCommands, rejectsWritableFiles, warn }: ConfigOptions,
+  { configDirs, allowsCommands, rejectsWritableFiles, warn }: ConfigOptions,
   texts: readonly FileText[],
   services: readonly HostService[],
 ): Promise<void> {
@@ -176,8 +223,10 @@ async function checkPermissions(
     ),
   );
   const files = texts.map(([file]): TrustedPath => [file, file]);
-  const directory = [configDir, texts[0]?.[0] ?? configDir] as const;
-  for (const problem of await worldWritable([...files, directory, ...programs])) {
+  const directories = configDirs.map(
+    (one): TrustedPath => [one, texts.find(([file]) => dirname(file) === one)?.[0] ?? one],
+  );
+  for (const problem of await worldWritable([...files, ...directories, ...programs])) {
     if (rejectsWritableFiles) throw new ConfigError(problem);
     warn(problem);
   }

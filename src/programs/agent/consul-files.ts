@@ -32,6 +32,7 @@ import { isRawMap, type RawMap, type RawValue } from '../../shared/input/raw-val
 import { isWildcard } from '../../shared/lib/address.ts';
 import { isTypoOf } from '../../shared/lib/nearest-word.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
+import { parseAddressTemplate } from './address-template.ts';
 import { COMMAND_PORT, type DefinedService, LIMITS } from './host-service.ts';
 import { readCommand } from './native-file.ts';
 
@@ -94,7 +95,9 @@ export function readConsulConfig(file: string, document: RawMap, warn: Warn): Co
   const node = new Fields('', nodeSettings, NODE);
   const addressIn = (name: 'advertise_addr' | 'bind_addr'): string => {
     const text = node.text(name).replaceAll(/^\[|\]$/g, '');
-    if (text !== '' && isIP(text) === 0) warn(`${name}: ignored, not an IP address: use --host`);
+    if (parseAddressTemplate(text)) return text;
+    if (text !== '' && isIP(text) === 0)
+      warn(`${name}: ignored, not an IP address or a supported template: use --host`);
     return isIP(text) === 0 || isWildcard(text) ? '' : text;
   };
   return {

@@ -66,12 +66,15 @@ export const staleNodeAdvice = ({ namespace, instance_id }: InstanceSpec): strin
   `reload, or run as an administrator: rollcall deregister ${instance_id} --namespace ${namespace}`;
 
 /** Does not wait for an upgrade. */
-export const requireStoredNodes = (client: RegistryClient): Promise<void> =>
-  requireLevel(
-    client,
-    { feature: 'a stored node', level: STORED_NODES_LEVEL },
-    AbortSignal.abort(),
-  );
+export async function nodesToStore(
+  client: RegistryClient,
+  { nodes }: Record<'nodes' | 'services', readonly HostService[]>,
+): Promise<readonly HostService[]> {
+  const needs = (level: number): Promise<void> =>
+    requireLevel(client, { feature: 'a stored node', level }, AbortSignal.abort());
+  await needs(STORED_NODES_LEVEL);
+  return nodes;
+}
 
 /** Whether the services can do without the nodes that caused this error, which have no own checks. */
 export const isOptional = (nodes: readonly HostService[], error: unknown): error is ClientError =>

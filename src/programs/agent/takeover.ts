@@ -32,7 +32,7 @@ export interface Predecessor {
 export const statusName = (status: CheckStatus | undefined): (typeof CHECK_STATUS_NAMES)[number] =>
   CHECK_STATUS_NAMES[CHECK_STATUS_BY_NUMBER.indexOf(status)] ?? 'CHECK_STATUS_UNSPECIFIED';
 
-const originOf = ({ origin }: Instance): Origin => ({
+export const originOf = ({ origin }: Instance): Origin => ({
   source: '',
   agent: '',
   details: '',

@@ -2,15 +2,16 @@
 import { resolve } from 'node:path';
 import { Agent } from '../../agent/agent.ts';
 import type { RunCheck } from '../../agent/check-runner.ts';
-import { type ConfigOptions, loadConfig } from '../../agent/config-dir.ts';
+import { configAt, type ConfigOptions, readFiles } from '../../agent/config-dir.ts';
+import { ConfigSource, noInterface } from '../../agent/config-source.ts';
+import { hostAddress, systemInterfaces } from '../../agent/host-address.ts';
 import type { NodeFlags } from '../../agent/host-node.ts';
 import type { HostService } from '../../agent/host-service.ts';
 import { checkBatch } from '../../agent/registry-rules.ts';
-import { advertisedHost, ClientError, type RegistryClient } from '../../../client/index.ts';
+import { advertisedHost, type RegistryClient } from '../../../client/index.ts';
 import { defaultLimits, type Limits } from '../../../shared/config/limits.ts';
 import { formatAddress } from '../../../shared/lib/address.ts';
 import { assert } from '../../../shared/lib/assert.ts';
-import { messageOf } from '../../../shared/lib/errors.ts';
 import { softwareVersion } from '../../../shared/lib/software-version.ts';
 import { systemLookup } from '../../../core/probes/host-addresses.ts';
 import { createProber } from '../../../core/probes/prober.ts';
@@ -27,7 +28,7 @@ import { runCommandCheck } from './command-check.ts';
 import { runContainerCheck } from './container-check.ts';
 
 export interface AgentFlags extends ClientFlags, NodeFlags {
-  readonly configDir: string;
+  readonly configDir: readonly string[];
   readonly host?: string;
   readonly ttlMs: number;
   readonly enableCommandChecks?: true;
@@ -39,38 +40,40 @@ export interface AgentFlags extends ClientFlags, NodeFlags {
 
 type Log = ProxyLog['write'];
 
-const RETRY_MS = 1000;
 /** Stands for the address that only a connection to the registry shows. */
 const UNKNOWN_ADDRESS = 'this-host';
 
 export async function runAgent(flags: AgentFlags, context: CliContext): Promise<void> {
   const output = proxyLog(context, flags.json === true);
   const log: Log = (...line) => output.write(...line);
-  const settings = { configDir: resolve(flags.configDir), ttlMs: flags.ttlMs };
-  const optionsWith = (detect: () => Promise<string>): ConfigOptions => ({
+  const configDirs = [...new Set(flags.configDir.map((one) => resolve(one)))];
+  const settings = { configDirs, ttlMs: flags.ttlMs };
+  const options: ConfigOptions = {
     ...settings,
     nodeName: flags.nodeName,
     nodeMeta: flags.nodeMeta,
     namespace: flags.namespace ?? '',
     allowsCommands: flags.enableCommandChecks === true,
     rejectsWritableFiles: flags.rejectWritableFiles === true,
-    addressOf: async (configured) => flags.host ?? configured ?? detect(),
+    host: flags.host,
     warn: (line) => log('warn', 'file-warning', line),
-  });
+  };
   const warn = (line: string, event: string): void => log('warn', event, line);
   if (flags.dryRun) {
     createClient(flags, context, warn).close();
-    const { nodes, services } = await loadConfig(optionsWith(async () => UNKNOWN_ADDRESS));
+    const files = await readFiles(options);
+    const network = { interfaces: systemInterfaces, routeAddress: async () => UNKNOWN_ADDRESS };
+    const address = await hostAddress(network, files.configuredAddress);
+    if (address === undefined) options.warn(noInterface(files));
+    const { nodes, services } = await configAt(options, files, address ?? UNKNOWN_ADDRESS);
     const batch = [...nodes, ...services];
     const advice = '; if the cluster has another limit, pass it with --cluster-limit';
-    checkBatch(settings.configDir, batch, { ...defaultLimits, ...flags.clusterLimit }, advice);
+    checkBatch(configDirs.join(', '), batch, { ...defaultLimits, ...flags.clusterLimit }, advice);
     return list(batch, log);
   }
   context.ignoreClosedOutput();
   const stop = context.interruption();
   const work = async (client: RegistryClient): Promise<void> => {
-    let address: Promise<string> | undefined;
-    const options = optionsWith(() => (address ??= detectAddress(client, log, stop)));
     const agent = new Agent({
       ...settings,
       client,
@@ -78,17 +81,23 @@ export async function runAgent(flags: AgentFlags, context: CliContext): Promise<
       newRequestId: () => newRequestId(context),
       runCheck: checkRunner(context),
     });
-    const load = async (): Promise<void> => agent.configure(await loadConfig(options));
-    let loaded = load();
+    const network = {
+      interfaces: systemInterfaces,
+      routeAddress: () => advertisedHost('::', client),
+    };
+    const source = new ConfigSource({
+      ...options,
+      runtime: client.runtime,
+      network,
+      log,
+      stop,
+      agent,
+    });
     context.onHangup(() => {
       void client.reloadCredentials();
-      loaded = loaded.then(load).catch((error: unknown) => {
-        log('warn', 'reload-failed', `nothing was reloaded: ${messageOf(error)}`);
-      });
+      void source.reload();
     });
-    await loaded.catch((error: unknown) => {
-      if (!stop.aborted) throw error;
-    });
+    await source.start();
     await agent.run(stop);
     if (flags.deregisterOnExit) await agent.deregisterAll();
   };
@@ -101,19 +110,6 @@ function list(batch: readonly HostService[], log: Log): void {
     const kinds = checks.map((one) => (one.command ? 'command' : one.definition.target.kind));
     const text = `${key} at ${formatAddress({ host, port })}, local checks: ${kinds.join(', ') || 'none'}`;
     log('info', 'service', text, { instance });
-  }
-}
-
-/** Retries, because a host may start before its network or the registry. */
-async function detectAddress(client: RegistryClient, log: Log, stop: AbortSignal): Promise<string> {
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await advertisedHost('::', client);
-    } catch (error) {
-      if (!(error instanceof ClientError) || error.fate === 'final' || stop.aborted) throw error;
-      if (attempt === 0) log('warn', 'sync-failed', `waiting for the registry: ${error.message}`);
-      await client.runtime.sleep(RETRY_MS, stop);
-    }
   }
 }
 

@@ -9,6 +9,7 @@ import type { AgentFlags } from '../agent/run-agent.ts';
 import type { CliContext } from '../context.ts';
 import {
   addClientOptions,
+  collect,
   durationArg,
   integerArg,
   normalizeName,
@@ -32,7 +33,7 @@ export function addAgent(program: Command, context: CliContext): void {
         'SIGHUP reloads the files. The services stay registered when the agent stops, and leave ' +
         'rotation unless it returns within the TTL.',
     )
-    .requiredOption('--config-dir <dir>', 'directory of the files', normalizeName)
+    .requiredOption('--config-dir <dir>', 'directory of the files; may be repeated', directoryArg)
     .option(
       '--host <host>',
       "this host's address (default: advertise_addr, or the address on the route to the registry)",
@@ -71,6 +72,9 @@ export function addAgent(program: Command, context: CliContext): void {
     await runAgent(flags, context);
   });
 }
+
+const directoryArg = (text: string, earlier?: readonly string[]): readonly string[] =>
+  collect(normalizeName(text), earlier);
 
 function metaArg(text: string, earlier: AgentFlags['nodeMeta']): AgentFlags['nodeMeta'] {
   const [, key, value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? [];

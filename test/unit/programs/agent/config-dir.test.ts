@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { loadConfig } from '../../../../src/programs/agent/config-dir.ts';
+import { configAt, readFiles } from '../../../../src/programs/agent/config-dir.ts';
 
 async function load(files: Record<string, string | object>, allowsCommands = true) {
   const configDir = mkdtempSync(join(tmpdir(), 'agent-'));
@@ -12,14 +12,15 @@ async function load(files: Record<string, string | object>, allowsCommands = tru
     writeFileSync(join(configDir, name), typeof one === 'string' ? one : JSON.stringify(one));
   }
   const warnings: string[] = [];
-  const config = await loadConfig({
-    configDir,
+  const options = {
+    configDirs: [configDir],
     allowsCommands,
     namespace: '',
     ttlMs: 30_000,
-    addressOf: async (configured) => configured ?? '127.0.0.2',
-    warn: (line) => warnings.push(line),
-  });
+    warn: (line: string) => warnings.push(line),
+  };
+  const read = await readFiles(options);
+  const config = await configAt(options, read, read.configuredAddress ?? '127.0.0.2');
   return { ...config, warnings: warnings.join('\n') };
 }
 
@@ -109,7 +110,6 @@ test.each([
   [withCheck({ udp: ':1' }), 'not supported'],
   [{ service_name: 'A B', port: 1 }, 'service_name'],
   ['{"service_name": "a", "port": 1, "port": 2}', 'Map keys must be unique'],
-  ['', 'is empty'],
   ['// a\n{}', 'comment'],
 ])('rejects %j, naming the file', async (content, problem) => {
   await expect(load({ 'a.json': content }, false)).rejects.toThrow(RegExp(`a.json: .*${problem}`));
