@@ -13,6 +13,7 @@ import { startEtcd } from './targets/etcd.ts';
 import { startRollcall } from './targets/rollcall.ts';
 import type { Peer, Target } from './targets/target.ts';
 import { agent } from './workloads/agent.ts';
+import { docker } from './workloads/docker.ts';
 import { bulk } from './workloads/bulk.ts';
 import { busy } from './workloads/busy.ts';
 import { checks, grpcChecks, tcpChecks } from './workloads/checks.ts';
@@ -60,6 +61,7 @@ const workloads: readonly Workload[] = [
   idle,
   idleCycle,
   agent,
+  docker,
   checks,
   tcpChecks,
   grpcChecks,

@@ -83,6 +83,12 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     scenarios: 'interop/differential/proxy.e2e.ts',
     about: 'the same requests directly, through HAProxy and through the proxy',
   },
+  docker: {
+    scenarios: 'interop/docker/docker.e2e.ts',
+    about: '`rollcall agent --docker` on a private Docker engine and on Podman; needs root',
+    variables: 'RECORD=1, saves the responses that the unit tests replay',
+    isolation: async () => (await import('./e2e/interop/docker/isolation.ts')).isolation(),
+  },
   examples: {
     scenarios: 'interop/examples/examples.e2e.ts',
     about: 'the Node examples, with their dependencies',

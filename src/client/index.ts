@@ -16,7 +16,7 @@ export {
   updateDefinition,
   type UpdateResult,
 } from './core/definitions.ts';
-export { awaitDrain } from './core/drain.ts';
+export { awaitDrain, pendingWatchers } from './core/drain.ts';
 export { parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
 export { watchGrantExpiry, expiringSoon } from './core/grant-expiry.ts';
 export { allGrants, ownGrant } from './core/grants.ts';
@@ -24,7 +24,7 @@ export { createRegistryApi } from './core/registry-api.ts';
 export { Outage } from './core/outage.ts';
 export { NoInstanceError } from './core/no-instance-error.ts';
 export { validNamespace, validService } from './core/names.ts';
-export { advertisedHost } from './registration/advertised-host.ts';
+export { advertisedHost, routeTo } from './registration/advertised-host.ts';
 export { Registrar, type RegistrarEvent } from './registration/registrar.ts';
 export { register, type RegisterResult, type InstanceSpec } from './registration/registration.ts';
 export { type CallContext, RegistryClient } from './core/registry-client.ts';

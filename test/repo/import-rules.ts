@@ -17,6 +17,7 @@ export const LAYERS: Readonly<Record<string, number>> = {
 const INTEGRATION_IMPORTS: Readonly<Record<string, string>> = {
   consul: 'mirror',
   kubernetes: 'mirror',
+  docker: 'mirror',
   dns: 'consul',
 };
 
@@ -24,10 +25,10 @@ const INTEGRATION_IMPORTS: Readonly<Record<string, string>> = {
 export const FOLDERS: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   Object.entries({
     'programs/cli': `server proxy agent consul/format consul/mirror kubernetes mirror client probes
-      storage explain registry schema net/tls config input telemetry lib`,
+      docker storage explain registry schema net/tls config input telemetry lib`,
     'programs/server': `consul/api dns xds api client transport storage probes node ports
       registry net/tls config telemetry lib`,
-    'programs/agent': 'consul/format client ports registry schema config input lib',
+    'programs/agent': 'consul/format docker client ports registry schema config input lib',
     'programs/proxy': 'client schema lib',
     // Runs in browsers, so its type check rejects the modules of lib that need Node.
     'programs/console': 'schema lib',
@@ -37,6 +38,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = Object.fromE
     'integrations/dns': 'consul/api consul/format api ports registry config lib',
     'integrations/xds': 'api ports registry schema net/grpc telemetry lib',
     'integrations/kubernetes': 'mirror client schema lib',
+    'integrations/docker': 'mirror client schema input lib',
     'integrations/mirror': 'client schema lib',
     api: 'ports explain registry schema net/grpc net/tls config input telemetry lib',
     client: 'schema net/tls lib',

@@ -74,7 +74,7 @@ async function remoteMemberRoute(calls: RegistryCalls): Promise<Route | undefine
 }
 
 /** Connecting a UDP socket sends nothing, but makes the OS choose a route and a local address. */
-async function routeTo(address: string): Promise<Route> {
+export async function routeTo(address: string): Promise<Route> {
   const { host, port } = splitAddress(address);
   const { address: remote, family } = await lookup(host);
   const socket = createSocket(family === 6 ? 'udp6' : 'udp4');

@@ -7,7 +7,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { withTrust } from '../../shared/lib/trust.ts';
 import { ClientError } from '../../client/index.ts';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';
-import { exchange, readText } from '../mirror/http-exchange.ts';
+import { exchange, readLines, readText } from '../mirror/http-exchange.ts';
 import { type KubernetesObject, MANAGER, type Resource } from './objects.ts';
 
 export interface Credentials {
@@ -90,8 +90,6 @@ const METHODS = { list: 'GET', watch: 'GET', patch: 'PATCH', delete: 'DELETE' } 
 const REQUEST_TIMEOUT_MS = 10_000;
 /** A full EndpointSlice has about 30 KB. */
 const PAGE_SIZE = 100;
-/** Well above the 1.5 MiB that etcd stores for one object. */
-const MAX_EVENT_LENGTH = 16 << 20;
 const MAX_ERROR_LENGTH = 300;
 const MAX_RETRY_AFTER_MS = 300_000;
 
@@ -167,14 +165,7 @@ export class KubernetesClient {
     const call: Call = { verb: 'watch', resource, namespace, query, signal, timeoutMs };
     return this.#call(call, async (response) => {
       onEvent({ kind: 'opened' });
-      let partial = '';
-      for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
-        const lines = chunk.split('\n');
-        lines[0] = partial + lines[0];
-        partial = lines.pop() ?? '';
-        if (partial.length > MAX_EVENT_LENGTH) throw notKubernetes();
-        for (const line of lines) if (line !== '') onEvent(eventOf(line, resource, call));
-      }
+      await readLines(response, (line) => onEvent(eventOf(line, resource, call)), notKubernetes);
     });
   }
 

@@ -1,4 +1,4 @@
-// One HTTP request to a mirror's source, with a deadline that covers the whole response.
+// One HTTP request to another system, with a deadline that covers the whole response.
 import { type IncomingMessage, request, type RequestOptions } from 'node:http';
 
 export interface Exchange {
@@ -12,6 +12,8 @@ export interface Exchange {
 }
 
 const MAX_RESPONSE_BYTES = 256 << 20;
+/** Well above the 1.5 MiB that etcd stores for one object. */
+const MAX_LINE_LENGTH = 16 << 20;
 /** A watch has a deadline of minutes, and the kernel would dial ever more rarely meanwhile. */
 const CONNECT_TIMEOUT_MS = 10_000;
 
@@ -45,6 +47,22 @@ export function exchange<T>(
     if (signal.aborted) cancel();
     else outgoing.end(body && JSON.stringify(body));
   });
+}
+
+/** Reads a stream of newline-delimited events. */
+export async function readLines(
+  response: IncomingMessage,
+  onLine: (line: string) => void,
+  tooLong = (): Error => new Error(`a line exceeds ${MAX_LINE_LENGTH} characters`),
+): Promise<void> {
+  let partial = '';
+  for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
+    const lines = chunk.split('\n');
+    lines[0] = partial + lines[0];
+    partial = lines.pop() ?? '';
+    if (partial.length > MAX_LINE_LENGTH) throw tooLong();
+    for (const line of lines) if (line !== '') onLine(line);
+  }
 }
 
 export async function readText(response: AsyncIterable<Buffer>): Promise<string> {

@@ -1,12 +1,6 @@
 // The host agent's loop. It applies each new configuration atomically, sends check results as they
 // change, and renews the services three times per TTL (ADR 0074).
-import {
-  ClientError,
-  type InstanceSpec,
-  register,
-  requireLevel,
-  runBounded,
-} from '../../client/index.ts';
+import { ClientError, type InstanceSpec, register, requireLevel } from '../../client/index.ts';
 import { CHECK_KINDS } from '../../shared/model/instance/check-fields.ts';
 import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
 import { CheckRunner, describeResult, type RunCheck } from './check-runner.ts';
@@ -15,7 +9,8 @@ import { isOptional, nodesToStore, staleNodeAdvice } from './host-node.ts';
 import { configDirOf, type HostService, type LocalCheck } from './host-service.ts';
 import { hostMatcher, readMoved } from './moved-host.ts';
 import { rejectionOf } from './registry-rules.ts';
-import { deregister, ServiceSync, type SyncContext, type SyncScope } from './service-sync.ts';
+import { deregister, ServiceSync, type SyncContext } from './service-sync.ts';
+import { forEach, SyncLoop } from './sync-loop.ts';
 import {
   eachInstance,
   inheritedResult,
@@ -31,16 +26,6 @@ export interface AgentOptions extends SyncContext {
   readonly ttlMs: number;
 }
 
-const CONCURRENCY = 16;
-const RETRY_MS = 1000;
-/** Every sixth renewal also repeats the passing results. */
-const RENEWALS_PER_FULL_SYNC = 6;
-
-async function forEach<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {
-  const failure = await runBounded([...items], CONCURRENCY, work);
-  if (failure !== undefined) throw failure;
-}
-
 export class Agent {
   readonly #options: AgentOptions;
   readonly #checks: CheckRunner;
@@ -51,22 +36,19 @@ export class Agent {
   readonly #leaving = new Map<string, ServiceSync>();
   /** The namespaces whose node was logged as denied since the last reload. */
   readonly #deniedNodes = new Set<string | undefined>();
-  #wake = new AbortController();
-  #renewals = 0;
-  #renewAtMs = 0;
+  readonly #loop: SyncLoop;
   #sweepAtMs = Number.POSITIVE_INFINITY;
-  /** The status of the last error that was logged; undefined while calls succeed. */
-  #problem: string | undefined;
 
   constructor(options: AgentOptions) {
     this.#options = options;
+    this.#loop = new SyncLoop(options);
     this.#checks = new CheckRunner(options.client.runtime, options.runCheck, (check, result) => {
       options.log(
         result.status === 'healthy' ? 'info' : 'warn',
         'check',
         describeResult(check, result),
       );
-      this.#wake.abort();
+      this.#loop.wake();
     });
   }
 
@@ -78,7 +60,7 @@ export class Agent {
   /** Takes effect once the registry has accepted all of its services. */
   configure(config: AgentConfig): void {
     this.#pending = config;
-    this.#wake.abort();
+    this.#loop.wake();
   }
 
   /**
@@ -86,15 +68,14 @@ export class Agent {
    * with ClientError if the registry rejects the first configuration.
    */
   async run(stop: AbortSignal): Promise<void> {
-    const { runtime } = this.#options.client;
-    stop.addEventListener('abort', () => this.#wake.abort());
+    const steps = [
+      () => this.#applyPending(),
+      () => this.#sync(),
+      () => this.#removeLeaving(),
+      () => this.#sweep(),
+    ];
     try {
-      while (!stop.aborted) {
-        this.#wake = new AbortController();
-        const isSynced = await this.#iterate();
-        const pauseMs = Math.max(0, this.#renewAtMs - runtime.now());
-        await runtime.sleep(isSynced ? pauseMs : RETRY_MS, this.#wake.signal);
-      }
+      await this.#loop.run(steps, stop, () => this.#config === undefined);
     } finally {
       this.#checks.replace([]);
     }
@@ -103,29 +84,6 @@ export class Agent {
   deregisterAll(): Promise<void> {
     for (const [key, one] of this.#services) this.#leaving.set(key, one);
     return this.#removeLeaving();
-  }
-
-  /** Returns false if a retry may help. A step that fails does not prevent the renewals. */
-  async #iterate(): Promise<boolean> {
-    const { log } = this.#options;
-    const errors: ClientError[] = [];
-    const onError = (error: unknown): void => {
-      if (!(error instanceof ClientError)) throw error;
-      if (error.fate === 'final' && this.#config === undefined) throw error;
-      errors.push(error);
-    };
-    await this.#applyPending().catch(onError);
-    await this.#sync().catch(onError);
-    await this.#removeLeaving().catch(onError);
-    await this.#sweep().catch(onError);
-    this.#options.client.nodes.followMembers();
-    const [error] = errors;
-    if (error?.status !== this.#problem) {
-      if (error === undefined) log('info', 'synced', 'the registry is up to date again');
-      else log('warn', 'sync-failed', `cannot update the registry, retrying: ${error.message}`);
-    }
-    this.#problem = error?.status;
-    return errors.every(({ fate }) => fate === 'final');
   }
 
   async #applyPending(): Promise<void> {
@@ -159,7 +117,7 @@ export class Agent {
     this.#deniedNodes.clear();
     if (this.#config === undefined) this.#scheduleSweep();
     this.#config = config;
-    this.#renewAtMs = 0;
+    this.#loop.renewNow();
     const count = `${services.length} service${services.length === 1 ? '' : 's'}`;
     log('info', 'registered', `registered ${count} of ${address}`);
   }
@@ -202,19 +160,9 @@ export class Agent {
   }
 
   async #sync(): Promise<void> {
-    const { client, ttlMs } = this.#options;
-    const nowMs = client.runtime.now();
-    let scope: SyncScope = 'changes';
-    if (nowMs >= this.#renewAtMs) {
-      const ttls = this.#config?.services.map((service) => service.ttlMs) ?? [];
-      this.#renewAtMs = nowMs + Math.min(ttlMs, ...ttls) / 3;
-      scope = ++this.#renewals % RENEWALS_PER_FULL_SYNC === 0 ? 'all' : 'renewal';
-    }
-    if (this.#problem !== undefined) {
-      // The outage may have been a restore.
-      scope = 'all';
-      this.#scheduleSweep();
-    }
+    const ttls = this.#config?.services.map((service) => service.ttlMs) ?? [];
+    const scope = this.#loop.nextScope(Math.min(this.#options.ttlMs, ...ttls));
+    if (this.#loop.hasFailed) this.#scheduleSweep();
     await forEach(this.#services.values(), async (one) => {
       if (await one.sync(scope).catch(this.#tolerateDeniedNode(one.service.instance)))
         this.#scheduleSweep();
@@ -266,7 +214,7 @@ export class Agent {
         await deregister(this.#options, one, one.generation).catch(this.#tolerateDeniedNode(one));
       }
       // The list may be long.
-      if (client.runtime.now() >= this.#renewAtMs) await this.#sync();
+      if (this.#loop.isRenewalDue) await this.#sync();
     }
   }
 }

@@ -26,6 +26,8 @@ export interface SyncContext {
  */
 export type SyncScope = 'changes' | 'renewal' | 'all';
 
+type CheckResults = Pick<CheckRunner, 'resultOf'>;
+
 const ALIVE: CheckResult = { status: 'healthy', output: '' };
 /** A frozen node must not use up the TTL. */
 const MIN_ATTEMPT_MS = 1000;
@@ -39,12 +41,12 @@ export class ServiceSync {
   /** The fencing token of the last registration. */
   generation = '0';
   readonly #context: SyncContext;
-  readonly #checks: CheckRunner;
+  readonly #checks: CheckResults;
   /** The statuses that the registry is known to have. */
   readonly #stored = new Map<string, CheckStatus>();
   #isTakenOver = false;
 
-  constructor(context: SyncContext, checks: CheckRunner, service: HostService) {
+  constructor(context: SyncContext, checks: CheckResults, service: HostService) {
     this.#context = context;
     this.#checks = checks;
     this.service = service;
@@ -159,10 +161,21 @@ export async function deregister(
   { client, newRequestId, log }: SyncContext,
   { namespace = '', instance_id }: InstanceSpec,
   generation: string,
+  reason = '',
 ): Promise<void> {
   try {
-    await client.deregister({ namespace, instance_id, generation, request_id: newRequestId() });
-    log('info', 'deregistered', `deregistered ${namespace}/${instance_id}`);
+    await client.deregister({
+      namespace,
+      instance_id,
+      generation,
+      reason,
+      request_id: newRequestId(),
+    });
+    log(
+      'info',
+      'deregistered',
+      `deregistered ${namespace}/${instance_id}${reason && `: ${reason}`}`,
+    );
   } catch (error) {
     if (!hasStatus(error, 'FAILED_PRECONDITION')) throw error;
   }

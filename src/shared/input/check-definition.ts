@@ -1,6 +1,7 @@
 // Parses a health check definition: a shorthand string (check-text.ts), or a mapping with the
 // fields of HealthCheck in registry.proto.
 import { defined } from '../lib/assert.ts';
+import { messageOf } from '../lib/errors.ts';
 import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
 import {
   CHECK_KEYWORDS,
@@ -24,7 +25,7 @@ import {
   readText,
 } from '../model/values/fields.ts';
 import { protoName, type MappingSpec, matchFields, readFields } from './named-fields.ts';
-import { isRawMap, type RawValue } from './raw-value.ts';
+import { isRawMap, parseRawDocuments, type RawValue } from './raw-value.ts';
 import {
   CHECK_FIELDS,
   type CheckFieldType,
@@ -146,6 +147,17 @@ export function readCheck(path: string, value: RawValue, address: CheckedAddress
   const probed = { ...address, host: read.address || address.host };
   const target = readTarget(pathTo(field?.key ?? keyword), keyword, field?.value ?? '', probed);
   return { ...Object.fromEntries(common), ...target };
+}
+
+/** Reads a flag or a label: the shorthand, or a mapping in braces. Throws InputError. */
+export function readCheckText(path: string, text: string, address: CheckedAddress): HealthCheck {
+  try {
+    const [definition = null] = text.trimStart().startsWith('{') ? parseRawDocuments(text) : [text];
+    return readCheck(path, definition, address);
+  } catch (error) {
+    if (error instanceof InputError && error.field !== '') throw error;
+    throw new InputError(path, messageOf(error));
+  }
 }
 
 const isKeyword = (name: string): boolean => CHECK_KEYWORDS.has(name);

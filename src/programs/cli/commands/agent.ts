@@ -1,4 +1,4 @@
-// `rollcall agent`: registers the services in a directory of files, and runs their checks locally.
+// `rollcall agent`: registers the services in files and containers, and checks them locally.
 import { setFlagsFromString } from 'node:v8';
 import { type Command, InvalidArgumentError } from 'commander';
 import { limitNames, limitSpecs } from '../../../shared/config/limits.ts';
@@ -26,14 +26,23 @@ export function addOnlyAgent(program: Command, context: CliContext): void {
 export function addAgent(program: Command, context: CliContext): void {
   const command = program
     .command('agent')
-    .summary("register a host's services from files, and run their checks on the host")
+    .summary("register a host's services from files or container labels, and check them")
     .description(
       "Register the services in a directory of Rollcall's instance files or a Consul agent's " +
         'files (JSON, YAML or HCL), and run their checks on this host.\n' +
+        'With --docker, register the containers that have the label rollcall.service.\n' +
         'SIGHUP reloads the files. The services stay registered when the agent stops, and leave ' +
         'rotation unless it returns within the TTL.',
     )
-    .requiredOption('--config-dir <dir>', 'directory of the files; may be repeated', directoryArg)
+    .option('--config-dir <dir>', 'directory of the files; may be repeated', directoryArg)
+    .option(
+      '--docker [url]',
+      'register labelled containers (default: DOCKER_HOST, or unix:///var/run/docker.sock)',
+    )
+    .option(
+      '--docker-network <name>',
+      "register the containers' addresses in this network, instead of published ports",
+    )
     .option(
       '--host <host>',
       "this host's address (default: advertise_addr, or the address on the route to the registry)",
@@ -61,7 +70,7 @@ export function addAgent(program: Command, context: CliContext): void {
       DEFAULT_TTL_MS,
     )
     .option('--deregister-on-exit', 'deregister the services on SIGINT or SIGTERM')
-    .option('--dry-run', 'validate the files and list their services; connect to nothing')
+    .option('--dry-run', 'validate and list the services, without connecting to the registry')
     .option(
       '--cluster-limit <name=value>',
       'for --dry-run: a limit of the cluster that is not the default, as in checks=16; may be repeated',

@@ -3,10 +3,8 @@ import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { HealthCheck } from '../../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
-import { readCheck } from '../../../shared/input/check-definition.ts';
+import { readCheckText } from '../../../shared/input/check-definition.ts';
 import type { CheckedAddress } from '../../../shared/model/instance/check-text.ts';
-import { InputError } from '../../../shared/model/values/input-error.ts';
-import { parseRawDocuments } from '../../../shared/input/raw-value.ts';
 import { collect, durationArg, integerArg } from './client-options.ts';
 import type { CliContext } from '../context.ts';
 import { camelCase } from '../../../shared/lib/camel-case.ts';
@@ -97,12 +95,9 @@ function flagValue(
 
 function parseCheck(text: string, address: CheckedAddress): HealthCheck {
   try {
-    const [definition = null] = text.trimStart().startsWith('{') ? parseRawDocuments(text) : [text];
-    return readCheck('--check', definition, address);
+    return readCheckText('--check', text, address);
   } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    const prefix = error instanceof InputError ? '' : '--check: ';
-    throw new ConfigError(prefix + error.message);
+    throw new ConfigError(messageOf(error));
   }
 }
 

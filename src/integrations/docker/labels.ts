@@ -1,0 +1,121 @@
+// Reads a container's `rollcall.*` labels. An image can carry labels, so none of them runs a
+// command or names another host.
+import { readCheckText } from '../../shared/input/check-definition.ts';
+import { MAX_WEIGHT } from '../../shared/model/instance/defaults.ts';
+import { integerReader, quoted, readName } from '../../shared/model/values/fields.ts';
+import { InputError } from '../../shared/model/values/input-error.ts';
+import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
+import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
+import { type Container, SIGNALS, signalNumber } from './container.ts';
+
+export const SERVICE_LABEL = 'rollcall.service';
+export const NETWORK_LABEL = 'rollcall.network';
+export const CHECK_LABEL = 'rollcall.check';
+export const PORT_LABEL = 'rollcall.port';
+const SIGNAL_LABEL = 'rollcall.stop-signal';
+
+/** All ports are the container's own. */
+export interface Labels {
+  readonly fields: Instance;
+  readonly port: number;
+  readonly ports: readonly (readonly [name: string, port: number])[];
+  readonly check: HealthCheck | undefined;
+}
+
+const NAMES = 'service port namespace tags version zone weight check network stop-signal'.split(
+  ' ',
+);
+const KNOWN = new RegExp(`^rollcall\\.(?:${NAMES.join('|')}|(?:meta|port)\\..+)$`);
+const LABEL_BY_FIELD: Readonly<Record<string, string>> = {
+  service_name: 'service',
+  instance_id: 'service',
+  metadata: 'meta',
+  ports: 'port',
+  checks: 'check',
+};
+const readPort = integerReader(1, 65_535);
+
+/** Replaces the field at the start of a validation error with its label or flag. */
+export const withLabelName = (message: string): string =>
+  message
+    .replace(/instance\.checks\[\d+\]\.reported\.ttl_ms/, '--ttl-ms')
+    .replace(
+      /\binstance\.(\w+)(?:\[\d+\])?/,
+      (_all, field: string) => `rollcall.${LABEL_BY_FIELD[field] ?? field}`,
+    );
+
+/** `docker compose run` copies the labels of the service. */
+export const isOneOff = ({ labels }: Container): boolean =>
+  labels['com.docker.compose.oneoff'] === 'True';
+
+/** The signal that the agent sends after the drain, if any. */
+export function forwardedSignal({ labels, stopSignal }: Container): number | undefined {
+  const signal = signalNumber(labels[SIGNAL_LABEL]?.trim() ?? '');
+  return signal === stopSignal ? undefined : signal;
+}
+
+/** Describes a drain that has only one of its two settings. */
+export function drainWarning(container: Container): string | undefined {
+  if (forwardedSignal(container) !== undefined) return undefined;
+  if (container.stopSignal === SIGNALS.SIGCONT)
+    return `its stop signal is SIGCONT, so a stop ends with SIGKILL: set ${SIGNAL_LABEL} to SIGTERM`;
+  if (!container.labels[SIGNAL_LABEL]) return undefined;
+  return `${SIGNAL_LABEL} has no effect: set the container's stop signal to SIGCONT`;
+}
+
+/** Throws InputError. An empty label counts as absent, because an image's cannot be removed. */
+export function readLabels(container: Container): Labels {
+  const { labels } = container;
+  const unknown = Object.keys(labels).find(
+    (key) => key.startsWith('rollcall.') && !KNOWN.test(key) && labels[key] !== '',
+  );
+  if (unknown !== undefined)
+    throw new InputError(unknown, `unknown label: use ${NAMES.join(', ')}, meta.KEY or port.NAME`);
+  const read = <T>(key: string, reader: (path: string, text: string) => T): T | undefined =>
+    labels[key] ? reader(key, labels[key]) : undefined;
+  const below = (prefix: string): readonly (readonly [string, string])[] =>
+    Object.entries(labels)
+      .filter(([key, text]) => key.startsWith(prefix) && text !== '')
+      .map(([key, text]) => [key.slice(prefix.length), text]);
+  read(SIGNAL_LABEL, checkSignal);
+  const port = read(PORT_LABEL, readPort) ?? onlyPort(container);
+  const tags = labels['rollcall.tags']?.split(',') ?? [];
+  return {
+    fields: {
+      service_name: read(SERVICE_LABEL, readName) ?? '',
+      namespace: read('rollcall.namespace', readName) ?? '',
+      tags: tags.map((tag) => tag.trim()).filter(Boolean),
+      version: labels['rollcall.version'] ?? '',
+      zone: labels['rollcall.zone'] ?? '',
+      weight: read('rollcall.weight', integerReader(1, MAX_WEIGHT)) ?? 0,
+      metadata: Object.fromEntries(below('rollcall.meta.')),
+    },
+    port,
+    ports: below(`${PORT_LABEL}.`).map(([name, text]) => [
+      name,
+      readPort(`${PORT_LABEL}.${name}`, text),
+    ]),
+    check: read(CHECK_LABEL, (path, text) => readOwnCheck(path, text, port)),
+  };
+}
+
+function checkSignal(path: string, text: string): void {
+  if (signalNumber(text.trim()) === undefined)
+    throw new InputError(path, `${quoted(text)} is not a signal: use a name such as SIGTERM`);
+}
+
+function onlyPort({ exposedPorts }: Container): number {
+  const [port, other] = exposedPorts;
+  if (port !== undefined && other === undefined) return port;
+  const problem = `is required, because the container exposes ${exposedPorts.length} TCP ports`;
+  throw new InputError(PORT_LABEL, `${problem}: set it to the port inside the container`);
+}
+
+function readOwnCheck(path: string, text: string, port: number): HealthCheck {
+  const check = readCheckText(path, text, { host: 'localhost', port });
+  if (check.address) throw new InputError(path, 'probes only its own container: remove address');
+  if (check.http?.max_redirects)
+    throw new InputError(path, 'probes only its own container: remove max_redirects');
+  if (check.reported) throw new InputError(path, 'must be a probe: use http, tcp or grpc');
+  return check;
+}

@@ -1,0 +1,121 @@
+// Derives the registry's record of a container, or the reason why it has none.
+import { createHash } from 'node:crypto';
+import { routeTo } from '../../../client/index.ts';
+import {
+  AddressError,
+  type AddressSettings,
+  addressesOf,
+} from '../../../integrations/docker/addresses.ts';
+import { type Container, shortId } from '../../../integrations/docker/container.ts';
+import type { Engine, EngineInfo } from '../../../integrations/docker/engine.ts';
+import {
+  CHECK_LABEL,
+  isOneOff,
+  PORT_LABEL,
+  readLabels,
+  withLabelName,
+} from '../../../integrations/docker/labels.ts';
+import { formatAddress } from '../../../shared/lib/address.ts';
+import { rangeMatcher } from '../../../shared/lib/address-range.ts';
+import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { InputError } from '../../../shared/model/values/input-error.ts';
+import { type HostService, hostService, type LocalCheck } from '../host-service.ts';
+
+/** The metadata by which an agent lists its own records. */
+export const OWNER_KEY = 'rollcall-docker';
+/** Reports the container's state and HEALTHCHECK. Its TCP probe runs only without the engine. */
+export const STATE_CHECK = 'container';
+const FALLBACK_INTERVAL_MS = 2000;
+
+export interface ContainerSettings extends AddressSettings {
+  /** The agent's own address, which differs from `host` in a container. */
+  readonly address: string;
+  readonly namespace: string;
+  readonly ttlMs: number;
+}
+
+export interface RecordSettings extends ContainerSettings {
+  /** Distinguishes this agent from the others of the cluster, across its restarts. */
+  readonly owner: string;
+  /** False if a local interface in a container's subnet would be a coincidence. */
+  readonly mayShareNetworks: boolean;
+}
+
+export type ContainerRecord =
+  | { readonly kind: 'service'; readonly service: HostService }
+  | { readonly kind: 'invalid' | 'no-address' | 'one-off'; readonly reason: string };
+
+export function recordSettings(
+  engine: Engine,
+  { identity, isRootless }: EngineInfo,
+  settings: ContainerSettings,
+): RecordSettings {
+  const { host, address, network, namespace } = settings;
+  // An agent in a container gets another address when it is recreated.
+  const scope = JSON.stringify([host ?? identity ?? address, engine.url, network, namespace]);
+  const owner = createHash('sha256').update(scope).digest('hex').slice(0, 16);
+  return { ...settings, owner, mayShareNetworks: engine.isLocal && !isRootless };
+}
+
+export async function recordOf(
+  container: Container,
+  settings: RecordSettings,
+): Promise<ContainerRecord> {
+  try {
+    const attached = settings.mayShareNetworks ? await attachedNetworks(container) : [];
+    const addresses = addressesOf(container, settings, attached);
+    if (isOneOff(container)) return { kind: 'one-off', reason: 'started by docker compose run' };
+    return { kind: 'service', service: serviceOf(container, settings, addresses) };
+  } catch (error) {
+    if (!(error instanceof InputError || error instanceof RegistryError)) throw error;
+    const kind = error instanceof AddressError ? 'no-address' : 'invalid';
+    return { kind, reason: withLabelName(error.message) };
+  }
+}
+
+/** The networks in which the route to the container starts from an address of the same subnet. */
+async function attachedNetworks({ networks }: Container): Promise<readonly string[]> {
+  const names: string[] = [];
+  for (const { name, address, prefixBits: bits } of networks) {
+    const route = await routeTo(formatAddress({ host: address, port: 1 })).catch(() => undefined);
+    if (route && rangeMatcher([{ address, bits }])(route.local)) names.push(name);
+  }
+  return names;
+}
+
+function serviceOf(
+  container: Container,
+  settings: RecordSettings,
+  { advertised, probed }: ReturnType<typeof addressesOf>,
+): HostService {
+  const { fields, port, ports, check } = readLabels(container);
+  const address = advertised(PORT_LABEL, port);
+  const named = ports.map(([name, own]) => {
+    const label = `${PORT_LABEL}.${name}`;
+    const binding = advertised(label, own);
+    if (binding.host === address.host) return [name, binding.port] as const;
+    throw new InputError(label, `is published on ${binding.host}: publish it on ${address.host}`);
+  });
+  const probe = check ?? (container.health ? undefined : { tcp: {} });
+  const state = { name: STATE_CHECK, tcp: {}, interval_ms: FALLBACK_INTERVAL_MS };
+  const instance = {
+    ...fields,
+    ...address,
+    namespace: fields.namespace || settings.namespace,
+    instance_id: `${fields.service_name}-${shortId(container.id)}`,
+    metadata: { ...fields.metadata, [OWNER_KEY]: settings.owner },
+    ports: Object.fromEntries(named),
+    checks: probe ? [state, probe] : [state],
+  };
+  const service = hostService(
+    { file: `container ${shortId(container.id)}`, instance, local: [] },
+    { ...settings, configDir: settings.owner },
+  );
+  const checks = service.checks.map((one): LocalCheck => {
+    const { target } = one.definition;
+    if (target.kind === 'reported') return one;
+    const definition = { ...one.definition, target: { ...target, port: 0 } };
+    return { ...one, definition, ...probed(CHECK_LABEL, target.port || port) };
+  });
+  return { ...service, checks };
+}
