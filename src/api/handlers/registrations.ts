@@ -1,5 +1,8 @@
 // Handlers for instance writes. Each validates the request, submits a command to the node and maps
 // the result to a response.
+import { isOutputDue } from '../../shared/model/check-output.ts';
+import { STORED_NODES_LEVEL } from '../../shared/model/command-levels.ts';
+import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
 import { PROTECTION_LEVEL } from '../../shared/model/command-levels.ts';
 import { revision } from '../../shared/lib/ids.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
@@ -126,12 +129,22 @@ export async function reportCheck(
   caller: Caller,
 ): Promise<MessageOf<'ReportCheckResponse'>> {
   const report = parseReportCheck(input, context.limits);
-  const command: ReportCheck = input.updatesOutput ? { ...report, updatesOutput: true } : report;
+  const updatesOutput = input.updatesOutput ?? hasNewReason(context, report);
+  const command: ReportCheck = updatesOutput ? { ...report, updatesOutput } : report;
   const { result, principal } = await submit(context, command, '', caller);
   if (result.kind === 'statusSet') return { revision: result.revision };
   throw result.kind === 'notFound'
     ? noSuchCheck(context, command, principal)
     : toError(result, principal);
+}
+
+/** Whether a host agent's check still does not pass, with an output that is due to be stored. */
+function hasNewReason({ node: { registry }, clock }: CallContext, report: ReportCheck): boolean {
+  if (report.status === 'healthy' || registry.level < STORED_NODES_LEVEL) return false;
+  const record = registry.get(report.namespace, report.instanceId);
+  if (record === undefined || !findReportedCheck(record, LIVENESS_CHECK)) return false;
+  const last = findReportedCheck(record, report.check)?.result;
+  return last?.status === report.status && isOutputDue(last, report.output, clock.unixNow());
 }
 
 function noSuchCheck({ node }: CallContext, command: ReportCheck, principal: Principal): Error {

@@ -28,7 +28,7 @@ import {
   serviceMirrorNotes,
 } from './mirror-note.ts';
 import { unknownIdHint, unknownServiceHint } from './unknown-names.ts';
-import { xdsInstanceNote, xdsServiceNotes } from './xds-note.ts';
+import { instanceClientNote, clientNotes } from './client-notes.ts';
 
 export interface Explanation {
   readonly revision: Revision;
@@ -97,7 +97,7 @@ export async function explainInstance(
   const sentence =
     describe({ nowMs, heartbeatMs, changes }) +
     mirrorNote(record, sources) +
-    xdsInstanceNote(record);
+    instanceClientNote(record);
   const { status } = record;
   return { revision, summary: sentence, reasons: [{ instanceId, status, sentence }] };
 }
@@ -176,7 +176,7 @@ export async function explainService(
   const mirrors = serviceMirrorNotes(sample, sources);
   const standby = isVisible ? await standbyNotes(sources, namespace, serviceName) : [];
   const protection = isVisible ? protectionNote(registry, namespace, serviceName) : '';
-  const notes = [protection, definition, ...standby, ...mirrors, ...xdsServiceNotes(sample, total)]
+  const notes = [protection, definition, ...standby, ...mirrors, ...clientNotes(sample, total)]
     .filter((note) => note !== '')
     .join(' ');
   const query = { namespace, serviceName, instanceId: '' };

@@ -3,6 +3,7 @@
 export type * from './command.ts';
 export type * from './contract.ts';
 export { AGENT_BATCH } from './agents/agents.ts';
+export { isExpiredNode } from './agents/stored-nodes.ts';
 export {
   CHECK_STATUS_BY_NUMBER,
   EMPTY_GRPC_TARGET,

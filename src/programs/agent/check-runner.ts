@@ -3,7 +3,10 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ClientRuntime } from '../../client/index.ts';
 import type { ProbeOutcome } from '../../core/ports/prober.ts';
 import type { CheckStatus } from '../../core/registry/index.ts';
+import { isOutputDue, type PublishedOutput } from '../../shared/model/check-output.ts';
+import { recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
 import type { LocalCheck } from './host-service.ts';
+import { OutputExcerpt } from './output-excerpt.ts';
 
 export type CheckOutcome = Pick<ProbeOutcome, 'result' | 'output'>;
 /** Never rejects. */
@@ -12,12 +15,15 @@ export type RunCheck = (check: LocalCheck, stop: AbortSignal) => Promise<CheckOu
 export interface CheckResult {
   readonly status: CheckStatus;
   readonly output: string;
+  /** From an earlier record. The first own result replaces it, whatever the thresholds. */
+  readonly isInherited?: true;
 }
 
 interface Running {
   readonly check: LocalCheck;
   readonly stop: AbortController;
   result: CheckResult | undefined;
+  logged?: PublishedOutput;
 }
 
 const STATUSES = { passed: 'healthy', warning: 'warning', failed: 'unhealthy' } as const;
@@ -73,12 +79,26 @@ export class CheckRunner {
     return this.#running.get(keyOf(check))?.result;
   }
 
+  #record(running: Running, result: CheckResult): void {
+    const { status, output } = result;
+    const nowMs = this.#runtime.now();
+    const isSameStatus = status === running.result?.status;
+    const excerpt = new OutputExcerpt(recordLimitSpecs.reasonBytes.default);
+    running.result = { status, output: excerpt.add(Buffer.from(output)).text() };
+    const last = isSameStatus ? running.logged : undefined;
+    if ((isSameStatus && status === 'healthy') || (last && !isOutputDue(last, output, nowMs)))
+      return;
+    running.logged = { output, sinceMs: last?.sinceMs ?? nowMs, checkedAtMs: nowMs };
+    this.#onChange(running.check, result);
+  }
+
   async #repeat(running: Running, delayMs: number): Promise<void> {
     const { check, stop } = running;
     const { intervalMs, failuresToUnhealthy, successesToHealthy } = check.definition;
-    let [failures, successes] = check.appliesFirstResult
-      ? [failuresToUnhealthy, successesToHealthy]
-      : [0, 0];
+    let [failures, successes] =
+      check.appliesFirstResult || running.result?.isInherited
+        ? [failuresToUnhealthy, successesToHealthy]
+        : [0, 0];
     await this.#runtime.sleep(delayMs, stop.signal);
     while (!stop.signal.aborted) {
       const startMs = this.#runtime.now();
@@ -86,9 +106,7 @@ export class CheckRunner {
       if (result !== 'unknown' && !stop.signal.aborted) {
         [failures, successes] = result === 'failed' ? [failures + 1, 0] : [0, successes + 1];
         if (failures >= failuresToUnhealthy || successes >= successesToHealthy) {
-          const before = running.result?.status;
-          running.result = { status: STATUSES[result], output };
-          if (running.result.status !== before) this.#onChange(check, running.result);
+          this.#record(running, { status: STATUSES[result], output });
         }
       }
       const pauseMs = running.result ? intervalMs : Math.min(intervalMs, STARTING_INTERVAL_MS);

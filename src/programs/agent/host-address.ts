@@ -40,7 +40,7 @@ export async function hostAddress(
   if (template === undefined || addresses === undefined) {
     const routed = await network.routeAddress();
     // A node on this host stays reachable while the network is down.
-    return isLoopback(routed) ? (current ?? routed) : routed;
+    return current !== undefined && !isLoopback(current) && isLoopback(routed) ? current : routed;
   }
   const candidates = addresses.some(isIPv4) ? addresses.filter(isIPv4) : addresses;
   const routed = candidates.length > 1 ? await network.routeAddress() : undefined;

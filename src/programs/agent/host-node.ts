@@ -1,7 +1,8 @@
 // The host's name, metadata and own checks, as a stored node (ADR 0075). The agent keeps it
 // registered like a service.
 import { hostname } from 'node:os';
-import { STORED_NODES_LEVEL } from '../../shared/model/command-levels.ts';
+import { NODE_EXPIRY_LEVEL, STORED_NODES_LEVEL } from '../../shared/model/command-levels.ts';
+import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
 import {
   ClientError,
   type InstanceSpec,
@@ -65,15 +66,29 @@ export const staleNodeAdvice = ({ namespace, instance_id }: InstanceSpec): strin
   `out of rotation: allow the token read,register,deregister:${namespace}/${instance_id} and ` +
   `reload, or run as an administrator: rollcall deregister ${instance_id} --namespace ${namespace}`;
 
-/** Does not wait for an upgrade. */
+/** Gives the nodes a TTL, unless their expiry would fail other services. Awaits no upgrade. */
 export async function nodesToStore(
   client: RegistryClient,
-  { nodes }: Record<'nodes' | 'services', readonly HostService[]>,
+  { nodes, services }: Record<'nodes' | 'services', readonly HostService[]>,
 ): Promise<readonly HostService[]> {
   const needs = (level: number): Promise<void> =>
     requireLevel(client, { feature: 'a stored node', level }, AbortSignal.abort());
-  await needs(STORED_NODES_LEVEL);
-  return nodes;
+  try {
+    await needs(NODE_EXPIRY_LEVEL);
+  } catch (error) {
+    if (!(error instanceof ClientError) || error.status !== 'UNIMPLEMENTED') throw error;
+    await needs(STORED_NODES_LEVEL);
+    return nodes;
+  }
+  // The cluster may not allow the agent's default TTL, if no service uses it.
+  const ttl_ms = Math.min(...(services.length > 0 ? services : nodes).map(({ ttlMs }) => ttlMs));
+  const withTtl = (node: HostService): HostService => {
+    const checks = [...(node.instance.checks ?? [])];
+    const at = checks.findIndex(({ name }) => name === LIVENESS_CHECK);
+    checks[at] = { ...checks[at], reported: { ttl_ms } };
+    return { ...node, instance: { ...node.instance, checks } };
+  };
+  return nodes.map(withTtl);
 }
 
 /** Whether the services can do without the nodes that caused this error, which have no own checks. */

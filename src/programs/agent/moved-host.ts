@@ -2,8 +2,9 @@
 // address, so the services of a host that moves are new instances.
 import type { RegistryClient } from '../../client/index.ts';
 import { parseDetails } from '../../shared/model/consul/details.ts';
-import { nodeRecordId } from '../../shared/model/stored-node.ts';
-import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
+import { instanceIdOf } from '../../shared/model/consul/names.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../shared/model/stored-node.ts';
+import { AGENT_MAINTENANCE, LIVENESS_CHECK } from '../../shared/model/condition.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { AgentConfig } from './config-dir.ts';
 import type { HostService } from './host-service.ts';
@@ -17,13 +18,20 @@ export async function readMoved(
 ): Promise<Predecessor | undefined> {
   const { agent } = originOf(instance);
   if (previous === undefined || previous.address === agent) return undefined;
+  // An id that Consul allows and the registry does not ends with a hash of the address.
+  const consulId = parseDetails(originOf(instance))?.id;
+  const hashedKey = consulId && `${instance.namespace}/${instanceIdOf(consulId, previous.address)}`;
   const old = [...previous.nodes, ...previous.services].find(
-    (one) => one.key === key || one.key.replace(previous.address, agent) === key,
+    (one) => one.key === (hashedKey ?? key) || one.key.replace(previous.address, agent) === key,
   );
   const record = old && (await readRecord(client, old.instance));
   if (record?.instance.origin?.agent !== previous.address) return undefined;
   return {
     ...record,
+    movedMaintenance:
+      instance.service_name === NODE_SERVICE
+        ? undefined
+        : record.results.get(AGENT_MAINTENANCE)?.output,
     instance: { ...record.instance, origin: { ...record.instance.origin, agent } },
   };
 }

@@ -27,6 +27,8 @@ export interface Predecessor {
   readonly instance: Instance__Output;
   /** By the name of the check. */
   readonly results: ReadonlyMap<string, CheckResult>;
+  /** The reason of the node maintenance at the host's previous address. */
+  readonly movedMaintenance?: string | undefined;
 }
 
 export const statusName = (status: CheckStatus | undefined): (typeof CHECK_STATUS_NAMES)[number] =>
@@ -107,7 +109,8 @@ export function inheritedResult(
   const isOutdated = before.results.get(LIVENESS_CHECK)?.status === 'unhealthy';
   if (isOutdated || host !== instance.host || port !== instance.port) return undefined;
   const assumed = status === 'HEALTHY' ? ({ status: 'healthy', output: '' } as const) : undefined;
-  return before.results.get(name) ?? assumed;
+  const result = before.results.get(name) ?? assumed;
+  return result && { ...result, isInherited: true };
 }
 
 /** The instance to register. `statuses` has an entry for each check that the agent runs. */
@@ -135,6 +138,7 @@ function operatorChanges(instance: InstanceSpec, before: Predecessor): Instance 
   const [details, old] = [origin, originOf(before.instance)].map(parseDetails);
   const { lifecycle, tags, origin: oldOrigin } = before.instance;
   if (details === undefined || old === undefined) {
+    if (before.movedMaintenance !== undefined) return { lifecycle: 'DRAINING' };
     const isInFile = instance.status !== undefined || instance.lifecycle !== undefined;
     return isInFile || oldOrigin?.agent !== origin.agent ? {} : { lifecycle };
   }
@@ -157,7 +161,7 @@ function operatorChanges(instance: InstanceSpec, before: Predecessor): Instance 
 
 /** Kept per service, because the agent's flag needs permission on the whole namespace. */
 export function nodeMaintenanceOf(copy: Predecessor): string | undefined {
-  const reason = maintenanceOfCopy(copy, NODE_MAINTENANCE_ID);
+  const reason = copy.movedMaintenance ?? maintenanceOfCopy(copy, NODE_MAINTENANCE_ID);
   return reason === undefined ? undefined : `${INHERITED_MAINTENANCE}${reason}`;
 }
 

@@ -12,6 +12,9 @@ export const SHARED_AGENT = 'shared-agent';
  */
 export const NODE_CHECK = '_node';
 
+/** Ends the output of NODE_CHECK while the node's checks do not apply to the instance. */
+export const AGENT_EXPIRED = ': its agent has expired';
+
 /** The instance_id of the agent's stored node. */
 export const nodeRecordId = (agent: string): string =>
   agent === SHARED_AGENT ? NODE_SERVICE : `${NODE_SERVICE}:${agent}`;

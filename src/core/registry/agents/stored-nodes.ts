@@ -1,9 +1,14 @@
 // Keeps the check NODE_CHECK of each instance in step with its agent's stored node. The check names
 // the node's revision, so any change of a node is also a change of the services on it.
-import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
+import { NODE_EXPIRY_LEVEL, STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
-import { NODE_CHECK, NODE_SERVICE, nodeRecordId } from '../../../shared/model/stored-node.ts';
+import { AGENT_MAINTENANCE, LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
+import {
+  AGENT_EXPIRED,
+  NODE_CHECK,
+  NODE_SERVICE,
+  nodeRecordId,
+} from '../../../shared/model/stored-node.ts';
 import { findInstance, instancesOfAgent } from '../catalog.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';
@@ -30,10 +35,33 @@ export function findNode(
 export const nodeResultOf = ({ health }: InstanceRecord): RecordedResult | undefined =>
   health?.checks.find(({ name }) => name === NODE_CHECK)?.result;
 
-/** The agent's maintenance flag does not count, because it reaches the instances by itself. */
-function nodeStatus(node: InstanceRecord): Pick<RecordedResult, 'status' | 'output'> {
+const livenessOf = (checks: readonly CheckState[] = []): CheckState | undefined =>
+  checks.find(({ name }) => name === LIVENESS_CHECK);
+
+/** Whether the host agent that stored the node has missed its TTL. */
+export const isExpiredNode = ({ health }: InstanceRecord, level: number): boolean =>
+  level >= NODE_EXPIRY_LEVEL && livenessOf(health?.checks)?.result?.output === TTL_EXPIRED;
+
+/**
+ * The node's status for an instance with these checks. The agent's maintenance flag does not count,
+ * because it reaches the instances by itself.
+ */
+function nodeStatus(
+  { level }: RegistryState,
+  node: InstanceRecord,
+  checks: readonly CheckState[] | undefined,
+): Pick<RecordedResult, 'status' | 'output'> {
   const subject = `${node.instanceId} at revision ${node.revision}`;
   if (node.maintenance) return { status: 'unhealthy', output: `${subject}: maintenance` };
+  if (isExpiredNode(node, level)) {
+    const fails = node.health?.checks.some(
+      ({ name, result }) =>
+        name !== AGENT_MAINTENANCE && name !== LIVENESS_CHECK && result?.status === 'unhealthy',
+    );
+    // The agent's own services may expire later than the node, and must not return until then.
+    if (!fails || !livenessOf(checks))
+      return { status: 'healthy', output: subject + AGENT_EXPIRED };
+  }
   for (const status of ['unhealthy', 'warning'] as const) {
     const check = node.health?.checks.find(
       ({ name, result }) => name !== AGENT_MAINTENANCE && result?.status === status,
@@ -43,17 +71,25 @@ function nodeStatus(node: InstanceRecord): Pick<RecordedResult, 'status' | 'outp
   return { status: 'healthy', output: subject };
 }
 
-/** The check that an instance on this node gets. */
-export function nodeCheck(node: InstanceRecord, unixTimeMs: number): CheckState {
+/** The check that an instance with these checks gets on this node. */
+export function nodeCheck(
+  state: RegistryState,
+  node: InstanceRecord,
+  checks: readonly CheckState[],
+  unixTimeMs: number,
+): CheckState {
   const times = { sinceMs: unixTimeMs, checkedAtMs: unixTimeMs };
-  return { name: NODE_CHECK, result: { ...nodeStatus(node), ...times, nodeId: '' } };
+  return { name: NODE_CHECK, result: { ...nodeStatus(state, node, checks), ...times, nodeId: '' } };
 }
 
 function* outdatedInstances(state: RegistryState, owner: Agent): Generator<InstanceRecord> {
   const node = findNode(state, owner);
-  const output = node && nodeStatus(node).output;
+  const outputs = new Map<boolean, string>();
   for (const record of instancesOfAgent(state.catalog, owner.namespace, owner.agent)) {
-    if (record.serviceName !== NODE_SERVICE && nodeResultOf(record)?.output !== output)
+    const checks = record.health?.checks;
+    const isOwn = livenessOf(checks) !== undefined;
+    if (node && !outputs.has(isOwn)) outputs.set(isOwn, nodeStatus(state, node, checks).output);
+    if (record.serviceName !== NODE_SERVICE && nodeResultOf(record)?.output !== outputs.get(isOwn))
       yield record;
   }
 }
@@ -85,7 +121,6 @@ export function followNodes(
   for (const owner of owners) {
     const key = agentKey(owner.namespace, owner.agent);
     const node = findNode(state, owner);
-    const added = node === undefined ? [] : [nodeCheck(node, unixTimeMs)];
     // Moves the agent to the end, so that a large one does not delay the others.
     state.pendingNodes.delete(key);
     if (state.level < STORED_NODES_LEVEL) state.pendingNodes.add(key);
@@ -96,6 +131,7 @@ export function followNodes(
         break;
       }
       const checks = record.health?.checks.filter(({ name }) => name !== NODE_CHECK) ?? [];
+      const added = node === undefined ? [] : [nodeCheck(state, node, checks, unixTimeMs)];
       checks.splice(checks.at(-1)?.name === AGENT_MAINTENANCE ? -1 : checks.length, 0, ...added);
       changes.set(record, withChecks(record.health, checks, state.registryTimeMs));
     }

@@ -26,7 +26,8 @@ export function healthOfRegistration(
   if (state.agentMaintenance.size > 0 || findService(state.catalog, item.namespace, NODE_SERVICE)) {
     const agent = agentOf({ ttlMs: item.ttlMs, encoded: item.body, bodyLength: item.body.length });
     const node = findNode(state, { namespace: item.namespace, agent });
-    if (node && item.serviceName !== NODE_SERVICE) checks.push(nodeCheck(node, unixTimeMs));
+    if (node && item.serviceName !== NODE_SERVICE)
+      checks.push(nodeCheck(state, node, checks, unixTimeMs));
     const flag = agentMaintenanceCheck(state, item.namespace, agent, unixTimeMs);
     if (flag !== undefined) checks.push(flag);
   }

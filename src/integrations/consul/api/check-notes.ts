@@ -1,15 +1,13 @@
 // The notes of TTL updates that leave the status unchanged. As a Consul agent does, this member shows
 // them at once in the agent routes, and writes them to the catalog only now and then.
 import type { HealthEntry } from '../format/entry-types.ts';
+import { MAX_OUTPUT_INTERVAL_MS } from '../../../shared/model/check-output.ts';
 import { checkLabel } from '../../../shared/model/consul/names.ts';
 import {
   findReportedCheck,
   type InstanceRecord,
   type RecordedResult,
 } from '../../../core/registry/index.ts';
-
-/** Consul's default for check_update_interval. */
-const UPDATE_INTERVAL_MS = 300_000;
 
 /** By the stored result, so that a note ends when that result is replaced. */
 const notes = new WeakMap<RecordedResult, string>();
@@ -20,7 +18,7 @@ export const rememberNote = (result: RecordedResult, note: string): void =>
 /** An empty note never replaces a recent one, so alternating notes cannot cause a write each. */
 export const isDueForCatalog = (result: RecordedResult, note: string, unixNowMs: number): boolean =>
   result.output !== note &&
-  (result.output === '' || unixNowMs - result.checkedAtMs >= UPDATE_INTERVAL_MS);
+  (result.output === '' || unixNowMs - result.checkedAtMs >= MAX_OUTPUT_INTERVAL_MS);
 
 /** `node` is the stored node that has the entry's node checks. */
 export function withNotes(

@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import { parseCopyId } from '../../../shared/model/copy-id.ts';
 import { SUBSET_KEY } from '../../../shared/model/mirror-status.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { AGENT_EXPIRED, NODE_CHECK, NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import { decodeInstance, type InstanceRecord } from '../../../core/registry/index.ts';
 import { plainHost } from './check-probe.ts';
 import {
@@ -51,7 +51,13 @@ export function healthEntry(
   // An empty Address makes clients connect to the node's, which must then be the instance's host.
   const isElsewhere = stored && own.Address === '' && plainHost(node.Address) !== instance.host;
   const service = isElsewhere ? { ...own, Address: instance.host } : own;
-  const checks = checksOf({ instance, identity, node, service }, results, stored?.Checks);
+  const isExpired =
+    stored &&
+    results?.some(
+      ({ name, result }) => name === NODE_CHECK && result?.output.endsWith(AGENT_EXPIRED),
+    );
+  const ofNode = isExpired ? undefined : stored?.Checks;
+  const checks = checksOf({ instance, identity, node, service }, results, ofNode);
   return { Node: node, Service: service, Checks: checks };
 }
 
@@ -85,13 +91,13 @@ const NONE: TextMap = {};
 const IMPLIED_META: TextMap = {};
 
 /**
- * Instances can disagree about their node, and the first with the highest rank decides: a stored
- * node, a stated one, a copy, one that an IP address implies, then one that is only a host's name or
- * that is named after another address than its own.
+ * Instances can disagree about their node, and the first with the highest rank decides: the newest
+ * stored node, a stated one, a copy, one that an IP address implies, then one that is only a host's
+ * name or that is named after another address than its own.
  */
 export function nodeRank(node: ConsulNode): number {
   const { Node: name, Address: address, Meta: meta } = node;
-  if (storedNodes.has(node)) return 4;
+  if (storedNodes.has(node)) return 4 + node.CreateIndex;
   if (meta === IMPLIED_META) return Number(address !== name);
   const agent = agentOfNode(name);
   if (isIP(agent) !== 0 && agent !== address) return 0;

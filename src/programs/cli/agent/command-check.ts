@@ -1,12 +1,12 @@
 // One run of a command check. As in Nagios and Consul, exit code 0 passes and 1 is a warning.
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { CheckOutcome } from '../../agent/check-runner.ts';
+import { OutputExcerpt } from '../../agent/output-excerpt.ts';
 import { maskTokens } from '../../../shared/model/token-text.ts';
 import type { CliContext } from '../context.ts';
 import { spawnError } from '../run/process-host.ts';
 import { signalGroup } from '../watch/handler-process.ts';
 
-/** Further output is read and discarded. */
 const MAX_OUTPUT_BYTES = 4096;
 
 /** Never rejects. No process of the command's group outlives the run. */
@@ -25,11 +25,8 @@ export async function runCommandCheck(
     return { result: 'failed', output: spawnError(file, error as NodeJS.ErrnoException).message };
   }
   const streams = [child.stdout, child.stderr];
-  const captured = Buffer.alloc(MAX_OUTPUT_BYTES);
-  let length = 0;
-  for (const stream of streams) {
-    stream?.on('data', (chunk: Buffer) => (length += chunk.copy(captured, length)));
-  }
+  const captured = new OutputExcerpt(MAX_OUTPUT_BYTES);
+  for (const stream of streams) stream?.on('data', (chunk: Buffer) => captured.add(chunk));
   const kill = (): void => signalGroup(child, 'SIGKILL');
   child.on('error', () => undefined).once('exit', kill);
   stop.addEventListener('abort', kill);
@@ -43,11 +40,11 @@ export async function runCommandCheck(
   stop.removeEventListener('abort', kill);
   for (const stream of streams) stream?.destroy();
   const { exitCode: code, signalCode: signal } = child;
+  const text = maskTokens(captured.text().trim());
   if (code === null && signal === null) {
     kill();
-    return { result: 'failed', output: `timed out after ${timeoutMs} ms` };
+    return { result: 'failed', output: `timed out after ${timeoutMs} ms${text && `: ${text}`}` };
   }
-  const text = maskTokens(captured.toString('utf8', 0, length).trim());
   if (code === 0) return { result: 'passed', output: text };
   const output = text || (code === null ? `ended by ${signal}` : `exit code ${code}`);
   return { result: code === 1 ? 'warning' : 'failed', output };

@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import {
+  advertisedHost,
   register as registerOnce,
   type RegisterResult,
   type InstanceSpec,
@@ -23,6 +24,7 @@ import {
 } from '../options/instance-options.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { keepRegistered } from '../keep-registered.ts';
+import { untilReachable } from '../until-reachable.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 
 interface RegisterFlags extends ClientFlags, InstanceSourceFlags {
@@ -41,7 +43,10 @@ export function addRegister(program: Command, context: CliContext): void {
         '--keep keeps running and sends them.\n' +
         'With --check, health checks replace heartbeats, unless --ttl-ms is also set.',
     );
-  addInstanceOptions(command, 'IP address or host name')
+  addInstanceOptions(
+    command,
+    'IP address or host name (default with --keep: the local address used to reach the registry)',
+  )
     .addOption(
       new Option('--permanent', 'no TTL: stay registered until deregistered').conflicts('ttlMs'),
     )
@@ -53,10 +58,12 @@ export function addRegister(program: Command, context: CliContext): void {
 }
 
 async function register(flags: RegisterFlags, context: CliContext): Promise<void> {
-  const instances =
-    flags.keep === true
-      ? readInstances(flags, context).map(withDefaultTtl)
-      : readInstances(flags, context, stableIds(context));
+  // Without --keep, the command often runs on another host than the instance.
+  const detectsHost = flags.keep === true && (flags.file ?? flags.host) === undefined;
+  const keptAt = (host: string): readonly InstanceSpec[] =>
+    readInstances(detectsHost ? { ...flags, host } : flags, context).map(withDefaultTtl);
+  let instances =
+    flags.keep === true ? keptAt('localhost') : readInstances(flags, context, stableIds(context));
   const ifAbsent = flags.ifAbsent === true;
   if (ifAbsent && instances.length > 1) {
     throw new ConfigError(
@@ -75,6 +82,19 @@ async function register(flags: RegisterFlags, context: CliContext): Promise<void
   await withClient(flags, context, 'write', async (client) => {
     if (flags.keep === true) {
       context.ignoreClosedOutput();
+      if (detectsHost) {
+        const host = await untilReachable(
+          () => advertisedHost('::', client),
+          context.runtime,
+          context.interruption(),
+          (error) => {
+            if (error.fate === 'final') throw error;
+            context.warn(`not registered yet, waiting: ${error.message}`);
+          },
+        );
+        if (host === undefined) return;
+        instances = keptAt(host);
+      }
       await keepRegistered(client, instances, context, {
         json: flags.json === true,
         ifAbsent,

@@ -9,6 +9,7 @@ import {
   type InstanceSpec,
 } from '../../../client/index.ts';
 import { newRequestId } from '../options/client-options.ts';
+import { untilReachable } from '../until-reachable.ts';
 import type { CliContext } from '../context.ts';
 import { pendingText } from '../options/drain-option.ts';
 import { printable } from '../../../shared/lib/printable.ts';
@@ -48,7 +49,6 @@ export interface DeregisterOptions {
  */
 const PORT_WAIT_MS = 30_000;
 const POLL_MS = 100;
-const RETRY_MS = 1000;
 /** Leaves time for a second node, and for an election if the first was the leader. */
 const DEREGISTER_TIMEOUT_MS = 5000;
 /**
@@ -177,17 +177,9 @@ export class ServiceLifecycle {
   /** Returns no instances if stopped before the local address could be determined. */
   async #instances(): Promise<readonly InstanceSpec[]> {
     const { instances, context } = this.#options;
-    const stop = this.#stop.signal;
-    for (let attempt = 0; !stop.aborted; attempt++) {
-      try {
-        return await instances();
-      } catch (error) {
-        if (!(error instanceof ClientError)) throw error;
-        if (attempt === 0) this.#report({ kind: 'outage', error, registered: false });
-        await context.runtime.sleep(RETRY_MS, stop);
-      }
-    }
-    return [];
+    const onOutage = (error: ClientError): void =>
+      this.#report({ kind: 'outage', error, registered: false });
+    return (await untilReachable(instances, context.runtime, this.#stop.signal, onOutage)) ?? [];
   }
 
   /**

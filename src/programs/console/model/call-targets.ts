@@ -8,6 +8,15 @@ export interface ServiceSummary {
   readonly virtual_port: number;
 }
 
+const isHostName = (host: string): boolean => !/^[\d.]+$|:/.test(host);
+
+/** A warning if some of the instances' hosts are names; otherwise ''. */
+export function hostNameWarning(hosts: readonly string[]): string {
+  const { length } = hosts.filter(isHostName);
+  if (length === 0) return '';
+  return `A and AAAA records and xDS omit the instances that have a host name (${length} of ${hosts.length}). Register IP addresses, or use SRV records, the proxy or an SDK.`;
+}
+
 /** `dnsZone` is empty if the node serves no DNS. Targets that do not exist are left out. */
 export function callTargets(
   namespace: string,

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import { callTargets, type ServiceSummary } from '../model/call-targets.ts';
+import { callTargets, hostNameWarning, type ServiceSummary } from '../model/call-targets.ts';
 import type { Service } from '../model/catalogue.ts';
 import { useResponse } from './use-response.ts';
 
@@ -30,6 +30,8 @@ export function HowToCall({ session, service }: HowToCallProps): VNode {
     );
   }, [session.pollCount]);
   const targets = callTargets(service.namespace, service.name, index.value?.dns_zone, summary);
+  const entries = [...service.entries.values()].filter(({ gone }) => gone === undefined);
+  const warning = hostNameWarning(entries.map(({ instance }) => instance.host));
   return (
     <section aria-label="How to call this service">
       <dl class="targets">
@@ -42,6 +44,7 @@ export function HowToCall({ session, service }: HowToCallProps): VNode {
           </div>
         ))}
       </dl>
+      {warning && <p role="note">{warning}</p>}
     </section>
   );
 }

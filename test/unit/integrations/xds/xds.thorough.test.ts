@@ -58,6 +58,7 @@ describe('resources', () => {
     });
     const { summary } = await rpc(registry, 'explain', { service_name: 'mixed' });
     expect(summary).toContain('xDS clients do not receive m4:');
+    expect(summary).toContain('DNS name omit m4:');
   });
 
   test('exist for unknown services, and wildcard LDS is empty', async () => {

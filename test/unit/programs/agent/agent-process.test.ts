@@ -315,6 +315,20 @@ test("states the host's name and metadata, and its checks apply to all services"
   await becomes('named', 'UNHEALTHY');
 });
 
+test('loads every --config-dir', async () => {
+  const [one, other] = [hostAt('127.0.0.13'), hostAt('127.0.0.14')];
+  one.write('a.json', { service: { name: 'first' } });
+  other.write('a.json', { service: { name: 'second' } });
+  const line = `agent --dry-run --config-dir ${one.path('')} --config-dir ${other.path('')}`;
+  expect((await runAt(node.clientAddress, line)).out).toMatch(/first.*second/s);
+});
+
+test("`register --keep` finds the host's address, as the agent does", async () => {
+  using sidecar = rollcall('register', '--service=sidecar', '--port=80', '--keep');
+  await sidecar.prints('registered sidecar');
+  expect(await instancesOf('sidecar')).toMatchObject([{ host: '127.0.0.1' }]);
+});
+
 test('registers and reports everything again after a restore', async () => {
   const host = hostAt('127.0.0.8');
   host.write('a.json', { service: { name: 'failed', check: host.check } });

@@ -13,7 +13,11 @@ test.each([
   ['echo slow >&2; exit 1', 'warning', 'slow'],
   ['exit 2', 'failed', 'exit code 2'],
   ['kill $$', 'failed', 'ended by SIGTERM'],
-  [String.raw`head -c 5000000 /dev/zero | tr '\0' x`, 'passed', 'x'.repeat(4096)],
+  [
+    String.raw`head -c 5000000 /dev/zero | tr '\0' x; echo ' end'`,
+    'passed',
+    `${'x'.repeat(2043)} … ${'x'.repeat(1979)} end`,
+  ],
 ])('%s is %s', async (script, result, output) => {
   expect(await run(['sh', '-c', script])).toEqual({ result, output });
 });
@@ -30,4 +34,13 @@ test('no child outlives the command', async () => {
   const { output } = await run(['sh', '-c', 'sleep 600 & echo $!']);
   expect(output).toMatch(/^\d+$/);
   await until('the child to end', () => isGone(Number(output)));
+});
+
+test('a timeout keeps the output so far', async () => {
+  let timeoutMs = 25;
+  const command = ['sh', '-c', 'echo connecting; sleep 600'];
+  await until('a run that prints before its timeout', async () =>
+    (await run(command, (timeoutMs *= 2))).output.endsWith(' ms: connecting'),
+  );
+  expect(timeoutMs).toBeLessThan(60_000);
 });

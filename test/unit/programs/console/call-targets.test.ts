@@ -1,6 +1,9 @@
 // The names and addresses that the console offers for calling a service.
 import { expect, test } from 'vitest';
-import { callTargets } from '../../../../src/programs/console/model/call-targets.ts';
+import {
+  callTargets,
+  hostNameWarning,
+} from '../../../../src/programs/console/model/call-targets.ts';
 
 const summary = { service_name: 'cart', virtual_address: '127.74.0.9', virtual_port: 80 };
 
@@ -18,4 +21,9 @@ test('there is no DNS name without a DNS listener, and no address before its all
     ['Node SDK', "rollcall.service('cart')"],
     ['xDS target', 'xds:///cart'],
   ]);
+});
+
+test('warns of the instances that DNS and xDS omit', () => {
+  expect(hostNameWarning(['10.0.0.1', 'fd00::1'])).toBe('');
+  expect(hostNameWarning(['10.0.0.1', 'web', '1.example'])).toContain('(2 of 3)');
 });

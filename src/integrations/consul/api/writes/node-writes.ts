@@ -15,7 +15,12 @@ import { nodeRegistration } from '../../format/stored-node.ts';
 import { coversService } from '../../../../shared/model/consul/details.ts';
 import { canonicalIp } from '../../../../shared/model/endpoint.ts';
 import { NODE_SERVICE, nodeRecordId } from '../../../../shared/model/stored-node.ts';
-import { allows, type Grant, type InstanceRecord } from '../../../../core/registry/index.ts';
+import {
+  allows,
+  type Grant,
+  type InstanceRecord,
+  isExpiredNode,
+} from '../../../../core/registry/index.ts';
 import { addressScope, hasOtherAddress, offersAddress } from '../node-access.ts';
 import { missingPermission } from '../../../../api/auth/access-error.ts';
 import { resolvePrincipal } from '../../../../api/auth/principal.ts';
@@ -39,10 +44,15 @@ function decodedNode(record: InstanceRecord | undefined): Stored | undefined {
   return stored;
 }
 
-export const storedNode = (
-  { node }: ConsulContext,
+/** Omits the checks of an expired host agent, so that a write replaces them. */
+export function storedNode(
+  { node: { registry } }: ConsulContext,
   { namespace, agent }: Owner,
-): Stored | undefined => decodedNode(node.registry.agents.node(namespace, agent));
+): Stored | undefined {
+  const stored = decodedNode(registry.agents.node(namespace, agent));
+  if (stored === undefined || !isExpiredNode(stored.record, registry.level)) return stored;
+  return { ...stored, registration: { ...stored.registration, checks: [] } };
+}
 
 /** The agent that the named node is bound to, or else the one that its name implies. */
 export async function ownerOfNode(

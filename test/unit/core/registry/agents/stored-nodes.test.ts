@@ -1,5 +1,6 @@
 // The instances of an agent follow its stored node, in bounded steps that survive a reload.
 import { expect, test } from 'vitest';
+import { TTL_EXPIRED } from '../../../../../src/shared/model/condition.ts';
 import {
   agentMaintenance,
   deregister,
@@ -74,3 +75,24 @@ test('an instance changes once in a revision, and maintenance is independent of 
     expect(healthy(session)).toBe(count);
   }
 });
+
+test.for([
+  [19, 0],
+  [20, 2],
+] as const)(
+  "at level %i, %i instances of other clients outlast an agent's failing check",
+  ([level, count]) => {
+    const session = sessionOf({}, undefined, level);
+    const liveness = reportedCheck('rollcall-agent', 30_000, { initialStatus: 'healthy' });
+    session.apply(register({ ...NODE, checks: [...(NODE.checks ?? []), liveness] }));
+    session.apply(
+      registerBatch(...instances(1), { ...owned, instanceId: 'own', checks: [liveness] }),
+    );
+    session.apply({ ...report(NODE_ID, 'rollcall-agent', 'unhealthy'), output: TTL_EXPIRED });
+    session.apply(register({ ...owned, instanceId: 'later' }));
+    followUp(session);
+    expect(healthy(session)).toBe(count);
+    session.apply(report(NODE_ID, 'rollcall-agent', 'healthy'));
+    expect(healthy(session)).toBe(0);
+  },
+);
