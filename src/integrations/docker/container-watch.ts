@@ -34,6 +34,8 @@ interface Tracked {
   hasFailed?: boolean;
 }
 
+/** The interval of the lists if the engine does not announce stops. */
+export const STOP_POLL_MS = 1000;
 const CONCURRENCY = 8;
 const RECONNECT_MS = 500;
 /** The events before the agent's start show the stops that are in progress. */
@@ -78,7 +80,7 @@ export class ContainerWatch {
         this.invalidate();
         do {
           await this.#list();
-          await runtime.sleep(listIntervalMs, stream.signal);
+          await runtime.sleep(engine.announcesStops ? listIntervalMs : STOP_POLL_MS, stream.signal);
         } while (!stream.signal.aborted);
       } catch (error) {
         if (!stop.aborted) this.#listener.onUnavailable(engine.describeFailure(error));

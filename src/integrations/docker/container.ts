@@ -70,6 +70,7 @@ export interface InspectJson {
   readonly Name: string;
   readonly State: {
     readonly Status: string;
+    readonly Running: boolean;
     readonly StartedAt: string;
     readonly ExitCode: number;
     readonly Health?: { Status: string; Log: readonly { Output: string }[] | null } | null;
@@ -141,7 +142,8 @@ export function parseContainer(json: InspectJson): Container {
     id: json.Id,
     name: json.Name.replace(/^\//, ''),
     labels: config.Labels ?? {},
-    status: state.Status,
+    // Podman 5.8 reports its status `stopping` in this way.
+    status: state.Status === 'running' && !state.Running ? 'stopping' : state.Status,
     startedAtMs: Date.parse(state.StartedAt),
     exitCode: state.ExitCode,
     health: health && health !== 'none' ? { status: health, output } : undefined,

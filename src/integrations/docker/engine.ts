@@ -87,6 +87,11 @@ export class Engine {
     this.isLocal = this.#socketPath !== undefined || isLoopback(host.replaceAll(/[[\]]/g, ''));
   }
 
+  /** Podman sends no event when a stop begins. It only changes the container's status. */
+  get announcesStops(): boolean {
+    return !this.#isPodman;
+  }
+
   /** The Unix time on the engine's clock. */
   now(): number {
     return Date.now() + this.#skewMs;

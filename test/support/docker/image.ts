@@ -16,7 +16,8 @@ const SCRIPTS = {
 sleep 1000000 &
 while :; do wait; done`,
   'bin/listen': 'httpd -p "$PORT" -h /www',
-  'www/cgi-bin/slow': String.raw`sleep 0.3; printf 'Content-Length: 2\r\n\r\nok'`,
+  // httpd closes each connection, but does not announce it for a script.
+  'www/cgi-bin/slow': String.raw`sleep 0.3; printf 'Connection: close\r\nContent-Length: 2\r\n\r\nok'`,
 };
 
 export async function importImage(cli: EngineCli): Promise<void> {

@@ -26,17 +26,16 @@ export interface Frame {
   readonly events: readonly EventJson[];
 }
 
-export const recordingPath = (engine: string): string =>
-  join(repositoryRoot(), `test/support/docker/${engine}.jsonl`);
+export const RECORDING = join(repositoryRoot(), 'test/support/docker/docker.jsonl');
 
-const readRecording = (engine: string) =>
-  readFileSync(recordingPath(engine), 'utf8')
+const readRecording = () =>
+  readFileSync(RECORDING, 'utf8')
     .trim()
     .split('\n')
     .map((line): unknown => JSON.parse(line)) as [Preamble, ...Frame[]];
 
-export function frameOf(name: string, engine = 'docker'): Frame {
-  const [, ...frames] = readRecording(engine);
+export function frameOf(name: string): Frame {
+  const [, ...frames] = readRecording();
   return defined(
     frames.find((one) => one.name === name),
     `${name} is recorded`,
@@ -46,19 +45,13 @@ export function frameOf(name: string, engine = 'docker'): Frame {
 export class ReplayEngine {
   /** The signals of the kill requests. */
   readonly signals: number[] = [];
-  readonly #engine: string;
-  readonly #preamble: Preamble;
+  readonly #preamble: Preamble = readRecording()[0];
   readonly #frames = new Map<string, Frame>();
   readonly #events: EventJson[] = [];
   readonly #subscribers = new Set<(event: EventJson) => void>();
   readonly #server = createServer(({ url }, response) =>
     this.#respond(new URL(`http://localhost${url}`), response),
   );
-
-  constructor(engine = 'docker') {
-    this.#engine = engine;
-    [this.#preamble] = readRecording(engine);
-  }
 
   async listen(socket: string): Promise<this> {
     await once(this.#server.listen(socket), 'listening');
@@ -67,7 +60,7 @@ export class ReplayEngine {
 
   /** Puts a container in a recorded state. With `port`, that replaces its published port. */
   play(name: string, port?: number): void {
-    const text = JSON.stringify(frameOf(name, this.#engine));
+    const text = JSON.stringify(frameOf(name));
     const published = /(?<="HostPort":"|"PublicPort":)\d+/g;
     const frame = JSON.parse(port ? text.replaceAll(published, String(port)) : text) as Frame;
     this.#frames.set(frame.id, frame);

@@ -1,6 +1,6 @@
 // Recognizes the stop of a container from the signals that the engine has sent to it.
 import { type Container, SIGNALS } from '../../../integrations/docker/container.ts';
-import type { Kills } from '../../../integrations/docker/container-watch.ts';
+import { type Kills, STOP_POLL_MS } from '../../../integrations/docker/container-watch.ts';
 import { forwardedSignal } from '../../../integrations/docker/labels.ts';
 
 export interface Stop {
@@ -32,7 +32,7 @@ export function stopOf(
       : undefined;
   };
   const signal = forwardedSignal(container);
-  const ageMs = ageOf(stopSignal) ?? (status === 'stopping' ? 0 : undefined);
+  const ageMs = ageOf(stopSignal) ?? (status === 'stopping' ? STOP_POLL_MS : undefined);
   if ((ageOf(SIGNALS.SIGKILL) ?? ageOf(signal)) !== undefined)
     return { signal: undefined, drainMs: 0 };
   if (ageMs === undefined) return undefined;

@@ -6,7 +6,7 @@ import { runBounded } from '../../../../src/client/index.ts';
 import { Catalogue } from '../../../support/docker/catalogue.ts';
 import { IMAGE, importImage } from '../../../support/docker/image.ts';
 import { EngineRelay } from '../../../support/docker/relay.ts';
-import { recordingPath } from '../../../support/docker/replay.ts';
+import { RECORDING } from '../../../support/docker/replay.ts';
 import { run, whyNoProgram } from '../../../support/harness/environments/command.ts';
 import { until } from '../../../support/poll.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
@@ -119,7 +119,7 @@ async function stopUnderLoad(engine: PrivateEngine, stops: number, options: read
 
 scenario('the recorder captures each state', async () => {
   const lines = (await record(docker)).map((line) => `${JSON.stringify(line)}\n`);
-  if (process.env['RECORD']) writeFileSync(recordingPath('docker'), lines.join(''));
+  if (process.env['RECORD']) writeFileSync(RECORDING, lines.join(''));
   return `${lines.length - 1} states`;
 });
 
@@ -175,9 +175,9 @@ scenario(
 );
 
 scenario('ten stops with a drain fail no request', async () => {
-  agentOf(docker);
+  const agent = agentOf(docker, '--json');
   const { sent, failures } = await stopUnderLoad(docker, 10, DRAINED);
-  expect(failures).toEqual([]);
+  expect(failures, agent.output).toEqual([]);
   return `0 of ${sent} requests failed`;
 });
 
@@ -269,7 +269,8 @@ scenario('the agent dies, and its successor finishes a stop', async () => {
 
 scenario('probes decide while the engine is down', async () => {
   const agent = agentOf(docker, '--docker-network=back');
-  await docker.run('kept', '--network=back', ...CHECKED);
+  // Docker counts a HEALTHCHECK that its own shutdown interrupts as one failure.
+  await docker.run('kept', '--network=back', ...CHECKED, '--health-retries=3');
   const pid = await docker.inspect(
     await docker.run('dies', '--network=back', ...CHECKED),
     '.State.Pid',

@@ -16,6 +16,11 @@ export const CHECKED = [
   '--health-retries=1',
 ];
 export const DRAINED = ['--stop-signal=SIGCONT', '-l', 'rollcall.stop-signal=SIGTERM'];
+/** Podman needs a signature policy. This one allows only imports of local archives. */
+const IMAGE_POLICY = {
+  default: [{ type: 'reject' }],
+  transports: { tarball: { '': [{ type: 'insecureAcceptAnything' }] } },
+};
 const COMMAND_TIMEOUT_MS = 300_000;
 
 /** Hides the sockets of the host's own engine. The engines' files end with the namespaces. */
@@ -46,6 +51,7 @@ export class PrivateEngine {
     const bin = podmanDirectory();
     const settings = [
       `PATH=${bin}:${process.env['PATH']}`,
+      `HOME=${this.#directory}`,
       `CONTAINERS_CONF_OVERRIDE=${this.#directory}/config`,
     ];
     return ['env', ...settings, 'podman', `--root=${this.#directory}/data`, '--storage-driver=vfs'];
@@ -60,7 +66,8 @@ export class PrivateEngine {
       hosts: [url],
     };
     const podman = `[containers]\ndefault_ulimits = []\n[engine]\ncgroup_manager = "cgroupfs"\nevents_logger = "file"\nruntime = "runc"\n[network]\nfirewall_driver = "iptables"\nnetwork_config_dir = "${directory}/networks"\n`;
-    mkdirSync(directory, { recursive: true });
+    mkdirSync(`${directory}/.config/containers`, { recursive: true });
+    writeFileSync(`${directory}/.config/containers/policy.json`, JSON.stringify(IMAGE_POLICY));
     writeFileSync(`${directory}/config`, this.kind === 'docker' ? JSON.stringify(docker) : podman);
     this.#daemon = new SpawnedProgram(
       this.kind === 'docker'

@@ -27,7 +27,7 @@ export async function duringSlowPosts(
         .then((response) => response.text())
         .catch(String);
       result.sent += 1;
-      if (text !== 'ok') result.failures.push(text);
+      if (text !== 'ok') result.failures.push(`${new Date().toISOString()} ${text}`);
     }
   });
   const served = (): Promise<void> => {

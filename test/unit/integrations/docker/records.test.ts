@@ -7,9 +7,11 @@ import {
   parseEvent,
   signalNumber,
 } from '../../../../src/integrations/docker/container.ts';
+import { Engine } from '../../../../src/integrations/docker/engine.ts';
 import { drainWarning } from '../../../../src/integrations/docker/labels.ts';
 import {
   recordOf,
+  recordSettings,
   type RecordSettings,
 } from '../../../../src/programs/agent/containers/container-record.ts';
 import { stopOf } from '../../../../src/programs/agent/containers/container-stop.ts';
@@ -107,6 +109,30 @@ test("the network label overrides the flag, except for another project's agent",
   ];
   expect(addressesOf(container, settings, ['shop']).advertised('', 80).host).toMatch(/^203\./);
   expect(() => addressesOf(container, settings, [])).toThrow('not in the network other');
+});
+
+test('a recreated agent keeps its records, and shares none with another engine or network', () => {
+  const engine = new Engine('--docker', '/unused');
+  const ownerOf = (identity: string, address: string, network: string): string =>
+    recordSettings(
+      engine,
+      { identity, isRootless: false },
+      { ...SETTINGS, host: undefined, address, network },
+    ).owner;
+  const owner = ownerOf('a', '192.0.2.1', 'shop');
+  expect(ownerOf('a', '192.0.2.2', 'shop')).toBe(owner);
+  expect(ownerOf('b', '192.0.2.1', 'shop')).not.toBe(owner);
+  expect(ownerOf('a', '192.0.2.1', 'blog')).not.toBe(owner);
+});
+
+test("Podman's status `stopping` is a stop that began up to one poll ago", () => {
+  const json = defined(frameOf('drained').inspect, 'the container exists');
+  const State = { ...json.State, Running: false };
+  const container = { ...parseContainer({ ...json, State }), stopTimeoutMs: 10_000 };
+  expect(stopOf(container, new Map(), container.startedAtMs, 0)).toEqual({
+    signal: 15,
+    drainMs: 6000,
+  });
 });
 
 test('signals are read as Docker reads them', () => {
