@@ -1,7 +1,7 @@
 // `rollcall members`, `rollcall member …` and `rollcall transfer-leader`: cluster membership and
 // leadership.
 import type { Command } from 'commander';
-import { ClientError, type RegistryClient } from '../../../client/index.ts';
+import type { RegistryClient } from '../../../client/index.ts';
 import type { Member__Output } from '../../../shared/schema/gen/rollcall/v1/Member.ts';
 import type { MembersResponse__Output } from '../../../shared/schema/gen/rollcall/v1/MembersResponse.ts';
 import type { StatusResponse__Output } from '../../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
@@ -15,6 +15,7 @@ import {
 } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
+import { promoteWithRetry, replaceVoter } from '../member-changes.ts';
 import { jsonLine } from '../output/json-output.ts';
 import {
   noResponseError,
@@ -30,7 +31,7 @@ interface PromoteFlags extends ClientFlags {
 }
 
 const MAX_WAIT_SECONDS = 3600;
-const RETRY_INTERVAL_MS = 250;
+const REPLACE_WAIT_SECONDS = 600;
 
 export function addMembers(program: Command, context: CliContext): void {
   addMemberList(program.command('members'), context);
@@ -50,7 +51,7 @@ function addMemberList(command: Command, context: CliContext): void {
 export function addMember(program: Command, context: CliContext): void {
   const member = program
     .command('member')
-    .summary('list, add, promote or remove members')
+    .summary('list, add, promote, remove or replace members')
     .description(
       'Change the cluster membership, one member at a time.\n' +
         'With access control enabled, ' +
@@ -98,6 +99,36 @@ export function addMember(program: Command, context: CliContext): void {
       (client) => client.removeMember(id),
     ),
   );
+  addMemberReplace(member.command('replace'), context);
+}
+
+function addMemberReplace(command: Command, context: CliContext): void {
+  command
+    .summary('readmit a voter that has lost its data')
+    .description(
+      'Remove a voter that has lost its data, add it again, and promote it.\n' +
+        'First start the node at its old addresses, with an empty data directory and --join. ' +
+        'Nothing changes if the node has data or does not respond.',
+    )
+    .argument('<id>', 'node id', normalizeName)
+    .option(
+      '--wait <seconds>',
+      'time allowed for the node to catch up',
+      durationArg('seconds', 1, MAX_WAIT_SECONDS),
+      REPLACE_WAIT_SECONDS,
+    );
+  addClientOptions(command, { namespace: false }).action(
+    (id: string, flags: ClientFlags & { readonly wait: number }) =>
+      changeMembership(
+        () => `${id} is now a voter`,
+        flags,
+        context,
+        async (client) => {
+          const responses = await queryNodes(client, endpointsOf(flags, context), flags.timeoutMs);
+          return replaceVoter(client, await newestMembers(client, responses), id, flags.wait);
+        },
+      ),
+  );
 }
 
 export function addTransferLeader(program: Command, context: CliContext): void {
@@ -114,23 +145,7 @@ export function addTransferLeader(program: Command, context: CliContext): void {
 async function showMembers(flags: ClientFlags, context: CliContext): Promise<void> {
   await withClient(flags, context, 'idempotent', async (client) => {
     const responses = await queryNodes(client, endpointsOf(flags, context), flags.timeoutMs);
-    const withMembers = responses.flatMap(({ status }) =>
-      status === undefined || status.members.length === 0 ? [] : status,
-    );
-    const [newest] = withMembers.toSorted(newestFirst);
-    if (newest === undefined) {
-      // A status omits the members without a reason. A call that needs a token fails with it.
-      if (responses.some(({ status }) => status?.withheld.includes('members'))) {
-        await client.listServices({ page_size: 1 });
-      }
-      if (responses.every(({ status }) => status === undefined)) throw noResponseError(responses);
-      const problems = responses.map((response) => response.problem).filter((text) => text !== '');
-      const hasLeader = responses.some(({ status }) => (status?.leader_id ?? '') !== '');
-      const fallback = hasLeader ? TOKEN_REQUIRED : 'the cluster has not formed yet';
-      const reason = problems.length > 0 ? problems.join(', ') : fallback;
-      throw new CommandFailed(reason, EXIT.failed);
-    }
-    const { members } = newest;
+    const members = await newestMembers(client, responses);
     if (flags.json === true) {
       context.print(jsonLine({ members }));
       return;
@@ -138,6 +153,29 @@ async function showMembers(flags: ClientFlags, context: CliContext): Promise<voi
     const others = await queryOtherMembers(client, responses);
     context.print(membersTable(members, flags, [...responses, ...others]));
   });
+}
+
+async function newestMembers(
+  client: RegistryClient,
+  responses: readonly NodeResponse[],
+): Promise<readonly Member__Output[]> {
+  const withMembers = responses.flatMap(({ status }) =>
+    status === undefined || status.members.length === 0 ? [] : status,
+  );
+  const [newest] = withMembers.toSorted(newestFirst);
+  if (newest === undefined) {
+    // A status omits the members without a reason. A call that needs a token fails with it.
+    if (responses.some(({ status }) => status?.withheld.includes('members'))) {
+      await client.listServices({ page_size: 1 });
+    }
+    if (responses.every(({ status }) => status === undefined)) throw noResponseError(responses);
+    const problems = responses.map((response) => response.problem).filter((text) => text !== '');
+    const hasLeader = responses.some(({ status }) => (status?.leader_id ?? '') !== '');
+    const fallback = hasLeader ? TOKEN_REQUIRED : 'the cluster has not formed yet';
+    const reason = problems.length > 0 ? problems.join(', ') : fallback;
+    throw new CommandFailed(reason, EXIT.failed);
+  }
+  return newest.members;
 }
 
 const TOKEN_REQUIRED = 'listing members requires a token: set ROLLCALL_TOKEN';
@@ -229,24 +267,6 @@ async function changeMembership(
     else
       context.print(`${printable(describe(response))}\n${membersTable(response.members, flags)}`);
   });
-}
-
-async function promoteWithRetry(
-  client: RegistryClient,
-  id: string,
-  waitSeconds: number,
-): Promise<MembersResponse__Output> {
-  const { runtime } = client;
-  const deadline = runtime.now() + waitSeconds * 1000;
-  for (;;) {
-    try {
-      return await client.promoteMember(id);
-    } catch (error) {
-      const notYet = error instanceof ClientError && error.status === 'FAILED_PRECONDITION';
-      if (!notYet || runtime.now() >= deadline) throw error;
-      await runtime.sleep(RETRY_INTERVAL_MS);
-    }
-  }
 }
 
 async function transferLeader(id: string, flags: ClientFlags, context: CliContext): Promise<void> {

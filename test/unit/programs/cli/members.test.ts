@@ -189,3 +189,49 @@ describe('rollcall status', () => {
     expect(err).toBe('n4: waits for a snapshot');
   });
 });
+
+/** Replaces the voter n2. `node` is the status that its address returns. */
+async function replace(
+  node: object,
+  member: object = {},
+  failures: Readonly<Record<string, Reply>> = {},
+) {
+  await using n2 = await ScriptedRegistry.start(() => ok({ node_id: 'n2', ...node }));
+  const members = [voter, { ...voter, node_id: 'n2', client_address: n2.endpoint, ...member }];
+  const result = await runCli(
+    'member replace n2',
+    ({ method }) => failures[method] ?? ok({ members }),
+    { members },
+  );
+  return { ...result, methods: result.requests.map(({ method }) => method) };
+}
+
+describe('rollcall member replace', () => {
+  const methods = ['RemoveMember', 'AddMember', 'PromoteMember'];
+
+  test('removes, adds and promotes an empty voter, even if it joins by itself', async () => {
+    expect(await replace({})).toMatchObject({ exitCode: 0, methods });
+    const AddMember = error(status.ALREADY_EXISTS, 'already_exists: n2 is a member already');
+    expect(await replace({}, {}, { AddMember })).toMatchObject({ exitCode: 0, methods });
+  });
+
+  test('completes an interrupted replacement without another removal', async () => {
+    expect(await replace({}, { learner: true })).toMatchObject({
+      exitCode: 0,
+      methods: ['PromoteMember'],
+    });
+  });
+
+  test.for([
+    ['has data', { cluster_uuid: incarnation }, {}],
+    ['does not respond', { node_id: 'n3' }, {}],
+    ['is a read replica', {}, { learner: true, replica: true }],
+    ['is not a member', {}, { node_id: 'n3' }],
+  ] as const)('changes nothing if the node %s', async ([reason, node, member]) => {
+    expect(await replace(node, member)).toMatchObject({
+      exitCode: 1,
+      methods: [],
+      err: expect.stringContaining(`n2 ${reason}`),
+    });
+  });
+});
