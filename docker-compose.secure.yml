@@ -1,5 +1,5 @@
-# TLS for docker-compose.cluster.yml, which stands before it: docker compose -f docker-compose.cluster.yml -f docker-compose.secure.yml up -d
-# The certificates come from the folder certs. How to make them: docs/operations/containers.md.
+# Enables mTLS, with the certificates in ./certs (docs/operations/containers.md):
+#   docker compose -f docker-compose.cluster.yml -f docker-compose.secure.yml up -d
 x-caller: &caller
   environment:
     ROLLCALL_TLS_CA: /etc/rollcall/tls/ca.crt
@@ -11,7 +11,7 @@ x-caller: &caller
     - "${ROLLCALL_CERTS:-./certs}/client.key:/etc/rollcall/tls/client.key:ro"
 
 services:
-  # The variables are those of the server and of the commands in its container, as the health check.
+  # The server, its health check and `docker compose exec` all read these variables.
   n1:
     environment:
       ROLLCALL_TLS_CA: /etc/rollcall/tls/ca.crt

@@ -22,6 +22,9 @@ COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --no-audit --no-fund --ignore-scripts
 
 FROM ${BASE}
+# The init for entrypoint.sh. It is optional, because a base may lack apt.
+RUN if ! command -v tini && command -v apt-get; then \
+  apt-get update && apt-get install -y --no-install-recommends tini && rm -rf /var/lib/apt/lists/*; fi
 # LevelDB and file I/O share libuv's thread pool, and its default of 4 threads is too small.
 # MALLOC_ARENA_MAX stops glibc from keeping free memory in one arena per thread.
 ENV NODE_ENV=production UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=1 ROLLCALL_ENDPOINTS=127.0.0.1:7400
@@ -29,6 +32,7 @@ WORKDIR /opt/rollcall
 COPY --from=dependencies /build/node_modules node_modules
 COPY --from=build /build/dist dist
 COPY package.json LICENSE ./
+COPY cluster/entrypoint.sh cluster/
 COPY proto proto
 # Error messages refer to pages of the manual.
 COPY docs docs
@@ -38,10 +42,9 @@ COPY cluster/n1.yaml cluster/n2.yaml cluster/n3.yaml /etc/rollcall/
 RUN mkdir -p /var/lib/rollcall && chown node:node /var/lib/rollcall
 RUN ln -s /opt/rollcall/dist/cli/rollcall.cjs /usr/local/bin/rollcall
 USER node
-EXPOSE 7400 7401 7402 7453/udp 7453/tcp
+EXPOSE 7400 7401 7402 7403 7453/udp 7453/tcp
 # A liveness check: it passes without a leader, because a lost quorum is no reason to restart.
 HEALTHCHECK --interval=15s --timeout=5s --start-period=30s --retries=3 \
   CMD ["node", "dist/cli/main.js", "status", "--timeout-ms", "3000"]
-# Exec form, so that node is PID 1 and receives SIGTERM.
-ENTRYPOINT ["node", "--enable-source-maps", "dist/cli/main.js"]
+ENTRYPOINT ["bash", "cluster/entrypoint.sh"]
 CMD ["server", "--config", "/etc/rollcall/n1.yaml"]

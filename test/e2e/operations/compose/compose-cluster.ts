@@ -126,7 +126,11 @@ export class ComposeCluster {
   }
 
   #environment(): Readonly<Record<string, string>> {
-    return { COMPOSE_PROJECT_NAME: this.project, ROLLCALL_IMAGE: this.#image };
+    return {
+      COMPOSE_PROJECT_NAME: this.project,
+      ROLLCALL_IMAGE: this.#image,
+      ROLLCALL_NETWORK: this.project,
+    };
   }
 
   async #execute(

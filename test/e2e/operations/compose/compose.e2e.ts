@@ -1,4 +1,4 @@
-// npm run suite -- compose: tests docker-compose.cluster.yml and docker-compose.secure.yml with the
+// npm run suite -- compose: tests the docker-compose.*.yml files and examples/compose with the
 // commands of docs/operations/containers.md. Covers build, start, recovery from kill -9, stop and
 // restart, restore, the demo, and upgrades from releases under load. Needs a container engine.
 import { writeFileSync } from 'node:fs';
@@ -15,9 +15,12 @@ import { findEngine } from './engine.ts';
 import { buildImage, firstStart } from './first-start.ts';
 import { healFromKill, survivesDown } from './heal.ts';
 import { images, removeImages } from './images.ts';
+import { checkInit } from './init.ts';
 import { replaceLostVolume } from './lost-volume.ts';
 import { restoreBackup } from './restore.ts';
 import { runSecured } from './secured.ts';
+import { runStackDemo } from './stack-demo.ts';
+import { includeStack, joinSecuredStack, joinStack, whyNoStack } from './stack.ts';
 import type { Trial } from './trial.ts';
 import { buildBefore, buildNext, type Order, releases, rollUpgrade } from './upgrade.ts';
 
@@ -51,9 +54,16 @@ const onCluster = (run: (trial: Trial) => Promise<void>) => async (context: Test
   expect(inUse, 'addresses in use: stop the process, such as `rollcall dev`').toEqual([]);
   context.onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail') print(cluster.logTails(30));
+    sweepProject(project);
     await cluster.remove();
   });
   await run({ cluster, print, metrics, seed: TEST_SEED });
+};
+
+const onStack = (run: (trial: Trial) => Promise<void>) => (context: TestContext) => {
+  const reason = engine.kind === 'none' ? engine.reason : whyNoStack(engine);
+  if (reason !== undefined) return context.skip(reason);
+  return onCluster(run)(context);
 };
 
 async function lifecycle(trial: Trial): Promise<void> {
@@ -82,9 +92,15 @@ async function withBrowser(trial: Trial): Promise<void> {
 const upgrade = (order: Order, commit?: string) => async (trial: Trial) => {
   const from = commit === undefined ? images.local : await buildBefore(trial, commit);
   await buildNext(trial);
-  await rollUpgrade(trial, from, order);
+  await rollUpgrade(trial, from, order, commit);
 };
 
+// First, so that its one command also has to build the image.
+test('stack demo', onStack(runStackDemo));
+test('stack included', FULL, onStack(includeStack));
+test('stack joined', FULL, onStack(joinStack));
+test('stack joined with TLS', FULL, onStack(joinSecuredStack));
+test('init', onCluster(checkInit));
 test('lifecycle', onCluster(lifecycle));
 test('secure', onCluster(withTls));
 test('console', FULL, onCluster(withBrowser));

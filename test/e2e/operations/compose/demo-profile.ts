@@ -1,17 +1,17 @@
-// Runs the `demo` profile with the commands of docs/operations/containers.md: three services
-// register, one deregisters, one misses its heartbeats, and the watching client logs each change.
-import { commandsOf } from '../../../support/harness/runbook.ts';
+// Runs the `demo` profile with its released commands: three services register, one deregisters,
+// one misses its heartbeats, and the watching client logs each change.
 import { pollUntil } from '../../../support/poll.ts';
 import type { Trial } from './trial.ts';
 
 /** Each part reads the client's log once, and the output must match all of these. */
 const steps: readonly (readonly [part: string, expected: readonly RegExp[]])[] = [
-  ['start', [1, 2, 3].map((n) => new RegExp(`put +payment/payment-${n} `))],
-  ['graceful stop', [/remove +payment\/payment-2 {2}\(deregistered\)/]],
-  ['TTL expiry', [/remove +payment\/payment-3 {2}\(ttl_expired\)/]],
+  ['up -d', [1, 2, 3].map((n) => new RegExp(`put +payment/payment-${n} `))],
+  ['stop payment-2', [/remove +payment\/payment-2 {2}\(deregistered\)/]],
+  ['kill payment-3', [/remove +payment\/payment-3 {2}\(ttl_expired\)/]],
 ];
 
-const commands = (part: string): string => commandsOf('demo', part);
+const commands = (part: string): string =>
+  `docker compose -f docker-compose.cluster.yml --profile demo ${part}`;
 
 export async function runDemo({ cluster, print }: Trial): Promise<void> {
   for (const [part, expected] of steps) {
@@ -19,7 +19,7 @@ export async function runDemo({ cluster, print }: Trial): Promise<void> {
     let log = '';
     await pollUntil(
       async () => {
-        log = await cluster.run(commands('read logs'));
+        log = await cluster.run(commands('logs payment-caller'));
         return expected.every((line) => line.test(log));
       },
       {
@@ -30,6 +30,6 @@ export async function runDemo({ cluster, print }: Trial): Promise<void> {
       },
     );
   }
-  await cluster.run(commands('stop'));
+  await cluster.run(commands('down'));
   print('demo: the client saw three instances; one deregistered and one expired');
 }

@@ -15,7 +15,8 @@ export interface NoEngine {
   readonly reason: string;
 }
 
-function outputOf(program: string, ...args: string[]): string | undefined {
+/** Undefined if the program fails. */
+export function outputOf(program: string, ...args: string[]): string | undefined {
   const { status, stdout } = spawnSync(program, args, {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'ignore'],

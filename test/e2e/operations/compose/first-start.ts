@@ -95,7 +95,11 @@ export async function firstStart({ cluster, print, metrics }: Trial): Promise<Wr
     if (!response.ok)
       throw new Error(`${httpAddress} returned ${response.status} for the first write`);
   }
-  print('the first write is read over HTTP on every node');
+  for (const port of [7403, 7413, 7423]) {
+    const services = await (await fetch(`http://127.0.0.1:${port}/v1/catalog/services`)).text();
+    if (!services.includes('service-0')) throw new Error(`Consul API on ${port}: ${services}`);
+  }
+  print('the first write is read over HTTP and the Consul API on every node');
   return write;
 }
 
@@ -122,8 +126,8 @@ async function expectConfined(node: ComposeNode, cluster: ComposeCluster): Promi
   }
   const published = [...config.matchAll(/"(\d+\/\w+)":\[{"HostIp":"([^"]*)"/g)];
   const hosts = new Set(published.map(([, , host]) => host));
-  // gRPC, HTTP, and DNS over UDP and TCP; never the peer port.
-  if (published.length !== 4 || [...hosts].join() !== '127.0.0.1') {
+  // gRPC, HTTP, Consul, and DNS over UDP and TCP; never the peer port.
+  if (published.length !== 5 || [...hosts].join() !== '127.0.0.1') {
     const bindings = published.map(([, port, host]) => `${host}:${port}`);
     throw new Error(`${node.id} is published on ${bindings.join(', ')}`);
   }

@@ -1,5 +1,6 @@
 // Replaces a node that lost its volume, under the same compose service, with the commands of
 // docs/operations/containers.md.
+import { expect } from 'vitest';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { finalList } from '../../../support/harness/final-list.ts';
 import { containerCommands } from './first-start.ts';
@@ -12,11 +13,11 @@ export async function replaceLostVolume({ cluster, print }: Trial): Promise<void
   const lost = defined(cluster.nodes[1], 'n2');
   const beganMs = performance.now();
   const old = await cluster.run(containerCommands('members'));
+  const replace = containerCommands('replace the member');
+  await expect(cluster.run(replace)).rejects.toThrow('n2 has data, so it was not replaced');
   await cluster.compose('rm', '-sf', lost.id);
   await cluster.docker('volume', 'rm', `${cluster.project}_${lost.id}-data`);
-  for (const part of ['replace the member', 'rejoin', 'start the service']) {
-    await cluster.run(containerCommands(part));
-  }
+  await cluster.run(replace);
   const now = await cluster.run(containerCommands('members'));
   if (incarnationIn(old) === incarnationIn(now)) throw new Error('n2 kept its incarnation');
   await cluster.waitForEqualHashes();

@@ -1,7 +1,6 @@
 // Restores a cluster from a backup after losing all volumes, with the commands of
 // docs/operations/containers.md.
 import { join } from 'node:path';
-import { defined } from '../../../../src/shared/lib/assert.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { finalList } from '../../../support/harness/final-list.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';
@@ -18,13 +17,6 @@ const swapped: Readonly<Record<string, string>> = {
 const forN3 = (commands: string): string =>
   commands.replaceAll(/n2|n3|74[12](?=\d)/g, (word) => swapped[word] ?? word);
 
-/** The steps after the loss of a volume, from `member add` on. */
-function addN2Commands(): string {
-  const [, memberAdd] = containerCommands('replace the member').split(/^(?=.* member add )/m);
-  const parts = ['rejoin', 'start the service'].map(containerCommands);
-  return [defined(memberAdd, '`member add` is documented'), ...parts].join('\n');
-}
-
 export async function restoreBackup({ cluster, print }: Trial): Promise<void> {
   using temp = tempDir('compose');
   const localized = (commands: string): string =>
@@ -36,8 +28,8 @@ export async function restoreBackup({ cluster, print }: Trial): Promise<void> {
   await cluster.run(localized(save));
   await cluster.run(localized(containerCommands('delete volumes, as root')));
   await cluster.run(localized(containerCommands('restore')));
-  await cluster.run(addN2Commands());
-  await cluster.run(forN3(addN2Commands()));
+  await cluster.run(containerCommands('add a member'));
+  await cluster.run(forN3(containerCommands('add a member')));
   const after = await finalList('after', first);
   const lost = [...before.instances.keys()].filter((id) => !after.instances.has(id));
   if (lost.length > 0) throw new Error(`${lost.length} instances are not in the restored cluster`);

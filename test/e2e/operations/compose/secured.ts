@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setClientCert } from '../../../support/client-credentials.ts';
 import { containerCommands, untilHealthy } from './first-start.ts';
-import type { Trial } from './trial.ts';
+import type { Shell, Trial } from './trial.ts';
 
 /** The documented directory is inside the checkout, so substitute another. */
 const inFolder = (folder: string, commands: string): string =>
@@ -14,7 +14,11 @@ const inFolder = (folder: string, commands: string): string =>
     .replaceAll(/^rollcall certs .*$/gm, (line) => `${line} --dir '${folder}'`)
     .replaceAll('certs/', `${folder}/`);
 
-export async function runSecured({ cluster, print }: Trial): Promise<void> {
+/** `next` continues on the secured cluster, with a shell that has the certificates. */
+export async function runSecured(
+  { cluster, print }: Trial,
+  next?: (shell: Shell) => Promise<void>,
+): Promise<void> {
   const scratch = mkdtempSync(join(tmpdir(), 'rollcall-certs-'));
   const certs = join(scratch, 'certs');
   const run = (part: string): Promise<string> =>
@@ -30,7 +34,10 @@ export async function runSecured({ cluster, print }: Trial): Promise<void> {
     await untilHealthy(cluster);
     const plain = await cluster.run('unset ${!ROLLCALL_TLS_@}; ! rollcall services 2>&1');
     if (!plain.includes('speaks TLS')) throw new Error(`a client without TLS got: ${plain}`);
+    const consul = await fetch('http://127.0.0.1:7403/v1/catalog/services');
+    if (consul.ok) throw new Error('the Consul API served a client without TLS');
     print('secured: three healthy nodes that reject clients without a certificate');
+    await next?.((commands) => cluster.run(inFolder(certs, commands)));
   } finally {
     setClientCert(undefined);
     rmSync(scratch, { recursive: true });

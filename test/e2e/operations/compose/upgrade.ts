@@ -15,10 +15,14 @@ interface Release {
   readonly order: Order;
 }
 
+/** 0.4.0 starts from its own Compose file, so that the upgrade also changes the file. */
+const WITH_OWN_FILE = 'c66c229';
+
 /** The releases from which an upgrade is supported (docs/reference/compatibility.md). */
 export const releases: readonly Release[] = [
   { commit: '8a57bee', order: 'n1 first' },
   { commit: 'dd80a71', order: 'n3 first' },
+  { commit: WITH_OWN_FILE, order: 'n1 first' },
 ];
 
 const upgradeCommands = (part: string): string => withTestImages(commandsOf('upgrade', part));
@@ -61,11 +65,21 @@ async function expectImage({ cluster }: Trial, image: string): Promise<void> {
   }
 }
 
-/** Starts from an empty cluster on image A and leaves it on image B. */
-export async function rollUpgrade(trial: Trial, from: string, order: Order): Promise<void> {
+/** Starts an empty cluster on image A and leaves it on image B. */
+export async function rollUpgrade(
+  trial: Trial,
+  from: string,
+  order: Order,
+  commit?: string,
+): Promise<void> {
   const { cluster, print, metrics, seed } = trial;
   cluster.useImage(from);
-  await cluster.run(containerCommands('start'));
+  const start = containerCommands('start');
+  const released = start.replace(
+    /^docker compose -f (\S+)/,
+    `git show ${commit}:$1 | docker compose -f -`,
+  );
+  await cluster.run(from === images.before && commit === WITH_OWN_FILE ? released : start);
   await expectImage(trial, from);
   await using load = await Load.begin(cluster, { seed });
   const beganMs = monotonicMs();

@@ -34,11 +34,13 @@ export async function setUpPod(
 ): Promise<PodSetup | undefined> {
   const [container] = pod.spec.containers;
   const workDir = instruction('WORKDIR');
-  const mounts: Mount[] = ['dist', 'node_modules', 'proto', 'package.json'].map((name) => ({
-    from: realpathSync(join(repositoryRoot(), name)),
-    to: join(workDir, name),
-    readOnly: true,
-  }));
+  const mounts: Mount[] = ['cluster', 'dist', 'node_modules', 'proto', 'package.json'].map(
+    (name) => ({
+      from: realpathSync(join(repositoryRoot(), name)),
+      to: join(workDir, name),
+      readOnly: true,
+    }),
+  );
   mounts.push({ from: imageCommands(directory), to: join(workDir, 'bin'), readOnly: true });
   for (const { name, mountPath, readOnly = false } of container.volumeMounts) {
     const volume = defined(

@@ -58,8 +58,8 @@ function forContainer(config: NodeConfig): NodeConfig {
     listenPeer: { ...listenPeer, host: '0.0.0.0' },
     listenHttp: listenHttp && { ...listenHttp, host: '0.0.0.0' },
     listenDns: listenDns && { ...listenDns, host: '0.0.0.0' },
-    // The containers leave the Consul-compatible API off, which is the server's default.
-    listenConsul: undefined,
+    listenConsul: config.listenConsul && { ...config.listenConsul, host: '0.0.0.0' },
+    join: planned.map((node) => `${node.nodeId}:${node.listenClient.port}`),
     consul: { ...config.consul, advertisedHost: nodeId },
     advertiseClient: `${nodeId}:${listenClient.port}`,
     advertisePeer: `${nodeId}:${listenPeer.port}`,
@@ -86,13 +86,17 @@ describe('the containers match the nodes of `rollcall dev`', () => {
       volumes,
     }));
     const expected = configured.map(
-      ({ nodeId, dataDir, listenClient: { port }, listenHttp, listenDns }) => ({
+      ({ nodeId, dataDir, listenClient: { port }, listenHttp, listenConsul, listenDns }) => ({
         hostname: nodeId,
         command: ['server', '--config', `/etc/rollcall/${nodeId}.yaml`],
         environment: { ROLLCALL_ENDPOINTS: `127.0.0.1:${port}` },
-        ports: [port, listenHttp?.port, `${listenDns?.port}/udp`, listenDns?.port].map(
-          (spec) => `127.0.0.1:${Number.parseInt(`${spec}`, 10)}:${spec}`,
-        ),
+        ports: [
+          port,
+          listenHttp?.port,
+          listenConsul?.port,
+          `${listenDns?.port}/udp`,
+          listenDns?.port,
+        ].map((spec) => `127.0.0.1:${Number.parseInt(`${spec}`, 10)}:${spec}`),
         volumes: [`${nodeId}-data:${dataDir}`],
       }),
     );
@@ -236,10 +240,10 @@ describe('the image', () => {
     expect(ignored).toEqual([]);
   });
 
-  test('runs node directly, as an unprivileged user, with a large enough thread pool', () => {
+  test('runs its entry point as an unprivileged user, with a large enough thread pool', () => {
     const last = stages.at(-1) ?? '';
     expect(last).toMatch(/^USER node$/m);
-    expect(last).toMatch(/^ENTRYPOINT \["node", /m);
+    expect(last).toMatch(/^ENTRYPOINT \["bash", "cluster\/entrypoint.sh"\]$/m);
     expect(last).toMatch(/^CMD \["server", /m);
     expect(last).toContain('UV_THREADPOOL_SIZE=8');
     expect(last).toContain('MALLOC_ARENA_MAX=1');
