@@ -119,6 +119,8 @@ export async function joinSecuredStack(trial: Trial): Promise<void> {
     await shell(containerCommands('stop'));
     await shell(commandsOf('stack', 'start with TLS'));
     await joinNetwork(trial);
-    await expect(shell('rollcall services')).rejects.toThrow('speaks TLS');
+    await expect(shell('unset ${!ROLLCALL_TLS_@}; rollcall services')).rejects.toThrow(
+      'speaks TLS',
+    );
   });
 }
