@@ -10,8 +10,8 @@ import { buildBaseline } from './targets/baseline.ts';
 import { startConsulTarget } from './targets/consul.ts';
 import { startCoreDns } from './targets/coredns.ts';
 import { startEtcd } from './targets/etcd.ts';
-import { startRollcall } from './targets/rollcall.ts';
-import type { Peer, Target } from './targets/target.ts';
+import { type RollcallOptions, startRollcall } from './targets/rollcall.ts';
+import type { Peer, Security, Target } from './targets/target.ts';
 import { agent } from './workloads/agent.ts';
 import { docker } from './workloads/docker.ts';
 import { bulk } from './workloads/bulk.ts';
@@ -21,7 +21,8 @@ import { client } from './workloads/client.ts';
 import { cold } from './workloads/cold.ts';
 import { consul, consulGo, consulWaiting } from './workloads/consul.ts';
 import { definitions, definitionStalls } from './workloads/definitions.ts';
-import { fleet } from './workloads/fleet.ts';
+import { fleet, smallServices } from './workloads/fleet.ts';
+import { overload } from './workloads/overload.ts';
 import { massFailover, rollingSplit } from './workloads/routing.ts';
 import { dns, flood } from './workloads/dns.ts';
 import { failover, handover, pausing } from './workloads/failover.ts';
@@ -83,6 +84,8 @@ const workloads: readonly Workload[] = [
   definitions,
   definitionStalls,
   fleet,
+  smallServices,
+  overload,
   massFailover,
   rollingSplit,
   dns,
@@ -93,6 +96,7 @@ interface BenchOptions {
   readonly peer?: Peer;
   readonly against?: string;
   readonly secure?: true;
+  readonly security?: Security;
   readonly grpcJs?: true;
   readonly cold?: true;
   readonly seconds: string;
@@ -149,46 +153,31 @@ async function startTargets(
     secure: canBeSecure,
     tokens,
   }: Workload,
-  { against, peer = against === undefined ? defaultPeer : undefined, secure, grpcJs }: BenchOptions,
+  options: BenchOptions,
   targets: Target[],
 ): Promise<void> {
+  const { against, secure, security, grpcJs } = options;
+  const { peer = against === undefined ? defaultPeer : undefined } = options;
   if (peer !== undefined && !peers.includes(peer)) {
     const others = peers.length === 0 ? 'no other system' : peers.join(' and ');
     throw new Error(`--peer ${peer}: ${name} runs on ${others}`);
   }
-  if (secure === true && canBeSecure !== true) {
+  if ((secure ?? security) !== undefined && canBeSecure !== true) {
     const supported = workloads.filter((workload) => workload.secure === true);
-    throw new Error(
-      `--secure: ${name} does not support it: use ${supported.map((one) => one.name).join()}`,
-    );
+    throw new Error(`${name} does not support TLS: use ${supported.map((one) => one.name).join()}`);
   }
   // Build before anything is started or measured.
   const baseline = against === undefined ? undefined : buildBaseline(against);
-  targets.push(await startRollcall({ nodes, flags, nodeFlags, tokens }));
-  if (baseline !== undefined) {
-    targets.push(
-      await startRollcall({
-        nodes,
-        flags,
-        nodeFlags,
-        tokens,
-        checkout: baseline,
-        name: `commit ${against}`,
-      }),
-    );
-  }
-  if (grpcJs === true) {
-    const withGrpcJs = [...flags, '--grpc-server', 'grpc-js'];
-    targets.push(
-      await startRollcall({ nodes, flags: withGrpcJs, nodeFlags, tokens, name: 'grpc-js' }),
-    );
-  }
+  const start = async (own: RollcallOptions): Promise<void> =>
+    void targets.push(await startRollcall({ nodes, flags, nodeFlags, tokens, security, ...own }));
+  await start({});
+  if (baseline !== undefined) await start({ name: `commit ${against}`, checkout: baseline });
+  if (grpcJs === true) await start({ name: 'grpc-js', flags: [...flags, '--grpc-server=grpc-js'] });
   if (secure === true) {
-    targets.push(await startRollcall({ nodes, flags, secure, name: 'with TLS' }));
-    const both = { secure, tokens: true, name: 'with TLS and tokens' } as const;
-    targets.push(await startRollcall({ nodes, flags, ...both }));
+    await start({ name: 'with TLS', security: 'mtls' });
+    await start({ name: 'with TLS and tokens', security: 'mtls', tokens: true });
   }
-  if (peer === 'etcd') targets.push(await startEtcd());
+  if (peer === 'etcd') targets.push(await startEtcd(security));
   if (peer === 'coredns') targets.push(await startCoreDns());
   if (peer === 'consul') targets.push(await startConsulTarget());
 }
@@ -270,6 +259,12 @@ await new Command('npm run bench --')
   )
   .option('--against <commit>', 'also run the workload on a build of this commit')
   .option('--secure', 'also run the workload with TLS, and with TLS and access tokens')
+  .addOption(
+    new Option(
+      '--security <kind>',
+      'on all systems: mTLS, or TLS and tokens as after init',
+    ).choices(['mtls', 'init']),
+  )
   .option('--grpc-js', 'also run the workload with --grpc-server grpc-js')
   .option('--cold', 'start new clusters for each round, and do not warm them up')
   .option('--seconds <n>', 'length of one round', '5')

@@ -16,7 +16,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/proto"
 	pb "peer/rollcallv1"
 )
@@ -32,7 +31,7 @@ var (
 	connections = flag.Int("connections", 9, "connections that the watchers share")
 	perSecond   = flag.Int("per-second", 20, "changes per second")
 	seconds     = flag.Int("seconds", 5, "duration")
-	ctx         = context.Background()
+	ctx         = withToken(context.Background())
 )
 
 // A client has one connection to one node.
@@ -95,11 +94,11 @@ func connect(count int) []client {
 	for n := range clients {
 		address := addresses[n%len(addresses)]
 		if *system == "etcd" {
-			c := must(clientv3.New(clientv3.Config{Endpoints: []string{address}}))
+			c := must(clientv3.New(clientv3.Config{Endpoints: []string{address}, TLS: tlsConfig()}))
 			clients[n] = etcd{c, must(c.Grant(ctx, int64(ttl.Seconds()))).ID}
 		} else {
-			plaintext := grpc.WithTransportCredentials(insecure.NewCredentials())
-			clients[n] = rollcall{must(grpc.NewClient(address, plaintext))}
+			security := grpc.WithTransportCredentials(transport())
+			clients[n] = rollcall{must(grpc.NewClient(address, security))}
 		}
 	}
 	return clients

@@ -52,7 +52,7 @@ export function openConnection(address: string, token = clientToken(address)): G
     limits: LIMITS,
     now: () => performance.now(),
   });
-  const authFields = token === '' ? [] : [indexableField('authorization', `Bearer ${token}`)];
+  const authFields = token === '' ? [] : [indexableField('authorization', token)];
   const known = new Map<string, readonly HeaderField[]>();
   const fieldsOf = (path: string): readonly HeaderField[] => {
     const fields = known.get(path) ?? requestHeaders(path, address, authFields);

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { clientTlsFiles, clientToken } from '../../test/support/client-credentials.ts';
 import { repositoryRoot } from '../../test/support/repository-root.ts';
 import { buildGo, ETCD_VERSION } from '../targets/go-program.ts';
 import type { Target } from '../targets/target.ts';
@@ -28,19 +29,33 @@ export function buildConsulClient(): string {
 }
 
 /** Builds a program of bench/grpc-go, and returns the path of its executable. */
-export function buildClient(file: string): string {
-  const main = sourceOf(`bench/grpc-go/${file}`);
+export function buildClient(...files: readonly string[]): string {
+  const sources = [...files, 'credentials.go'].map((file) => sourceOf(`bench/grpc-go/${file}`));
+  const [main = '', ...others] = sources;
   return buildGo({
-    name: `grpc-go-client-${digestOf(main)}`,
+    name: `grpc-go-client-${digestOf(sources.join(''))}`,
     module: 'go.etcd.io/etcd/client/v3',
     version: ETCD_VERSION,
     main,
+    others,
     generator: {
       main: sourceOf('bench/grpc-go/stubs/main.go'),
       module: 'github.com/bufbuild/protocompile@v0.14.1',
       args: [join(repositoryRoot(), 'proto')],
     },
   });
+}
+
+/** The environment that credentials.go reads. */
+export function credentialsOf({ addresses: [address = ''], security }: Target): NodeJS.ProcessEnv {
+  const tls = clientTlsFiles(address);
+  const keyPair = security === 'init' ? undefined : tls;
+  return {
+    BENCH_CA: tls?.ca.toString(),
+    BENCH_CERT: keyPair?.cert.toString(),
+    BENCH_KEY: keyPair?.key.toString(),
+    BENCH_TOKEN: clientToken(address),
+  };
 }
 
 /** Like `publishChanges`, for updates to a new service with this many instances. */
@@ -60,7 +75,10 @@ export async function publishWithGo(
     seconds,
   };
   const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
-  const { stdout } = spawn(buildClient('main.go'), args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const { stdout } = spawn(buildClient('main.go'), args, {
+    env: credentialsOf(target),
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   let cpuBefore = 0;
   for await (const line of createInterface(stdout)) {
     if (line === 'ready') {

@@ -20,6 +20,11 @@ message WatchRequest { WatchCreateRequest create_request = 1; }
 message Event { int32 type = 1; KeyValue kv = 2; }
 message WatchResponse { Header header = 1; int64 watch_id = 2; bool created = 3; bool canceled = 4; repeated Event events = 11; }
 message StatusRequest {}
+message AuthenticateRequest { string name = 1; string password = 2; }
+message AuthenticateResponse { Header header = 1; string token = 2; }
+message AuthUserAddRequest { string name = 1; string password = 2; }
+message AuthUserGrantRoleRequest { string user = 1; string role = 2; }
+message AuthEnableRequest {}
 message StatusResponse { Header header = 1; string version = 2; int64 dbSize = 3; uint64 leader = 4; uint64 raftIndex = 5; uint64 raftTerm = 6; }
 `;
 

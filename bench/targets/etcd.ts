@@ -11,10 +11,11 @@ import { freePorts } from '../../test/support/free-ports.ts';
 import { type GrpcConnection, openConnection } from '../load/grpc-connection.ts';
 import { countField } from '../load/message-fields.ts';
 import { etcdCodec } from './etcd-messages.ts';
+import { EtcdSecurity } from './etcd-security.ts';
 import { prefixEnd, watchPrefix } from './etcd-watch.ts';
 import { buildGo, ETCD_VERSION } from './go-program.ts';
 import { batchesOf, instanceValue, leaseTtlMs, ttlMs } from './payload.ts';
-import type { HeartbeatStream, Target } from './target.ts';
+import type { HeartbeatStream, Security, Target } from './target.ts';
 
 const grantRequest = etcdCodec('LeaseGrantRequest');
 const grantResponse = etcdCodec('LeaseGrantResponse');
@@ -94,10 +95,14 @@ async function findLeader(members: readonly Member[]): Promise<number | undefine
 const flags = (values: Readonly<Record<string, string>>): readonly string[] =>
   Object.entries(values).flatMap(([name, value]) => [`--${name}`, value]);
 
-async function buildMembers(directory: string): Promise<readonly Member[]> {
+async function buildMembers(
+  directory: string,
+  tls: EtcdSecurity | undefined,
+): Promise<readonly Member[]> {
   const ports = await freePorts(6);
   const names = ['m1', 'm2', 'm3'];
-  const url = (position: number): string => `http://127.0.0.1:${ports[position] ?? 0}`;
+  const url = (position: number): string =>
+    `${tls ? 'https' : 'http'}://127.0.0.1:${ports[position] ?? 0}`;
   const cluster = names.map((name, position) => `${name}=${url(position + 3)}`).join(',');
   return names.map((name, position) => ({
     name,
@@ -116,6 +121,7 @@ async function buildMembers(directory: string): Promise<readonly Member[]> {
       'initial-advertise-peer-urls': url(position + 3),
       'initial-cluster': cluster,
       'initial-cluster-state': 'new',
+      ...tls?.addMember(name, new URL(url(position)).host),
     }),
   }));
 }
@@ -207,10 +213,11 @@ function bulkTransactions(count: number, name: string, lease: number): readonly 
 }
 
 /** Starts three members and waits for their leader. */
-export async function startEtcd(): Promise<Target> {
+export async function startEtcd(security?: Security): Promise<Target> {
   const { program, version } = findProgram();
   const directory = mkdtempSync(join(tmpdir(), 'etcd-peer-'));
-  const members = await buildMembers(directory);
+  const tls = security && new EtcdSecurity(security);
+  const members = await buildMembers(directory, tls);
   for (const member of members) startMember(program, member);
   const leader = (): Promise<number | undefined> => findLeader(members);
   await pollUntil(async () => (await leader()) !== undefined, {
@@ -218,13 +225,16 @@ export async function startEtcd(): Promise<Target> {
     timeoutMs: 20_000,
     everyMs: 50,
   });
+  const addresses = members.map((member) => member.address);
+  await tls?.enableTokens(addresses);
   const control: GrpcConnection[] = [];
   /** The leases of the instances that have a version, and so may be updated. */
   const leases = new Map<string, unknown>();
   return {
     name: 'etcd',
     version,
-    addresses: members.map((member) => member.address),
+    security,
+    addresses,
     leader,
     pids: () =>
       members.filter(alive).map((member) => defined(member.child?.pid, 'a live member has a pid')),
@@ -306,6 +316,7 @@ export async function startEtcd(): Promise<Target> {
       for (const member of members) member.child?.kill('SIGTERM');
       await pollUntil(() => !members.some(alive), { what: 'etcd to end', timeoutMs: 15_000 });
       rmSync(directory, { recursive: true, force: true });
+      tls?.[Symbol.dispose]();
     },
   };
 }

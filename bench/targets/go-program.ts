@@ -12,6 +12,8 @@ export interface GoProgram {
   readonly version: string;
   /** The content of main.go. */
   readonly main: string;
+  /** The content of further files of its package. */
+  readonly others?: readonly string[];
   /** A second program that writes packages which `main` imports. */
   readonly generator?: {
     readonly main: string;
@@ -21,13 +23,15 @@ export interface GoProgram {
 }
 
 /** Returns the path of the executable. */
-export function buildGo({ name, module, version, main, generator }: GoProgram): string {
+export function buildGo(program: GoProgram): string {
+  const { name, module, version, main, others = [], generator } = program;
   const built = join(tmpdir(), 'rollcall-peers', `${name}-${version}`);
   if (existsSync(built)) return built;
   process.stderr.write(`building ${name} ${version}; the first time takes minutes\n`);
   mkdirSync(dirname(built), { recursive: true });
   const directory = mkdtempSync(`${built}-`);
   writeFileSync(join(directory, 'main.go'), main);
+  for (const [at, source] of others.entries()) writeFileSync(join(directory, `${at}.go`), source);
   const go = (...args: readonly string[]): void => {
     // Compile at low priority, because the machine may be shared.
     execFileSync('nice', ['-n', '19', 'go', ...args], { cwd: directory, stdio: 'pipe' });

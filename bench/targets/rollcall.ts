@@ -26,7 +26,7 @@ import {
   registerRequest,
   ttlMs,
 } from './payload.ts';
-import type { HeartbeatStream, JoiningNode, Replica, Target } from './target.ts';
+import type { HeartbeatStream, JoiningNode, Replica, Security, Target } from './target.ts';
 
 const root = new protobuf.Root();
 root.resolvePath = (_origin, target) => join(repositoryRoot(), 'proto', target);
@@ -178,8 +178,7 @@ export interface RollcallOptions {
   /** Additional flags for every server. */
   readonly flags?: readonly string[];
   readonly nodeFlags?: readonly string[];
-  /** Enables TLS on all connections. */
-  readonly secure?: true;
+  readonly security?: Security | undefined;
   /** Enables access control, so that every request is authenticated and authorized. */
   readonly tokens?: true | undefined;
 }
@@ -246,16 +245,17 @@ async function addReplica(
 /** Starts the nodes (three by default) and waits for a leader. */
 export async function startRollcall(options: RollcallOptions = {}): Promise<Target> {
   const { name = 'rollcall', checkout = repositoryRoot(), nodes = 3, flags = [] } = options;
-  const certificates = options.secure === true ? new Certificates() : undefined;
+  const { security } = options;
+  const certificates = security && new Certificates();
   const main = join(checkout, 'dist', 'cli', 'main.js');
   const cluster = await ProcessCluster.start({
     nodes,
     main,
     nodeFlags: options.nodeFlags ?? [],
-    flags,
+    flags: security === 'init' ? [...flags, '--tls-client-auth=token'] : flags,
     ...(certificates && { certificates }),
   });
-  if (options.tokens === true) await enableAccessControl(cluster);
+  if (options.tokens === true || security === 'init') await enableAccessControl(cluster);
   const manifest = readFileSync(join(checkout, 'package.json'), 'utf8');
   const control: GrpcConnection[] = [];
   const replicas: ProcessNode[] = [];
@@ -268,6 +268,7 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
   return {
     name,
     version: (JSON.parse(manifest) as { version: string }).version,
+    security,
     addresses: cluster.endpoints,
     leader,
     pids: () => cluster.pids(),

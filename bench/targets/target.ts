@@ -35,9 +35,16 @@ export interface DnsServer {
   readonly pid: number;
 }
 
+/**
+ * Peers use mTLS in both. With `init`, clients have a token instead of a certificate, as in a cluster
+ * from `rollcall init`.
+ */
+export type Security = 'mtls' | 'init';
+
 export interface Target {
   readonly name: string;
   readonly version: string;
+  readonly security?: Security | undefined;
   /** Client addresses, host:port. */
   readonly addresses: readonly string[];
   /** Position of the leader in `addresses`; undefined while there is none. */

@@ -1,78 +1,23 @@
 // A fleet in which every process has its own connection, instance, heartbeats and watches: its mass
 // start, steady state and fan-out, the loss of the leader, and a restart of the whole cluster.
-import { spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { defined } from '../../src/shared/lib/assert.ts';
-import { clientTlsFiles, clientToken } from '../../test/support/client-credentials.ts';
 import { percentile } from '../load/closed-loop.ts';
-import { buildClient } from '../load/grpc-go.ts';
+import { type Fleet, startFleet } from '../load/fleet.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import { residentMegabytes } from '../load/process-memory.ts';
 import type { Target } from '../targets/target.ts';
 import { figure, type Figure, type Workload } from './workload.ts';
 
-/** What bench/grpc-go/fleet prints after each command. */
-interface Result {
-  readonly ms: number;
-  readonly unfinished: number;
-  readonly errors: number;
-  readonly expired: number;
-  readonly firstError: string;
-}
-
-interface Fleet extends Disposable {
-  /** `heartbeats` waits until every process has had one more acknowledged. */
-  run(command: 'start' | 'change' | 'burst' | 'heartbeats'): Promise<Result>;
-  readonly results: readonly Result[];
-}
-
 const SINGLE_CHANGES = 9;
 const PAUSE_MS = 300;
-
-function startFleet({ name, addresses }: Target, processes: number): Fleet {
-  const [address = ''] = addresses;
-  const tls = clientTlsFiles(address);
-  const env = {
-    FLEET_CA: tls?.ca.toString(),
-    FLEET_CERT: tls?.cert.toString(),
-    FLEET_KEY: tls?.key.toString(),
-    FLEET_TOKEN: clientToken(address),
-  };
-  const args = [
-    `-system=${name === 'etcd' ? name : 'rollcall'}`,
-    `-endpoints=${addresses.join()}`,
-    `-processes=${processes}`,
-  ];
-  const child = spawn(buildClient('fleet/main.go'), args, {
-    env,
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const results: Result[] = [];
-  return {
-    results,
-    async run(command) {
-      child.stdin.write(`${command}\n`);
-      const line = await lines.next();
-      if (line.done === true) throw new Error('the Go client failed');
-      const result = JSON.parse(line.value) as Result;
-      if (result.errors > 0)
-        process.stderr.write(
-          `${command}: ${result.errors} calls failed, first with ${result.firstError}\n`,
-        );
-      results.push(result);
-      return result;
-    },
-    [Symbol.dispose]: () => void child.kill(),
-  };
-}
 
 const lower = (name: string, value: number, unit = ''): Figure =>
   figure(name, value, unit, 'lower');
 
 async function withoutFaults(target: Target, fleet: Fleet): Promise<readonly Figure[]> {
   const pids = target.pids();
+  await fleet.run('prepare');
   const terms = await target.terms?.();
   const start = await fleet.run('start');
   const first = await fleet.run('heartbeats');
@@ -121,32 +66,32 @@ async function withFaults(target: Target, fleet: Fleet): Promise<readonly Figure
   return [
     lower('recovery from the loss of the leader', loss.ms / 1000, 's'),
     lower('recovery from a restart of all nodes', restart.ms / 1000, 's'),
-    lower(
-      'expired instances',
-      fleet.results.reduce((sum, { expired }) => sum + expired, 0),
-    ),
+    lower('expired instances', fleet.total('expired')),
   ];
 }
 
-export const fleet: Workload = {
-  name: 'fleet',
-  summary: 'processes with one connection, one instance and three watches each (needs Go)',
+const fleetOf = (name: string, serviceSize: number): Workload => ({
+  name,
+  summary: `processes with one connection, one instance and three watches each, ${serviceSize} per service (needs Go)`,
   inFlight: [3000, 9000],
   defaultPeer: 'etcd',
   secure: true,
   cold: true,
   async run(target, { inFlight: processes }) {
-    using running = startFleet(target, processes);
+    using running = startFleet(target, { processes, serviceSize });
     const figures = [
       ...(await withoutFaults(target, running)),
       ...(await withFaults(target, running)),
     ];
     // Otherwise the expiries of this fleet would disturb the next system's round.
     await Promise.all(target.addresses.map((_, at) => target.kill(at)));
-    const isUnfinished = running.results.some(({ unfinished }) => unfinished > 0);
+    const isUnfinished = running.total('unfinished') > 0;
     return {
       void: isUnfinished ? 'some processes did not finish a step within two minutes' : undefined,
       figures: figures.map((one) => ({ ...one, name: `${processes} processes: ${one.name}` })),
     };
   },
-};
+});
+
+export const fleet = fleetOf('fleet', 90);
+export const smallServices = fleetOf('fleet-small-services', 10);

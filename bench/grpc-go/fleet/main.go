@@ -1,13 +1,11 @@
 // Simulates a fleet with grpc-go. Each process has its own connection, one instance with heartbeats,
-// and three watches that decode every record. It reads commands from standard input, one per line,
-// and prints one JSON result for each.
+// and three watches that decode every record. It reads commands from standard input, one per line.
+// It prints a line when it has begun a command, and then the result as JSON.
 package main
 
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -21,32 +19,32 @@ import (
 	"sync/atomic"
 	"time"
 
-	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
-	"google.golang.org/protobuf/proto"
 	pb "peer/rollcallv1"
 )
 
 const (
-	ttl = 30 * time.Second
 	// All processes watch the shared service.
 	sharedService   = "shared"
 	sharedInstances = 50
-	serviceSize     = 10
 	commandTimeout  = 2 * time.Minute
 )
 
 var (
-	system    = flag.String("system", "rollcall", "rollcall or etcd")
-	endpoints = flag.String("endpoints", "", "client addresses, separated by commas")
-	processes = flag.Int("processes", 3000, "number of simulated processes")
+	system      = flag.String("system", "rollcall", "rollcall or etcd")
+	endpoints   = flag.String("endpoints", "", "client addresses, separated by commas")
+	processes   = flag.Int("processes", 3000, "number of simulated processes in the whole fleet")
+	shards      = flag.Int("shards", 1, "number of generators that share the fleet")
+	shard       = flag.Int("shard", 0, "position of this generator; the first one makes the changes")
+	serviceSize = flag.Int("service-size", 90, "instances per service")
+	ttl         = flag.Duration("ttl", 30*time.Second, "TTL of the instances")
 
-	ctx        = context.Background()
+	// clients has one connection for each process of this generator.
+	clients []client
+
+	ctx        = withToken(context.Background())
 	bidi       = &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
 	errExpired = errors.New("the instance expired")
 
@@ -59,151 +57,12 @@ var (
 )
 
 type result struct {
-	Ms         float64 `json:"ms"`
-	Unfinished int64   `json:"unfinished"`
-	Errors     int     `json:"errors"`
-	Expired    int     `json:"expired"`
-	FirstError string  `json:"firstError"`
+	Served     int64  `json:"served"`
+	Unfinished int64  `json:"unfinished"`
+	Errors     int    `json:"errors"`
+	Expired    int    `json:"expired"`
+	FirstError string `json:"firstError"`
 }
-
-// A position is where a watch resumes.
-type position struct {
-	token    string
-	revision int64
-}
-
-type client interface {
-	// register gives the instance a lease, unless it is permanent.
-	register(instance *pb.Instance) error
-	// heartbeats opens a stream, and returns the function that sends one heartbeat on it.
-	heartbeats(ctx context.Context, id string) (func() error, error)
-	// watch delivers the state and then the changes, until the stream fails.
-	watch(service string, from *position, deliver func([]*pb.Instance)) error
-}
-
-type rollcall struct{ *grpc.ClientConn }
-
-func (c rollcall) register(instance *pb.Instance) error {
-	request := &pb.RegisterRequest{Instance: instance}
-	return c.Invoke(ctx, "/rollcall.v1.Registry/Register", request, &pb.RegisterResponse{})
-}
-
-func (c rollcall) heartbeats(ctx context.Context, id string) (func() error, error) {
-	stream, err := c.NewStream(ctx, bidi, "/rollcall.v1.Registry/HeartbeatStream")
-	return func() error {
-		// RecvMsg reports the cause if SendMsg fails.
-		_ = stream.SendMsg(&pb.HeartbeatRequest{Beats: []*pb.Beat{{InstanceId: id}}})
-		response := &pb.HeartbeatResponse{}
-		if err := stream.RecvMsg(response); err != nil || len(response.Failures) == 0 {
-			return err
-		}
-		return errExpired
-	}, err
-}
-
-func (c rollcall) watch(service string, from *position, deliver func([]*pb.Instance)) error {
-	stream, err := c.NewStream(ctx, bidi, "/rollcall.v1.Registry/Watch")
-	if err != nil {
-		return err
-	}
-	selector := &pb.Selector{Services: []string{service}}
-	_ = stream.SendMsg(&pb.WatchRequest{Selector: selector, ResumeToken: from.token})
-	for {
-		response := &pb.WatchResponse{}
-		if err := stream.RecvMsg(response); err != nil {
-			return err
-		}
-		from.token = response.ResumeToken
-		var instances []*pb.Instance
-		for _, change := range response.Changes {
-			instances = append(instances, change.Instance)
-		}
-		deliver(instances)
-	}
-}
-
-type etcd struct {
-	*grpc.ClientConn
-	lease int64
-}
-
-func (c *etcd) register(instance *pb.Instance) error {
-	key := []byte(instance.ServiceName + "/" + instance.InstanceId)
-	put := &etcdpb.PutRequest{Key: key, Value: must(proto.Marshal(instance))}
-	if !instance.Permanent {
-		request := &etcdpb.LeaseGrantRequest{TTL: int64(ttl.Seconds())}
-		lease, err := etcdpb.NewLeaseClient(c.ClientConn).LeaseGrant(ctx, request)
-		if err != nil {
-			return err
-		}
-		c.lease, put.Lease = lease.ID, lease.ID
-	}
-	_, err := etcdpb.NewKVClient(c.ClientConn).Put(ctx, put)
-	return err
-}
-
-func (c *etcd) heartbeats(ctx context.Context, _ string) (func() error, error) {
-	stream, err := etcdpb.NewLeaseClient(c.ClientConn).LeaseKeepAlive(ctx)
-	return func() error {
-		_ = stream.Send(&etcdpb.LeaseKeepAliveRequest{ID: c.lease})
-		if response, err := stream.Recv(); err != nil || response.TTL > 0 {
-			return err
-		}
-		return errExpired
-	}, err
-}
-
-// An etcd watch has no initial state, so a range request precedes it.
-func (c *etcd) watch(service string, from *position, deliver func([]*pb.Instance)) error {
-	key, end := []byte(service+"/"), []byte(service+"0")
-	var instances []*pb.Instance
-	decode := func(value []byte) {
-		instance := &pb.Instance{}
-		check(proto.Unmarshal(value, instance))
-		instances = append(instances, instance)
-	}
-	revision := from.revision
-	if revision == 0 {
-		request := &etcdpb.RangeRequest{Key: key, RangeEnd: end}
-		state, err := etcdpb.NewKVClient(c.ClientConn).Range(ctx, request)
-		if err != nil {
-			return err
-		}
-		for _, pair := range state.Kvs {
-			decode(pair.Value)
-		}
-		revision = state.Header.Revision
-	}
-	stream, err := etcdpb.NewWatchClient(c.ClientConn).Watch(ctx)
-	if err != nil {
-		return err
-	}
-	create := &etcdpb.WatchCreateRequest{Key: key, RangeEnd: end, StartRevision: revision + 1}
-	union := &etcdpb.WatchRequest_CreateRequest{CreateRequest: create}
-	_ = stream.Send(&etcdpb.WatchRequest{RequestUnion: union})
-	for {
-		response, err := stream.Recv()
-		if err != nil {
-			return err
-		}
-		for _, event := range response.Events {
-			decode(event.Kv.Value)
-			revision = event.Kv.ModRevision
-		}
-		deliver(instances)
-		from.revision, instances = revision, nil
-	}
-}
-
-// The environment has the content of the TLS files, if the cluster uses TLS.
-var transport = sync.OnceValue(func() credentials.TransportCredentials {
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM([]byte(os.Getenv("FLEET_CA"))) {
-		return insecure.NewCredentials()
-	}
-	pair := must(tls.X509KeyPair([]byte(os.Getenv("FLEET_CERT")), []byte(os.Getenv("FLEET_KEY"))))
-	return credentials.NewTLS(&tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}})
-})
 
 // connect uses the first node that accepts the connection, in a random order.
 func connect() client {
@@ -260,10 +119,11 @@ func retry(call func() error) {
 }
 
 func keepRegistered(c client, own *pb.Instance) {
+	own.TtlMs = uint32(ttl.Milliseconds())
 	register := func() error { return c.register(own) }
 	retry(register)
 	pending.Add(-1)
-	time.Sleep(rand.N(ttl / 3))
+	time.Sleep(rand.N(*ttl / 3))
 	var counted int64
 	retry(func() error {
 		ctx, cancel := context.WithCancel(ctx)
@@ -278,7 +138,7 @@ func keepRegistered(c client, own *pb.Instance) {
 				counted = current
 				pending.Add(-1)
 			}
-			time.Sleep(ttl / 3)
+			time.Sleep(*ttl / 3)
 		}
 		if errors.Is(err, errExpired) {
 			retry(register)
@@ -305,14 +165,17 @@ func keepWatching(c client, service string) {
 	})
 }
 
+func serviceName(n int) string {
+	return fmt.Sprintf("service-%d", n%max(1, *processes / *serviceSize))
+}
+
 func start() {
-	services := max(1, *processes/serviceSize)
-	name := func(n int) string { return fmt.Sprintf("service-%d", n%services) }
-	pending.Store(int64(4 * *processes))
-	for n := range *processes {
+	for n := *shard; n < *processes; n += *shards {
 		c := connect()
-		go keepRegistered(c, instance(name(n), n, 0))
-		for _, service := range []string{sharedService, name(n + 1), name(n + 2)} {
+		clients = append(clients, c)
+		pending.Add(4)
+		go keepRegistered(c, instance(serviceName(n), n, 0))
+		for _, service := range []string{sharedService, serviceName(n + 1), serviceName(n + 2)} {
 			go keepWatching(c, service)
 		}
 	}
@@ -320,7 +183,10 @@ func start() {
 
 // change updates instances of the shared service, at a rate of all of them per second.
 func change(writer client, count int) {
-	pending.Store(int64(count * *processes))
+	pending.Store(int64(count * len(clients)))
+	if *shard != 0 {
+		return
+	}
 	for n := range count {
 		changed := instance(sharedService, n, round.Load())
 		time.AfterFunc(time.Duration(n)*time.Second/sharedInstances, func() {
@@ -329,37 +195,47 @@ func change(writer client, count int) {
 	}
 }
 
+// begin starts a command, which has ended when no event is pending.
+func begin(writer client, command []string) (served int64) {
+	switch command[0] {
+	case "prepare":
+		for n := *shard; n < sharedInstances; n += *shards {
+			retry(func() error { return writer.register(instance(sharedService, n, 0)) })
+		}
+	case "start":
+		pending.Store(1)
+		go func() {
+			start()
+			pending.Add(-1)
+		}()
+	case "change":
+		change(writer, 1)
+	case "burst":
+		change(writer, sharedInstances)
+	case "heartbeats":
+		pending.Store(int64(len(clients)))
+		beatRound.Store(round.Load())
+	case "offer":
+		return offer(must(strconv.Atoi(command[1])), must(time.ParseDuration(command[2])))
+	default:
+		log.Fatalf("unknown command %q", command)
+	}
+	return 0
+}
+
 func main() {
 	flag.Parse()
-	if token := os.Getenv("FLEET_TOKEN"); token != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+token)
-	}
 	writer := connect()
-	for n := range sharedInstances {
-		retry(func() error { return writer.register(instance(sharedService, n, 0)) })
-	}
-	failures.result = result{}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		round.Add(1)
 		began := time.Now()
-		switch lines.Text() {
-		case "start":
-			start()
-		case "change":
-			change(writer, 1)
-		case "burst":
-			change(writer, sharedInstances)
-		case "heartbeats":
-			pending.Store(int64(*processes))
-			beatRound.Store(round.Load())
-		default:
-			log.Fatalf("unknown command %q", lines.Text())
-		}
+		served := begin(writer, strings.Fields(lines.Text()))
+		fmt.Println("begun")
 		for pending.Load() > 0 && time.Since(began) < commandTimeout {
-			time.Sleep(time.Millisecond)
+			time.Sleep(5 * time.Millisecond)
 		}
 		failures.Lock()
-		failures.Ms, failures.Unfinished = time.Since(began).Seconds()*1000, pending.Load()
+		failures.Served, failures.Unfinished = served, pending.Load()
 		check(json.NewEncoder(os.Stdout).Encode(failures.result))
 		failures.result = result{}
 		failures.Unlock()

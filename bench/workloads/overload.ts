@@ -1,0 +1,69 @@
+// A leader with a quarter of a core, whose clients offer it twice the calls that it can serve.
+import { defined } from '../../src/shared/lib/assert.ts';
+import { startFleet } from '../load/fleet.ts';
+import type { Target } from '../targets/target.ts';
+import { figure, type Workload } from './workload.ts';
+
+/** The period of a container's CPU limit. */
+const PERIOD_MS = 100;
+const CPU_SHARE = 0.25;
+const TTL_SECONDS = 10;
+const PEAK_SECONDS = 10;
+const OVERLOAD_SECONDS = 3 * TTL_SECONDS;
+
+/** Pauses the node for most of each period, as a CPU limit does, but needs no privileges. */
+function throttle(target: Target, position: number): Disposable {
+  let timer: NodeJS.Timeout | undefined;
+  const set = (isRunning: boolean): void => {
+    target.signal?.(position, isRunning ? 'SIGCONT' : 'SIGSTOP');
+    timer = setTimeout(set, PERIOD_MS * (isRunning ? CPU_SHARE : 1 - CPU_SHARE), !isRunning);
+  };
+  set(false);
+  return {
+    [Symbol.dispose]() {
+      clearTimeout(timer);
+      target.signal?.(position, 'SIGCONT');
+    },
+  };
+}
+
+export const overload: Workload = {
+  name: 'overload',
+  summary: 'a leader with a quarter of a core gets twice the calls that it can serve (needs Go)',
+  inFlight: [1000],
+  peers: [],
+  secure: true,
+  cold: true,
+  async run(target, { inFlight: processes }) {
+    const leader = defined(await target.leader(), 'a leader');
+    const endpoints = target.addresses.slice(leader, leader + 1);
+    using fleet = startFleet(target, {
+      processes,
+      serviceSize: 10,
+      ttlSeconds: TTL_SECONDS,
+      endpoints,
+    });
+    const served = async (perSecond: number, seconds: number): Promise<number> =>
+      (await fleet.run(`offer ${perSecond} ${seconds}s`)).served / seconds;
+    const term = async (): Promise<number> => Math.max(...defined(await target.terms?.(), 'terms'));
+    await fleet.run('prepare');
+    await fleet.run('start');
+    // A warm-up.
+    await served(0, PEAK_SECONDS / 2);
+    const firstTerm = await term();
+    using _limit = throttle(target, leader);
+    const peak = await served(0, PEAK_SECONDS);
+    const overloaded = await served(Math.ceil(2 * peak), OVERLOAD_SECONDS);
+    await fleet.run('heartbeats');
+    return {
+      void: fleet.total('unfinished') > 0 ? 'some processes did not recover' : undefined,
+      figures: [
+        figure('calls served, one at a time per process', peak, '/s', 'higher'),
+        figure('calls served in time, of twice as many', overloaded, '/s', 'higher'),
+        figure('failed heartbeats and watches', fleet.total('errors'), '', 'lower'),
+        figure('expired instances', fleet.total('expired'), '', 'lower'),
+        figure('elections', (await term()) - firstTerm, '', 'lower'),
+      ],
+    };
+  },
+};
