@@ -46,7 +46,8 @@ export function digestOf(text: string): Uint8Array {
 export function encodeResumeToken(point: ResumePoint): string {
   const { viewDigest } = point;
   const checksumAt = VIEW_AT + (viewDigest === undefined ? 0 : DIGEST_BYTES);
-  const bytes = Buffer.alloc(checksumAt + CHECKSUM_BYTES);
+  // Pooled, because an ArrayBuffer for each message is slow to allocate and to collect.
+  const bytes = Buffer.allocUnsafe(checksumAt + CHECKSUM_BYTES).fill(0);
   bytes[0] = viewDigest === undefined ? PLAIN_VERSION : VIEW_VERSION;
   bytes.write(point.clusterUuid, CLUSTER_AT, CLUSTER_BYTES, 'hex');
   bytes.set(point.selectorDigest, DIGEST_AT);

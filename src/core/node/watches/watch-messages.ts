@@ -1,9 +1,14 @@
-// Caches the encoded messages of the newest change groups. A change is encoded once per format, and
+// Caches the encoded messages of recently sent change groups. A change is encoded once per format, and
 // a message once per format and watcher group. The caches are bounded in change groups and bytes;
 // evicted entries are rebuilt on demand.
 import { UNKNOWN_AGE_MS } from '../../../shared/model/freshness.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { canSee, type Registry, type RevisionChanges } from '../../registry/index.ts';
+import {
+  canSee,
+  type InstanceRecord,
+  type Registry,
+  type RevisionChanges,
+} from '../../registry/index.ts';
 import type { WatcherGroup } from './watcher-group.ts';
 import type {
   EncodedChange,
@@ -11,7 +16,7 @@ import type {
   WatchFormat,
   WatchMessage,
 } from '../../ports/watch-hub.ts';
-import { projectChange } from './watch-projection.ts';
+import { asPut, projectChange } from './watch-projection.ts';
 import { encodeResumeToken } from '../../ports/watch-token.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Freshness } from '../runtime/freshness.ts';
@@ -49,6 +54,7 @@ interface GroupCache {
 const AGE_STEP_MS = 250;
 const CACHED_GROUPS = 256;
 const CACHED_BYTES = 16 * 1024 * 1024;
+const CACHED_PUT_BYTES = 4 * 1024 * 1024;
 /** Approximate memory cost of a cached projection, and of each change in it. */
 const PROJECTION_BYTES = 150;
 
@@ -63,7 +69,9 @@ export class WatchMessages {
   // By revision, in the order of first use.
   readonly #caches = new Map<Revision, GroupCache>();
   #cachedBytes = 0;
-  #newest = 0;
+  /** The instances of recent full states. When a fleet starts, many watchers need the same ones. */
+  readonly #puts = new Map<WatchFormat, Map<InstanceRecord, EncodedChange>>();
+  #putBytes = 0;
   #stamp: Stamp = { ageMs: UNKNOWN_AGE_MS, membershipIndex: 0 };
 
   constructor(node: Context) {
@@ -111,7 +119,7 @@ export class WatchMessages {
     const projections = this.#project(watcherGroup, group);
     if (projections.length === 0) return undefined;
     const cache = this.#cacheOf(group);
-    const cached = cache?.messages.get(format)?.get(watcherGroup);
+    const cached = cache.messages.get(format)?.get(watcherGroup);
     if (cached?.stamp === this.#stamp) return cached.bytes;
     const message = format.encodeMessage({
       ...this.#stamp,
@@ -121,10 +129,8 @@ export class WatchMessages {
       more: false,
       changes: projections.map((projection) => this.#encode(format, group, projection)),
     });
-    if (cache !== undefined) {
-      innerMap(cache.messages, format).set(watcherGroup, { bytes: message, stamp: this.#stamp });
-      this.#addBytes(group, message.length - (cached?.bytes.length ?? 0));
-    }
+    innerMap(cache.messages, format).set(watcherGroup, { bytes: message, stamp: this.#stamp });
+    this.#addBytes(group, message.length - (cached?.bytes.length ?? 0));
     return message;
   }
 
@@ -141,6 +147,22 @@ export class WatchMessages {
       ...header,
       ...this.#stamp,
     });
+  }
+
+  /** Encodes an instance of a full state. */
+  encodePut(format: WatchFormat, record: InstanceRecord): EncodedChange {
+    const cached = this.#puts.get(format)?.get(record);
+    if (cached !== undefined) return cached;
+    const encoded = format.encodeChange(asPut(record));
+    this.#putBytes += encoded.length;
+    if (this.#putBytes <= CACHED_PUT_BYTES) innerMap(this.#puts, format).set(record, encoded);
+    return encoded;
+  }
+
+  /** Call periodically, so that removed instances do not stay in memory. */
+  dropPuts(): void {
+    this.#puts.clear();
+    this.#putBytes = 0;
   }
 
   /** The call policies of the services that the group names and may read. */
@@ -160,11 +182,6 @@ export class WatchMessages {
     return encodeResumeToken({ clusterUuid, selectorDigest, revision, more, viewDigest });
   }
 
-  /** Records the revision of the newest change group. */
-  begin(group: RevisionChanges): void {
-    this.#newest = group.revision;
-  }
-
   /** Drops all caches, when none of the cached change groups will be requested again. */
   clear(): void {
     this.#caches.clear();
@@ -172,12 +189,12 @@ export class WatchMessages {
   }
 
   /**
-   * Returns the change group's cache, or undefined if the group is too old for many watchers to
-   * need it. The cache is created lazily, because most changes match no watcher.
+   * The cache is created lazily, because most changes match no watcher. Old groups get one too: on a
+   * busy node, the watchers of a service lag together.
    */
-  #cacheOf({ revision: at }: RevisionChanges): GroupCache | undefined {
+  #cacheOf({ revision: at }: RevisionChanges): GroupCache {
     const found = this.#caches.get(at);
-    if (found !== undefined || at <= this.#newest - CACHED_GROUPS) return found;
+    if (found !== undefined) return found;
     const cache = { projections: new Map(), changes: new Map(), messages: new Map(), bytes: 0 };
     this.#caches.set(at, cache);
     if (this.#caches.size > CACHED_GROUPS) this.#dropOldest();
@@ -186,7 +203,7 @@ export class WatchMessages {
 
   #project(watcherGroup: MessageGroup, group: RevisionChanges): readonly Projection[] {
     const cache = this.#cacheOf(group);
-    const cached = cache?.projections.get(watcherGroup);
+    const cached = cache.projections.get(watcherGroup);
     if (cached !== undefined) return cached;
     const projections = group.changes.flatMap((change, position) =>
       projectChange(watcherGroup.selector, change).map((projected) => ({
@@ -194,10 +211,8 @@ export class WatchMessages {
         encoding: `${position} ${projected.kind} ${projected.reason}`,
       })),
     );
-    if (cache !== undefined) {
-      cache.projections.set(watcherGroup, projections);
-      this.#addBytes(group, PROJECTION_BYTES * (1 + projections.length));
-    }
+    cache.projections.set(watcherGroup, projections);
+    this.#addBytes(group, PROJECTION_BYTES * (1 + projections.length));
     return projections;
   }
 
@@ -207,13 +222,11 @@ export class WatchMessages {
     { change, encoding }: Projection,
   ): EncodedChange {
     const cache = this.#cacheOf(group);
-    const cached = cache?.changes.get(format)?.get(encoding);
+    const cached = cache.changes.get(format)?.get(encoding);
     if (cached !== undefined) return cached;
     const encoded = format.encodeChange(change);
-    if (cache !== undefined) {
-      innerMap(cache.changes, format).set(encoding, encoded);
-      this.#addBytes(group, encoded.length);
-    }
+    innerMap(cache.changes, format).set(encoding, encoded);
+    this.#addBytes(group, encoded.length);
     return encoded;
   }
 

@@ -221,7 +221,6 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   publish(group: RevisionChanges): void {
     this.#ring.push(group);
     this.#subscriptions.publish(group);
-    this.#messages.begin(group);
     for (const watcherGroup of this.#watcherGroups.candidates(group)) {
       if (!this.#messages.matches(watcherGroup, group)) continue;
       watcherGroup.matches.add(group.revision);
@@ -247,6 +246,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
 
   tick(nowMs: number): void {
     this.pins.evict();
+    this.#messages.dropPuts();
     this.#pollDefinitions();
     const { ageMs, membershipIndex } = this.#messages.restamp();
     const condition = `${ageMs > STALE_AFTER_MS} ${membershipIndex}`;

@@ -12,7 +12,6 @@ import {
   type Registry,
 } from '../../registry/index.ts';
 import type { MessageGroup, WatchMessages } from './watch-messages.ts';
-import { asPut } from './watch-projection.ts';
 
 interface Source {
   readonly node: { readonly registry: Pick<Registry, 'at' | 'revision'> };
@@ -83,7 +82,7 @@ export function* readStatePart(
   const { records, more } = page;
   const message = format.encodeMessage({
     resumeToken: messages.token(watcherGroup, at, more),
-    changes: yield* mapInSteps(records, (record) => format.encodeChange(asPut(record))),
+    changes: yield* mapInSteps(records, (record) => messages.encodePut(format, record)),
     revision: at,
     reset: after === undefined,
     more,

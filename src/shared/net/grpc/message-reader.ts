@@ -9,6 +9,7 @@ export const MESSAGE_PREFIX_BYTES = 5;
  * then doubles as data arrives.
  */
 const PREALLOC_BYTES = 65_536;
+const EMPTY_PREFIX = Buffer.alloc(MESSAGE_PREFIX_BYTES);
 
 /** Adds the 5-byte prefix to an uncompressed message. */
 export function frameMessage(message: Uint8Array): Buffer {
@@ -21,7 +22,7 @@ export function frameMessage(message: Uint8Array): Buffer {
 
 /** Concatenates the parts of one message behind its length prefix. */
 export function frameParts(parts: readonly Uint8Array[]): Buffer {
-  const framed = Buffer.concat([Buffer.alloc(MESSAGE_PREFIX_BYTES), ...parts]);
+  const framed = Buffer.concat([EMPTY_PREFIX, ...parts]);
   framed.writeUInt32BE(framed.length - MESSAGE_PREFIX_BYTES, 1);
   return framed;
 }

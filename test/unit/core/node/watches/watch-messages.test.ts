@@ -5,6 +5,7 @@ import type { WatchFormat } from '../../../../../src/core/ports/watch-hub.ts';
 import { type RevisionChanges, selectAll } from '../../../../../src/core/registry/index.ts';
 import { register, sessionOf } from '../../registry/fixtures.ts';
 import { nodeOf } from '../node-of.ts';
+import { WatchFixture } from './watch-fixture.ts';
 
 const watchers = {
   selector: selectAll('default'),
@@ -25,7 +26,6 @@ test('a group larger than the cache does not disable caching for later groups', 
     apply(register({ instanceId }));
     const group = groups.at(-1);
     if (group === undefined) throw new Error('the registration changed nothing');
-    messages.begin(group);
     return group;
   };
   const large = formatOf(17 << 20);
@@ -34,4 +34,27 @@ test('a group larger than the cache does not disable caching for later groups', 
   const small = formatOf(10);
   const first = messages.messageFor(watchers, small, group);
   expect(messages.messageFor(watchers, small, group)).toBe(first);
+});
+
+test('watchers that lag together share their messages', () => {
+  const fixture = new WatchFixture();
+  const all = Array.from({ length: 10 }, () => fixture.watch());
+  for (let n = 0; n < 900; n++) fixture.publish(fixture.catalogue.register({ id: `p${n}` }));
+  fixture.clock.flush();
+  expect(all.map(({ state }) => state.size)).toEqual(all.map(() => 900));
+  expect(fixture.format.changes).toBe(900);
+});
+
+test('full states share the encodings of their instances until the next tick', () => {
+  const fixture = new WatchFixture();
+  for (let n = 1; n <= 10; n++) {
+    fixture.publish(fixture.catalogue.register({ id: `p${n}` }));
+    const watcher = fixture.watch();
+    expect(watcher.state.size).toBe(n);
+    watcher.cursor?.close();
+  }
+  expect(fixture.format.changes).toBe(10);
+  fixture.hub.tick(fixture.clock.now());
+  fixture.watch();
+  expect(fixture.format.changes).toBe(20);
 });
