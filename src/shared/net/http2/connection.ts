@@ -335,7 +335,8 @@ export abstract class Connection implements StreamTransport {
     }
     // Acknowledge first: some clients accept DATA for a larger window only after the ACK.
     this.chargeFloodLimit();
-    this.#acknowledge(FRAME_TYPE.settings, EMPTY_BUFFER);
+    this.assertPeerIsReading();
+    this.sender.frame(FRAME_TYPE.settings, FLAG.ack, 0, EMPTY_BUFFER);
     const increment = window - this.sender.streamWindow;
     this.sender.streamWindow = window;
     if (increment === 0) return;
@@ -349,9 +350,9 @@ export abstract class Connection implements StreamTransport {
     if ((flags & FLAG.ack) !== 0) return;
     // grpc-go estimates the bandwidth with a ping after each response, so the first PING after this
     // side has sent DATA costs no token.
-    if (!this.sender.hasSentData) this.chargeFloodLimit();
-    this.sender.hasSentData = false;
-    this.#acknowledge(FRAME_TYPE.ping, payload);
+    if (this.sender.bytesSincePing === 0) this.chargeFloodLimit();
+    this.assertPeerIsReading();
+    this.sender.acknowledgePing(payload);
   }
 
   #onWindowUpdate(id: number, payload: Buffer): void {
@@ -376,11 +377,6 @@ export abstract class Connection implements StreamTransport {
     else if (stream.window + increment > MAX_WINDOW_SIZE)
       this.resetOnError(stream, ERROR_CODE.flowControl);
     else this.sender.adjustWindow(stream, increment);
-  }
-
-  #acknowledge(type: number, payload: Buffer): void {
-    this.assertPeerIsReading();
-    this.sender.frame(type, FLAG.ack, 0, payload);
   }
 
   // StreamTransport implementation.

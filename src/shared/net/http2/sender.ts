@@ -25,6 +25,7 @@ const MAX_UNSENT_BYTES = 256 * 1024;
  * Field block fragments must be small enough for the writer to copy: the encoder reuses its buffer.
  */
 const FRAGMENT_BYTES = 8192;
+const BANDWIDTH_PROBE = Buffer.from([2, 4, 16, 16, 9, 14, 7, 7]);
 
 export class Sender {
   readonly #socket: Writable;
@@ -39,8 +40,9 @@ export class Sender {
   readonly #blocked = new Set<Stream>();
   #flushed: Stream[] = [];
   #isScheduled = false;
-  /** DATA was sent since the peer's last PING. The connection clears this flag on each PING. */
-  hasSentData = false;
+  /** DATA bytes sent since the peer's last PING. */
+  bytesSincePing = 0;
+  #owesProbeAck = false;
 
   /** `onLocalEnd` is called when END_STREAM has been sent on a stream. */
   constructor(socket: Writable, onLocalEnd: (stream: Stream) => void) {
@@ -58,6 +60,18 @@ export class Sender {
   frame(type: number, flags: number, stream: number, payload: Uint8Array): void {
     this.#writer.frame(type, flags, stream, payload);
     this.#schedule();
+  }
+
+  /**
+   * grpc-go follows each response with a PING that estimates the bandwidth, and has no timeout for
+   * it. After a small response, its acknowledgment waits for the next write, which halves the writes.
+   */
+  acknowledgePing(payload: Buffer): void {
+    const isSmall = this.bytesSincePing > 0 && this.bytesSincePing < DEFAULT_MAX_FRAME_SIZE;
+    this.bytesSincePing = 0;
+    if (isSmall && !this.#owesProbeAck && payload.equals(BANDWIDTH_PROBE))
+      this.#owesProbeAck = true;
+    else this.frame(FRAME_TYPE.ping, FLAG.ack, 0, payload);
   }
 
   /** Sends a frame whose payload is one 32-bit integer. */
@@ -124,6 +138,8 @@ export class Sender {
   /** Writes the batched frames now instead of at the end of the tick. */
   flush(): void {
     this.#isScheduled = false;
+    if (this.#owesProbeAck) this.#writer.frame(FRAME_TYPE.ping, FLAG.ack, 0, BANDWIDTH_PROBE);
+    this.#owesProbeAck = false;
     this.#writer.flush(this.#socket);
     this.#resumeBlocked();
     const flushed = this.#flushed;
@@ -146,7 +162,7 @@ export class Sender {
     }
     const part = stream.dequeue(available);
     if (part === undefined) return false;
-    this.hasSentData = true;
+    this.bytesSincePing += part.length;
     stream.window -= part.length;
     this.#window -= part.length;
     const endStream = stream.pendingBytes === 0 && stream.endsWithData;

@@ -100,6 +100,25 @@ test('a ping after each response is not a flood, but further pings are', async (
   expect(client.goAwayCode).toBe(ERROR_CODE.enhanceYourCalm);
 });
 
+const PROBE = frame(FRAME_TYPE.ping, 0, 0, Buffer.from([2, 4, 16, 16, 9, 14, 7, 7]));
+
+test.each([
+  ['a keepalive ping at once', PING, 1, 1],
+  ['a bandwidth probe after a large response at once', PROBE, 20_000, 1],
+  ['a bandwidth probe after a small response with its next write', PROBE, 1, 0],
+])('the server acknowledges %s', async (_, ping, bytes, atOnce) => {
+  const client = rawPeer((stream) => {
+    stream.writeHeaders([{ name: ':status', value: '200' }]);
+    stream.writeLast(Buffer.alloc(bytes));
+  });
+  const acks = () => client.frames.filter(({ type }) => type === FRAME_TYPE.ping);
+  await client.send(HELLO, headers({}, END));
+  await client.send(ping);
+  expect(acks()).toHaveLength(atOnce);
+  await client.send(headers({}, END, 3));
+  expect(acks()).toMatchObject([{ flags: FLAG.ack, payload: ping.subarray(9) }]);
+});
+
 test('changing the window of many open streams counts as many frames', async () => {
   const client = rawPeer(() => undefined, { streams: 1000 });
   const opened = Array.from({ length: 200 }, (_, n) => headers({}, FLAG.endHeaders, 2 * n + 1));
