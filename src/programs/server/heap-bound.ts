@@ -1,6 +1,7 @@
 // Keeps V8's heap near the size of its live objects (docs/adr/0062). On a host with ample memory,
 // V8 would let it grow to four times that size, and compact only pages that are mostly empty.
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import type { RegistryNode } from '../../core/ports/registry-node.ts';
 
 const POLL_MS = 1000;
 /** The growth of the heap from one full collection to the next. */
@@ -13,14 +14,20 @@ const MIN_USED = 0.78;
 const COMPACT_USED = 0.95;
 /** A heap up to this size follows the live data already, and V8's own policy is faster. */
 const BYTES_PER_INSTANCE = 6000;
+/** With its share of a connection. */
+const BYTES_PER_WATCH = 16_000;
 
 /** Runs until the returned function is called. The timer keeps the process alive. */
-export function boundHeap(instanceCount: () => number): () => void {
+export function boundHeap(nodeOf: () => RegistryNode | undefined): () => void {
   let [wasBounded, wasCompacting] = [false, false];
   const poll = (): void => {
     const { space_size: size = 0, space_used_size: used = 0 } =
       getHeapSpaceStatistics().find(({ space_name: name }) => name === 'old_space') ?? {};
-    const isBounded = size > instanceCount() * BYTES_PER_INSTANCE;
+    const node = nodeOf();
+    const isBounded =
+      node === undefined ||
+      size >
+        node.registry.instanceCount * BYTES_PER_INSTANCE + node.watches.count * BYTES_PER_WATCH;
     const minUsed = wasCompacting ? COMPACT_USED : MIN_USED;
     const isCompacting = isBounded && size > SMALL_BYTES && used < size * minUsed;
     if (isBounded === wasBounded && isCompacting === wasCompacting) return;

@@ -104,7 +104,7 @@ export async function runServer(
   const ended = shutdownSignal(context, log);
   let running: RunningNode | undefined;
   // The node's timers are unref'd; this timer keeps the process alive from start to stop.
-  const stopHeapBound = boundHeap(() => running?.node.registry.instanceCount ?? 0);
+  const stopHeapBound = boundHeap(() => running?.node);
   try {
     const tls = openNodeTls(config, log);
     const active: ActiveSettings = new Map(settings.map((one) => [one.name, one]));

@@ -1,8 +1,9 @@
 // Finds and loads the .proto files at the root of the package. The SDK's build replaces this module
 // with embedded definitions (packaging/sdk-bundle.ts).
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { type PackageDefinition, loadSync } from '@grpc/proto-loader';
+import type { PackageDefinition } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
 import { defined } from '../lib/assert.ts';
 import { findUp } from '../lib/find-up.ts';
@@ -15,11 +16,15 @@ const MARKER_FILE = 'rollcall/v1/registry.proto';
 export const protoDirectory = (): string =>
   defined(findUp('proto', MARKER_FILE), `proto/${MARKER_FILE} is missing from the package`);
 
+/** Only clients need this library, so a node does not load it. */
+const protoLoader = (): typeof import('@grpc/proto-loader') =>
+  createRequire(import.meta.url)('@grpc/proto-loader');
+
 let publicPackage: PackageDefinition | undefined;
 
 /** rollcall.v1 and grpc.health.v1; loaded once per process, synchronously, at the first call. */
 export function publicProtos(): PackageDefinition {
-  publicPackage ??= loadSync([...PUBLIC_FILES], {
+  publicPackage ??= protoLoader().loadSync([...PUBLIC_FILES], {
     ...PROTO_OPTIONS,
     includeDirs: [protoDirectory()],
   });
