@@ -17,9 +17,11 @@ import { ACCESS_CONTROL_OFF, TLS_REQUIRED } from '../../shared/net/tls/rejection
 import { createTlsServer } from '../../shared/net/tls/secure-server.ts';
 import { OpenStreams } from '../handlers/open-streams.ts';
 import { wrongPortResponse } from '../listener/raw-response.ts';
+import { isUrgentRpc } from '../listener/request-queue.ts';
 import { withAuth } from './authenticate.ts';
 import { backupMethod } from './backup-service.ts';
 import type { HandlerContext } from './call.ts';
+import { CallAdmission } from './call-admission.ts';
 import { ConnectionWatches } from './connection-watches.ts';
 import { HealthService } from './health-service.ts';
 import { heartbeatHandlers } from './heartbeat-service.ts';
@@ -147,27 +149,30 @@ function allMethods(
   redirects: Redirects,
 ): ReadonlyMap<string, Method> {
   const connections = new ConnectionWatches(context.limits.watchesPerConnection);
-  const watchServices = { context, connections, streams };
+  const admission = new CallAdmission(context);
+  const watchServices = { context, connections, streams, admission };
+  const methodsOf = (service: ServiceName, byName: Readonly<Record<string, Method>>) =>
+    Object.entries(byName).map(([name, method]) => {
+      const path = `/${service}/${name}`;
+      const admitted = isUrgentRpc(service, name) ? method : admission.wrap(method);
+      return [path, withAuth(context, path, admitted)] as const;
+    });
   const methods: readonly (readonly [string, Method])[] = [
     ...reflectionMethods(),
     ...Object.entries(context.extraMethods?.(watchServices, redirects) ?? {}),
-    ...methodsOf(context, serviceNames.registry, {
+    ...methodsOf(serviceNames.registry, {
       ...tableMethods(context, serviceNames.registry),
       ...heartbeatHandlers(context, streams),
       ...listHandlers(context),
       Watch: watchMethod(watchServices),
     }),
-    ...methodsOf(context, serviceNames.cluster, {
+    ...methodsOf(serviceNames.cluster, {
       ...tableMethods(context, serviceNames.cluster),
       SaveSnapshot: backupMethod(context, streams),
     }),
-    ...methodsOf(context, serviceNames.access, tableMethods(context, serviceNames.access)),
-    ...methodsOf(
-      context,
-      serviceNames.definitions,
-      tableMethods(context, serviceNames.definitions),
-    ),
-    ...methodsOf(context, serviceNames.health, health.handlers()),
+    ...methodsOf(serviceNames.access, tableMethods(context, serviceNames.access)),
+    ...methodsOf(serviceNames.definitions, tableMethods(context, serviceNames.definitions)),
+    ...methodsOf(serviceNames.health, health.handlers()),
   ];
   return new Map(methods.map(([path, method]) => [path, withMetrics(context, path, method)]));
 }
@@ -183,14 +188,3 @@ const rejectionWith = (code: Rejection['failure']['code'], details: string): Rej
   http1Response: wrongPortResponse(),
   timeoutMs: HANDSHAKE_MS,
 });
-
-/** Returns [path, method] pairs, with authentication added to each method. */
-const methodsOf = (
-  context: HandlerContext,
-  service: ServiceName,
-  methods: Readonly<Record<string, Method>>,
-): readonly (readonly [string, Method])[] =>
-  Object.entries(methods).map(([name, method]) => {
-    const path = `/${service}/${name}`;
-    return [path, withAuth(context, path, method)];
-  });

@@ -9,6 +9,7 @@ import { invalidArgument } from '../../shared/model/registry-error.ts';
 import type { WatchCursor } from '../../core/ports/watch-hub.ts';
 import type { WatchInput } from '../validation/request-types.ts';
 import { openWatch, parseAcknowledgement } from '../handlers/watches.ts';
+import type { CallAdmission } from './call-admission.ts';
 import type { ConnectionWatches } from './connection-watches.ts';
 import { type HandlerContext, checkMessageSize, failCall, streamCaller } from './call.ts';
 import { decoderOf } from './request-decoder.ts';
@@ -23,6 +24,7 @@ export interface WatchServices {
   readonly context: HandlerContext;
   readonly connections: ConnectionWatches;
   readonly streams: OpenStreams;
+  readonly admission: CallAdmission;
 }
 
 export const watchMethod = (services: WatchServices): Method => ({
@@ -82,17 +84,17 @@ class WatchStream {
     try {
       const { context } = this.#services;
       const input = decodeWatch(checkMessageSize(context, bytes), context.limits);
-      if (this.#state.kind === 'waiting') this.#begin(input);
+      if (this.#state.kind === 'waiting') this.#begin(input, bytes);
       else this.#receiveAck(input);
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  #begin(input: WatchInput): void {
+  #begin(input: WatchInput, bytes: Buffer): void {
     this.#state = { kind: 'opening' };
     this.#cancelTimer();
-    this.#open(input).catch(this.#fail);
+    this.#services.admission.run(this.#call, bytes, () => void this.#open(input).catch(this.#fail));
   }
 
   async #open(input: WatchInput): Promise<void> {

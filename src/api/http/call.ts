@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import { runSteps, type Steps } from '../../shared/lib/time-slicing.ts';
 import type { MessageSchema } from '../../shared/schema/message-schemas.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import type { IntegrationMetrics } from '../handlers/integration-metrics.ts';
@@ -71,6 +71,8 @@ export interface Route<Query = unknown, Body = unknown> {
   readonly streams?: true;
   /** Set if the route requires no authentication. */
   readonly isPublic?: true;
+  /** Set if requests must not wait for others, as heartbeats and probes. */
+  readonly isUrgent?: boolean;
   /** Resolves with undefined if the handler writes the response itself. */
   handle(this: void, call: Call<Query, Body>): Promise<RouteResponse | undefined>;
 }
@@ -90,6 +92,9 @@ export interface HttpApiOptions {
   /** The default timeout from the last byte of a request to its response. */
   readonly timeoutMs: number;
 }
+
+/** A body up to this size is parsed at once, so that it does not queue behind long requests. */
+const MAX_UNSLICED_BYTES = 2048;
 
 const COMMON_HEADERS = {
   'content-type': 'application/json; charset=utf-8',
@@ -118,8 +123,10 @@ export async function serve(
 ): Promise<void> {
   try {
     const bytes = request.body as Buffer | undefined;
+    const parsing = bytes && options.parseBody(bytes, request.raw);
+    const isSliced = (bytes?.length ?? 0) > MAX_UNSLICED_BYTES;
     const rawBody =
-      bytes && (await options.context.node.slicer.run(options.parseBody(bytes, request.raw)));
+      parsing && (isSliced ? await options.context.node.slicer.run(parsing) : runSteps(parsing));
     const call = readCall(options, { route: target, bareLists, rawBody }, request, reply.raw);
     const result = await target.handle(call);
     if (result === undefined) return;

@@ -10,6 +10,7 @@ import {
 } from 'fastify';
 import { authenticate, type HttpApiOptions, sendError, type Route, serve } from './call.ts';
 import type { ApiName } from '../listener/request-metrics.ts';
+import { RequestQueue } from '../listener/request-queue.ts';
 import { RequestTimer } from './request-timer.ts';
 import { hostError, type HostRules } from './hosts.ts';
 import { checkOrigin, CROSS_ORIGIN_HEADERS, type OriginRules } from './origins.ts';
@@ -117,6 +118,7 @@ const NO_ROUTE = 'not_found: no such path: see /openapi.json';
 function mount(app: FastifyInstance, options: RoutingOptions, timer: RequestTimer): void {
   const { prefixes, routes, rootRoutes } = options;
   const methods = new Map<string, string[]>();
+  const queue = new RequestQueue(options.context.node.slicer);
   const add = (url: string, route: Route, bareLists: boolean): void => {
     const hasHead = route.method === 'GET' && route.streams !== true;
     const allowed = hasHead ? ['GET', 'HEAD'] : [route.method];
@@ -131,13 +133,22 @@ function mount(app: FastifyInstance, options: RoutingOptions, timer: RequestTime
         timer.label(reply.raw, label);
         checkBeforeBody(options, route, request, reply, done);
       },
-      handler: (request, reply) => void serve(options, { route, bareLists }, request, reply),
+      handler(request, reply) {
+        const start = (): boolean => {
+          // A client may send a write and leave without its response.
+          if (route.method === 'GET' && reply.raw.destroyed) return false;
+          void serve(options, { route, bareLists }, request, reply);
+          return true;
+        };
+        if (route.isUrgent === true || queue.tryStart()) start();
+        else queue.add(request.raw.socket, start);
+      },
     });
   };
   for (const route of routes) {
     for (const { path, bareLists } of prefixes) add(`${path}${route.path}`, route, bareLists);
   }
-  for (const page of rootRoutes) add(page.path, { ...page, isPublic: true }, false);
+  for (const page of rootRoutes) add(page.path, { ...page, isPublic: true, isUrgent: true }, false);
   for (const url of methods.keys()) {
     // A URL can match both a parameter and a literal route: /tokens/:name and /tokens/history.
     const known = [...methods].flatMap(([path, allowed]) =>

@@ -6,6 +6,7 @@ import { defined } from '../../shared/lib/assert.ts';
 import type { Slicer, Steps } from '../../shared/lib/time-slicing.ts';
 import { publicSchema } from '../../shared/schema/protos.ts';
 import { type UnaryCall, unaryCalls } from '../call-table.ts';
+import { isUrgentRpc } from '../listener/request-queue.ts';
 import { accessBindings } from './access-bindings.ts';
 import { type Binding, bind, type Bindings, type Invoke } from './binding.ts';
 import type { HandlerContext, Route } from './call.ts';
@@ -38,7 +39,16 @@ export const tableRoutes = (context: HandlerContext): readonly Route[] =>
       const input = binding(createInvoker(context, call), context);
       const operationId =
         OPERATION_IDS[key] ?? call.rpc.replace(/^./, (first) => first.toLowerCase());
-      return { method, path, operationId, summary, responseType: call.response, ...input };
+      const isUrgent = isUrgentRpc(call.service, call.rpc);
+      return {
+        method,
+        path,
+        operationId,
+        summary,
+        isUrgent,
+        responseType: call.response,
+        ...input,
+      };
     }),
   );
 

@@ -2,6 +2,7 @@
 // Protocol serves the connections.
 import type { Server, Socket } from 'node:net';
 import type { Address } from '../../shared/lib/address.ts';
+import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { Logger } from '../../shared/telemetry/logger.ts';
 import { createThrottledLog } from '../../shared/telemetry/throttled-log.ts';
@@ -26,6 +27,7 @@ export interface Listener {
 }
 
 export interface ListenerOptions {
+  readonly node: RegistryNode;
   readonly clock: Clock;
   readonly log: Logger;
   /** Shared by the node's listeners. */
@@ -64,6 +66,7 @@ export const HANDSHAKE_MS = 5000;
 
 export function createListener(options: ListenerOptions, protocol: Protocol): Listener {
   const { clock, log, tls, connections } = options;
+  const { slicer } = options.node;
   const acceptors: TlsAcceptor[] = [];
   let bound: { close(): Promise<void> } | undefined;
   const create = (): Server => {
@@ -71,7 +74,8 @@ export function createListener(options: ListenerOptions, protocol: Protocol): Li
     const server = tls
       ? protocol.createTlsServer(tls.files, needsCertificate)
       : protocol.createServer();
-    if (tls) acceptors.push(createAcceptor(server, acceptorRules(tls, options, protocol)));
+    if (tls) acceptors.push(createAcceptor(server, acceptorRules(tls, options, protocol), slicer));
+    else server.on('connection', () => slicer.onAccepted());
     connections.add(server);
     return server;
   };

@@ -81,13 +81,14 @@ export class PeerServer {
     this.#context = context;
     this.#events = events;
     const { clock, limits, tls } = context;
+    // A separate slicer, so that Raft messages never wait behind the deferred work of clients.
+    const slicer = new Slicer(clock);
     this.#grpc = new GrpcServer({
       methods: new Map([
         [EXCHANGE_PATH, { requests: 'many', begin: (call: Call) => this.#onStream(call) }],
       ]),
       clock,
-      // A separate slicer, so that Raft messages never wait behind the deferred work of clients.
-      slicer: new Slicer(clock),
+      slicer,
       limits: {
         streams: 1,
         messageIn: limits.maxMessageBytes + MESSAGE_SLACK_BYTES,
@@ -106,7 +107,7 @@ export class PeerServer {
     if (tls === undefined) return;
     const accept = (socket: Socket): void => this.#grpc.accept(socket);
     this.#tlsServer = createTlsServer(tls.files, limits.helloTimeoutMs, accept);
-    createAcceptor(this.#tlsServer, this.#acceptorRules(tls));
+    createAcceptor(this.#tlsServer, this.#acceptorRules(tls), slicer);
   }
 
   /** Resolves with the port. Rejects if the address cannot be bound. */

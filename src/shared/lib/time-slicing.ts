@@ -27,6 +27,9 @@ const SLICE_COST = 8192;
  * bounds the memory held by partial results.
  */
 const MAX_ACTIVE_JOBS = 8;
+/** A slice is postponed for at most this many event loop iterations, and at most this long. */
+const MAX_POSTPONEMENTS = 64;
+const MAX_POSTPONED_MS = 2 * SLICE_MS;
 /** Items that `mapInSteps` converts in one step. The largest instances take about 1 ms each. */
 const ITEMS_PER_STEP = 8;
 
@@ -48,6 +51,9 @@ export class Slicer {
   #spentMs = 0;
   #spentCost = 0;
   #isScheduled = false;
+  #hasAccepted = false;
+  #postponements = 0;
+  #postponedAtMs = 0;
 
   constructor(clock: SliceClock) {
     this.#clock = clock;
@@ -85,10 +91,41 @@ export class Slicer {
   /** Runs the task in each slice from the next one on, until it returns false. */
   schedule(task: SlicedTask): void {
     this.#tasks.add(task);
+    this.#scheduleSlice();
+  }
+
+  /**
+   * Call for each new connection. Node accepts only one per event loop iteration, so slices wait
+   * while more arrive. Otherwise the rest would time out in the kernel's queue, heartbeats included.
+   */
+  onAccepted(): void {
+    this.#hasAccepted = true;
+    this.#scheduleSlice();
+  }
+
+  /** Whether the next slice is waiting for further connections. */
+  get isAccepting(): boolean {
+    return this.#postponements > 0;
+  }
+
+  #scheduleSlice(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#clock.defer(() => this.#runSlice());
+    this.#clock.defer(this.#postponeOrRun);
   }
+
+  readonly #postponeOrRun = (): void => {
+    const nowMs = this.#clock.now();
+    if (this.#postponements === 0) this.#postponedAtMs = nowMs;
+    const isPostponed =
+      this.#hasAccepted &&
+      this.#postponements < MAX_POSTPONEMENTS &&
+      nowMs - this.#postponedAtMs < MAX_POSTPONED_MS;
+    this.#hasAccepted = false;
+    this.#postponements = isPostponed ? this.#postponements + 1 : 0;
+    if (isPostponed) this.#clock.defer(this.#postponeOrRun);
+    else this.#runSlice();
+  };
 
   get #hasBudget(): boolean {
     return this.#spentMs < SLICE_MS && this.#spentCost < SLICE_COST;

@@ -55,6 +55,7 @@ export interface ConsulRoute {
   readonly hasBody?: true;
   /** The body size limit. Default: 64 KiB. */
   readonly bodyBytes?: number;
+  readonly isUrgent?: boolean;
   /** Resolves with undefined if the handler writes the response itself. */
   handle(this: void, call: ConsulCall): Promise<RouteResponse | undefined>;
 }
@@ -76,12 +77,13 @@ const JSON_BODY = z.string().optional().transform(parseJson);
 export function toHttpRoutes(context: ConsulContext, routes: readonly ConsulRoute[]): Route[] {
   const agentAddressOf = agentAddressReader(context.settings);
   const ignoresNamespaceHeader = context.settings.namespaceHeader === 'ignore';
-  return routes.flatMap(({ method, path, id, hasBody, bodyBytes, handle }) => {
+  return routes.flatMap(({ method, path, id, hasBody, bodyBytes, isUrgent = false, handle }) => {
     const idOf = idReader(path, id);
     const route: Omit<Route, 'path'> = {
       method,
       summary: '',
       responseType: '',
+      isUrgent,
       query: RAW_QUERY,
       body: hasBody ? JSON_BODY : IGNORED_BODY,
       ...(bodyBytes !== undefined && { bodyBytes }),

@@ -1,5 +1,4 @@
 // The built-in gRPC server (docs/adr/0034).
-import { AcceptBatches } from './accept-batches.ts';
 import type { Socket } from 'node:net';
 import type { HeaderField } from '../http2/header-field.ts';
 import { ServerConnection } from '../http2/server-connection.ts';
@@ -21,7 +20,6 @@ export class GrpcServer implements SocketServer {
   readonly #options: GrpcServerOptions;
   readonly #monitor: ConnectionMonitor;
   readonly #buffers: RequestBuffers;
-  readonly #accepted = new AcceptBatches();
   readonly #work: WorkQueue;
 
   constructor(options: GrpcServerOptions) {
@@ -45,7 +43,6 @@ export class GrpcServer implements SocketServer {
     const connection = new BuiltinConnection(socket, http2);
     socket.once('finish', () => destroyWhenIdle(socket, clock));
     this.#monitor.add(socket, http2);
-    this.#accepted.add(socket);
   }
 
   shutdown(): void {

@@ -2,6 +2,7 @@
 // was rejected, so that the node can log it. The client only sees its connection close.
 import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import type { Slicer } from '../../lib/time-slicing.ts';
 import { ExpiryWatch } from './expiry.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 import { rejectionReason, verificationError } from './rejection.ts';
@@ -51,7 +52,7 @@ export interface TlsAcceptor {
 }
 
 /** `server` must be a TLS server with no connections yet. */
-export function createAcceptor(server: Server, rules: AcceptorRules): TlsAcceptor {
+export function createAcceptor(server: Server, rules: AcceptorRules, slicer: Slicer): TlsAcceptor {
   verifySubjects(server, rules);
   const addresses = new WeakMap<object, string>();
   server.on('tlsClientError', (error: NodeJS.ErrnoException, socket: TLSSocket) => {
@@ -65,13 +66,13 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
   server.removeAllListeners('connection');
   const open = new Set<Socket>();
   const idle = new Set<Socket>();
-  const handshakes = new HandshakeQueue((socket) => {
+  const handshakes = new HandshakeQueue(slicer, (socket) => {
     for (const listener of tlsHandlers) listener.call(server, socket);
   });
   server.once('close', () => handshakes.close());
   server.on('connection', (socket: Socket) => {
     const destroy = (): void => void socket.destroy();
-    handshakes.onAccepted();
+    slicer.onAccepted();
     addresses.set(socket, addressOf(socket));
     open.add(socket);
     idle.add(socket);

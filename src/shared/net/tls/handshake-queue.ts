@@ -2,15 +2,12 @@
 // and delays nothing else (ADR 0072).
 import type { Socket } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
+import type { SlicedTask, Slicer } from '../../lib/time-slicing.ts';
 
-/** While connections keep arriving, one handshake starts per this many event loop iterations. */
-const ITERATIONS_WHILE_ACCEPTING = 16;
+/** A handshake takes about a millisecond, after the slice that starts it. */
+const HANDSHAKES_PER_SLICE = 8;
 
-/**
- * Starts at most one handshake per iteration, the newest first: in a long queue, the oldest clients
- * time out before their handshakes end. Node accepts one connection per iteration, so accepting goes
- * first, or the queue would form in the kernel.
- */
+/** The newest goes first: in a long queue, the oldest clients time out before their handshakes end. */
 export class HandshakeQueue {
   readonly #start: (socket: Socket) => void;
   readonly #waiting: (() => void)[] = [];
@@ -19,21 +16,16 @@ export class HandshakeQueue {
    * drops the alert for a client whose response it reads before then.
    */
   readonly #starts = new MessageChannel();
-  #isScheduled = false;
-  #hasAccepted = false;
-  #skipped = 0;
+  readonly #slicer: Slicer;
 
-  constructor(start: (socket: Socket) => void) {
+  constructor(slicer: Slicer, start: (socket: Socket) => void) {
+    this.#slicer = slicer;
     this.#start = start;
-    this.#starts.port2.on('message', () => this.#waiting.pop()?.()).unref();
+    this.#starts.port2.on('message', this.#startNewest).unref();
   }
 
   close(): void {
     this.#starts.port2.close();
-  }
-
-  onAccepted(): void {
-    this.#hasAccepted = true;
   }
 
   /** `hello` is all input so far. A socket reports its end only after its input has been read. */
@@ -50,18 +42,16 @@ export class HandshakeQueue {
     socket.on('error', () => undefined);
     socket.once('end', destroy).once('close', remove);
     this.#waiting.push(start);
-    this.#schedule();
+    this.#slicer.schedule(this.#requestStart);
   }
 
-  #schedule(): void {
-    if (this.#isScheduled || this.#waiting.length === 0) return;
-    this.#isScheduled = true;
-    setImmediate(() => {
-      this.#skipped = this.#hasAccepted ? (this.#skipped + 1) % ITERATIONS_WHILE_ACCEPTING : 0;
-      this.#hasAccepted = false;
-      this.#isScheduled = false;
-      if (this.#skipped === 0 && this.#waiting.length > 0) this.#starts.port1.postMessage(null);
-      this.#schedule();
-    });
-  }
+  readonly #requestStart: SlicedTask = () => {
+    this.#starts.port1.postMessage(null);
+    return false;
+  };
+
+  readonly #startNewest = (): void => {
+    for (let count = 0; count < HANDSHAKES_PER_SLICE; count++) this.#waiting.pop()?.();
+    if (this.#waiting.length > 0) this.#slicer.schedule(this.#requestStart);
+  };
 }

@@ -15,6 +15,7 @@ import { createGrpcServer, loadGrpcStack } from '../../../../src/api/grpc/server
 import type { Listener } from '../../../../src/api/listener/listener.ts';
 import { systemClock } from '../../../../src/programs/server/system-clock.ts';
 import type { Limits } from '../../../../src/shared/config/limits.ts';
+import type { Slicer } from '../../../../src/shared/lib/time-slicing.ts';
 import { nodeId } from '../../../../src/shared/lib/ids.ts';
 import { createNode } from '../../../../src/core/node/node.ts';
 import type { Clock } from '../../../../src/core/ports/ports.ts';
@@ -50,6 +51,8 @@ export interface FixtureOptions {
   readonly holdCommandLevel?: boolean;
   /** Used by the listener only; the node uses the system clock. */
   readonly clock?: Clock;
+  /** Used by listeners only. */
+  readonly slicer?: Slicer;
 }
 
 export interface ServerFixture extends AsyncDisposable {
@@ -82,6 +85,7 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Server
     names.map((name) => startNode({ name, names, network, limits, log, holdCommandLevel })),
   );
   if (node === undefined) throw new Error('a fixture needs at least one member');
+  if (options.slicer) Object.defineProperty(node, 'slicer', { value: options.slicer });
   await pollUntil(() => node.status().caughtUp && node.status().leaderId !== '', {
     what: 'a leader',
     explain: () => JSON.stringify(node.status()),

@@ -56,7 +56,7 @@ test('a router uses its own prefix, body parser, errors, token header and timeou
     rootRoutes: [],
   });
   const listener = createListener(
-    { ...shared, connections, listen: listenAtHost },
+    { ...shared, node, connections, listen: listenAtHost },
     httpProtocol({ onRequest, malformedResponse: () => '', endStreams: () => undefined }),
   );
   const url = `http://127.0.0.1:${await listener.listen({ host: '127.0.0.1', port: 0 })}`;

@@ -96,3 +96,19 @@ test('mapInSteps gives the result of map, in several steps', () => {
   );
   expect([...mapInSteps(items, String)]).toHaveLength(12);
 });
+
+test.each([
+  { acceptMs: 0, connections: 100, slicesAt: [65, 101] },
+  { acceptMs: 1, connections: 25, slicesAt: [11, 22, 26] },
+])('slices wait for a limited time while connections arrive: %o', (one) => {
+  const { state, slicer } = manualLoop();
+  const slicesAt: number[] = [];
+  let iteration = 0;
+  slicer.schedule(() => slicesAt.push(iteration) > 0);
+  while (iteration++ <= one.connections) {
+    state.nowMs += one.acceptMs;
+    if (iteration <= one.connections) slicer.onAccepted();
+    for (const callback of state.deferred.splice(0)) callback();
+  }
+  expect(slicesAt).toEqual(one.slicesAt);
+});

@@ -61,6 +61,7 @@ export function agentWriteRoutes(context: WriteContext): readonly ConsulRoute[] 
     handle: (call) => handler(context, call).then(() => EMPTY_RESPONSE),
   });
   const [service, check] = [{ id: 'service id' }, { id: 'check id' }];
+  const update = { ...check, isUrgent: true };
   return [
     put('service/register', registerService, { hasBody: true }),
     put('service/deregister', deregisterService, service),
@@ -68,10 +69,10 @@ export function agentWriteRoutes(context: WriteContext): readonly ConsulRoute[] 
     put('maintenance', agentMaintenance, {}),
     put('check/register', registerCheck, { hasBody: true }),
     put('check/deregister', deregisterCheck, check),
-    put('check/pass', reporter('healthy'), check),
-    put('check/warn', reporter('warning'), check),
-    put('check/fail', reporter('unhealthy'), check),
-    put('check/update', updateCheck, { ...check, hasBody: true }),
+    put('check/pass', reporter('healthy'), update),
+    put('check/warn', reporter('warning'), update),
+    put('check/fail', reporter('unhealthy'), update),
+    put('check/update', updateCheck, { ...update, hasBody: true }),
   ];
 }
 

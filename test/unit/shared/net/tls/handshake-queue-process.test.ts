@@ -6,7 +6,8 @@ import { Duplex } from 'node:stream';
 import { connect, createServer, type Server } from 'node:tls';
 import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
-import { createAcceptor } from '../../../../../src/shared/net/tls/acceptor.ts';
+import { Slicer } from '../../../../../src/shared/lib/time-slicing.ts';
+import { type AcceptorRules, createAcceptor } from '../../../../../src/shared/net/tls/acceptor.ts';
 import { createTlsServer } from '../../../../../src/shared/net/tls/secure-server.ts';
 import { Certificates } from '../../../../support/certificates.ts';
 import { listenLocally } from '../../../../support/free-ports.ts';
@@ -26,12 +27,13 @@ async function listen(): Promise<{ port: number; started: readonly string[] }> {
 }
 
 function accept(server: Server): Promise<number> {
-  const acceptor = createAcceptor(server, {
+  const rules: AcceptorRules = {
     onPlaintext: (socket) => socket.destroy(),
     verify: () => undefined,
     onRejected: () => undefined,
     timeoutMs: 60_000,
-  });
+  };
+  const acceptor = createAcceptor(server, rules, new Slicer({ now: () => 0, defer: setImmediate }));
   onTestFinished(async () => {
     acceptor.closeAll();
     await once(server.close(), 'close');

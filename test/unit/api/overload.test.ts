@@ -1,0 +1,93 @@
+// What a node serves while its time slices are used up, and what becomes of the calls that wait.
+import { once } from 'node:events';
+import { status } from '@grpc/grpc-js';
+import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '../../../src/programs/server/system-clock.ts';
+import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
+import { rpc } from '../../support/grpc-client.ts';
+import { startConsulFixture } from '../integrations/consul/api/consul-fixture.ts';
+import { failure, instance, newestLevel, startFixture } from './grpc/server-fixture.ts';
+import { startHttpFixture } from './http/http-fixture.ts';
+
+const HOUR_MS = 3_600_000;
+
+/** A node with the instance p1. Between `hold` and `release`, its listeners get no time slice. */
+async function startNode() {
+  let held: (() => void)[] | undefined;
+  let skippedMs = 0;
+  const clock = { ...systemClock, now: () => systemClock.now() + skippedMs };
+  const slicer = new Slicer({
+    now: () => 0,
+    defer: (callback) => void (held === undefined ? setImmediate(callback) : held.push(callback)),
+  });
+  const env = await startFixture({ clock, slicer });
+  onTestFinished(async () => env[Symbol.asyncDispose]());
+  await newestLevel(env.node);
+  const client = env.registry();
+  await rpc(client, 'Register', { instance: instance({ ttl_ms: HOUR_MS }) });
+  return {
+    env,
+    client,
+    /** Once it resolves, the node has read the client's earlier calls. */
+    heartbeat: () => rpc(client, 'Heartbeat', { beats: [{ instance_id: 'p1' }] }),
+    has: (id: string): boolean => env.node.registry.get('default', id) !== undefined,
+    async hold(): Promise<void> {
+      slicer.onAccepted();
+      held = [];
+      await new Promise(setImmediate);
+    },
+    release(afterMs = 0): void {
+      skippedMs = afterMs;
+      for (const callback of held ?? []) setImmediate(callback);
+      held = undefined;
+    },
+  };
+}
+
+test('gRPC heartbeats and status calls overtake registrations and watches', async () => {
+  const { env, client, heartbeat, has, hold, release } = await startNode();
+  await hold();
+  const registered = rpc(client, 'Register', { instance: instance({ instance_id: 'p2' }) });
+  const watch = client.watch().on('error', () => undefined);
+  watch.end({});
+  expect((await heartbeat()).failures).toEqual([]);
+  expect((await rpc(env.cluster(), 'Status', {})).leader_id).toBe('n1');
+  expect([has('p2'), env.node.watches.count]).toEqual([false, 0]);
+  release();
+  await Promise.all([registered, once(watch, 'data')]);
+  expect([has('p2'), env.node.watches.count]).toEqual([true, 1]);
+});
+
+test('a call that has waited until shortly before its deadline is rejected, and writes nothing', async () => {
+  const { client, heartbeat, has, hold, release } = await startNode();
+  await hold();
+  const register = (id: string, timeoutMs: number) =>
+    rpc(client, 'Register', { instance: instance({ instance_id: id }) }, timeoutMs);
+  const [late, patient] = [failure(register('late', HOUR_MS)), register('patient', 2 * HOUR_MS)];
+  await heartbeat();
+  release(HOUR_MS - 100);
+  expect(await late).toMatchObject({ code: status.RESOURCE_EXHAUSTED, retryAfterMs: 500 });
+  await patient;
+  expect([has('late'), has('patient')]).toEqual([false, true]);
+});
+
+test('HTTP heartbeats, Consul check updates and probes overtake registrations', async () => {
+  const { env, has, hold, release } = await startNode();
+  await using http = await startHttpFixture({ env });
+  await using consul = await startConsulFixture({ env });
+  const service = { Name: 'web', Port: 80, Check: { TTL: '1h' } };
+  await consul.send('PUT', '/v1/agent/service/register', service);
+  await hold();
+  const registered = http.send('POST', '/v1/register', instance({ instance_id: 'p2' }));
+  const urgent = [
+    await http.send('PUT', '/v1/heartbeat/p1', {}),
+    await http.fetch('/readyz'),
+    await consul.send('PUT', '/v1/agent/check/pass/service:web'),
+    await consul.send('PUT', '/v1/agent/check/update/service:web', { Status: 'warning' }),
+  ];
+  expect(urgent.map((response) => response.status)).toEqual([200, 200, 200, 200]);
+  expect(has('p2')).toBe(false);
+  release();
+  await registered;
+  expect(has('p2')).toBe(true);
+});
