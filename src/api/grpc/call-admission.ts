@@ -10,7 +10,12 @@ const MAX_WAITING_BYTES = 256 << 20;
 /** The memory of a waiting call, without its request. */
 const CALL_BYTES = 2048;
 /** A call needs as much time left as it has waited, up to this. */
-const SERVICE_MS = 500;
+const SERVICE_MS = 1000;
+/**
+ * While calls wait for this fraction of a new call's timeout, its connection may have only one
+ * waiting. A long queue would spend the node's time on garbage collection and on expired calls.
+ */
+const MAX_WAIT_FRACTION = 0.25;
 
 const OVERLOADED = toCallFailure(
   new RegistryError(
@@ -24,6 +29,8 @@ export class CallAdmission {
   readonly #clock: HandlerContext['clock'];
   readonly #queue: RequestQueue;
   #waitingBytes = 0;
+  /** How long the latest call has waited, or 0 if it left the queue empty. */
+  #lastWaitMs = 0;
 
   constructor({ node, clock }: HandlerContext) {
     this.#clock = clock;
@@ -43,15 +50,20 @@ export class CallAdmission {
   run(call: Call, request: Buffer, begin: () => void): void {
     if (this.#queue.tryStart()) return begin();
     const bytes = CALL_BYTES + request.length;
-    const isFull = this.#waitingBytes + bytes > MAX_WAITING_BYTES;
-    if (isFull && (bytes > 2 * CALL_BYTES || this.#queue.has(call.connection))) return reject(call);
-    this.#waitingBytes += bytes;
     const arrivedMs = this.#clock.now();
+    const { deadlineMs = Number.POSITIVE_INFINITY } = call;
+    const isFull = this.#waitingBytes + bytes > MAX_WAITING_BYTES;
+    const isTooSlow = this.#lastWaitMs > (deadlineMs - arrivedMs) * MAX_WAIT_FRACTION;
+    const isRejected = this.#queue.has(call.connection)
+      ? isFull || isTooSlow
+      : isFull && request.length > CALL_BYTES;
+    if (isRejected) return reject(call);
+    this.#waitingBytes += bytes;
     this.#queue.add(call.connection, () => {
       this.#waitingBytes -= bytes;
       const nowMs = this.#clock.now();
-      const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - nowMs;
-      if (leftMs < Math.min(SERVICE_MS, nowMs - arrivedMs)) reject(call);
+      this.#lastWaitMs = this.#waitingBytes === 0 ? 0 : nowMs - arrivedMs;
+      if (deadlineMs - nowMs < Math.min(SERVICE_MS, nowMs - arrivedMs)) reject(call);
       if (call.hasEnded) return false;
       begin();
       return true;

@@ -75,7 +75,7 @@ export function createListener(options: ListenerOptions, protocol: Protocol): Li
       ? protocol.createTlsServer(tls.files, needsCertificate)
       : protocol.createServer();
     if (tls) acceptors.push(createAcceptor(server, acceptorRules(tls, options, protocol), slicer));
-    else server.on('connection', () => slicer.onAccepted());
+    else server.on('connection', () => slicer.postpone());
     connections.add(server);
     return server;
   };

@@ -26,11 +26,11 @@ export class RequestQueue {
   }
 
   /**
-   * Whether a request may start at once. Requests also wait while connections arrive, so that the
+   * Whether a request may start at once. Requests also wait while slices do, so that the
    * writes of short connections share a log write.
    */
   tryStart(): boolean {
-    if (this.#waiting.size > 0 || this.#slicer.isAccepting) return false;
+    if (this.#waiting.size > 0 || this.#slicer.isPostponed) return false;
     return this.#started++ < REQUESTS_PER_SLICE;
   }
 

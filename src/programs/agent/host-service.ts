@@ -106,7 +106,7 @@ export function hostService(
   const isPermanent = consul === undefined && body.permanent === true;
   const liveness = {
     name: LIVENESS_CHECK,
-    // An expired node would fail the services of a live agent that may no longer write the node.
+    // A node gets its TTL in host-node.ts, if the cluster's command level allows one.
     reported: { ttl_ms: isNode ? 0 : ttlMs },
     initial_status: 'PASSING',
     deregister_after_ms: body.deregisterAfterMs || (isPermanent ? 0 : REMOVE_DEAD_AFTER_MS),

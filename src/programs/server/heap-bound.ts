@@ -1,5 +1,6 @@
 // Keeps V8's heap near the size of its live objects (docs/adr/0062). On a host with ample memory,
 // V8 would let it grow to four times that size, and compact only pages that are mostly empty.
+import { performance } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
 
@@ -16,18 +17,23 @@ const COMPACT_USED = 0.95;
 const BYTES_PER_INSTANCE = 6000;
 /** With its share of a connection. */
 const BYTES_PER_WATCH = 16_000;
+/** A node whose event loop is this busy has no time for further collections. */
+const SATURATED = 0.99;
+
+const liveBytes = ({ registry, watches }: RegistryNode): number =>
+  registry.instanceCount * BYTES_PER_INSTANCE + watches.count * BYTES_PER_WATCH;
 
 /** Runs until the returned function is called. The timer keeps the process alive. */
 export function boundHeap(nodeOf: () => RegistryNode | undefined): () => void {
   let [wasBounded, wasCompacting] = [false, false];
+  let loop = performance.eventLoopUtilization();
   const poll = (): void => {
+    const { utilization } = performance.eventLoopUtilization(loop);
+    loop = performance.eventLoopUtilization();
     const { space_size: size = 0, space_used_size: used = 0 } =
       getHeapSpaceStatistics().find(({ space_name: name }) => name === 'old_space') ?? {};
     const node = nodeOf();
-    const isBounded =
-      node === undefined ||
-      size >
-        node.registry.instanceCount * BYTES_PER_INSTANCE + node.watches.count * BYTES_PER_WATCH;
+    const isBounded = node === undefined || (utilization < SATURATED && size > liveBytes(node));
     const minUsed = wasCompacting ? COMPACT_USED : MIN_USED;
     const isCompacting = isBounded && size > SMALL_BYTES && used < size * minUsed;
     if (isBounded === wasBounded && isCompacting === wasCompacting) return;

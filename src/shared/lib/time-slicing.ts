@@ -29,7 +29,7 @@ const SLICE_COST = 8192;
 const MAX_ACTIVE_JOBS = 8;
 /** A slice is postponed for at most this many event loop iterations, and at most this long. */
 const MAX_POSTPONEMENTS = 64;
-const MAX_POSTPONED_MS = 2 * SLICE_MS;
+const MAX_POSTPONED_MS = 4 * SLICE_MS;
 /** Items that `mapInSteps` converts in one step. The largest instances take about 1 ms each. */
 const ITEMS_PER_STEP = 8;
 
@@ -51,7 +51,7 @@ export class Slicer {
   #spentMs = 0;
   #spentCost = 0;
   #isScheduled = false;
-  #hasAccepted = false;
+  #hasInput = false;
   #postponements = 0;
   #postponedAtMs = 0;
 
@@ -95,16 +95,16 @@ export class Slicer {
   }
 
   /**
-   * Call for each new connection. Node accepts only one per event loop iteration, so slices wait
-   * while more arrive. Otherwise the rest would time out in the kernel's queue, heartbeats included.
+   * Delays the next slice by one event loop iteration, because unread input may hold heartbeats. Call
+   * it for each new connection too: Node accepts only one per iteration, and more may be waiting.
    */
-  onAccepted(): void {
-    this.#hasAccepted = true;
+  postpone(): void {
+    this.#hasInput = true;
     this.#scheduleSlice();
   }
 
-  /** Whether the next slice is waiting for further connections. */
-  get isAccepting(): boolean {
+  /** Whether the next slice is waiting for further input. */
+  get isPostponed(): boolean {
     return this.#postponements > 0;
   }
 
@@ -118,10 +118,10 @@ export class Slicer {
     const nowMs = this.#clock.now();
     if (this.#postponements === 0) this.#postponedAtMs = nowMs;
     const isPostponed =
-      this.#hasAccepted &&
+      this.#hasInput &&
       this.#postponements < MAX_POSTPONEMENTS &&
       nowMs - this.#postponedAtMs < MAX_POSTPONED_MS;
-    this.#hasAccepted = false;
+    this.#hasInput = false;
     this.#postponements = isPostponed ? this.#postponements + 1 : 0;
     if (isPostponed) this.#clock.defer(this.#postponeOrRun);
     else this.#runSlice();

@@ -32,11 +32,16 @@ async function startNode() {
     heartbeat: () => rpc(client, 'Heartbeat', { beats: [{ instance_id: 'p1' }] }),
     has: (id: string): boolean => env.node.registry.get('default', id) !== undefined,
     async hold(): Promise<void> {
-      slicer.onAccepted();
+      slicer.postpone();
       held = [];
       await new Promise(setImmediate);
     },
-    release(afterMs = 0): void {
+    /** Runs one event loop iteration of the held scheduler. */
+    step(afterMs: number): void {
+      skippedMs = afterMs;
+      for (const callback of held?.splice(0) ?? []) callback();
+    },
+    release(afterMs = skippedMs): void {
       skippedMs = afterMs;
       for (const callback of held ?? []) setImmediate(callback);
       held = undefined;
@@ -69,6 +74,22 @@ test('a call that has waited until shortly before its deadline is rejected, and 
   expect(await late).toMatchObject({ code: status.RESOURCE_EXHAUSTED, retryAfterMs: 500 });
   await patient;
   expect([has('late'), has('patient')]).toEqual([false, true]);
+});
+
+test('while calls wait long, only a connection with waiting calls has a new one rejected', async () => {
+  const { env, client, heartbeat, hold, step, release } = await startNode();
+  const other = env.registry();
+  await rpc(other, 'ListServices', {});
+  await hold();
+  const calls = Array.from({ length: 200 }, () => rpc(client, 'ListServices', {}));
+  await heartbeat();
+  step(HOUR_MS / 2);
+  const rejected = await failure(rpc(client, 'ListServices', {}, HOUR_MS));
+  expect(rejected.message).toContain('this node is overloaded');
+  calls.push(rpc(other, 'ListServices', {}, HOUR_MS));
+  await rpc(other, 'Heartbeat', { beats: [{ instance_id: 'p1' }] });
+  release();
+  for (const { services } of await Promise.all(calls)) expect(services).toHaveLength(1);
 });
 
 test('HTTP heartbeats, Consul check updates and probes overtake registrations', async () => {

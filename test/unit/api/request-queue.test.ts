@@ -62,7 +62,7 @@ test('a request waits for only one turn of a busy connection', () => {
 test('the requests of connections that arrive together start together', () => {
   const loop = manualQueue();
   for (let n = 0; n < 20; n++) {
-    loop.slicer.onAccepted();
+    loop.slicer.postpone();
     expect(loop.iterate()).toBe(0);
     loop.send('short', 1);
   }

@@ -1,6 +1,7 @@
 // The built-in gRPC server (docs/adr/0034).
 import type { Socket } from 'node:net';
 import type { HeaderField } from '../http2/header-field.ts';
+import { ReadSlice } from '../http2/read-slice.ts';
 import { ServerConnection } from '../http2/server-connection.ts';
 import type { Stream } from '../http2/stream.ts';
 import { failureFields, isGrpcContentType, UNSUPPORTED_TYPE } from './response-headers.ts';
@@ -21,6 +22,7 @@ export class GrpcServer implements SocketServer {
   readonly #monitor: ConnectionMonitor;
   readonly #buffers: RequestBuffers;
   readonly #work: WorkQueue;
+  readonly #slice: ReadSlice | undefined;
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
@@ -28,6 +30,12 @@ export class GrpcServer implements SocketServer {
     this.#monitor = new ConnectionMonitor(options);
     this.#buffers = new RequestBuffers(limits.bufferedBytes, () => clock.now());
     this.#work = new WorkQueue(options.slicer);
+    if (limits.sliceMs === undefined) return;
+    this.#slice = new ReadSlice(
+      limits.sliceMs,
+      () => clock.now(),
+      () => options.slicer.postpone(),
+    );
   }
 
   accept(socket: Socket): void {
@@ -36,6 +44,7 @@ export class GrpcServer implements SocketServer {
     const http2 = new ServerConnection(socket, {
       limits,
       now: () => clock.now(),
+      slice: this.#slice,
       // Never called synchronously, so `connection` is initialized by then.
       onStream: (stream, fields) => this.#begin(connection, stream, fields),
       http1Response,

@@ -1,7 +1,7 @@
 // The HTTP/2 connection logic shared by client and server (RFC 9113). A call costs a tenth of what
 // it does on node:http2 (docs/adr/0034), because there are no event emitters, promises or Node
 // streams: frames are dispatched by direct calls, and output is batched into one write.
-import { ReadSlice } from './read-slice.ts';
+import type { ReadSlice } from './read-slice.ts';
 import type { Duplex } from 'node:stream';
 import {
   ERROR_CODE,
@@ -35,14 +35,14 @@ export interface ConnectionLimits {
   readonly windowBytes: number;
   /** Token bucket for resets, pings and empty frames (flood protection). */
   readonly floodLimits: TokenBucketLimits;
-  /** Reading yields to the event loop after this long, or never if undefined. */
-  readonly sliceMs?: number | undefined;
 }
 
 export interface ConnectionOptions {
   readonly limits: ConnectionLimits;
   /** Monotonic milliseconds. */
   readonly now: () => number;
+  /** Without it, reading never yields to the event loop. */
+  readonly slice?: ReadSlice | undefined;
 }
 
 /**
@@ -70,7 +70,6 @@ export abstract class Connection implements StreamTransport {
   readonly #reader: FrameReader;
   readonly #headers: HeaderBlockReader;
   readonly #floodBucket: TokenBucket;
-  readonly #slice: ReadSlice;
   #hasPeerSettings = false;
   #hasSentPreface = false;
   /** DATA bytes received since the last connection-level WINDOW_UPDATE. */
@@ -81,17 +80,16 @@ export abstract class Connection implements StreamTransport {
   hasReceived = true;
 
   /** `preface`: the bytes that the peer must send before its first frame. */
-  constructor(socket: Duplex, preface: Buffer, { limits, now }: ConnectionOptions) {
+  constructor(socket: Duplex, preface: Buffer, { limits, now, slice }: ConnectionOptions) {
     this.#socket = socket;
     this.#limits = limits;
-    this.#slice = new ReadSlice(limits.sliceMs ?? Infinity, now, () => socket.resume());
     this.#reader = new FrameReader(preface, (bytes, at, length) =>
       this.#onFrame(bytes, at, length),
     );
     this.#headers = new HeaderBlockReader(limits.headerBytes);
     this.#floodBucket = new TokenBucket(limits.floodLimits, now);
     this.sender = new Sender(socket, (stream) => this.onLocalEnd(stream));
-    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
+    socket.on('data', slice ? (chunk) => slice.read(socket, chunk, this.#receive) : this.#receive);
     socket.on('error', () => undefined);
     socket.on('end', () => this.destroy());
     socket.on('close', () => this.#end());
@@ -207,20 +205,17 @@ export abstract class Connection implements StreamTransport {
     this.reset(stream, code);
   }
 
-  #receive(chunk: Buffer): void {
-    if (this.isClosed) return;
+  readonly #receive = (chunk: Buffer, shouldYield = neverYield): number => {
+    if (this.isClosed) return chunk.length;
     this.hasReceived = true;
-    this.#slice.beginRead();
     try {
-      const used = this.#reader.read(chunk, this.#slice.isOver);
-      if (this.#slice.endRead() && used === chunk.length) return;
-      this.#socket.pause();
-      if (used < chunk.length) this.#socket.unshift(chunk.subarray(used));
+      return this.#reader.read(chunk, shouldYield);
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
       this.fail(error);
+      return chunk.length;
     }
-  }
+  };
 
   #end(): void {
     if (this.isClosed) return;
@@ -415,3 +410,4 @@ export abstract class Connection implements StreamTransport {
 }
 
 const EMPTY_BUFFER = Buffer.alloc(0);
+const neverYield = (): boolean => false;

@@ -1,41 +1,75 @@
-// Limits the time that one connection spends on its input in one event loop iteration.
+// Limits the time that a server's connections together spend on their input in one event loop
+// iteration. The rest stays in their sockets, which then take turns.
+import { getDefaultHighWaterMark, type Readable } from 'node:stream';
 
 /** Short reads add up to this fraction of a slice before a callback is scheduled to end it. */
 const SHORT_FRACTION = 0.2;
+/**
+ * A paused socket goes on reading until its buffer is full, with one system call for each small
+ * frame. A waiting socket is therefore filled up with this, and its input collects in the kernel.
+ */
+const FILLER = Buffer.alloc(getDefaultHighWaterMark(false));
+
+/** Handles at least one frame, continues until `isOver`, and returns how many bytes it has used. */
+type Consume = (chunk: Buffer, isOver: () => boolean) => number;
 
 export class ReadSlice {
   readonly #lengthMs: number;
   readonly #now: () => number;
-  readonly #onEnd: () => void;
+  readonly #onBacklog: () => void;
+  readonly #waiting = new Set<Readable>();
+  /** The socket whose turn has begun, until its first chunk is handled. */
+  #next: Readable | undefined;
   /** When the slice would have begun if its reads had followed each other without a gap. */
   #startMs = 0;
   #spentMs = 0;
   #isEndScheduled = false;
 
-  constructor(lengthMs: number, now: () => number, onEnd: () => void) {
+  /** `onBacklog` is called after each slice that leaves several sockets waiting. */
+  constructor(lengthMs: number, now: () => number, onBacklog: () => void) {
     this.#lengthMs = lengthMs;
     this.#now = now;
-    this.#onEnd = onEnd;
+    this.#onBacklog = onBacklog;
   }
 
-  beginRead(): void {
+  /** Call for each `data` event. Unused bytes are emitted again later. */
+  read(socket: Readable, chunk: Buffer, consume: Consume): void {
+    // Only the filler is emitted while a socket waits.
+    if (this.#waiting.has(socket)) return;
     // Within one iteration the gaps count too, because they hold the work that the reads caused.
     if (!this.#isEndScheduled) this.#startMs = this.#now() - this.#spentMs;
-  }
-
-  readonly isOver = (): boolean => this.#now() - this.#startMs >= this.#lengthMs;
-
-  /** Returns false if the connection must not read again before `onEnd`. */
-  endRead(): boolean {
+    const mayRead = socket === this.#next || !this.#isOver();
+    this.#next = undefined;
+    const used = mayRead ? consume(chunk, this.#isOver) : 0;
     this.#spentMs = this.#now() - this.#startMs;
-    if (!this.#isEndScheduled && this.#spentMs >= SHORT_FRACTION * this.#lengthMs) {
-      this.#isEndScheduled = true;
-      setImmediate(() => {
-        this.#isEndScheduled = false;
-        this.#spentMs = 0;
-        this.#onEnd();
-      });
-    }
-    return this.#spentMs < this.#lengthMs;
+    if (this.#spentMs >= SHORT_FRACTION * this.#lengthMs) this.#scheduleEnd();
+    if (used === chunk.length) return;
+    this.#waiting.add(socket.pause());
+    socket.unshift(used === 0 ? chunk : chunk.subarray(used));
+    socket.unshift(FILLER);
   }
+
+  readonly #isOver = (): boolean => this.#now() - this.#startMs >= this.#lengthMs;
+
+  #scheduleEnd(): void {
+    if (!this.#isEndScheduled) setImmediate(this.#beginNext);
+    this.#isEndScheduled = true;
+  }
+
+  readonly #beginNext = (): void => {
+    this.#isEndScheduled = false;
+    this.#spentMs = 0;
+    if (this.#waiting.size === 0) return;
+    this.#scheduleEnd();
+    this.#startMs = this.#now();
+    for (const socket of this.#waiting) {
+      socket.read(FILLER.length);
+      this.#waiting.delete(socket);
+      this.#next = socket;
+      while (!this.#waiting.has(socket) && socket.read() !== null);
+      if (!this.#waiting.has(socket)) socket.resume();
+      if (this.#isOver()) break;
+    }
+    if (this.#waiting.size > 1) this.#onBacklog();
+  };
 }

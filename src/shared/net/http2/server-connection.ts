@@ -19,6 +19,8 @@ import { Stream } from './stream.ts';
 export interface ServerLimits extends ConnectionLimits {
   /** SETTINGS_MAX_CONCURRENT_STREAMS. */
   readonly streams: number;
+  /** The length of the server's ReadSlice. Undefined: it has none. */
+  readonly sliceMs?: number | undefined;
 }
 
 export interface ServerConnectionOptions extends ConnectionOptions {

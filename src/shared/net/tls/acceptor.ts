@@ -72,7 +72,7 @@ export function createAcceptor(server: Server, rules: AcceptorRules, slicer: Sli
   server.once('close', () => handshakes.close());
   server.on('connection', (socket: Socket) => {
     const destroy = (): void => void socket.destroy();
-    slicer.onAccepted();
+    slicer.postpone();
     addresses.set(socket, addressOf(socket));
     open.add(socket);
     idle.add(socket);

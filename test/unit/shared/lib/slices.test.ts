@@ -99,7 +99,7 @@ test('mapInSteps gives the result of map, in several steps', () => {
 
 test.each([
   { acceptMs: 0, connections: 100, slicesAt: [65, 101] },
-  { acceptMs: 1, connections: 25, slicesAt: [11, 22, 26] },
+  { acceptMs: 1, connections: 45, slicesAt: [21, 42, 46] },
 ])('slices wait for a limited time while connections arrive: %o', (one) => {
   const { state, slicer } = manualLoop();
   const slicesAt: number[] = [];
@@ -107,7 +107,7 @@ test.each([
   slicer.schedule(() => slicesAt.push(iteration) > 0);
   while (iteration++ <= one.connections) {
     state.nowMs += one.acceptMs;
-    if (iteration <= one.connections) slicer.onAccepted();
+    if (iteration <= one.connections) slicer.postpone();
     for (const callback of state.deferred.splice(0)) callback();
   }
   expect(slicesAt).toEqual(one.slicesAt);

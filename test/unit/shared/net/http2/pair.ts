@@ -8,6 +8,7 @@ import {
   ServerConnection,
   type ServerConnectionOptions,
 } from '../../../../../src/shared/net/http2/server-connection.ts';
+import { ReadSlice } from '../../../../../src/shared/net/http2/read-slice.ts';
 
 export function duplexPair(): readonly [Duplex, Duplex] {
   const ends: Duplex[] = [];
@@ -86,7 +87,9 @@ export function rawPeer(
   now: () => number = () => 0,
 ): RawPeer {
   const [client, socket] = duplexPair();
-  const server = new ServerConnection(socket, { limits: { ...limits, ...more }, now, onStream });
+  const slice = new ReadSlice(more.sliceMs ?? Number.POSITIVE_INFINITY, now, () => undefined);
+  const options = { limits: { ...limits, ...more }, now, slice, onStream };
+  const server = new ServerConnection(socket, options);
   const frames: Frame[] = [];
   let buffer = Buffer.alloc(0);
   client.on('data', (chunk: Buffer) => {
