@@ -1,7 +1,7 @@
 // A fleet in which every process has its own connection, instance, heartbeats and watches: its mass
 // start, steady state and fan-out, the loss of the leader, and a restart of the whole cluster.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defined } from '../../src/shared/lib/assert.ts';
+import { pollUntil } from '../../test/support/poll.ts';
 import { percentile } from '../load/closed-loop.ts';
 import { type Fleet, startFleet } from '../load/fleet.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
@@ -54,7 +54,9 @@ async function withoutFaults(target: Target, fleet: Fleet): Promise<readonly Fig
 
 /** The leader is the busiest node. Recovery ends when a new change has reached every process. */
 async function withFaults(target: Target, fleet: Fleet): Promise<readonly Figure[]> {
-  const leader = defined(await target.leader(), 'a leader');
+  let leader = -1;
+  const hasLeader = async (): Promise<boolean> => (leader = (await target.leader()) ?? -1) >= 0;
+  await pollUntil(hasLeader, { what: 'a leader', timeoutMs: 60_000, everyMs: 500 });
   await target.kill(leader);
   const loss = await fleet.run('change');
   await fleet.run('heartbeats');
@@ -87,7 +89,7 @@ const fleetOf = (name: string, serviceSize: number): Workload => ({
     await Promise.all(target.addresses.map((_, at) => target.kill(at)));
     const isUnfinished = running.total('unfinished') > 0;
     return {
-      void: isUnfinished ? 'some processes did not finish a step within two minutes' : undefined,
+      void: isUnfinished ? 'some processes did not finish a step within five minutes' : undefined,
       figures: figures.map((one) => ({ ...one, name: `${processes} processes: ${one.name}` })),
     };
   },

@@ -30,7 +30,7 @@ function throttle(target: Target, position: number): Disposable {
 export const overload: Workload = {
   name: 'overload',
   summary: 'a leader with a quarter of a core gets twice the calls that it can serve (needs Go)',
-  inFlight: [1000],
+  inFlight: [100, 1000],
   peers: [],
   secure: true,
   cold: true,
@@ -58,12 +58,12 @@ export const overload: Workload = {
     return {
       void: fleet.total('unfinished') > 0 ? 'some processes did not recover' : undefined,
       figures: [
-        figure('calls served, one at a time per process', peak, '/s', 'higher'),
+        figure('calls served, 1000 in flight', peak, '/s', 'higher'),
         figure('calls served in time, of twice as many', overloaded, '/s', 'higher'),
         figure('failed heartbeats and watches', fleet.total('errors'), '', 'lower'),
         figure('expired instances', fleet.total('expired'), '', 'lower'),
         figure('elections', (await term()) - firstTerm, '', 'lower'),
-      ],
+      ].map((one) => ({ ...one, name: `${processes} processes: ${one.name}` })),
     };
   },
 };

@@ -77,6 +77,7 @@ export const watchWithGo: Workload = {
   name: 'watch-go',
   summary: 'the same through grpc-go, and for etcd through its Go client',
   inFlight: watch.inFlight,
+  secure: true,
   warm: true,
   async run(target, options) {
     const load = loadOf(options);

@@ -13,7 +13,10 @@ import (
 	pb "peer/rollcallv1"
 )
 
-const callTimeout = 2 * time.Second
+const (
+	callTimeout = 2 * time.Second
+	inFlight    = 1000
+)
 
 // call reports whether the call succeeded in time. It does not decode the response.
 func call(c rollcall) bool {
@@ -30,8 +33,8 @@ func call(c rollcall) bool {
 	return c.Invoke(ctx, "/rollcall.v1.Registry/ListInstances", request, &emptypb.Empty{}) == nil
 }
 
-// offer starts calls at a fixed rate, whether or not earlier ones have ended. With a rate of 0, each
-// process makes one call at a time instead. It returns the calls that succeeded within the period.
+// offer starts calls at a fixed rate, whether or not earlier ones have ended. With a rate of 0, it
+// keeps inFlight calls open instead. It returns the calls that succeeded within the period.
 func offer(perSecond int, period time.Duration) int64 {
 	var served atomic.Int64
 	var calls sync.WaitGroup
@@ -42,10 +45,10 @@ func offer(perSecond int, period time.Duration) int64 {
 		}
 	}
 	if perSecond == 0 {
-		for _, c := range clients {
+		for n := range inFlight {
 			calls.Go(func() {
 				for time.Since(began) < period {
-					count(c)
+					count(clients[n%len(clients)])
 				}
 			})
 		}

@@ -29,7 +29,7 @@ const (
 	// All processes watch the shared service.
 	sharedService   = "shared"
 	sharedInstances = 50
-	commandTimeout  = 2 * time.Minute
+	commandTimeout  = 5 * time.Minute
 )
 
 var (
