@@ -31,17 +31,17 @@ async function startNode() {
     /** Once it resolves, the node has read the client's earlier calls. */
     heartbeat: () => rpc(client, 'Heartbeat', { beats: [{ instance_id: 'p1' }] }),
     has: (id: string): boolean => env.node.registry.get('default', id) !== undefined,
-    async hold(): Promise<void> {
+    async hold(this: void): Promise<void> {
       slicer.postpone();
       held = [];
       await new Promise(setImmediate);
     },
     /** Runs one event loop iteration of the held scheduler. */
-    step(afterMs: number): void {
+    step(this: void, afterMs: number): void {
       skippedMs = afterMs;
       for (const callback of held?.splice(0) ?? []) callback();
     },
-    release(afterMs = skippedMs): void {
+    release(this: void, afterMs = skippedMs): void {
       skippedMs = afterMs;
       for (const callback of held ?? []) setImmediate(callback);
       held = undefined;
