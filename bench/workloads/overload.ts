@@ -51,7 +51,7 @@ export const overload: Workload = {
     // A warm-up.
     await served(0, PEAK_SECONDS / 2);
     const firstTerm = await term();
-    using _limit = throttle(target, leader);
+    using _ = throttle(target, leader);
     const peak = await served(0, PEAK_SECONDS);
     const overloaded = await served(Math.ceil(2 * peak), OVERLOAD_SECONDS);
     await fleet.run('heartbeats');

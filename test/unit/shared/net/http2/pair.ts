@@ -1,7 +1,6 @@
 // An in-memory socket pair, and a raw client that can send arbitrary frames.
 import { Duplex } from 'node:stream';
 import { FRAME_TYPE, CONNECTION_PREFACE } from '../../../../../src/shared/net/http2/codes.ts';
-import type { ConnectionLimits } from '../../../../../src/shared/net/http2/connection.ts';
 import { HpackEncoder } from '../../../../../src/shared/net/http2/hpack-encoder.ts';
 import type { HeaderField } from '../../../../../src/shared/net/http2/header-field.ts';
 import {
@@ -35,7 +34,7 @@ export function duplexPair(): readonly [Duplex, Duplex] {
   return [one, another];
 }
 
-export const limits: ConnectionLimits & { readonly streams: number } = {
+export const limits: ServerConnectionOptions['limits'] = {
   streams: 3,
   headerBytes: 4096,
   windowBytes: 100_000,
