@@ -87,6 +87,7 @@ export interface InspectJson {
 
 export interface ListedJson {
   readonly Id: string;
+  readonly Labels: Readonly<Record<string, string>> | null;
   readonly State: string;
   readonly Status: string;
   readonly Ports: readonly object[] | null;

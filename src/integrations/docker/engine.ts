@@ -15,7 +15,7 @@ import {
   parseEvent,
   parseListed,
 } from './container.ts';
-import { SERVICE_LABEL } from './labels.ts';
+import { isMeantToRegister, SERVICE_LABEL } from './labels.ts';
 
 export const DEFAULT_ENGINE_URL = 'unix:///var/run/docker.sock';
 
@@ -61,7 +61,7 @@ const ignoring =
     if (!(error instanceof StatusError && statuses.includes(error.status))) throw error;
   };
 
-const filtersOf = (more: object = {}): string =>
+const filtersOf = (more: object): string =>
   `filters=${encodeURIComponent(JSON.stringify({ label: [SERVICE_LABEL], ...more }))}`;
 
 export class Engine {
@@ -122,10 +122,10 @@ export class Engine {
     };
   }
 
-  /** The running and paused containers that have the service label. */
+  /** The running and paused containers that are meant to register. */
   async list(signal: AbortSignal): Promise<readonly ListedContainer[]> {
-    const path = `/containers/json?${filtersOf()}`;
-    return (await this.#get<readonly ListedJson[]>(path, signal)).map(parseListed);
+    const all = await this.#get<readonly ListedJson[]>('/containers/json', signal);
+    return all.filter(({ Labels }) => isMeantToRegister(Labels ?? {})).map(parseListed);
   }
 
   /** Undefined if it does not exist. A container in another's network stack has its addresses. */

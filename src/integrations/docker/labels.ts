@@ -44,6 +44,10 @@ export const withLabelName = (message: string): string =>
       (_all, field: string) => `rollcall.${LABEL_BY_FIELD[field] ?? field}`,
     );
 
+/** Includes containers whose service label is missing or misspelt, so that they get a warning. */
+export const isMeantToRegister = (labels: Readonly<Record<string, string>>): boolean =>
+  Object.keys(labels).some((key) => /^\s*rol+cal+[._-](?:serv|port|name)/i.test(key));
+
 /** `docker compose run` copies the labels of the service. */
 export const isOneOff = ({ labels }: Container): boolean =>
   labels['com.docker.compose.oneoff'] === 'True';
@@ -67,10 +71,15 @@ export function drainWarning(container: Container): string | undefined {
 export function readLabels(container: Container): Labels {
   const { labels } = container;
   const unknown = Object.keys(labels).find(
-    (key) => key.startsWith('rollcall.') && !KNOWN.test(key) && labels[key] !== '',
+    (key) =>
+      key.startsWith('rollcall.') && !KNOWN.test(key) && (labels[key] !== '' || key.includes(': ')),
   );
+  if (unknown?.includes(': '))
+    throw new InputError(unknown, 'is a key without a value: in a list of labels, write KEY=VALUE');
   if (unknown !== undefined)
     throw new InputError(unknown, `unknown label: use ${NAMES.join(', ')}, meta.KEY or port.NAME`);
+  if (!labels[SERVICE_LABEL])
+    throw new InputError(SERVICE_LABEL, 'is missing: set a label with exactly this key');
   const read = <T>(key: string, reader: (path: string, text: string) => T): T | undefined =>
     labels[key] ? reader(key, labels[key]) : undefined;
   const below = (prefix: string): readonly (readonly [string, string])[] =>

@@ -70,6 +70,15 @@ export class ReplayEngine {
     }
   }
 
+  /** Adds a container with other labels. The engine's filter hides its events. */
+  relabel(name: string, Labels: Readonly<Record<string, string>>): void {
+    const text = JSON.stringify(frameOf(name), (key, value: unknown) =>
+      key === 'Labels' ? Labels : value,
+    );
+    const frame = JSON.parse(text) as Frame;
+    this.#frames.set(frame.id, frame);
+  }
+
   [Symbol.dispose](): void {
     this.#server.close().closeAllConnections();
   }

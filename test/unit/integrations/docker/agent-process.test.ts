@@ -220,3 +220,16 @@ test.each([
 ])('agent %s fails', async (flags, message) => {
   expect(JSON.stringify(await agentCommand(...flags.split(' ')))).toContain(message);
 });
+
+test.concurrent('warns of a mistyped service label, and ignores other containers', async () => {
+  using host = await fixture();
+  host.engine.relabel('plain', { 'rollcall.stage': 'build' });
+  host.engine.relabel('web', { 'rollcall.servce': 'web' });
+  host.engine.relabel('slow', { 'rollcall.service: slow': '' });
+  host.engine.relabel('drained', { 'Rollcall.Service': 'drained' });
+  const agent = host.start();
+  await agent.prints('rollcall.servce: unknown label');
+  await agent.prints('write KEY=VALUE');
+  await agent.prints('rollcall.service: is missing');
+  expect(agent.count('skipped')).toBe(3);
+});
