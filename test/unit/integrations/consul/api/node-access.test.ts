@@ -1,6 +1,7 @@
 // What the permissions for stored nodes allow, and what they leave to the services on a node.
 import { beforeEach, expect, test } from 'vitest';
 import { disposeAfterAll } from '../../../../support/hooks.ts';
+import { until } from '../../../../support/poll.ts';
 import { NODES, nodeInstance, startAccessFixture } from './access-fixture.ts';
 
 const [DB, WEB] = ['127.0.0.11', '127.0.0.12'];
@@ -29,6 +30,7 @@ const ledgers = () =>
     .map(({ instanceId, status }) => `${api.instance(instanceId)?.host} ${status}`);
 
 async function expectDenied(request: () => Promise<string | { status: number }>): Promise<void> {
+  await until('the follow-up entries of earlier writes', () => !registry.agents.needsFollowUp());
   const { revision } = registry;
   const reply = await request();
   expect(typeof reply === 'string' ? reply : String(reply.status)).toMatch(/^403/);
