@@ -89,6 +89,11 @@ export async function includeStack(trial: Trial): Promise<void> {
   const replace = containerCommands('replace the member').replaceAll(/ -f \S+/g, '');
   expect(await shell(replace)).toContain('n2 is now a voter');
   await cluster.waitForEqualHashes();
+  await shell('docker compose kill rollcall-agent');
+  const listed = (): Promise<string> =>
+    shell('docker compose exec -T shop wget -qO- http://n1:7402/v1/services/payment/instances');
+  await expect.poll(listed, { timeout: 120_000, interval: 2000 }).toMatch(/last_resort/i);
+  expect(await request(shell, SERVICE_NAME)).toContain('nginx');
 }
 
 async function joinNetwork(trial: Trial): Promise<void> {
