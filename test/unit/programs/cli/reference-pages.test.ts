@@ -133,11 +133,14 @@ function optionSection(
 function introduction(command: Command): readonly string[] {
   const summary = command.summary() || command.description();
   const text = command.description() || summary;
+  const sentence = `${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`;
+  // A description that starts with a condition only supplements the summary.
+  const description = text.startsWith('If ') ? `${sentence} ${text}` : text;
   const usage = command.createHelp().commandUsage(command).replace(' [options]', '');
   return [
     `${command.parent?.parent === null ? '##' : '###'} ${pathOf(command)}`,
     ...(command.registeredArguments.length === 0 ? [] : [code(usage)]),
-    ...paragraphs(text === summary ? `${text.charAt(0).toUpperCase()}${text.slice(1)}.` : text),
+    ...paragraphs(text === summary ? sentence : description),
   ];
 }
 
@@ -151,7 +154,10 @@ function cliReference(): string {
   const distinct = [...new Map(options.map((row) => [row.join(), row])).values()];
   const all = distinct.filter((row) => usesOf(row) >= MIN_COMMON_USES);
   const client = all.filter((row) => usesOf(row) > commands.length / 2);
-  const index = program.commands.map((one) => [link(one), one.summary() || one.description()]);
+  const index = [...new Set(program.commands.map((one) => one.helpGroup()))].map((group) => {
+    const links = program.commands.filter((one) => one.helpGroup() === group).map(link);
+    return [group.replace(':', ''), links.join(', ')];
+  });
   return [
     list(index),
     '## Client options',
