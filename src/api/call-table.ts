@@ -17,7 +17,13 @@ import { listEmptyServices } from './handlers/empty-services.ts';
 import { explain } from './handlers/explain.ts';
 import { grantHistory } from './handlers/grant-history.ts';
 import { listGrants } from './handlers/grant-list.ts';
-import { bootstrap, changeGrant, createGrant, revokeGrant } from './handlers/grants.ts';
+import {
+  bootstrap,
+  changeGrant,
+  createGrant,
+  revokeGrant,
+  rotateGrant,
+} from './handlers/grants.ts';
 import { history } from './handlers/history.ts';
 import { getInstance } from './handlers/instance.ts';
 import { addMember, promoteMember, removeMember, transferLeadership } from './handlers/members.ts';
@@ -146,6 +152,10 @@ export const unaryCalls: readonly UnaryCall[] = [
   }),
   row(access, 'ChangeGrant', changeGrant, {
     'PUT /tokens/:name': 'Changes the permissions of a grant, with immediate effect.',
+  }),
+  row(access, 'RotateGrant', rotateGrant, {
+    'POST /tokens/:name/rotate':
+      'Replaces the token of a grant. It is returned only in this response.',
   }),
   row(access, 'RevokeGrant', revokeGrant, {
     'DELETE /tokens/:name':

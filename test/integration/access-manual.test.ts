@@ -44,22 +44,35 @@ test('docs/operations/access.md: enable access control, rotate tokens and replac
     'payment',
   ]);
 
+  await shell('cp payment.token old.token');
   await run('rotate a token', 'admin.token');
+  await shell(register, 'old.token');
+  await run('end the overlap', 'admin.token');
+  await expect(shell(register, 'old.token')).rejects.toThrow(/revoked/);
   await shell(register, 'payment.token');
   expect(names(await shell('rollcall token list', 'admin.token'))).toEqual([
     'bootstrap',
-    'payment-2',
+    'payment',
   ]);
 
-  await run('replace a lost token');
+  await run('create a team', 'admin.token');
+  await run('issue a token');
+  const cart = 'rollcall register -n shop --service cart --host 127.0.0.1 --port 1';
+  await shell(cart, 'cart.token');
+  expect(await shell('rollcall token revoke shop', 'admin.token')).toContain('revoked shop-cart');
+  await expect(shell(cart, 'cart.token')).rejects.toThrow(/revoked/);
+
+  await shell('rollcall token create deputy --like bootstrap', 'admin.token');
+  const recovery = await shell(`exec 2>&1\n${commandsOf('access', 'replace a lost token')}`);
+  expect(recovery).toContain('other grants still have full access: deputy;');
   await expect(shell('rollcall token list', 'admin.token')).rejects.toThrow(/revoked/);
   expect(names(await shell('rollcall token list', 'new-admin.token'))).toEqual([
     'bootstrap',
-    'payment-2',
+    'payment',
   ]);
   const [all = '', filtered = ''] = (await run('read the audit log', 'new-admin.token')).split(
     /^(?=TIME )/m,
   );
   expect(all).toMatch(/ 127\.0\.0\.1 +bootstrap +recreated, allows all:\*$/m);
-  expect(filtered.match(/ payment +(?:created|revoked), /g)).toHaveLength(2);
+  expect(filtered.match(/ payment +(?:created|rotated), /g)).toHaveLength(2);
 });

@@ -6,7 +6,7 @@
 import { revision } from '../../shared/lib/ids.ts';
 import type { Member, MemberChange } from '../../core/ports/peer-protocol.ts';
 import type { Consistency } from '../../core/ports/registry-node.ts';
-import { allowsAllOf } from '../../core/registry/index.ts';
+import { allowsAllOf, isOperator } from '../../core/registry/index.ts';
 import { AccessError, missingPermission } from './access-error.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { type Principal, principalOf, authorizeRead } from './principal.ts';
@@ -108,7 +108,7 @@ export function checkOperator(principal: Principal): void {
 }
 
 export const mayOperate = ({ grant }: Principal): boolean =>
-  grant === undefined || allowsAllOf(grant, 'operate', ALL_SERVICES);
+  grant === undefined || isOperator(grant);
 
 /** True if the client's host may administer the cluster while access control is off. */
 export const isAdminHost = ({ allowRemoteAdmin }: CallContext, caller: Caller): boolean =>

@@ -15,6 +15,7 @@ import {
   type PresentedCredentials,
   type Authentication,
   resolveGrant,
+  usesPreviousToken,
   type View,
 } from '../../core/registry/index.ts';
 import { AccessError } from './access-error.ts';
@@ -61,7 +62,10 @@ function toPrincipal(
   }
   if (isExpired(grant, clock.unixNow())) {
     const expiry = new Date(grant.expiresAtMs).toISOString();
-    throw new AccessError('unauthenticated', `the grant ${grant.name} expired at ${expiry}`);
+    const problem = usesPreviousToken(grant)
+      ? `this token of ${grant.name} was rotated, and expired at ${expiry}: use the new token`
+      : `the grant ${grant.name} expired at ${expiry}`;
+    throw new AccessError('unauthenticated', problem);
   }
   // Denied here rather than by each handler, so that a new call is closed to such a grant too.
   if (!mayRead(grant) && caller.acceptsBackupOnly !== true) {

@@ -1,23 +1,34 @@
 // A short, human-readable summary of a change to a grant.
 import { utcMinute } from '../../shared/model/grant-expiry.ts';
-import type { GrantChange, GrantFields } from '../../core/registry/index.ts';
+import { type GrantChange, type GrantFields, overlapEndMs } from '../../core/registry/index.ts';
 import { ruleText } from '../../shared/input/access-rules.ts';
 
 const MAX_LENGTH = 500;
 
-export function describeGrantChange({ before, after }: GrantChange): string {
-  const summary = describeChanges(before, after);
+export function describeGrantChange({ before, after, issued }: GrantChange): string {
+  const effect =
+    after !== undefined && isSameGrant(before, after) ? 'changed the expiry of' : 'revoked';
+  const cascade = issued === undefined ? '' : `; also ${effect} ${issued.join(', ')}`;
+  const summary = describeChanges(before, after) + cascade;
   return summary.length > MAX_LENGTH ? `${summary.slice(0, MAX_LENGTH)}…` : summary;
 }
+
+/** A rotation can change the id, but a new grant has not been rotated. */
+const isSameGrant = (before: GrantFields | undefined, after: GrantFields): boolean =>
+  before?.number === after.number || after.rotation !== undefined;
 
 function describeChanges(before: GrantFields | undefined, after: GrantFields | undefined): string {
   if (after === undefined) return before === undefined ? '' : `revoked, was ${rulesOf(before)}`;
   const until = after.expiresAtMs === 0 ? '' : ` ${expiryOf(after)}`;
-  if (before?.number !== after.number) {
+  if (before === undefined || !isSameGrant(before, after)) {
     const verb = before === undefined ? 'created' : 'recreated';
     return `${verb}${authMethodText(after)}, allows ${rulesOf(after)}${until}`;
   }
   const all: string[] = [];
+  const endMs = overlapEndMs(after);
+  const overlap = endMs === 0 ? 'no overlap' : `overlap until ${utcMinute(endMs)}`;
+  if (after.rotation?.atMs !== before.rotation?.atMs) all.push(`rotated, ${overlap}`);
+  else if (endMs !== overlapEndMs(before)) all.push(overlap);
   if (rulesOf(after) !== rulesOf(before)) {
     all.push(`allows ${rulesOf(after)}, was ${rulesOf(before)}`);
   }

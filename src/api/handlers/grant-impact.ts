@@ -2,14 +2,18 @@
 // which may be urgent.
 import { ruleText } from '../../shared/input/access-rules.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
-import { allowsAllOf, removedRules, type Rule, scopesWith } from '../../core/registry/index.ts';
+import { manages, removedRules, type Rule, scopesWith } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { resolvePrincipal } from '../auth/principal.ts';
 
-/** Whether the client may create, change and revoke grants. The state machine enforces that. */
-export async function mayManageGrants(context: CallContext, caller: Caller): Promise<boolean> {
+/** Whether the client may change and revoke the grant. The state machine enforces that. */
+export async function mayManage(
+  context: CallContext,
+  name: string,
+  caller: Caller,
+): Promise<boolean> {
   const { grant } = await resolvePrincipal(context, caller);
-  return grant === undefined || allowsAllOf(grant, 'operate', { namespace: '*', service: '*' });
+  return grant === undefined || manages(grant, context.node.registry.grants.byName(name));
 }
 
 /**
@@ -23,7 +27,7 @@ export async function impactOf(
   caller: Caller,
 ): Promise<MessageOf<'GrantImpact'> | undefined> {
   const { node } = context;
-  if (!(await mayManageGrants(context, caller))) return undefined;
+  if (!(await mayManage(context, name, caller))) return undefined;
   const removed = removedRules(node.registry.grants.byName(name)?.rules ?? [], kept);
   if (removed.length === 0) return undefined;
   const [mayRead, mayRegister] = [scopesWith(kept, 'read'), scopesWith(kept, 'register')];

@@ -1,17 +1,18 @@
-// Handlers that create, change and revoke grants. Tokens are generated here and appear only in the
-// response; the Raft log stores their digests.
+// Handlers that create, change, rotate and revoke grants. Tokens are generated here and appear only
+// in the response; the Raft log stores their digests.
 import { timingSafeEqual } from 'node:crypto';
 import { ADOPTION_LEVEL } from '../../shared/model/command-levels.ts';
 import { ruleText } from '../../shared/input/access-rules.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import {
-  allowsAllOf,
-  type ApplyResult,
   type ChangeGrant,
   fingerprintOf,
   type GrantFields,
   isDnsRule,
+  isExpired,
+  isOperator,
+  overlapEndMs,
   type MakeGrant,
   type Credential,
   type Rule,
@@ -20,10 +21,10 @@ import type { MessageOf } from '../../shared/schema/messages.ts';
 import { AccessError } from '../auth/access-error.ts';
 import { isAdminHost } from '../auth/cluster-access.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
-import { impactOf, mayManageGrants } from './grant-impact.ts';
-import { toError } from './registrations.ts';
+import { impactOf, mayManage } from './grant-impact.ts';
+import { rejectionOf } from './grant-errors.ts';
 import { digestOfToken, TOKEN_BYTES, deriveToken, formatToken } from '../auth/credentials.ts';
-import { authorizeRead, submitAsClient, type Principal } from '../auth/principal.ts';
+import { authorizeRead, submitAsClient } from '../auth/principal.ts';
 import type { ChangeGrantInput, CreateGrantInput, InputOf } from '../validation/request-types.ts';
 import {
   checkDnsRules,
@@ -31,6 +32,7 @@ import {
   parseGrant,
   parseGrantChange,
   parseGrantName,
+  parseRotation,
 } from '../validation/grant.ts';
 import { staleRead } from '../validation/request.ts';
 import { checkText } from '../../shared/model/values/text.ts';
@@ -47,6 +49,10 @@ export const grantMessage = (grant: GrantFields): MessageOf<'Grant'> => ({
   createdAtMs: grant.createdAtMs,
   expiresAtMs: grant.expiresAtMs,
   createdBy: grant.createdBy,
+  issuer: grant.issuer ?? '',
+  rotatedAtMs: grant.rotation?.atMs ?? 0,
+  overlapEndsAtMs: overlapEndMs(grant),
+  previousToken: false,
 });
 
 /** Name of the admin grant that bootstrapping creates, or recreates if its token is lost. */
@@ -73,7 +79,14 @@ export async function bootstrap(
       ? 'rebootstrap'
       : 'bootstrap';
   const fields = { name: BOOTSTRAP_NAME, rules: [ADMIN_RULE], expiresAtMs: 0, purpose } as const;
-  return create(context, fields, { ...input, expiresInMs: 0, credential: undefined }, caller);
+  const request = { ...input, expiresInMs: 0, credential: undefined };
+  const response = await create(context, fields, request, caller);
+  const nowMs = context.clock.unixNow();
+  const otherAdmins = context.node.registry.grants
+    .all()
+    .filter((one) => one.name !== BOOTSTRAP_NAME && isOperator(one) && !isExpired(one, nowMs))
+    .map(({ name }) => name);
+  return { ...response, otherAdmins };
 }
 
 export async function createGrant(
@@ -98,10 +111,10 @@ async function checkAdoption(
   const read = { ...staleRead(), consistency: 'linearizable', ...caller.shortWaitOptions } as const;
   const { grant } = (await authorizeRead(context, read, caller)).principal;
   // Only a principal that may create grants may learn whether a secret is in use.
-  if (grant !== undefined && !allowsAllOf(grant, 'operate', ADMIN_RULE)) {
+  if (grant !== undefined && !isOperator(grant)) {
     throw new AccessError(
       'permission_denied',
-      `${grant.name} may not create grants: that requires operate:*`,
+      `${grant.name} may not create grants with an adopted secret: that requires operate:*`,
     );
   }
   const { node } = context;
@@ -128,7 +141,7 @@ export async function changeGrant(
   if (change.rules?.some(isDnsRule)) {
     // Only a principal that may change grants may learn from the error whether this is a network
     // grant.
-    const mayChange = await mayManageGrants(context, caller);
+    const mayChange = await mayManage(context, change.name, caller);
     const known = context.node.registry.grants.byName(change.name);
     if (mayChange && known !== undefined) checkDnsRules(change.rules, known.credential);
   }
@@ -136,13 +149,35 @@ export async function changeGrant(
   const command = { kind: 'changeGrant', ...change } as const;
   const fingerprint = fingerprintOf({ ...command, expiresAtMs: rawExpiry(input) });
   const impact = change.rules && (await impactOf(context, change.name, change.rules, caller));
-  const { revision, grant } = await submitGrant(
-    context,
-    command,
-    { requestId, fingerprint },
-    caller,
+  const granted = await submitGrant(context, command, { requestId, fingerprint }, caller);
+  return { ...responseOf(granted, ''), impact };
+}
+
+export async function rotateGrant(
+  context: CallContext,
+  input: InputOf<'RotateGrantRequest'>,
+  caller: Caller,
+): Promise<GrantResponse> {
+  const { name, expiresAtMs, overlapMs } = parseRotation(
+    input,
+    context.limits,
+    context.clock.unixNow(),
   );
-  return { revision, grant: grantMessage(grant), token: '', impact };
+  requireAdminHost(context, caller);
+  const { requestId, secret, keepToken } = input;
+  const token = keepToken ? '' : newToken(context, name, input);
+  const digest = keepToken ? '' : digestOfToken(token);
+  const fields = { kind: 'changeGrant', name, rules: undefined } as const;
+  const stable = { digest: secret === '' && !keepToken ? 'random' : digest, overlapMs };
+  const fingerprint = fingerprintOf({ ...fields, expiresAtMs: rawExpiry(input), token: stable });
+  const command = { ...fields, expiresAtMs, token: { digest, overlapMs } };
+  const granted = await submitGrant(context, command, { requestId, fingerprint }, caller);
+  if (keepToken || !hasOtherToken(granted, digest)) return responseOf(granted, token);
+  throw new RegistryError(
+    'alreadyExists',
+    `name: the grant has the token of an earlier attempt or of another rotation: if that token is lost, rotate ${name} again`,
+    { field: 'name' },
+  );
 }
 
 export async function revokeGrant(
@@ -164,7 +199,11 @@ export async function revokeGrant(
   );
   if (result.kind !== 'revoked') throw rejectionOf(result, principal);
   await waitForMembers(context, result.revision);
-  return { ...result, impact: result.existed ? impact : undefined };
+  if (!result.existed) return { ...result, impact: undefined, issued: [] };
+  const query = { name, sinceMs: 0, beforeRevision: result.revision + 1, limit: 1 };
+  const [change] = context.node.registry.grants.changes(query);
+  const issued = change?.revision === result.revision ? (change.issued ?? []) : [];
+  return { ...result, impact, issued };
 }
 
 /** Request fields for a new grant. An undefined `credential` means a new token. */
@@ -180,9 +219,7 @@ async function create(
 ): Promise<GrantResponse> {
   const { name } = fields;
   const { requestId, secret } = request;
-  const randomToken = (): string => formatToken(context.secrets.random(TOKEN_BYTES));
-  const generated = secret === '' ? randomToken() : deriveToken(secret, name, requestId);
-  const token = request.credential === undefined ? generated : '';
+  const token = request.credential === undefined ? newToken(context, name, request) : '';
   const credential = request.credential ?? tokenCredential(digestOfToken(token));
   // `MakeGrant.requestId` stays empty: if it matched, a retry would replace the grant's token.
   // Retries are deduplicated by the request id of the call instead.
@@ -192,17 +229,39 @@ async function create(
   const isRandom = request.credential === undefined && secret === '';
   const stable = { ...command, ...fixed, credential: isRandom ? tokenCredential('') : credential };
   const call = { requestId, fingerprint: fingerprintOf(stable) };
-  const { revision, grant } = await submitGrant(context, command, call, caller);
-  const stored = grant.credential;
-  const hasOtherToken =
-    credential.kind === 'token' && stored.kind === 'token' && stored.digest !== credential.digest;
-  if (!hasOtherToken) return { revision, grant: grantMessage(grant), token, impact: undefined };
+  const granted = await submitGrant(context, command, call, caller);
+  if (credential.kind !== 'token' || !hasOtherToken(granted, credential.digest))
+    return responseOf(granted, token);
   throw new RegistryError(
     'alreadyExists',
     `name: an earlier attempt of this call created the grant, and only its response contained the token: if the token is lost, revoke ${name} and create it again`,
     { field: 'name' },
   );
 }
+
+const newToken = (
+  { secrets }: CallContext,
+  name: string,
+  { requestId, secret }: Pick<GrantRequest, 'requestId' | 'secret'>,
+): string =>
+  secret === '' ? formatToken(secrets.random(TOKEN_BYTES)) : deriveToken(secret, name, requestId);
+
+interface Granted {
+  readonly revision: Revision;
+  /** The grant as it is now, which may be after later changes. */
+  readonly grant: GrantFields;
+}
+
+const hasOtherToken = ({ grant: { credential } }: Granted, digest: string): boolean =>
+  credential.kind === 'token' && credential.digest !== digest;
+
+const responseOf = ({ revision, grant }: Granted, token: string): GrantResponse => ({
+  revision,
+  grant: grantMessage(grant),
+  token,
+  impact: undefined,
+  otherAdmins: [],
+});
 
 /** The expiry as requested. Unlike the computed expiry time, it is the same for every attempt. */
 const rawExpiry = ({
@@ -217,7 +276,7 @@ async function submitGrant(
   command: MakeGrant | ChangeGrant,
   request: { readonly requestId: string; readonly fingerprint: string },
   caller: Caller,
-): Promise<{ readonly revision: Revision; readonly grant: GrantFields }> {
+): Promise<Granted> {
   const { node } = context;
   const { result, principal } = await submitAsClient(
     context,
@@ -272,32 +331,4 @@ async function checkBootstrapSecret({ secrets }: CallContext, secret: string): P
     'permission_denied',
     'proof: does not match the data directory of this node: run rollcall token bootstrap --data-dir on its host, with the address of the same node',
   );
-}
-
-/** Converts a rejection by the state machine to an error. */
-function rejectionOf(result: ApplyResult, principal: Principal): Error {
-  if (result.kind === 'notFound') return new RegistryError('notFound', 'no such grant');
-  return result.kind === 'notGranted' ? grantError(result.why) : toError(result, principal);
-}
-
-function grantError(why: Extract<ApplyResult, { readonly kind: 'notGranted' }>['why']): Error {
-  switch (why) {
-    case 'alreadyBootstrapped':
-      return new RegistryError(
-        'failedPrecondition',
-        'access control is already bootstrapped: if the admin token is lost, run rollcall token bootstrap --data-dir DIR on the host of a member',
-      );
-    case 'taken':
-      return new RegistryError(
-        'alreadyExists',
-        'name: is used by another grant: change or revoke that grant, or choose another name',
-        { field: 'name' },
-      );
-    case 'full':
-      // Not resourceExhausted: waiting frees no grants, so clients must not retry.
-      return new RegistryError(
-        'failedPrecondition',
-        'grants: 10000, limit 10000, including expired grants: revoke some',
-      );
-  }
 }

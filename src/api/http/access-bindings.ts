@@ -6,10 +6,12 @@ import {
   listOf,
   oneOf,
   quoted,
+  readBoolean,
   readName,
   reader,
   readText,
 } from '../../shared/model/values/fields.ts';
+import { readMilliseconds } from '../../shared/model/values/duration.ts';
 import { bind, type Bindings } from './binding.ts';
 import type { HandlerContext } from './call.ts';
 import { HISTORY_PAGE, readCount, sinceMs } from './parameters.ts';
@@ -44,6 +46,15 @@ const permissionFields = (context: HandlerContext) => ({
   ] as const,
 });
 
+const SECRET = {
+  secret: [
+    readText,
+    'Random text of 32 to 128 bytes from which the token is derived, so that a retry with the same Idempotency-Key returns the same token.',
+  ],
+} as const;
+
+const NO_STORE = { 'cache-control': 'no-store' };
+
 const LIST = {
   page_size: [
     readCount,
@@ -77,10 +88,7 @@ export const accessBindings: Bindings = {
           readText,
           'The SecretID of a Consul token, to use instead of a new token.',
         ],
-        secret: [
-          readText,
-          'Random text of 32 to 128 bytes from which the token is derived, so that a retry with the same Idempotency-Key returns the same token.',
-        ],
+        ...SECRET,
       }),
       async handle(call) {
         const { body } = call;
@@ -89,7 +97,29 @@ export const accessBindings: Bindings = {
           ...body,
           ...expiryFields(body.expires),
         });
-        return { ...response, headers: { 'cache-control': 'no-store' } };
+        return { ...response, headers: NO_STORE };
+      },
+    }),
+  RotateGrant: (invoke, context) =>
+    bind({
+      query: objectSchema({}),
+      body: objectSchema({
+        overlap_ms: [
+          readMilliseconds,
+          'How long previous tokens stay valid, such as 1h; 0 invalidates them. Default: 24h.',
+        ],
+        keep_token: [readBoolean, 'Creates no token, and changes only the overlap.'],
+        expires: [expiryReader(context), 'New lifetime or expiry date. Default: unchanged.'],
+        ...SECRET,
+      }),
+      async handle(call) {
+        const { body } = call;
+        const fields = {
+          ...body,
+          no_overlap: body.overlap_ms === 0,
+          ...expiryFields(body.expires),
+        };
+        return { ...(await invoke(call, fields)), headers: NO_STORE };
       },
     }),
   ChangeGrant: (invoke, context) =>

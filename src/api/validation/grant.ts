@@ -15,7 +15,7 @@ import { InputError } from '../../shared/model/values/input-error.ts';
 import { invalidCharacter } from '../../shared/model/values/invalid-character.ts';
 import { digestOfToken } from '../auth/credentials.ts';
 import type { ApiLimits } from '../listener/limits.ts';
-import type { ChangeGrantInput, CreateGrantInput } from './request-types.ts';
+import type { ChangeGrantInput, CreateGrantInput, InputOf } from './request-types.ts';
 import { checkCount, checkSize, checkText, rejectToken } from '../../shared/model/values/text.ts';
 
 const NAME_BYTES = 128;
@@ -93,6 +93,21 @@ export function parseGrantChange(
     rules: input.allow.length === 0 ? undefined : parseAllowed(input.allow),
     expiresAtMs,
   };
+}
+
+const DEFAULT_OVERLAP_MS = 24 * 60 * 60 * 1000;
+const MAX_OVERLAP_MS = 30 * DEFAULT_OVERLAP_MS;
+
+export function parseRotation(
+  input: InputOf<'RotateGrantRequest'>,
+  limits: ApiLimits,
+  unixMs: number,
+): { readonly name: string; readonly expiresAtMs: number | undefined; readonly overlapMs: number } {
+  const name = parseGrantName(input.name);
+  checkIdempotency(input, limits);
+  const overlapMs = input.noOverlap ? 0 : input.overlapMs || DEFAULT_OVERLAP_MS;
+  if (overlapMs > MAX_OVERLAP_MS) throw invalidArgument('overlap_ms', 'is more than 30 days');
+  return { name, expiresAtMs: parseExpiryMs(input, unixMs), overlapMs };
 }
 
 export function parseGrantName(text: string): string {

@@ -41,12 +41,14 @@ export function expiringSoon(
   nowMs: number,
 ): readonly GrantExpiry[] {
   return grants
-    .filter((grant) => expiresSoon(validityOf(grant), nowMs))
+    .filter((grant) => grant.previous_token || expiresSoon(validityOf(grant), nowMs))
     .map((grant) => {
       const { name, proof: credential } = grant;
       const validity = validityOf(grant);
       const subject = credential === 'TOKEN' ? 'the token' : 'the grant';
-      const remedy = `extend it with rollcall token change ${name} --expires 90d`;
+      const remedy = grant.previous_token
+        ? 'it was rotated, so deploy the new token'
+        : `extend it with rollcall token change ${name} --expires 90d`;
       const sentence = `${subject} ${name} ${expiryText(validity, nowMs)}: ${remedy}`;
       return { name, endsAtMs: validity.expiresAtMs, sentence };
     })

@@ -162,6 +162,7 @@ export class RegistryClient {
     bootstrap: this.#grantCall((service) => service.Bootstrap),
     create: this.#grantCall((service) => service.CreateGrant),
     change: this.#grantCall((service) => service.ChangeGrant),
+    rotate: this.#grantCall((service) => service.RotateGrant),
     list: this.#withFailover(() => clientConstructors().Access.service.ListGrants),
     history: this.#withFailover(() => clientConstructors().Access.service.GrantHistory),
     revoke: this.#grantCall((service) => service.RevokeGrant),

@@ -2,8 +2,13 @@
 // machine has no clock. commands/ defines the format and the behaviour of each.
 import type { Revision } from '../../shared/lib/ids.ts';
 import type { Ipv4Range } from '../../shared/lib/ipv4.ts';
-import type { Permission, Rule } from './access/access-rule.ts';
-import type { Credential } from './access/grant.ts';
+import type { Permission } from './access/access-rule.ts';
+import type {
+  ChangeGrant,
+  GrantRejection,
+  MakeGrant,
+  RevokeGrant,
+} from './access/grant-command.ts';
 import type { Scan, Definition, DefinitionStatus } from './definitions/definition.ts';
 import type { CheckStatus, RecordedResult, Lifecycle } from './types.ts';
 
@@ -190,42 +195,6 @@ export interface Allocate {
   readonly kind: 'allocateVirtualAddresses';
   readonly range: Ipv4Range;
 }
-/** Creates a grant for clients that present `credential`. Since level 6. */
-export interface MakeGrant {
-  readonly kind: 'makeGrant';
-  readonly name: string;
-  readonly credential: Credential;
-  /** At least one. */
-  readonly rules: readonly Rule[];
-  /** Expiry time (Unix); 0 means never. */
-  readonly expiresAtMs: number;
-  /**
-   * If this is not '' and the grant of this name was created with the same request id, the command
-   * is a retry and replaces the grant's credential. The API now always passes '', and relies on
-   * `CommandHeader.requestId` instead.
-   */
-  readonly requestId: string;
-  /**
-   * `create` creates an ordinary grant. `bootstrap` creates the first grant and enables access
-   * control; it is rejected if access control is already enabled. `rebootstrap` replaces the grant
-   * of this name, to recover from a lost admin token.
-   */
-  readonly purpose: 'create' | 'bootstrap' | 'rebootstrap';
-}
-/** Since level 6. */
-export interface ChangeGrant {
-  readonly kind: 'changeGrant';
-  readonly name: string;
-  /** Undefined means unchanged. */
-  readonly rules: readonly Rule[] | undefined;
-  /** Undefined means unchanged. */
-  readonly expiresAtMs: number | undefined;
-}
-/** Since level 6. */
-export interface RevokeGrant {
-  readonly kind: 'revokeGrant';
-  readonly name: string;
-}
 /** Creates or replaces a service definition. Since level 11. */
 export interface PutDefinition {
   readonly kind: 'putDefinition';
@@ -398,15 +367,7 @@ export type ApplyResult =
   /** A grant was created or changed. This result and all below require level 6. */
   | { readonly kind: 'granted'; readonly revision: Revision }
   | { readonly kind: 'revoked'; readonly revision: Revision; readonly existed: boolean }
-  /**
-   * The grant was not created. `alreadyBootstrapped`: access control is already enabled. `taken`:
-   * the name or the token is in use. `full`: the grant limit is reached.
-   */
-  | {
-      readonly kind: 'notGranted';
-      readonly revision: Revision;
-      readonly why: 'alreadyBootstrapped' | 'taken' | 'full';
-    }
+  | { readonly kind: 'notGranted'; readonly revision: Revision; readonly why: GrantRejection }
   /** The client presented no grant, or one that no longer exists. */
   | { readonly kind: 'unknownCaller'; readonly revision: Revision }
   /** The grant lacks `permission` on `resource`, such as `payments/web`. */

@@ -28,6 +28,7 @@ export {
   isDnsOnly,
   mayRead,
   isExpired,
+  isOperator,
   type Credential,
 } from './access/grant.ts';
 export type { GrantChange } from './codec/grant-change-codec.ts';
@@ -96,3 +97,6 @@ export type * from './types.ts';
 export { canSee, canSeeInstance, canSeeAllIn, canSeeAnyIn, type View } from './access/view.ts';
 export type { ServiceCount, ServiceCounts } from './service-counts.ts';
 export { noSuchInstance, noSuchInstanceAt, rejectionError } from './rejection-error.ts';
+export type * from './access/grant-command.ts';
+export { manages, MAX_ISSUED_RULES } from './access/delegation.ts';
+export { MAX_PREVIOUS_TOKENS, overlapEndMs, usesPreviousToken } from './access/rotation.ts';

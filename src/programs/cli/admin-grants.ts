@@ -44,6 +44,13 @@ export function warnOfAnonymousAdmins(grants: readonly Grant__Output[], context:
   }
 }
 
+/** For the recovery from a lost admin token, which may belong to one of these grants. */
+export function warnOfOtherAdmins(names: readonly string[], context: CliContext): void {
+  if (names.length === 0) return;
+  const remedy = `if the lost token is one of them, run ${context.command} token revoke NAME`;
+  context.warn(printable(`other grants still have full access: ${names.join(', ')}; ${remedy}`));
+}
+
 /** Explains how to recover if no remaining grant can create tokens. */
 export function warnIfNoAdminLeft(
   before: readonly Grant__Output[],

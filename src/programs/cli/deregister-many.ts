@@ -30,7 +30,7 @@ import { type ClientFlags, newRequestId, withClient } from './options/client-opt
 import { type DrainFlags, pendingText } from './options/drain-option.ts';
 import { checkRemoval } from './options/force-option.ts';
 import { inNamespace, parseFile } from './options/instance-input.ts';
-import { warnOfIgnoredNamespace } from './options/namespace-warning.ts';
+import { withDefaultNamespace } from './options/default-namespace.ts';
 import { referenceOf } from './options/qualified-id.ts';
 import { shellGlobError } from './options/shell-glob.ts';
 import { explainAbsence, explainEmptyList } from './output/empty-list-hint.ts';
@@ -88,9 +88,10 @@ async function absenceHints(
 
 function readReferences(
   ids: readonly string[],
-  { file, namespace, generation }: DeregisterFlags,
+  flags: DeregisterFlags,
   context: CliContext,
 ): readonly InstanceReference[] {
+  const { file, namespace, generation } = flags;
   if (generation !== undefined) {
     throw new ConfigError(
       '--generation: requires a single id, without --file or a namespace in it',
@@ -99,7 +100,7 @@ function readReferences(
   if (file === undefined) {
     const globError = shellGlobError(ids);
     if (globError !== undefined) throw globError;
-    return ids.map((id) => referenceOf(id, namespace));
+    return ids.map((id) => referenceOf(id, flags));
   }
   if (ids.length > 0) throw new ConfigError(`${ids[0]}: cannot be combined with --file`);
   const references = parseFile(file, context, (text) =>
@@ -107,8 +108,7 @@ function readReferences(
   ).map((one) => inNamespace(file, namespace, one));
   if (references.length === 0)
     throw new ConfigError(`--file: ${inputName(file)} contains no instances`);
-  if (references.some((one) => !one.namespace)) warnOfIgnoredNamespace(context);
-  return references;
+  return withDefaultNamespace(references, context);
 }
 
 /**

@@ -9,7 +9,7 @@ import { shellGlobError } from './options/shell-glob.ts';
 import { ALIAS_HELP, resolveAliases } from './options/flag-aliases.ts';
 import { moveGlobalOptions } from './options/global-options.ts';
 import { expandArgs } from './options/home-expansion.ts';
-import { checkNamespace } from './options/namespace-warning.ts';
+import { applyDefaultNamespace } from './options/default-namespace.ts';
 import { separateProgramArguments } from './run/program-arguments.ts';
 import { rejectTokenArguments } from './options/token-arguments.ts';
 import { nearestWord } from '../../shared/lib/nearest-word.ts';
@@ -46,7 +46,7 @@ function createProgram(context: CliContext, version: string, addCommands: AddCom
     });
   addCommands(program, context);
   // After the hooks of the commands, which may set the namespace.
-  program.hook('preAction', (_program, command) => checkNamespace(command, context));
+  program.hook('preAction', (_program, command) => applyDefaultNamespace(command, context));
   applyDefaults(program.commands);
   return program;
 }

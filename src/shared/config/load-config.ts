@@ -111,9 +111,16 @@ export interface LoadedConfig {
 
 /** ROLLCALL_* variables that are not node settings and cause no warning. */
 const OTHER_VARIABLES = new Set(
-  ['CACHE_FILE', 'CONFIG', 'ENDPOINTS', 'NAMESPACE', 'TOKEN', 'TOKEN_FILE', 'USE_PROXY'].map(
-    (name) => `ROLLCALL_${name}`,
-  ),
+  [
+    'CACHE_FILE',
+    'CLI_NAMESPACE',
+    'CONFIG',
+    'ENDPOINTS',
+    'NAMESPACE',
+    'TOKEN',
+    'TOKEN_FILE',
+    'USE_PROXY',
+  ].map((name) => `ROLLCALL_${name}`),
 );
 
 /** Throws ConfigError naming the field, variable or flag. */

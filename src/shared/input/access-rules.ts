@@ -8,7 +8,7 @@ import { invalidCharacter } from '../model/values/invalid-character.ts';
 
 /** The permissions that `all` expands to. Each implies `dns`. */
 const API_PERMISSIONS = ['read', 'register', 'deregister', 'operate'] as const;
-const PERMISSIONS = [...API_PERMISSIONS, 'dns', 'backup'] as const;
+const PERMISSIONS = [...API_PERMISSIONS, 'dns', 'backup', 'delegate'] as const;
 type Permission = (typeof PERMISSIONS)[number];
 
 export interface RawRule {
@@ -39,6 +39,12 @@ export function parseRules(field: string, texts: readonly string[]): readonly Ra
   if (partial !== undefined) {
     const scope = `${partial.namespace}/${partial.service}`;
     const problem = `backup cannot be limited to ${scope}, because a backup contains all services: use backup:*`;
+    throw new InputError(field, problem);
+  }
+  const isOperator = rules.some((rule) => rule.permissions.includes('operate') && isGlobal(rule));
+  if (isOperator && rules.some((rule) => rule.permissions.includes('delegate'))) {
+    const problem =
+      'delegate has no effect with operate:*, which can create any grant: remove it, or name a namespace, as in all,delegate:shop/*';
     throw new InputError(field, problem);
   }
   if (rules.length > 0) return mergeRules(rules);
@@ -94,7 +100,7 @@ const normalize = (text: string): string =>
 /** Formats the permissions part of a rule, before the colon. */
 const formatPermissions = (permissions: readonly Permission[]): string =>
   API_PERMISSIONS.every((permission) => permissions.includes(permission))
-    ? ALL
+    ? [ALL, ...permissions.filter((one) => one === 'delegate')].join(',')
     : permissions.join(',') || 'read';
 
 const noScopeError = (text: string, permissions: readonly Permission[]): string =>
@@ -180,5 +186,6 @@ function withoutImplied(named: readonly Permission[]): readonly Permission[] {
   const permissions: Permission[] = API_PERMISSIONS.filter((one) => named.includes(one));
   if (named.includes('dns') && permissions.length === 0) permissions.push('dns');
   if (named.includes('backup') && !named.includes('operate')) permissions.push('backup');
+  if (named.includes('delegate')) permissions.push('delegate');
   return permissions;
 }

@@ -83,6 +83,10 @@ export const PORT_SHARES_LEVEL = 19;
 export const PROTECTION_LEVEL = 20;
 /** An access rule can name one stored node, and a name prefix no longer covers stored nodes. */
 export const NODE_RULE_LEVEL = 20;
+/** An access rule can have the `delegate` permission. */
+export const DELEGATION_LEVEL = 20;
+/** The token of a grant can be replaced. */
+export const ROTATION_LEVEL = 20;
 /** The checks of a stored node stop applying when its host agent expires. */
 export const NODE_EXPIRY_LEVEL = 20;
 

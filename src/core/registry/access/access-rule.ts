@@ -4,7 +4,15 @@ import { coversName, prefixOf } from '../../../shared/model/name-pattern.ts';
 import { NODE_ID_PREFIX, NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 
 /** Stored rules encode a permission by its index in this list: append only. */
-export const PERMISSIONS = ['read', 'register', 'deregister', 'operate', 'dns', 'backup'] as const;
+export const PERMISSIONS = [
+  'read',
+  'register',
+  'deregister',
+  'operate',
+  'dns',
+  'backup',
+  'delegate',
+] as const;
 export type Permission = (typeof PERMISSIONS)[number];
 
 /**
@@ -29,6 +37,8 @@ export interface Rule extends RuleScope {
 
 /** Whether the rule names `dns`, the permission for DNS queries without `read`. */
 export const isDnsRule = ({ permissions }: Rule): boolean => permissions.includes('dns');
+
+export const isDelegateRule = ({ permissions }: Rule): boolean => permissions.includes('delegate');
 
 /** Whether the rule permits reading the services in its scope. */
 export const isReadRule = ({ permissions }: Rule): boolean =>

@@ -42,10 +42,11 @@ export function appendGrantChange(
   tracker: RecordTracker,
   change: GrantChange,
 ): void {
-  const { revision, name, atMs } = change;
+  const { revision, name, atMs, issued } = change;
   const key = grantChangeKey(revision);
   const stored = storeGrantChange(change);
-  changes.entries.push({ revision, name, atMs, key, stored, ...addRecord(tracker, key, stored) });
+  const hash = addRecord(tracker, key, stored);
+  changes.entries.push({ revision, name, atMs, issued, key, stored, ...hash });
   changes.bytes += stored.length;
   while (changes.entries.length > MAX_CHANGES || changes.bytes > MAX_LOG_BYTES) {
     const oldest = changes.entries.shift();
@@ -79,7 +80,8 @@ export function findGrantChanges(
   for (let at = entries.length - 1; at >= 0 && found.length < limit; at--) {
     const one = entries[at];
     if (one === undefined || one.revision >= beforeRevision || one.atMs < sinceMs) continue;
-    if (name === '' || one.name === name) found.push(loadGrantChange(one.key, one.stored));
+    if (name === '' || one.name === name || one.issued?.includes(name))
+      found.push(loadGrantChange(one.key, one.stored));
   }
   return found;
 }

@@ -2,6 +2,7 @@
 import { coversName } from '../../../shared/model/name-pattern.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import {
+  ALL_SERVICES,
   covers,
   coversScope,
   isDnsRule,
@@ -39,7 +40,27 @@ export interface Grant {
   readonly createdBy: string;
   /** The `MakeGrant.requestId` of the command that created the grant. */
   readonly requestId: string;
+  /** The name of the grant that issued this one with `delegate`. */
+  readonly issuer?: string | undefined;
+  /** Absent if the token was never replaced. */
+  readonly rotation?: Rotation | undefined;
 }
+
+export interface Rotation {
+  /** When the current token was created (Unix). */
+  readonly atMs: number;
+  readonly previous: readonly PreviousToken[];
+}
+
+export interface PreviousToken {
+  readonly digest: string;
+  /** The end of the overlap (Unix). */
+  readonly expiresAtMs: number;
+}
+
+/** The earlier of two expiry times, of which 0 means never. */
+export const earlierExpiry = (one: number, other: number): number =>
+  one === 0 || other === 0 ? one || other : Math.min(one, other);
 
 export const isExpired = ({ expiresAtMs }: Pick<Grant, 'expiresAtMs'>, unixMs: number): boolean =>
   expiresAtMs !== 0 && expiresAtMs <= unixMs;
@@ -78,3 +99,6 @@ export const allowsSomeIn = (
 
 export const allowsAllOf = ({ rules }: Grant, permission: Permission, scope: RuleScope): boolean =>
   rules.some((rule) => rule.permissions.includes(permission) && coversScope(rule, scope));
+
+/** Whether the grant has `operate:*`, which amounts to full access. */
+export const isOperator = (grant: Grant): boolean => allowsAllOf(grant, 'operate', ALL_SERVICES);

@@ -4,6 +4,7 @@ import type { Revision } from '../../../shared/lib/ids.ts';
 import { compareBytewise } from '../byte-order.ts';
 import type { GrantTable } from '../contract.ts';
 import { allows, type Grant } from './grant.ts';
+import { withPreviousToken } from './rotation.ts';
 import {
   emptyGrantChanges,
   findGrantChanges,
@@ -83,10 +84,11 @@ export function putGrant({ grants, tracker }: GrantState, grant: Grant): void {
 export function dropGrant({ grants, tracker }: GrantState, name: string): boolean {
   const entry = grants.byName.get(name);
   if (entry === undefined) return false;
-  const { number, credential } = entry.grant;
+  const { number, credential, rotation } = entry.grant;
   grants.byName.delete(name);
   grants.byNumber.delete(number);
   if (credential.kind === 'token') grants.byDigest.delete(credential.digest);
+  for (const { digest } of rotation?.previous ?? []) grants.byDigest.delete(digest);
   if (credential.kind === 'network') grants.networks = undefined;
   grants.changes += 1;
   deleteRecord(tracker, grantKey(name), entry, entry.stored);
@@ -98,6 +100,8 @@ function indexGrant(grants: Grants, entry: GrantEntry): void {
   grants.byName.set(grant.name, entry);
   grants.byNumber.set(grant.number, grant);
   if (grant.credential.kind === 'token') grants.byDigest.set(grant.credential.digest, grant);
+  for (const token of grant.rotation?.previous ?? [])
+    grants.byDigest.set(token.digest, withPreviousToken(grant, token));
   if (grant.credential.kind === 'network') grants.networks = undefined;
   grants.changes += 1;
 }

@@ -1,7 +1,16 @@
 // Storage format of the grant audit log: one positional array per change, under
 // `a/change/<revision>`. The old and new versions of the grant are encoded as in grant-codec.ts,
 // without secrets.
-import { binary, maybe, text, uint, versioned } from '../../../shared/lib/codec.ts';
+import {
+  binary,
+  list,
+  maybe,
+  optional,
+  refine,
+  text,
+  uint,
+  versioned,
+} from '../../../shared/lib/codec.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import { type GrantFields, loadGrantFields, storeGrant } from './grant-codec.ts';
 
@@ -27,15 +36,23 @@ export interface GrantChange {
   readonly before: GrantFields | undefined;
   /** Undefined if the grant was revoked. */
   readonly after: GrantFields | undefined;
+  /** The grants that it issued, and that were revoked with it or got its new expiry. */
+  readonly issued?: readonly string[] | undefined;
 }
 
-const stored = versioned('grant change', {
+interface StoredFields extends Omit<GrantChange, 'revision' | 'before' | 'after'> {
+  readonly before: Uint8Array | undefined;
+  readonly after: Uint8Array | undefined;
+}
+
+const stored = versioned<StoredFields>('grant change', {
   name: text,
   atMs: uint,
   actor: text,
   from: text,
   before: maybe(binary),
   after: maybe(binary),
+  issued: optional(refine(list(text), ({ length }) => length > 0, 'empty')),
 });
 
 export const storeGrantChange = (change: GrantChange): Uint8Array =>
@@ -51,18 +68,24 @@ const revisionOf = (key: string): Revision => revision(Number(key.slice(KEY_PREF
  * Blanks the token digest and request id, so that the audit log keeps neither after a revocation.
  */
 function withoutSecrets(grant: GrantFields): GrantFields {
-  const { credential } = grant;
+  const { credential, rotation } = grant;
   const redacted = credential.kind === 'token' ? { ...credential, digest: '' } : credential;
-  return { ...grant, credential: redacted, requestId: '' };
+  const previous = rotation?.previous.map((one) => ({ ...one, digest: '' })) ?? [];
+  return {
+    ...grant,
+    credential: redacted,
+    requestId: '',
+    rotation: rotation && { ...rotation, previous },
+  };
 }
 
 /** The fields that queries filter on. */
-export type GrantChangeFilterFields = Pick<GrantChange, 'revision' | 'name' | 'atMs'>;
+export type GrantChangeFilterFields = Pick<GrantChange, 'revision' | 'name' | 'atMs' | 'issued'>;
 
 /** Throws MalformedArrayError on invalid input. */
 export function loadGrantChangeHead(key: string, value: Uint8Array): GrantChangeFilterFields {
-  const { name, atMs } = stored.load(value);
-  return { revision: revisionOf(key), name, atMs };
+  const { name, atMs, issued } = stored.load(value);
+  return { revision: revisionOf(key), name, atMs, issued };
 }
 
 /** Throws MalformedArrayError. */

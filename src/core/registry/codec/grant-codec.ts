@@ -2,7 +2,9 @@
 // `a/grant/<name>`; `a/access/closed` holds the time at which access control was enabled.
 import {
   convert,
+  independent,
   list,
+  optional,
   refine,
   revisionField,
   struct,
@@ -12,7 +14,13 @@ import {
   versioned,
 } from '../../../shared/lib/codec.ts';
 import { PERMISSIONS, type Rule } from '../access/access-rule.ts';
-import { apiViewOf, type Credential, type Grant } from '../access/grant.ts';
+import {
+  apiViewOf,
+  type Credential,
+  type Grant,
+  type PreviousToken,
+  type Rotation,
+} from '../access/grant.ts';
 
 export const ACCESS_CONTROL_ENABLED_KEY = 'a/access/closed';
 export const grantKey = (name: string): string => `a/grant/${name}`;
@@ -45,6 +53,8 @@ export const rulesCodec = list(
 /** A grant without the fields derived from its rules. */
 export type GrantFields = Omit<Grant, 'view'>;
 
+const previousToken = struct<PreviousToken>('previous token', { digest: text, expiresAtMs: uint });
+
 const storedGrant = versioned<Omit<GrantFields, 'name'>>('grant', {
   number: revisionField,
   credential: credentialCodec,
@@ -53,6 +63,10 @@ const storedGrant = versioned<Omit<GrantFields, 'name'>>('grant', {
   expiresAtMs: uint,
   createdBy: text,
   requestId: text,
+  issuer: optional(text),
+  rotation: independent(
+    struct<Rotation>('rotation', { atMs: uint, previous: list(previousToken) }),
+  ),
 });
 
 export const storeGrant = (grant: GrantFields): Uint8Array => storedGrant.store(grant);

@@ -33,7 +33,19 @@ const emptied = struct<EmptiedService>('emptied service', {
   instanceIds: list(text),
   count: uint,
 });
-const grantRejection = enumeration({ alreadyBootstrapped: 0, taken: 1, full: 2 });
+const grantRejection = enumeration({
+  alreadyBootstrapped: 0,
+  taken: 1,
+  full: 2,
+  notIssuable: 3,
+  exceedsIssuer: 4,
+  outlivesIssuer: 5,
+  issuerFull: 6,
+  neededByIssued: 7,
+  noToken: 8,
+  tooManyTokens: 9,
+  tokenReused: 10,
+});
 const definitionRejection = indexed([
   'version',
   'exists',

@@ -2,29 +2,49 @@
 // own revision, with no instance changes.
 import {
   BACKUP_RULE_LEVEL,
+  DELEGATION_LEVEL,
   DNS_RULE_LEVEL,
   GRANTS_LEVEL,
   GRANT_CHANGES_LEVEL,
   NODE_RULE_LEVEL,
   REPORTED_CHECKS_LEVEL,
+  ROTATION_LEVEL,
 } from '../../../shared/model/command-levels.ts';
 import { NODE_ID_PREFIX } from '../../../shared/model/stored-node.ts';
-import { type Codec, convert, enumeration, list, text, uint } from '../../../shared/lib/codec.ts';
+import {
+  type Codec,
+  convert,
+  enumeration,
+  list,
+  optional,
+  struct,
+  text,
+  uint,
+} from '../../../shared/lib/codec.ts';
 import { asList } from '../../../shared/lib/positional.ts';
-import { ALL_SERVICES, isDnsRule, type Rule } from '../access/access-rule.ts';
-import { deniedResult } from '../access/authorize.ts';
+import { isDelegateRule, isDnsRule, type Rule } from '../access/access-rule.ts';
+import { effectiveGrant } from '../access/authorize.ts';
+import {
+  coversIssued,
+  denyRules,
+  followExpiry,
+  revokeIssued,
+  whyNotIssued,
+} from '../access/delegation.ts';
+import type {
+  ChangeGrant,
+  GrantRejection,
+  MakeGrant,
+  RevokeGrant,
+  TokenChange,
+} from '../access/grant-command.ts';
+import { MAX_PREVIOUS_TOKENS, rotated } from '../access/rotation.ts';
 import { appendGrantChange } from '../access/grant-changes.ts';
-import { allowsAllOf, apiViewOf, type Grant, isExpired } from '../access/grant.ts';
+import { apiViewOf, type Grant, isExpired, isOperator } from '../access/grant.ts';
 import { dropGrant, enableAccessControl, putGrant } from '../access/grants.ts';
 import type { GrantChange } from '../codec/grant-change-codec.ts';
 import { credentialCodec, rulesCodec } from '../codec/grant-codec.ts';
-import type {
-  ApplyResult,
-  ChangeGrant,
-  CommandHeader,
-  MakeGrant,
-  RevokeGrant,
-} from '../command.ts';
+import type { ApplyResult, CommandHeader } from '../command.ts';
 import type { ApplyOutcome } from '../contract.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { CommandSpec } from './command-spec.ts';
@@ -32,16 +52,9 @@ import type { CommandSpec } from './command-spec.ts';
 /** All nodes must apply the same limit, so changing it requires a new command level. */
 const MAX_GRANTS = 10_000;
 
-const isOperator = (grant: Grant): boolean => allowsAllOf(grant, 'operate', ALL_SERVICES);
-
-const operatorsOnly = {
-  authorize: (state: RegistryState, grant: Grant) =>
-    isOperator(grant) ? undefined : deniedResult(state, 'operate', '*'),
-  canSeeResult: isOperator,
-};
-
 export const makeGrant: CommandSpec<MakeGrant> = {
-  ...operatorsOnly,
+  authorize: (state, grant, { rules }) => denyRules(state, grant, undefined, rules),
+  canSeeResult: isOperator,
   codec: [
     9,
     {
@@ -59,14 +72,28 @@ export const makeGrant: CommandSpec<MakeGrant> = {
   needsNoGrant: ({ purpose }) => purpose !== 'create',
   apply(state, header, body, at) {
     const { actor: createdBy, unixTimeMs: createdAtMs } = header;
-    const { name, credential, rules, expiresAtMs, requestId } = body;
+    const { name, credential, rules, requestId } = body;
     const before = findGrant(state, name);
-    const why = whyNotGranted(state, body, createdAtMs);
+    const issuer = body.purpose === 'create' ? issuerOf(state, header) : undefined;
+    const expiresAtMs = body.expiresAtMs || (issuer?.expiresAtMs ?? 0);
+    const fields = {
+      createdAtMs,
+      expiresAtMs,
+      createdBy,
+      requestId,
+      ...(issuer && { issuer: issuer.name }),
+    };
+    const grant = { name, number: at, credential, rules, view: apiViewOf(rules), ...fields };
+    // The owner of an expired grant can still extend it.
+    const isForeign = issuer !== undefined && before !== undefined && before.issuer !== issuer.name;
+    const why = isForeign
+      ? 'taken'
+      : (whyNotGranted(state, body, createdAtMs) ?? whyNotIssued(state, grant));
     if (why !== undefined) return unchanged({ kind: 'notGranted', revision: state.revision, why });
-    const fields = { createdAtMs, expiresAtMs, createdBy, requestId };
-    putGrant(state, { name, number: at, credential, rules, view: apiViewOf(rules), ...fields });
+    const issued = before === undefined ? [] : revokeIssued(state, name);
+    putGrant(state, grant);
     if (body.purpose === 'bootstrap') enableAccessControl(state, createdAtMs);
-    return commitGrant(state, header, { name, before }, { kind: 'granted', revision: at });
+    return commitGrant(state, header, { name, before, issued }, { kind: 'granted', revision: at });
   },
 };
 
@@ -80,24 +107,36 @@ const newExpiry: Codec<number | undefined> = {
   encode: (expiresAtMs) => (expiresAtMs === undefined ? [] : [expiresAtMs]),
   decode: (wire, what) => list(uint).decode(asList(wire, what).slice(0, 1), what)[0],
 };
+const tokenChange = struct<TokenChange>('token change', { digest: text, overlapMs: uint });
 
 export const changeGrant: CommandSpec<ChangeGrant> = {
-  ...operatorsOnly,
-  codec: [10, { name: text, rules: newRules, expiresAtMs: newExpiry }],
-  level: ({ rules = [] }) => levelOfRules(rules),
+  authorize: (state, grant, { name, rules = [] }) =>
+    denyRules(state, grant, findGrant(state, name), rules),
+  canSeeResult: isOperator,
+  codec: [
+    10,
+    { name: text, rules: newRules, expiresAtMs: newExpiry, token: optional(tokenChange) },
+  ],
+  level: ({ rules = [], token }) => Math.max(levelOfRules(rules), token ? ROTATION_LEVEL : 0),
   sizeBytes: ({ rules = [] }) => 256 * (2 + rules.length),
   needsDiskSpace: true,
   apply(state, header, body, at) {
     const before = findGrant(state, body.name);
     if (before === undefined) return unchanged({ kind: 'notFound', revision: state.revision });
     const { name, rules = before.rules, expiresAtMs = before.expiresAtMs } = body;
-    putGrant(state, { ...before, rules, view: apiViewOf(rules), expiresAtMs });
-    return commitGrant(state, header, { name, before }, { kind: 'granted', revision: at });
+    const current = body.token ? rotated(before, body.token, header.unixTimeMs, at) : before;
+    const grant = { ...current, rules, view: apiViewOf(rules), expiresAtMs };
+    const why = whyNotChanged(state, body, grant);
+    if (why !== undefined) return unchanged({ kind: 'notGranted', revision: state.revision, why });
+    putGrant(state, grant);
+    const issued = followExpiry(state, before, expiresAtMs);
+    return commitGrant(state, header, { name, before, issued }, { kind: 'granted', revision: at });
   },
 };
 
 export const revokeGrant: CommandSpec<RevokeGrant> = {
-  ...operatorsOnly,
+  authorize: (state, grant, { name }) => denyRules(state, grant, findGrant(state, name), []),
+  canSeeResult: isOperator,
   codec: [11, { name: text }],
   level: () => GRANTS_LEVEL,
   sizeBytes: () => 256,
@@ -106,7 +145,8 @@ export const revokeGrant: CommandSpec<RevokeGrant> = {
     const before = findGrant(state, name);
     const existed = before !== undefined && dropGrant(state, name);
     if (!existed) return unchanged({ kind: 'revoked', revision: state.revision, existed });
-    return commitGrant(state, header, { name, before }, { kind: 'revoked', revision: at, existed });
+    const change = { name, before, issued: revokeIssued(state, name) };
+    return commitGrant(state, header, change, { kind: 'revoked', revision: at, existed });
   },
 };
 
@@ -116,16 +156,37 @@ const findGrant = ({ grants }: RegistryState, name: string): Grant | undefined =
 const unchanged = (result: ApplyResult): ApplyOutcome => ({ result, group: undefined });
 
 function levelOfRules(rules: readonly Rule[]): number {
+  if (rules.some(isDelegateRule)) return DELEGATION_LEVEL;
   if (rules.some(({ service }) => service.startsWith(NODE_ID_PREFIX))) return NODE_RULE_LEVEL;
   if (rules.some(({ permissions }) => permissions.includes('backup'))) return BACKUP_RULE_LEVEL;
   return rules.some(isDnsRule) ? DNS_RULE_LEVEL : GRANTS_LEVEL;
+}
+
+/** The client's grant, if it acts through `delegate`. */
+function issuerOf(state: RegistryState, header: CommandHeader): Grant | undefined {
+  const grant = effectiveGrant(state, header.grant);
+  return grant?.rules.some(isDelegateRule) && !isOperator(grant) ? grant : undefined;
+}
+
+function whyNotChanged(
+  state: RegistryState,
+  { rules, token }: ChangeGrant,
+  after: Grant,
+): GrantRejection | undefined {
+  if (token !== undefined) {
+    if (after.credential.kind !== 'token') return 'noToken';
+    if (state.grants.byDigest.has(token.digest)) return 'tokenReused';
+    if ((after.rotation?.previous.length ?? 0) > MAX_PREVIOUS_TOKENS) return 'tooManyTokens';
+  }
+  if (rules !== undefined && !coversIssued(state, after)) return 'neededByIssued';
+  return whyNotIssued(state, after);
 }
 
 function whyNotGranted(
   state: RegistryState,
   body: MakeGrant,
   unixTimeMs: number,
-): Extract<ApplyResult, { kind: 'notGranted' }>['why'] | undefined {
+): GrantRejection | undefined {
   const { grants } = state;
   const existing = findGrant(state, body.name);
   const isRetry = body.requestId !== '' && existing?.requestId === body.requestId;
@@ -148,13 +209,14 @@ function isTokenInUse({ level, grants }: RegistryState, { name, credential }: Ma
 function commitGrant(
   state: RegistryState,
   { unixTimeMs: atMs, actor, from }: CommandHeader,
-  { name, before }: Pick<GrantChange, 'name' | 'before'>,
+  { name, before, issued = [] }: Pick<GrantChange, 'name' | 'before' | 'issued'>,
   result: ApplyResult,
 ): ApplyOutcome {
   const { revision } = result;
   if (state.level >= GRANT_CHANGES_LEVEL) {
     const change = { revision, name, atMs, actor, from, before, after: findGrant(state, name) };
-    appendGrantChange(state.grants.auditLog, state.tracker, change);
+    const entry = issued.length === 0 ? change : { ...change, issued };
+    appendGrantChange(state.grants.auditLog, state.tracker, entry);
   }
   state.revision = revision;
   return { result, group: { revision, changes: [] } };

@@ -39,7 +39,7 @@ async function heartbeat(
     throw new ConfigError('--generation: requires a single instance id');
   }
   const beats = ids.map((id) => ({
-    ...referenceOf(id, flags.namespace),
+    ...referenceOf(id, flags),
     generation: flags.generation ?? '0',
   }));
   await withClient(flags, context, 'idempotent', async (client) => {
@@ -74,7 +74,7 @@ async function currentGeneration(
 ): Promise<string | undefined> {
   if (flags.generation === undefined) return undefined;
   try {
-    const result = await client.getInstance(referenceOf(id, flags.namespace));
+    const result = await client.getInstance(referenceOf(id, flags));
     return result.instance?.generation;
   } catch (error) {
     if (error instanceof ClientError && error.status === 'NOT_FOUND') return undefined;

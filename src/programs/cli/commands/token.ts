@@ -8,13 +8,9 @@ import {
   type RegistryClient,
   requireLevel,
 } from '../../../client/index.ts';
-import type { Grant__Output } from '../../../shared/schema/gen/rollcall/v1/Grant.ts';
-import type { GrantResponse__Output } from '../../../shared/schema/gen/rollcall/v1/GrantResponse.ts';
 import { withSecretFile } from '../../../core/storage/data-dir/access-proof.ts';
-import { parseExpiry } from '../../../shared/input/expiry.ts';
 import { parseAddressRange } from '../../../shared/lib/address-range.ts';
 import { unquote } from '../../../shared/lib/unquote.ts';
-import { nearestWord } from '../../../shared/lib/nearest-word.ts';
 import {
   addClientOptions,
   type ClientFlags,
@@ -29,21 +25,28 @@ import {
   visibleGrants,
   warnIfNoAdminLeft,
   warnOfAnonymousAdmins,
+  warnOfOtherAdmins,
 } from '../admin-grants.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { adoptionFields, adoptOption } from '../options/adopted-secret.ts';
 import { shellGlobError } from '../options/shell-glob.ts';
 import { impactLines, isUnused } from '../output/grant-impact.ts';
-import { grantTable, timeText } from '../output/grant-table.ts';
+import { grantTable } from '../output/grant-table.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../../shared/lib/printable.ts';
-import { openSecretFile } from '../secret-file.ts';
+import {
+  createAndPrint,
+  describeGrant,
+  expiryFields,
+  notFoundText,
+  OUT_HELP,
+  retryFields,
+  type SecretFlags,
+  suggestName,
+} from '../grant-writes.ts';
+import { addTokenRotate } from './token-rotate.ts';
 import { addTokenHistory } from './token-history.ts';
-
-interface SecretFlags extends ClientFlags {
-  readonly out?: string;
-}
 
 interface BootstrapFlags extends SecretFlags {
   readonly dataDir?: string;
@@ -64,11 +67,10 @@ interface CreateFlags extends PermissionFlags {
 
 const ALLOW_HELP =
   'PERMISSIONS:NAMESPACE/SERVICE, such as register,deregister:payments/*. Permissions are ' +
-  'read, register, deregister, operate, all, backup (snapshot save only) and, for a network, ' +
-  'dns (DNS queries only); ' +
+  'read, register, deregister, operate, all, delegate (issue narrower tokens), ' +
+  'backup (snapshot save only) and, for a network, dns (DNS queries only); ' +
   'read:* covers all namespaces; may be repeated';
 const EXPIRES_HELP = 'lifetime (90d) or expiry date (2027-06-30) (default: never expires)';
-const OUT_HELP = 'write the token to a new file that only you can read';
 
 export function addToken(program: Command, context: CliContext): void {
   const token = program
@@ -120,6 +122,7 @@ export function addToken(program: Command, context: CliContext): void {
       rejectExtraArgs(change.args.slice(1), change.args);
       return changeGrant(name, flags, context);
     });
+  addTokenRotate(token, context);
   const list = token.command('list').summary('list grants and their permissions');
   addClientOptions(list, { namespace: false }).action((flags: ClientFlags) =>
     listGrants(flags, context),
@@ -150,7 +153,7 @@ function addBootstrap(token: Command, context: CliContext): void {
 function addRevoke(token: Command, context: CliContext): void {
   const revoke = token
     .command('revoke')
-    .summary('revoke grants and close their open streams')
+    .summary('revoke grants and those that they issued, and close their streams')
     .argument('<name...>', 'one or more grant names', normalizeNames);
   addClientOptions(revoke, { namespace: false }).action(
     (names: readonly string[], flags: ClientFlags) => revokeAll(names, flags, context),
@@ -197,6 +200,7 @@ async function bootstrapToken(flags: BootstrapFlags, context: CliContext): Promi
     const result = await withSecretFile(dataDir, fileSecret, () =>
       client.access.bootstrap({ ...retryKeys, proof: fileSecret }),
     );
+    warnOfOtherAdmins(result.other_admins, context);
     return {
       result,
       message: 'access control is on, and any earlier bootstrap token is now invalid',
@@ -204,43 +208,8 @@ async function bootstrapToken(flags: BootstrapFlags, context: CliContext): Promi
   });
 }
 
-/** Idempotency fields, so that every retry returns the same token. */
-const retryFields = (context: CliContext) => ({
-  request_id: newRequestId(context),
-  secret: context.randomHex(SECRET_BYTES),
-});
-
-interface CreatedGrant {
-  readonly result: GrantResponse__Output;
-  /** The success message for the user. */
-  readonly message: string;
-}
-
-/** Prints only the token to stdout, so that `> file` captures it. Other messages go to stderr. */
-async function createAndPrint(
-  flags: SecretFlags,
-  context: CliContext,
-  send: (client: RegistryClient) => Promise<CreatedGrant>,
-): Promise<void> {
-  const { out, json = false } = flags;
-  const file = out === undefined ? undefined : openSecretFile('--out', out);
-  try {
-    const { result, message } = await withClient(flags, context, 'write', send);
-    const { token } = result;
-    if (token !== '') file?.write(`${token}\n`);
-    if (json) context.print(jsonLine(file === undefined ? result : { ...result, token: '' }));
-    else if (token !== '' && file === undefined) context.print(token);
-    const where = out === undefined ? 'shown only once' : `in ${out}`;
-    if (!json)
-      context.warn(printable(token === '' ? message : `${message}; the token is ${where}`));
-  } finally {
-    file?.close();
-  }
-}
-
 /** Length of the random value that proves write access to a node's data directory. */
 const FILE_SECRET_BYTES = 32;
-const SECRET_BYTES = 32;
 
 async function createGrant(flags: CreateFlags, context: CliContext): Promise<void> {
   const { name, like, certificate, network = [] } = flags;
@@ -280,33 +249,6 @@ async function fetchRules(client: RegistryClient, name: string): Promise<string[
   throw new CommandFailed(`--like: ${notFoundText(name, grants)}`, EXIT.failed);
 }
 
-function notFoundText(name: string, grants: readonly Grant__Output[]): string {
-  const match = nearestWord(
-    name,
-    grants.map((grant) => grant.name),
-  );
-  return printable(
-    `there is no grant named ${name}${match === undefined ? '' : `: did you mean ${match}?`}`,
-  );
-}
-
-const describeGrant = (grant: Grant__Output | null): string =>
-  grant === null
-    ? 'done'
-    : `the grant ${grant.name} allows ${grant.allow.join(' ')}${expiryText(grant)}`;
-
-const expiryText = ({ expires_at_ms: expiry }: Grant__Output): string =>
-  expiry === '0' ? '' : ` until ${timeText(expiry)}`;
-
-function expiryFields({ expires }: PermissionFlags, context: CliContext): object {
-  if (expires === undefined) return {};
-  const lifetime = parseExpiry(expires, context.runtime.unixNow());
-  if (typeof lifetime === 'string') {
-    throw new ConfigError(`--expires: "${unquote(expires)}" ${lifetime}`);
-  }
-  return { expires_in_ms: lifetime.expiresInMs, expires_at_ms: lifetime.expiresAtMs };
-}
-
 async function changeGrant(
   name: string,
   flags: PermissionFlags,
@@ -319,11 +261,7 @@ async function changeGrant(
   await withClient(flags, context, 'write', async (client) => {
     const allow = [...(flags.allow ?? [])];
     const request = { name, allow, ...expiry, request_id: newRequestId(context) };
-    const result = await client.access.change(request).catch(async (error: unknown) => {
-      if (!(error instanceof ClientError) || error.status !== 'NOT_FOUND') throw error;
-      const { grants } = await allGrants(client);
-      throw new CommandFailed(notFoundText(name, grants), EXIT.failed);
-    });
+    const result = await client.access.change(request).catch(suggestName(client, name));
     warnOfAnonymousAdmins(result.grant === null ? [] : [result.grant], context);
     const message = printable(describeGrant(result.grant));
     context.print(flags.json === true ? jsonLine(result) : message);
@@ -367,12 +305,18 @@ async function revokeAll(
     // List the grants first: a client that revokes its own token cannot do so afterwards.
     const before = await grantsBeforeWrite(client);
     const unknown: string[] = [];
+    const issued = new Set<string>();
     for (const name of names) {
+      if (issued.has(name)) continue;
       const result = await revokeOne(client, { name, request_id: newRequestId(context) });
       if (result?.existed !== true) unknown.push(name);
       if (result === undefined) continue;
       if (flags.json === true) context.print(jsonLine(result));
       else if (result.existed) context.print(`revoked ${name}`);
+      for (const one of result.issued) {
+        issued.add(one);
+        if (flags.json !== true) context.print(`revoked ${one}, which ${name} had issued`);
+      }
       // No node counts the DNS clients of a network grant.
       const isNetworkGrant = before.some((one) => one.name === name && one.networks.length > 0);
       if (flags.json !== true && (isNetworkGrant || !isUnused(result.impact)))

@@ -43,6 +43,8 @@ export interface ClientFlags {
   /** See RegistryClientOptions. Set by commands that run on many hosts. */
   readonly spread?: number | undefined;
   readonly namespace?: string;
+  /** Set if `namespace` is from the environment, so that an id may name another one. */
+  readonly isDefaultNamespace?: true;
   /** Also set by `-o json` and `-o yaml`. */
   readonly json?: true;
   /** The value of -o. */
@@ -82,9 +84,10 @@ export function addClientOptions(
     '--token-file <file>',
     'file containing the access token (variables ROLLCALL_TOKEN and ROLLCALL_TOKEN_FILE)',
   );
-  const namespace = new Option('-n, --namespace <name>', 'namespace (default: default)').argParser(
-    (text) => unquote(withoutEquals(text)) || text,
-  );
+  const namespace = new Option(
+    '-n, --namespace <name>',
+    'namespace (variable ROLLCALL_CLI_NAMESPACE, default: default)',
+  ).argParser((text) => unquote(withoutEquals(text)) || text);
   // Cluster commands have no namespace, but accept the flag so that an alias can always pass it.
   command.addOption(namespace.hideHelp(options.namespace === false));
   if (options.namespace === 'all') {

@@ -17,7 +17,7 @@ import type { Selector } from '../../../shared/schema/gen/rollcall/v1/Selector.t
 import type { Subset } from '../../../shared/schema/gen/rollcall/v1/Subset.ts';
 import type { CliContext } from '../context.ts';
 import { parseFile } from './instance-input.ts';
-import { warnOfIgnoredNamespace } from './namespace-warning.ts';
+import { withDefaultNamespace } from './default-namespace.ts';
 
 export interface UserUpdate extends DefinitionUpdate {
   /** The file and entry that the update comes from, as a message prefix; '' for flags. */
@@ -185,11 +185,9 @@ export function updatesFromFile(
   const entries = readFile(path, context);
   if (entries.length === 0)
     throw new ConfigError(`--file: ${inputName(path)} contains no service to define`);
-  if (namespace === '' && entries.some((entry) => entry.namespace === '')) {
-    warnOfIgnoredNamespace(context);
-  }
+  const scoped = namespace === '' ? withDefaultNamespace(entries, context) : entries;
   const seen = new Set<string>();
-  return entries.map((entry) => {
+  return scoped.map((entry) => {
     const source = `${path}: ${entry.label}`;
     const scope = entry.namespace || namespace;
     if (namespace !== '' && scope !== namespace) {

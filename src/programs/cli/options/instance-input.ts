@@ -19,7 +19,7 @@ import {
 import { parseWholeNumber } from '../../../shared/model/values/whole-number.ts';
 import { type CheckFlags, checksFromFlags } from './check-options.ts';
 import type { CliContext } from '../context.ts';
-import { warnOfIgnoredNamespace } from './namespace-warning.ts';
+import { withDefaultNamespace } from './default-namespace.ts';
 import { camelCase } from '../../../shared/lib/camel-case.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 import { DEFAULT_TTL_MS, defaultInstanceId } from '../../../shared/model/instance/defaults.ts';
@@ -138,8 +138,10 @@ export function instancesFromFile(
       `--file: ${inputName(path)} contains ${instances.length} instances, limit ${MAX_FILE_INSTANCES}`,
     );
   }
-  const scoped = instances.map((item) => inNamespace(path, namespace, item));
-  if (scoped.some((instance) => !instance.namespace)) warnOfIgnoredNamespace(context);
+  const scoped = withDefaultNamespace(
+    instances.map((item) => inNamespace(path, namespace, item)),
+    context,
+  );
   warnOfZeroWeights(path, scoped, context);
   return scoped.map((one) => ({ ...one, instance_id: one.instance_id ?? idOf(one) }));
 }

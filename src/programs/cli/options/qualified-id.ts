@@ -5,21 +5,28 @@ import {
   type InstanceReference,
   parseReference,
 } from '../../../shared/input/instance-references.ts';
+import type { ClientFlags } from './client-options.ts';
 import { takesService } from './flag-aliases.ts';
 import { inNamespace } from './instance-input.ts';
 
 export const ID_HELP = 'instance id, or NAMESPACE/ID';
 
 /** Throws ConfigError if the id is in another namespace than that of --namespace. */
-export const referenceOf = (id: string, namespace: string | undefined): InstanceReference =>
-  inNamespace('the argument', namespace, parseReference(id));
+export function referenceOf(
+  id: string,
+  { namespace, isDefaultNamespace }: Pick<ClientFlags, 'namespace' | 'isDefaultNamespace'>,
+): InstanceReference {
+  const reference = parseReference(id);
+  if (isDefaultNamespace && reference.namespace) return reference;
+  return inNamespace('the argument', namespace, reference);
+}
 
 /** A `preAction` hook. Moves the namespace of a service, or of a single id, to --namespace. */
 export function splitQualifiedId(command: Command): void {
   const split = (value: unknown): unknown => {
     if (Array.isArray(value)) return splitList(value.map(String), split);
     if (typeof value !== 'string' || !value.includes('/')) return value;
-    const reference = referenceOf(value, command.opts<{ namespace?: string }>().namespace);
+    const reference = referenceOf(value, command.opts());
     command.setOptionValue('namespace', reference.namespace);
     return reference.instance_id;
   };

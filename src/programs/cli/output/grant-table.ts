@@ -16,15 +16,23 @@ function expiryNote(grant: Grant__Output, nowMs: number): string {
   return expiresSoon(lifetime, nowMs) ? `, in ${durationText(lifetime.expiresAtMs - nowMs)}` : '';
 }
 
+function credentialText(
+  { networks, proof, overlap_ends_at_ms: end }: Grant__Output,
+  nowMs: number,
+): string {
+  if (networks.length > 0) return networks.join(',');
+  return Number(end) > nowMs ? `token, overlap until ${timeText(end)}` : proof.toLowerCase();
+}
+
 export const grantTable = (grants: readonly Grant__Output[], nowMs: number): string =>
   formatTable(
     ['name', 'credential', 'permissions', 'created', 'created by', 'expires'],
     grants.map((grant) => [
       grant.name,
-      grant.networks.length > 0 ? grant.networks.join(',') : grant.proof.toLowerCase(),
+      credentialText(grant, nowMs),
       grant.allow.join(' '),
       timeText(grant.created_at_ms),
-      grant.created_by === '' ? '-' : grant.created_by,
+      grant.issuer ? `${grant.issuer} (issuer)` : grant.created_by || '-',
       timeText(grant.expires_at_ms) + expiryNote(grant, nowMs),
     ]),
   );

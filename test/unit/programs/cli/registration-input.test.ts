@@ -129,3 +129,36 @@ describe('ROLLCALL_NAMESPACE', () => {
     expect([exitCode, err.includes('warning')]).toEqual([0, false]);
   });
 });
+
+describe('ROLLCALL_CLI_NAMESPACE', () => {
+  const TEAM = { ROLLCALL_NAMESPACE: 'team', ROLLCALL_CLI_NAMESPACE: '"team"\r' };
+
+  test('applies wherever no flag, id or file names a namespace', async () => {
+    const file = [
+      definition('own', { instance_id: 'a' }),
+      definition('own', { instance_id: 'b', namespace: 'other' }),
+    ];
+    expect(await rollcall('register --file f', file, TEAM)).toMatchObject({ exitCode: 0, err: '' });
+    await rollcall('register --service own --host 127.0.0.1 --port 1 --id c', {}, TEAM);
+    for (const line of [
+      'get team/a',
+      'get team/c',
+      'get a',
+      'get other/b',
+      'get b -n other',
+      'heartbeat a other/b',
+      'protect --all',
+      'protect --all --off',
+      'deregister a c other/b',
+    ]) {
+      const { exitCode, err } = await rollcall(line, {}, TEAM);
+      expect([line, exitCode, err]).toEqual([line, 0, expect.not.stringContaining('namespace')]);
+    }
+    expect((await rollcall('get other/b')).exitCode).toBe(1);
+  });
+
+  test('is named in the error for an invalid value', async () => {
+    const result = await rollcall('services', {}, { ROLLCALL_CLI_NAMESPACE: 'a team' });
+    expect(result).toMatchObject({ exitCode: 2, err: expect.stringContaining('_CLI_NAMESPACE: ') });
+  });
+});

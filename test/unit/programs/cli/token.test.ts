@@ -248,7 +248,7 @@ describe('rollcall token', () => {
     ],
     [
       'create --name x --allow payments',
-      '--allow: "payments" is not a permission: use read, register, deregister, operate, dns or backup, then a colon and a scope',
+      '--allow: "payments" is not a permission: use read, register, deregister, operate, dns, backup or delegate, then a colon and a scope',
     ],
     [
       'create --name x --allow read:payments',

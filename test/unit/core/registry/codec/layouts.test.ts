@@ -70,6 +70,7 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
   changeGrant: [
     [10, 'ci', rules, []],
     [10, 'ci', [], [0]],
+    [10, 'ci', [], [], ['digest', 20]],
   ],
   revokeGrant: [[11, 'ci']],
   putDefinition: [

@@ -1,0 +1,64 @@
+// The namespace of a command without --namespace: ROLLCALL_CLI_NAMESPACE, or else `default`.
+// Released scripts rely on commands ignoring ROLLCALL_NAMESPACE, so that variable gets a warning.
+import { validNamespace } from '../../../client/index.ts';
+import { ConfigError } from '../../../shared/config/config-error.ts';
+import { messageOf } from '../../../shared/lib/errors.ts';
+import type { Command } from 'commander';
+import { unquote } from '../../../shared/lib/unquote.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { printable } from '../../../shared/lib/printable.ts';
+import type { CliContext } from '../context.ts';
+
+/** Returns '' if the variable is not set. Call it only if a namespace is missing, as it may warn. */
+function defaultNamespace(context: CliContext): string {
+  const namespace = unquote(context.environment['ROLLCALL_CLI_NAMESPACE'] ?? '');
+  try {
+    if (namespace !== '') return validNamespace(namespace);
+  } catch (error) {
+    throw new ConfigError(`ROLLCALL_CLI_NAMESPACE: ${messageOf(error)}`);
+  }
+  warnOfIgnoredNamespace(context);
+  return '';
+}
+
+/** For the entries of a file. Those that name a namespace keep it. */
+export function withDefaultNamespace<T extends { readonly namespace?: string }>(
+  entries: readonly T[],
+  context: CliContext,
+): readonly T[] {
+  const namespace = entries.every((one) => one.namespace) ? '' : defaultNamespace(context);
+  return entries.map((one) => (one.namespace || namespace === '' ? one : { ...one, namespace }));
+}
+
+function warnOfIgnoredNamespace(context: CliContext): void {
+  const ignored = unquote(context.environment['ROLLCALL_NAMESPACE'] ?? '');
+  if (ignored === '' || ignored === DEFAULT_NAMESPACE) return;
+  context.warn(
+    printable(
+      `rollcall: warning: using namespace ${DEFAULT_NAMESPACE}, because commands ignore ROLLCALL_NAMESPACE: pass --namespace ${ignored}, or set ROLLCALL_CLI_NAMESPACE`,
+    ),
+  );
+}
+
+/** A `preAction` hook. With --file, the file parser applies the default instead. */
+export function applyDefaultNamespace(command: Command, context: CliContext): void {
+  const usesNamespace = command.options.some(
+    ({ long, hidden }) => long === '--namespace' && !hidden,
+  );
+  const {
+    namespace = '',
+    file,
+    allNamespaces,
+    all,
+    host,
+  } = command.opts<Record<string, unknown>>();
+  const spansNamespaces =
+    allNamespaces === true ||
+    (command.name() === 'protect' && all === true) ||
+    (command.name() === 'maintenance' && host !== undefined);
+  if (!usesNamespace || spansNamespaces || namespace !== '' || file !== undefined) return;
+  const value = defaultNamespace(context);
+  if (value === '') return;
+  command.setOptionValueWithSource('namespace', value, 'default');
+  command.setOptionValue('isDefaultNamespace', true);
+}
