@@ -5,6 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { aroundAll } from 'vitest';
 import { tempDir } from '../../../support/disposable.ts';
+import { freeBasePort } from '../../../support/free-ports.ts';
 import { installKubernetes, runTool } from '../../../support/kubernetes.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { print } from '../../../support/print.ts';
@@ -16,7 +17,7 @@ import { shell } from '../../interop/clients/toolchain.ts';
 import { build } from '../../interop/install.ts';
 import { engineVersion } from '../../operations/compose/engine.ts';
 import { makeClient } from '../install/client.ts';
-import { withCluster } from '../install/dev-cluster.ts';
+import { REGISTER_HINT, withCluster } from '../install/dev-cluster.ts';
 import { checkExports } from '../install/exports.ts';
 import { emptyProject, freshClone, pack } from '../install/project.ts';
 
@@ -59,6 +60,25 @@ scenario('server package', async () => {
   const PATH = [programs, process.env['PATH']].join(delimiter);
   await build(home, REGISTER_AND_WATCH, { PATH, ROLLCALL_ENDPOINTS: endpoint });
   return `rollcall-${version}.tgz`;
+});
+
+scenario('Linux archive', async () => {
+  using temp = tempDir('release-archive');
+  const name = `rollcall-${version}-linux-${process.arch}.tar.gz`;
+  const script = join(repositoryRoot(), 'build/packaging/linux-archive.js');
+  await build(OUTPUT, [process.execPath, script, `rollcall-${version}.tgz`]);
+  // The system's programs, without Node.
+  const unpack = `mkdir bin && ln -s /usr/bin/* bin && rm -f bin/node bin/nodejs && tar -xzf "$0"`;
+  await build(temp.path, ['sh', '-c', unpack, join(OUTPUT, name)]);
+  const port = await freeBasePort();
+  const env = { PATH: join(temp.path, 'bin'), ROLLCALL_ENDPOINTS: `127.0.0.1:${port}` };
+  using dev = new SpawnedProgram(['rollcall', 'dev', '--nodes=1', `--base-port=${port}`], {
+    env,
+    cwd: temp.path,
+  });
+  await dev.until('the cluster to accept writes', () => REGISTER_HINT.test(dev.output));
+  await build(temp.path, REGISTER_AND_WATCH, env);
+  return name;
 });
 
 scenario('SDK package', async () => {
