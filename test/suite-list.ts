@@ -180,6 +180,11 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     scenarios: 'faults/cluster/syncs.e2e.ts',
     about: 'how often a node syncs its disk',
   },
+  systemd: {
+    scenarios: 'operations/systemd/systemd.e2e.ts',
+    about: 'production setup under systemd, with certificate renewal and expiry; needs root',
+    isolation: async () => (await import('./e2e/operations/systemd/isolation.ts')).isolation(),
+  },
   tools: {
     scenarios: 'interop/tools/tools.e2e.ts',
     about: 'HAProxy, nginx, Prometheus and others that find a service by DNS',

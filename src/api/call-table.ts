@@ -12,6 +12,7 @@ import {
   listDefinitions,
   putDefinition,
 } from './handlers/definitions.ts';
+import { renewCertificate } from './handlers/certificate.ts';
 import { diagnostics } from './handlers/diagnostics.ts';
 import { listEmptyServices } from './handlers/empty-services.ts';
 import { explain } from './handlers/explain.ts';
@@ -135,6 +136,7 @@ export const unaryCalls: readonly UnaryCall[] = [
     },
   ),
   row(cluster, 'Diagnostics', diagnostics),
+  row(cluster, 'RenewCertificate', renewCertificate),
   row(cluster, 'AddMember', addMember),
   row(cluster, 'PromoteMember', promoteMember),
   row(cluster, 'RemoveMember', removeMember),

@@ -25,9 +25,10 @@ const pathsOf = (folder: string, name: string): readonly string[] =>
 
 async function run(runbook: string, part: string, name: string): Promise<void> {
   const documented = commandsOf(runbook, part);
-  const commands =
-    NODES.includes(name) || name === 'payment' ? documented.replaceAll('n1', name) : documented;
-  await runCommands(commands, [], { functions: `cd ${hostOf(name)}\n` });
+  const [commands, folder] = HOSTS.includes(name)
+    ? [documented.replaceAll('n1', name), 'certs']
+    : [documented.replace('operator', 'payment'), '.'];
+  await runCommands(commands, [], { functions: `cd ${join(hostOf(name), folder)}\n` });
 }
 
 /** Copies a host's files from the operator's directory. */
@@ -163,7 +164,7 @@ test('docs/operations/tls.md: rotating the CA node by node, and back, cuts off o
     ['next', 'certs'],
     ['certs', 'next'],
   ] as const) {
-    distribute(from, 'next');
+    distribute(from, 'certs/next');
     await onEachHost('trust both CAs', HOSTS);
     await onEachHost('replace certificates', ['n1']);
     // Nodes with certificates from either CA trust each other.

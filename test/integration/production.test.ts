@@ -27,7 +27,11 @@ const STAND_INS = {
     $(sed -n 's/^ExecStart=//p' "$ROOT/etc/rollcall/rollcall.service") >"$ROOT/log" 2>&1 </dev/null & echo $! >"$ROOT/pid"`,
 };
 
-test('five commands lead to a secure cluster, which survives a replacement and a restore', async () => {
+/** Runs a command as if that many days ago. The systemd suite moves the nodes' clocks instead. */
+const daysAgo = (days: number): string =>
+  `NODE_OPTIONS='--import=data:text/javascript,Date.now=(now=>()=>now()-${days}*864e5)(Date.now)'`;
+
+test('the setup leads to a secure cluster, which survives expiry, a replacement and a restore', async () => {
   const temp = tempDir('production');
   const network = `127.${randomInt(1, 64)}.${randomInt(256)}.`;
   const kill = (host: number): void => {
@@ -53,7 +57,7 @@ test('five commands lead to a secure cluster, which survives a replacement and a
   const [start = '', secure = ''] = commandsOf('production', 'create the cluster').split(
     /^(?=\. )/m,
   );
-  await run(start);
+  expect(await run(`${daysAgo(353)} ${start}`)).toContain('The certificates expire at');
   await asOperator('ROLLCALL_TOKEN= rollcall status --wait 60');
   await expect(run(anonymous)).rejects.toMatchObject({
     stderr: expect.stringMatching(/certificate/),
@@ -73,11 +77,25 @@ test('five commands lead to a secure cluster, which survives a replacement and a
     .poll(() => resolver.resolve4('payment.default.svc.cluster.local'))
     .toEqual([`${network}9`]);
 
-  const checksum = 'ssh root@10.0.0.1 "cksum /etc/rollcall/n1.crt"';
-  const before = await run(checksum);
-  await asOperator(commandsOf('production', 'renew a certificate'));
-  expect(await run(checksum)).not.toBe(before);
+  expect(await asOperator('rollcall status 2>&1')).toMatch(
+    /client certificate expires .* rollcall certs renew[^]*certificates are valid until/,
+  );
+  const renew = `${commandsOf('production', 'renew the certificates')} --timeout-ms 60s`;
+  expect((await run(renew)).match(/^\w+: renewed/gm)).toHaveLength(4);
+
+  kill(2);
+  await asOperator(`${daysAgo(9)} rollcall certs issue n2 --replace --days 1
+    cp rollcall-cluster/10.0.0.2/n2.* 10.0.0.2/etc/rollcall`);
+  await expect(run('rollcall validate 10.0.0.2/etc/rollcall/rollcall.yaml')).rejects.toMatchObject({
+    stdout: expect.stringContaining('certs renew --ssh'),
+  });
+  // The only endpoint is down, as all are after an expiry.
+  const recover = commandsOf('production', 'recover from expiry');
+  expect(await asOperator(`${recover} --endpoints 10.0.0.2:7400 --timeout-ms 60s`)).toMatch(
+    /n1: unchanged.*\nn2: renewed.* and the peer port\nn3: unchanged/,
+  );
   await asOperator(commandsOf('production', 'restart a node'));
+  await asOperator(commandsOf('restart', 'wait for the node'));
 
   const memberRow = async (pattern: RegExp) => pattern.test(await asOperator('rollcall members'));
   kill(3);
@@ -95,7 +113,7 @@ test('five commands lead to a secure cluster, which survives a replacement and a
   for (const host of [1, 2, 4]) kill(host);
   const onHost = (host: number, part: string): Promise<string> =>
     run(`mv --backup=numbered -T 10.0.0.${host}/var/lib/rollcall{,.old}
-      ssh root@10.0.0.${host} "${commandsOf('production', part)}"`);
+      ssh root@10.0.0.${host} "${commandsOf('production', part).replace('10.0.0.1', '10.0.0.4')}"`);
   // No initial member has the cluster now.
   await onHost(4, 'restore on one host');
   for (const host of [1, 2]) await onHost(host, 'join the restored node');

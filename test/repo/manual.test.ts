@@ -64,6 +64,7 @@ function readRunbookTests(): string {
     'test/e2e/faults/cluster',
     'test/e2e/operations/compose',
     'test/e2e/operations/helm',
+    'test/e2e/operations/systemd',
     'test/integration',
     'test/e2e/operations/recovery',
   ];
@@ -96,7 +97,7 @@ async function resolve(
   const args = line.split(' ');
   const options = args.filter((word) => word.startsWith('--'));
   const named = args.filter((word) => !word.startsWith('--'));
-  const depth = ['member', 'snapshot', 'token'].includes(named[0] ?? '') ? 2 : 1;
+  const depth = ['certs', 'member', 'snapshot', 'token'].includes(named[0] ?? '') ? 2 : 1;
   const help = await helpOf(named.slice(0, depth));
   // For an unknown command, the program prints its top-level help.
   return { help: help.startsWith(`Usage: rollcall ${named[0] ?? ''}`) ? help : '', options };
@@ -134,12 +135,13 @@ function unloggedEvents(page: string): readonly string[] {
 
 /** The pages, with their minimum numbers of blocks and inline commands. */
 const pages = [
-  { name: 'operations/operations.md', blocks: 7, commands: 2 },
+  { name: 'operations/operations.md', blocks: 5, commands: 2 },
   { name: 'operations/production.md', blocks: 3, commands: 2 },
-  { name: 'operations/membership.md', blocks: 9, commands: 1 },
+  { name: 'operations/membership.md', blocks: 4, commands: 1 },
+  { name: 'reference/manual-deployment.md', blocks: 11, commands: 1 },
   { name: 'operations/backup.md', blocks: 2, commands: 0 },
   { name: 'operations/monitoring.md', blocks: 1, commands: 1 },
-  { name: 'operations/recovery.md', blocks: 16, commands: 2 },
+  { name: 'operations/recovery.md', blocks: 11, commands: 2 },
   { name: 'operations/containers.md', blocks: 14, commands: 1 },
   { name: 'operations/kubernetes.md', blocks: 14, commands: 1 },
   { name: 'reference/configuration.md', blocks: 1, commands: 3 },

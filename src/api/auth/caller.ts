@@ -29,6 +29,8 @@ export interface CallContext {
   readonly registrationGuard: RegistrationGuard;
   /** Collects the settings and metrics of the server process, if the node runs in one. */
   readonly diagnostics?: () => Promise<MessageOf<'DiagnosticsResponse'>>;
+  /** Resolves with the expiry that the peer port then serves. Undefined without TLS. */
+  readonly installRenewal?: ((certificate: string) => Promise<number>) | undefined;
 }
 
 /** Authorizes what a registration states beyond its own service, which the state machine checks. */

@@ -9,8 +9,9 @@ import type { NodeStatus } from '../../core/ports/registry-node.ts';
 export const isServing = ({ caughtUp, stopping, retirement }: NodeStatus): boolean =>
   caughtUp && !stopping && retirement === undefined;
 
-/** True if load balancers should use the node. Without a quorum, every node that serves is ready. */
-export const isReady = (status: NodeStatus): boolean => isServing(status) && !status.outdated;
+/** True if load balancers should use the node. That needs no quorum. */
+export const isReady = (status: NodeStatus): boolean =>
+  isServing(status) && !status.outdated && status.expiredCertificate === undefined;
 
 export const notCurrent = (): RegistryError =>
   new RegistryError('behind', 'this node is not known to be current: use another node');

@@ -18,7 +18,7 @@ export const healthRoutes = (context: HandlerContext): readonly Route[] => [
     method: 'GET',
     path: '/readyz',
     summary:
-      'Readiness probe: returns 503 until the node has caught up, while only other members are current, after its removal, and during shutdown.',
+      'Readiness probe: returns 503 until the node has caught up, while only other members are current, after its removal or the expiry of its certificate, and during shutdown.',
     query: objectSchema({
       voter: [readFlag, 'Also return 503 unless the node is a voter.'],
       current: [readFlag, 'Also return 503 unless the node is current, even if no other is.'],
@@ -29,6 +29,8 @@ export const healthRoutes = (context: HandlerContext): readonly Route[] => [
       if (status.stopping) throw new RegistryError('shuttingDown', 'this node is shutting down');
       if (status.retirement !== undefined)
         throw new RegistryError('shuttingDown', status.retirement);
+      if (status.expiredCertificate !== undefined)
+        throw new RegistryError('behind', status.expiredCertificate);
       if (!isServing(status)) throw new RegistryError('behind', 'this node has not caught up yet');
       if (status.outdated || (query.current === true && !status.current)) throw notCurrent();
       if (query.voter === true && !status.voter) {

@@ -7,7 +7,8 @@ import { type RetryOptions, withFailover } from './retry.ts';
 
 export type Attempt<T> = (endpoint: string, timeoutMs: number) => Promise<T>;
 
-export interface ChangeOptions extends Pick<RetryOptions, 'timeoutMs' | 'runtime' | 'signal'> {
+export interface ChangeOptions
+  extends Pick<RetryOptions, 'timeoutMs' | 'runtime' | 'signal' | 'unreachableMs'> {
   readonly endpoints: readonly string[];
   /** Allows a retry after an unknown outcome. Default: false. */
   readonly isIdempotent?: boolean;
@@ -32,6 +33,7 @@ export async function changeCluster<T>(options: ChangeOptions, attempt: Attempt<
       route: () => endpoints,
       timeoutMs: remainingMs,
       attemptMs: remainingMs,
+      unreachableMs: options.unreachableMs,
       isIdempotent: options.isIdempotent ?? false,
       runtime,
       signal,

@@ -23,6 +23,7 @@ import { type Attempt, changeCluster } from './cluster-change.ts';
 import { NodeSelector, PROBE_TIMEOUT_MS } from './node-selector.ts';
 import { ATTEMPT_TIMEOUT_MS, withFailover } from './retry.ts';
 import type { ClientRuntime } from './runtime.ts';
+import { actionableProblem } from './outage.ts';
 
 export interface RegistryClientOptions extends ChannelSettings {
   /** At least one `host:port`. A name with several addresses stands for all of them. */
@@ -34,6 +35,8 @@ export interface RegistryClientOptions extends ChannelSettings {
   readonly spread?: number | undefined;
   /** The timeout of a call including retries, in milliseconds. Default: 10000. */
   readonly timeoutMs?: number;
+  /** See RetryOptions. */
+  readonly unreachableMs?: number | undefined;
 }
 
 export interface CallContext {
@@ -90,6 +93,9 @@ export class RegistryClient {
   readonly timeoutMs: number;
   readonly runtime: ClientRuntime;
   readonly nodes: NodeSelector;
+  /** Set while the latest probe shows a problem with a certificate. */
+  certificateProblem: string | undefined;
+  readonly #unreachableMs: number | undefined;
   readonly #tls: TlsFiles | undefined;
   readonly #token: TokenSource | undefined;
   readonly #channels: Channels;
@@ -100,6 +106,7 @@ export class RegistryClient {
     const closed = this.#closed.signal;
     this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.runtime = runtime;
+    this.#unreachableMs = options.unreachableMs;
     this.#tls = options.tls;
     this.#token = options.token;
     this.#channels = new Channels(options, closed, (endpoint) => this.nodes.nameOf(endpoint));
@@ -131,6 +138,13 @@ export class RegistryClient {
     const stub = this.clusterStub(endpoint);
     const { Diagnostics } = clusterMethods();
     return this.#callOnce(stub, endpoint, Diagnostics, {}, this.timeoutMs, undefined);
+  }
+
+  /** Installs a certificate on one node. Resolves with the expiry that its peer port serves. */
+  async renewCertificate(endpoint: string, certificate: string): Promise<number> {
+    const [stub, method] = [this.clusterStub(endpoint), clusterMethods().RenewCertificate];
+    const call = this.#callOnce(stub, endpoint, method, { certificate }, this.timeoutMs, undefined);
+    return Number((await call).peer_expires_at_ms);
   }
 
   /**
@@ -242,7 +256,28 @@ export class RegistryClient {
     this.closed.throwIfAborted();
     const stub = this.clusterStub(endpoint);
     const { Status } = clusterMethods();
-    return this.#callOnce(stub, endpoint, Status, {}, PROBE_TIMEOUT_MS, this.closed, isAnonymous);
+    try {
+      const status = await this.#callOnce(
+        stub,
+        endpoint,
+        Status,
+        {},
+        PROBE_TIMEOUT_MS,
+        this.closed,
+        isAnonymous,
+      );
+      // An open connection outlives the certificate.
+      const isExpired =
+        (Number(status.certificate_expires_at_ms) || Infinity) < this.runtime.unixNow();
+      this.certificateProblem = isExpired
+        ? `the certificate of ${endpoint} has expired`
+        : undefined;
+      return status;
+    } catch (error) {
+      if (error instanceof ClientError && actionableProblem(error) === 'certificate')
+        this.certificateProblem = error.message;
+      throw error;
+    }
   }
 
   #grantCall<Request, Response>(
@@ -265,7 +300,7 @@ export class RegistryClient {
     const status = (endpoint: string, limitMs: number): Promise<StatusResponse__Output> =>
       this.status(endpoint, limitMs);
     const options = { endpoints, timeoutMs, runtime, signal, status, isIdempotent };
-    return changeCluster(options, attempt);
+    return changeCluster({ ...options, unreachableMs: this.#unreachableMs }, attempt);
   }
 
   /** Wraps an RPC method with failover. The schema is loaded on the first call. */
@@ -282,6 +317,7 @@ export class RegistryClient {
         timeoutMs,
         runtime,
         signal: stopRetries ?? signal,
+        unreachableMs: this.#unreachableMs,
         ...(attemptMs === undefined ? {} : { attemptMs }),
       };
       // In a drain, or with a short timeout, one attempt would leave no time for a second node.

@@ -6,7 +6,6 @@ import { mergeErrors } from './merge-errors.ts';
 
 /** A node reports a missing quorum within 2 s, so one that takes longer than this is stuck. */
 export const ATTEMPT_TIMEOUT_MS = 3000;
-/** A call fails after this time, instead of its timeout, if no endpoint has been reachable. */
 const UNREACHABLE_MS = 2000;
 /**
  * No round starts this close to the deadline, or in the last fifth of a shorter timeout. It would
@@ -63,6 +62,8 @@ export interface RetryOptions {
   readonly signal: AbortSignal | undefined;
   /** The timeout of one attempt, in milliseconds. Default: 3000. */
   readonly attemptMs?: number;
+  /** A call fails after this time if no endpoint has been reachable. Default: 2000. */
+  readonly unreachableMs?: number | undefined;
   /** If false, an attempt with an unknown outcome is not retried. Default: true. */
   readonly isIdempotent?: boolean;
 }
@@ -131,7 +132,9 @@ export async function withFailover<T>(
         : 0;
       const allUnreachable = reachedAt === undefined && route().every((one) => failures.has(one));
       const limitMs = roundOver ? lastRoundMs : options.timeoutMs;
-      const retryUntil = startedAt + (allUnreachable ? Math.min(UNREACHABLE_MS, limitMs) : limitMs);
+      const retryUntil =
+        startedAt +
+        (allUnreachable ? Math.min(options.unreachableMs ?? UNREACHABLE_MS, limitMs) : limitMs);
       const canRetry = signal?.aborted !== true && runtime.now() + pauseMs < retryUntil;
       if (canRetry && pauseMs > 0) await runtime.sleep(pauseMs, signal);
       // The timer may have fired late.

@@ -212,6 +212,7 @@ export class WatchStream {
     const ageMs = this.#ageMs ?? UNKNOWN_AGE_MS;
     const since =
       ageMs === UNKNOWN_AGE_MS ? 'since it started' : `for ${Math.round(ageMs / 1000)} s`;
-    return `${this.endpoint} has not been current ${since}`;
+    const cause = this.#client.certificateProblem;
+    return `${this.endpoint} has not been current ${since}${cause ? `, and ${cause}` : ''}`;
   }
 }

@@ -335,6 +335,11 @@ export interface NodeStatus {
   readonly current: boolean;
   /** This node is not current, and another member is known to be. */
   readonly outdated: boolean;
+  /** In Unix ms; 0 without TLS. */
+  readonly certificateExpiresAtMs: number;
+  readonly caExpiresAtMs: number;
+  /** A message once either has passed. */
+  readonly expiredCertificate: string | undefined;
   /** The log index of `members`. */
   readonly membershipIndex: number;
 }

@@ -6,7 +6,7 @@ import type { Address } from '../../shared/lib/address.ts';
 import { UNKNOWN_AGE_MS } from '../../shared/model/freshness.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
-import { isReady, isServing } from '../../api/handlers/health.ts';
+import { isServing } from '../../api/handlers/health.ts';
 import { networkViews } from './client-access.ts';
 import { ANSWER_LIFETIME_MS } from './service-cache.ts';
 import { ServiceFeed } from './service-feed.ts';
@@ -211,7 +211,7 @@ class DnsServer implements DnsListener {
     const status = node.status();
     // A state from before a restart can be of any age, and drains may not have waited for it.
     const avoidsOutdated = failsWhenOutdated === true || status.ageMs === UNKNOWN_AGE_MS;
-    const serving = avoidsOutdated ? isReady(status) : isServing(status);
+    const serving = isServing(status) && !(avoidsOutdated && status.outdated);
     this.#thread?.postMessage({ kind: 'serving', serving }, []);
   }
 }

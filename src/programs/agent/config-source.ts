@@ -18,6 +18,8 @@ interface SourceOptions extends ConfigOptions {
   readonly runtime: ClientRuntime;
   readonly log: SyncContext['log'];
   readonly stop: AbortSignal;
+  /** The files are readable, but the start waits for the network or the registry. */
+  readonly onWaiting?: () => void;
   readonly agent: {
     configure(config: AgentConfig): void;
     readonly config: AgentConfig | undefined;
@@ -84,7 +86,10 @@ export class ConfigSource {
         if (!(error instanceof ClientError) || error.fate === 'final') throw error;
         problem = `the registry: ${error.message}`;
       }
-      if (attempt === 0) log('warn', 'sync-failed', `waiting for ${problem}`);
+      if (attempt === 0) {
+        log('warn', 'sync-failed', `waiting for ${problem}`);
+        this.#options.onWaiting?.();
+      }
       await runtime.sleep(POLL_MS, stop);
     }
   }

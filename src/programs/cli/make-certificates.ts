@@ -1,5 +1,5 @@
 // Creates CA, node and client certificate files for `rollcall certs` and `rollcall dev --secure`.
-import type { CertificateAuthority } from '../../shared/net/tls/certificate.ts';
+import type { CertificateAuthority, Issuance } from '../../shared/net/tls/certificate.ts';
 import { clusterUri, type CertificateSubject, spiffeIdOf } from '../../shared/net/tls/subject.ts';
 import {
   CA_NAME,
@@ -58,13 +58,22 @@ export async function createCaFiles(
   return { ...writeCertAndKey(directory, CA_NAME, pair, false), until };
 }
 
-/** The certificate is valid for `days`, but expires no later than the CA. */
 export async function createLeafFiles(
   options: LeafOptions,
   context: CliContext,
 ): Promise<CreatedCertificate> {
   const { issueCertificate } = await import('../../shared/net/tls/certificate.ts');
-  const { directory, issuer, subject, hosts, days, replace } = options;
+  const { directory, issuer, subject, hosts, replace } = options;
+  const issuance = issuanceOf(options, context);
+  const { name } = subject;
+  const pair = issueCertificate({ ...issuance, name, hosts, uri: spiffeIdOf(subject) }, issuer);
+  return { ...writeCertAndKey(directory, name, pair, replace), until: issuance.until };
+}
+
+export type Signer = Pick<LeafOptions, 'directory' | 'issuer' | 'days'>;
+
+/** A certificate is valid for `days`, but expires no later than the CA. */
+export function issuanceOf({ directory, issuer, days }: Signer, context: CliContext): Issuance {
   const now = context.runtime.unixNow();
   const { validFrom, validTo } = issuer.certificate;
   const end = Math.min(now + days * DAY_MS, Date.parse(validTo));
@@ -74,18 +83,9 @@ export async function createLeafFiles(
       EXIT.failed,
     );
   }
-  const until = new Date(end);
-  const { name } = subject;
-  const pair = issueCertificate(
-    {
-      name,
-      hosts,
-      uri: spiffeIdOf(subject),
-      from: new Date(Math.max(now - BACKDATE_MS, Date.parse(validFrom))),
-      until,
-      serial: context.randomHex(SERIAL_BYTES),
-    },
-    issuer,
-  );
-  return { ...writeCertAndKey(directory, name, pair, replace), until };
+  return {
+    from: new Date(Math.max(now - BACKDATE_MS, Date.parse(validFrom))),
+    until: new Date(end),
+    serial: context.randomHex(SERIAL_BYTES),
+  };
 }

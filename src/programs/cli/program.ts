@@ -15,6 +15,7 @@ import { rejectTokenArguments } from './options/token-arguments.ts';
 import { nearestWord } from '../../shared/lib/nearest-word.ts';
 import { printable } from '../../shared/lib/printable.ts';
 import { maskTokens } from '../../shared/model/token-text.ts';
+import { useLocalNode } from './options/local-node.ts';
 
 type AddCommands = (program: Command, context: CliContext) => void;
 
@@ -47,6 +48,7 @@ function createProgram(context: CliContext, version: string, addCommands: AddCom
   addCommands(program, context);
   // After the hooks of the commands, which may set the namespace.
   program.hook('preAction', (_program, command) => applyDefaultNamespace(command, context));
+  program.hook('preAction', (_program, command) => useLocalNode(command, context));
   applyDefaults(program.commands);
   return program;
 }

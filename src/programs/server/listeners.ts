@@ -25,6 +25,7 @@ import { type ListenerContext, type ListenerRow, LISTENERS } from './listener-ta
 import { dnsConnections, fileBudget, openFileLimit } from './open-files.ts';
 import type { ActiveSettings } from './reload.ts';
 import { systemClock } from './system-clock.ts';
+import { renewalInstaller } from './certificate-renewal.ts';
 
 /** An enabled listener, with port 0 replaced by a free port. */
 export interface Endpoint {
@@ -82,7 +83,11 @@ export async function loadListeners(
   const loaded = await Promise.all(loading);
   return async (node) => {
     const shared = await listenerContext(node, config, log, tls);
-    const context = { ...shared, diagnostics: diagnosticsOf(shared, settings) };
+    const context = {
+      ...shared,
+      diagnostics: diagnosticsOf(shared, settings),
+      installRenewal: tls && renewalInstaller(config, tls.files, endpoints.peer.listen),
+    };
     const open: Listener[] = [];
     const stop: Listener['stop'] = async (options) =>
       void (await Promise.all(open.map((listener) => listener.stop(options))));

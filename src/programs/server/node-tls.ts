@@ -1,13 +1,11 @@
 // Loads a node's certificates, logs certificate events and warns about plaintext listeners.
-import { parseAddress } from '../../shared/config/address.ts';
 import type { NodeConfig } from '../../shared/config/load-config.ts';
 import { formatAddress } from '../../shared/lib/address.ts';
 import type { Logger } from '../../shared/telemetry/logger.ts';
 import type { NodeTls } from '../../shared/net/tls/acceptor.ts';
-import { nodeCertProblem } from '../../shared/net/tls/node-certificate.ts';
 import type { TlsEvents } from '../../shared/net/tls/tls-files.ts';
 import { type CertificateValidity, certificateValidity } from '../../shared/net/tls/validity.ts';
-import { openTls } from '../../shared/config/open-tls.ts';
+import { nodeTlsRules, openTls } from '../../shared/config/open-tls.ts';
 import { type Endpoints, exposedEndpoints } from './listeners.ts';
 
 /** Returns undefined if TLS is disabled. Throws ConfigError naming the file. */
@@ -30,12 +28,7 @@ export function trackValidity(tls: NodeTls | undefined): () => CertificateValidi
 }
 
 const tlsEvents = (config: NodeConfig, log: Logger): TlsEvents => ({
-  verify: (content) =>
-    nodeCertProblem(content, {
-      cluster: config.clusterId,
-      name: config.nodeId,
-      host: parseAddress(config.advertisePeer ?? '')?.host ?? config.listenPeer.host,
-    }),
+  ...nodeTlsRules(config),
   onChanged: (until) => log.info({ event: 'tls_files_changed', valid_until: until }),
   onExpiring: (until) => {
     // Alerts may match the released name or its standard alias.

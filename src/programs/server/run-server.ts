@@ -43,6 +43,7 @@ import { type ActiveSettings, reload } from './reload.ts';
 import { startThread } from './start-thread.ts';
 import { fatalCode, createFatalHandler, exitCodeOf, exitOnUncaught } from './fatal-handler.ts';
 import { boundHeap } from './heap-bound.ts';
+import { notifyStarted } from './systemd-notify.ts';
 
 /** Range of the 32-bit seeds for this process's random generators. */
 const SEED_RANGE = 2 ** 32;
@@ -112,6 +113,7 @@ export async function runServer(
     if (config.waitForListen && !(await waitForAddresses(config, log, ended))) return EXIT.done;
     running = await start(config, log, fatal, tls, active);
     announceReady(running, config, log);
+    void notifyStarted(context.environment, (message) => log.warn(message));
     warnOfPlaintextListeners(running.endpoints, config, log);
     const stopExpiryLog = logGrantExpiry({ node: running.node, clock: systemClock, log });
     await ended;

@@ -68,6 +68,9 @@ const shellOptions = ['--noprofile', '--norc', '-euc'];
 const functionOf = (how: string): string =>
   `rollcall() { ${how} '${process.execPath}' --enable-source-maps '${main}' "$@"; }\n`;
 
+/** The tests' nodes run as the current user. */
+const SAME_USER = 'runuser() { shift 3; "$@"; }\n';
+
 export interface Shell {
   readonly environment?: Readonly<Record<string, string>>;
   /** Additional bash function definitions. */
@@ -89,12 +92,16 @@ export async function runCommands(
 ): Promise<string> {
   signal?.throwIfAborted();
   // Use a separate process group, so that a kill also reaches the shell's children.
-  const shell = spawn('bash', [...shellOptions, functionOf('') + functions + commands], {
-    cwd: repositoryRoot(),
-    env: { ...process.env, ROLLCALL_ENDPOINTS: endpoints.join(','), ...environment },
-    stdio: ['ignore', 'pipe', 'pipe'],
-    detached: true,
-  });
+  const shell = spawn(
+    'bash',
+    [...shellOptions, functionOf('') + SAME_USER + functions + commands],
+    {
+      cwd: repositoryRoot(),
+      env: { ...process.env, ROLLCALL_ENDPOINTS: endpoints.join(','), ...environment },
+      stdio: ['ignore', 'pipe', 'pipe'],
+      detached: true,
+    },
+  );
   const end = (): void => {
     if (shell.pid !== undefined && shell.exitCode === null) process.kill(-shell.pid, 'SIGKILL');
   };

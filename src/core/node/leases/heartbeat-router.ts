@@ -16,11 +16,12 @@ import type { Component, LeaderChange } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Leases } from './lease-table.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
+import { expiredCertificate } from '../runtime/expired-certificate.ts';
 
 interface Context
   extends Pick<
     Environment,
-    'clock' | 'registry' | 'self' | 'transport' | 'quorumMs' | 'firstId' | 'counters'
+    'clock' | 'options' | 'registry' | 'self' | 'transport' | 'quorumMs' | 'firstId' | 'counters'
   > {
   readonly leases: Leases;
   readonly core: RaftHandle;
@@ -157,7 +158,8 @@ export class HeartbeatRouter implements Component {
     this.flush();
     for (const call of this.#pending) {
       if (call.timeoutAtMs > nowMs) break;
-      this.#finish(call, NO_QUORUM);
+      const cause = expiredCertificate(this.#node) ?? 'no leader responded in time';
+      this.#finish(call, failed('noQuorum', `${cause}; nothing was acknowledged`));
     }
     // Forget frames whose calls have all completed.
     for (const [id, calls] of this.#sent) {
@@ -223,5 +225,4 @@ function failed(code: ErrorCode, message: string): HeartbeatOutcome {
   return { kind: 'failed', code, message };
 }
 
-const NO_QUORUM = failed('noQuorum', 'no leader responded in time; nothing was acknowledged');
 const SHUTTING_DOWN = failed('shuttingDown', 'this node is stopping; nothing was acknowledged');

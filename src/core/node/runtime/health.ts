@@ -6,8 +6,9 @@ import type { Freshness } from './freshness.ts';
 import type { QuorumRounds } from './rounds.ts';
 import type { MembershipView } from './membership.ts';
 import type { RaftHandle } from './raft-handle.ts';
+import { expiredCertificate } from './expired-certificate.ts';
 
-interface Context extends Pick<Environment, 'clock'> {
+interface Context extends Pick<Environment, 'clock' | 'options'> {
   readonly core: RaftHandle;
   readonly membership: MembershipView;
   readonly rounds: QuorumRounds;
@@ -137,6 +138,6 @@ export class Health implements Component {
   #summary(): string {
     const { core } = this.#node;
     const isRetired = this.#retirement !== undefined;
-    return `${this.#caughtUp} ${this.#stopping} ${isRetired} ${this.current} ${this.outdated} ${core.leader ?? ''}`;
+    return `${this.#caughtUp} ${this.#stopping} ${isRetired} ${this.current} ${this.outdated} ${expiredCertificate(this.#node)} ${core.leader ?? ''}`;
   }
 }

@@ -6,7 +6,7 @@ import type { Environment } from '../runtime/environment.ts';
 type Context = Pick<Environment, 'clock' | 'options'>;
 
 const MESSAGES = {
-  node: ['the TLS certificate of this node', 'renew it with rollcall certs issue --replace'],
+  node: ['the TLS certificate of this node', 'renew it with rollcall certs renew'],
   ca: [
     "the CA certificate that this node's certificate depends on",
     'rotate the CA (docs/operations/tls.md)',

@@ -18,6 +18,7 @@ import type { DiskSpaceReports } from '../disk/disk-space-reports.ts';
 import type { HashReports } from '../state/hash-reports.ts';
 import type { LogRetention } from '../snapshots/log-retention.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
+import { expiredCertificate } from '../runtime/expired-certificate.ts';
 
 interface Context
   extends Pick<Environment, 'options' | 'clock' | 'stateStore' | 'lifecycle' | 'registry'> {
@@ -85,6 +86,8 @@ export class Problems {
 
   /** Explains why no quorum is available for writes and reads. */
   noQuorum(): string {
+    const expired = expiredCertificate(this.#node);
+    if (expired !== undefined) return expired;
     const { leader } = this.#node.core;
     if (leader !== undefined) return `the leader ${leader} could not confirm a majority in time`;
     return this.all()[0] ?? 'no leader is known';

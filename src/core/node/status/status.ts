@@ -16,8 +16,10 @@ import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { DiskUse } from '../disk/disk-use.ts';
 import type { StateScrub } from '../state/state-scrub.ts';
 import type { NodeWatchHub } from '../watches/watch-publisher.ts';
+import { expiredCertificate } from '../runtime/expired-certificate.ts';
 
-interface Context extends Pick<Environment, 'options' | 'self' | 'logStore' | 'registry'> {
+interface Context
+  extends Pick<Environment, 'clock' | 'options' | 'self' | 'logStore' | 'registry'> {
   readonly core: RaftHandle;
   readonly applier: Applier;
   readonly membership: MembershipView;
@@ -76,6 +78,9 @@ export function nodeStatus(node: Context): NodeStatus {
     current: health.current,
     outdated: health.outdated,
     membershipIndex: membership.index,
+    certificateExpiresAtMs: options.certificates?.().node?.expiresAtMs ?? 0,
+    caExpiresAtMs: options.certificates?.().ca?.expiresAtMs ?? 0,
+    expiredCertificate: expiredCertificate(node),
   };
 }
 

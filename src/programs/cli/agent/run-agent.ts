@@ -31,6 +31,7 @@ import { type ProxyLog, proxyLog } from '../proxy/proxy-log.ts';
 import { runCommandCheck } from './command-check.ts';
 import { runContainerCheck } from './container-check.ts';
 import { containerSettings, type DockerFlags, engineOf } from './docker-flags.ts';
+import { notifyStarted } from '../../server/systemd-notify.ts';
 
 export interface AgentFlags extends ClientFlags, NodeFlags, DockerFlags {
   readonly configDir?: readonly string[];
@@ -131,8 +132,19 @@ async function serve(
     routeAddress: () => advertisedHost('::', client),
   };
   const agent = configDirs.length > 0 ? new Agent({ ...shared, configDirs }) : undefined;
+  const notify = (): void =>
+    void notifyStarted(context.environment, (message) => context.warn(message));
   const source =
-    agent && new ConfigSource({ ...options, runtime: client.runtime, network, log, stop, agent });
+    agent &&
+    new ConfigSource({
+      ...options,
+      runtime: client.runtime,
+      network,
+      log,
+      stop,
+      agent,
+      onWaiting: notify,
+    });
   const containers =
     engine &&
     new ContainerAgent({ ...shared, engine }, async (current) => {
@@ -144,6 +156,7 @@ async function serve(
     void source?.reload();
   });
   await source?.start();
+  notify();
   const agents = [agent, containers].filter((one) => one !== undefined);
   // If one fails, the other stops too.
   const runs = agents.map((one) => one.run(stop).finally(() => ended.abort()));

@@ -1,4 +1,6 @@
 // `rollcall certs …`: creates a cluster CA and issues node and client certificates.
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expandPath } from '../../../shared/config/path-settings.ts';
 import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
@@ -15,7 +17,12 @@ import {
 } from '../certificate-files.ts';
 import type { CertificateAuthority } from '../../../shared/net/tls/certificate.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
-import { collect, durationArg } from '../options/client-options.ts';
+import {
+  addClientOptions,
+  type ClientFlags,
+  collect,
+  durationArg,
+} from '../options/client-options.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import {
   CA_DAYS,
@@ -26,9 +33,12 @@ import {
   nodeHosts,
 } from '../make-certificates.ts';
 import { printable } from '../../../shared/lib/printable.ts';
+import { cleanPath } from '../../../shared/lib/unquote.ts';
+import { copyCertificates, hostDirectoryOf } from '../init/cluster-directory.ts';
+import { CERTS_DIRECTORY, CLUSTER_DIRECTORY } from '../init/host-files.ts';
 
 interface Flags {
-  readonly dir: string;
+  readonly dir?: string;
   readonly clusterId?: string;
   readonly days: number;
   readonly json?: true;
@@ -40,6 +50,15 @@ interface IssueFlags extends Flags {
   readonly replace?: true;
 }
 
+interface RenewFlags extends Flags, ClientFlags {
+  readonly force?: true;
+  readonly ssh?: true;
+}
+
+const CA_OPTION = [
+  '--dir <dir>',
+  `directory of the CA (default: ${CERTS_DIRECTORY}, that of ROLLCALL_TLS_CA, or that of rollcall init)`,
+] as const;
 const MAX_DAYS = 7300;
 const nameError = (text: string): string =>
   `is not a valid name: use ${suggestLabel(text) ?? '1 to 63 characters of a-z, 0-9 and -, with no leading or trailing -'}`;
@@ -47,7 +66,7 @@ const nameError = (text: string): string =>
 export function addCerts(program: Command, context: CliContext): void {
   const certs = program
     .command('certs')
-    .summary('create TLS certificates')
+    .summary('create and renew TLS certificates')
     .description(
       'Create a certificate authority (CA) for a cluster and issue certificates for mutual TLS.',
     );
@@ -58,7 +77,10 @@ export function addCerts(program: Command, context: CliContext): void {
       'Create ca.crt (public) and ca.key (private). Anyone with ca.key can issue certificates ' +
         'for any node. Existing files are never overwritten.',
     );
-  addFileOptions(init, CA_DAYS).action((flags: Flags) => initCa(flags, context));
+  addFileOptions(
+    init.option('--dir <dir>', 'certificate directory', CERTS_DIRECTORY),
+    CA_DAYS,
+  ).action((flags: Flags) => initCa(flags, context));
   const issue = certs
     .command('issue')
     .summary('issue a node or client certificate')
@@ -77,14 +99,60 @@ export function addCerts(program: Command, context: CliContext): void {
       '--replace',
       'overwrite the existing files; without --host and --client, keep the subject and hosts',
     );
-  addFileOptions(issue, LEAF_DAYS).action((name: string, flags: IssueFlags) =>
+  addFileOptions(issue.option(...CA_OPTION), LEAF_DAYS).action((name: string, flags: IssueFlags) =>
     issueLeaf(name, flags, context),
   );
+  addRenew(certs, context);
+}
+
+function addRenew(certs: Command, context: CliContext): void {
+  const renew = certs
+    .command('renew')
+    .summary("renew and install the nodes' certificates and your own")
+    .description(
+      "Renew the members' certificates and your own in the last third of their lifetime, install " +
+        'them, and verify that they are served. Keys stay as they are. Exits with 1 if incomplete.',
+    )
+    .option(...CA_OPTION)
+    .option('--days <n>', 'validity period in days', durationArg('days', 1, MAX_DAYS), LEAF_DAYS)
+    .option('--force', 'also renew certificates that are not due')
+    .option('--ssh', 'where the API fails, as after an expiry, install as root over SSH');
+  addClientOptions(renew, { namespace: false }).action(async (flags: RenewFlags) => {
+    const directory = caDirectory(flags, context, [
+      besideCa(flags.tlsCa, context),
+      CERTS_DIRECTORY,
+    ]);
+    const policy = {
+      directory,
+      issuer: readCa(directory),
+      days: flags.days,
+      force: flags.force === true,
+    };
+    // Imported lazily, with the certificate library.
+    const { renewCluster } = await import('../renew/renew-cluster.ts');
+    await renewCluster(flags, policy, context);
+  });
+}
+
+function besideCa(flag: string | undefined, { environment }: CliContext): string {
+  const path = cleanPath(flag ?? environment['ROLLCALL_TLS_CA'] ?? '');
+  return path === '' ? CERTS_DIRECTORY : dirname(path);
+}
+
+const hasKey = (directory: string): boolean => existsSync(certificatePaths(directory, CA_NAME).key);
+
+/** --dir, or else the first candidate that has a CA's key. */
+function caDirectory(
+  { dir }: Flags,
+  { environment }: CliContext,
+  candidates: readonly string[],
+): string {
+  if (dir !== undefined) return expandPath('--dir', dir, environment['HOME']);
+  return [...candidates, join(CLUSTER_DIRECTORY, CERTS_DIRECTORY)].find(hasKey) ?? CERTS_DIRECTORY;
 }
 
 const addFileOptions = (command: Command, days: number): Command =>
   command
-    .option('--dir <dir>', 'certificate directory', 'certs')
     .option(
       '--cluster-id <name>',
       `cluster id of the nodes (default: the CA's cluster id, or ${DEFAULT_CLUSTER})`,
@@ -93,7 +161,7 @@ const addFileOptions = (command: Command, days: number): Command =>
     .option('--json', 'print the file paths and expiry date as JSON');
 
 async function initCa(flags: Flags, context: CliContext): Promise<void> {
-  const directory = expandPath('--dir', flags.dir, context.environment['HOME']);
+  const directory = caDirectory(flags, context, []);
   const found = existingFile(certificatePaths(directory, CA_NAME));
   if (found !== undefined) {
     throw new CommandFailed(
@@ -116,7 +184,7 @@ async function issueLeaf(name: string, flags: IssueFlags, context: CliContext): 
     throw new ConfigError('--host: cannot be combined with --client');
   }
   const hosts = parseHosts('--host', flags.host ?? []);
-  const directory = expandPath('--dir', flags.dir, context.environment['HOME']);
+  const directory = caDirectory(flags, context, [CERTS_DIRECTORY, besideCa(undefined, context)]);
   const issuer = readCa(directory);
   const paths = certificatePaths(directory, name);
   const found = existingFile(paths);
@@ -144,6 +212,8 @@ async function issueLeaf(name: string, flags: IssueFlags, context: CliContext): 
     },
     context,
   );
+  const host = kind === 'node' ? hostDirectoryOf(directory, name) : undefined;
+  if (host !== undefined) copyCertificates(directory, name, host);
   const ca = certificatePaths(directory, CA_NAME).certificate;
   printResult(flags, context, cert, [
     `Issued ${cert.certificate} for ${kind} "${name}", valid until ${expiryDay(cert)}. Its private key is ${cert.key}.`,

@@ -34,6 +34,7 @@ import {
 import { formatBytes, formatTable } from '../output/table.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import { waitUntilWritable } from '../writable.ts';
+import { utcMinute } from '../../../shared/model/grant-expiry.ts';
 
 interface StatusFlags extends ClientFlags {
   readonly wait?: number;
@@ -93,7 +94,7 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
         : statusTable(responses, flags),
     );
     if (flags.json === true) return;
-    for (const line of [commandLevelLine(nodes), expiryBrakeLine(nodes)]) {
+    for (const line of [commandLevelLine(nodes), expiryBrakeLine(nodes), certificateLine(nodes)]) {
       if (line !== undefined) context.print(line);
     }
     if (nodes.some(isRedacted)) {
@@ -201,6 +202,14 @@ function commandLevelLine(nodes: readonly StatusResponse[]): string | undefined 
   if (source === undefined || source.command_level_awaits.length === 0) return undefined;
   const reasons = source.command_level_awaits.join('; ');
   return `command level ${source.command_level}; upgrade pending: ${reasons}`;
+}
+
+function certificateLine(nodes: readonly StatusResponse[]): string | undefined {
+  const first = (field: 'certificate_expires_at_ms' | 'ca_expires_at_ms'): number =>
+    Math.min(...nodes.map((node) => Number(node[field]) || Infinity));
+  const [nodeMs, caMs] = [first('certificate_expires_at_ms'), first('ca_expires_at_ms')];
+  if (nodeMs === Infinity || caMs === Infinity) return undefined;
+  return `node certificates are valid until ${utcMinute(nodeMs)} UTC, and the CA until ${utcMinute(caMs)} UTC`;
 }
 
 /** Only the leader reports the expiry brake. */

@@ -6,6 +6,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -39,13 +40,45 @@ import {
 const PUBLIC_MODE = 0o644;
 
 /** Whatever the umask: root runs some of these files, and the node's group owns them. */
-function writeNew(path: string, text: string): void {
-  writeFileSync(path, text, { flag: 'wx', mode: PUBLIC_MODE });
-  chmodSync(path, PUBLIC_MODE);
+function writeNew(path: string, text: string, mode = PUBLIC_MODE): void {
+  writeFileSync(path, text, { flag: 'wx', mode });
+  chmodSync(path, mode);
 }
 
 const numbered = (hosts: readonly string[], after: number): readonly PlannedNode[] =>
   hosts.map((host, at) => ({ host, id: `n${after + at + 1}` }));
+
+const SERVICE_FILES = [
+  ['rollcall.service', SYSTEMD_UNIT],
+  ['install.sh', INSTALL_SCRIPT],
+] as const;
+
+const nodesIn = (path: string): readonly PlannedNode[] =>
+  readdirSync(path).flatMap((host) => {
+    const file = join(path, host, CONFIG_FILE);
+    if (!existsSync(file)) return [];
+    const settings = yamlLibrary().parse(readFileSync(file, 'utf8')) as { node_id: string };
+    return { host, id: settings.node_id };
+  });
+
+/** Undefined unless `certs` is the CA's directory of `rollcall init`, and that has the node. */
+export function hostDirectoryOf(certs: string, id: string): string | undefined {
+  const path = join(certs, '..');
+  if (basename(certs) !== CERTS_DIRECTORY || !existsSync(join(path, SETTINGS_FILE)))
+    return undefined;
+  const node = nodesIn(path).find((one) => one.id === id);
+  return node && join(path, node.host);
+}
+
+function certificateFiles(certs: string, id: string): readonly string[] {
+  const { certificate, key } = certificatePaths(certs, id);
+  return [certificatePaths(certs, CA_NAME).certificate, certificate, key];
+}
+
+export function copyCertificates(certs: string, id: string, hostDirectory: string): void {
+  for (const file of certificateFiles(certs, id))
+    copyFileSync(file, join(hostDirectory, basename(file)));
+}
 
 export class ClusterDirectory {
   readonly #path: string;
@@ -77,7 +110,7 @@ export class ClusterDirectory {
   }
 
   async add(hosts: readonly string[]): Promise<readonly PlannedNode[]> {
-    const members = existsSync(this.#certs) ? this.#nodes() : [];
+    const members = existsSync(this.#certs) ? nodesIn(this.#path) : [];
     if (members.length === 0) {
       throw new CommandFailed(
         `${this.#path} has no cluster: pass the directory that rollcall init wrote with --dir`,
@@ -98,12 +131,27 @@ export class ClusterDirectory {
     return nodes;
   }
 
-  #nodes(): readonly PlannedNode[] {
-    return readdirSync(this.#path).flatMap((host) => {
-      const file = join(this.#path, host, CONFIG_FILE);
-      if (!existsSync(file)) return [];
-      const settings = yamlLibrary().parse(readFileSync(file, 'utf8')) as { node_id: string };
-      return { host, id: settings.node_id };
+  /** Writes the current unit, script and certificates. A file that differs is kept as NAME.old. */
+  update(hosts: readonly string[]): readonly string[] {
+    const nodes = existsSync(this.#certs) ? nodesIn(this.#path) : [];
+    const files = hosts.flatMap((host) => {
+      const id = nodes.find((node) => node.host === host)?.id;
+      if (id === undefined)
+        throw new CommandFailed(`${this.#path} has no host ${host}: check --dir`, EXIT.failed);
+      const certificates = certificateFiles(this.#certs, id)
+        .filter((file) => existsSync(file))
+        .map((file) => [basename(file), readFileSync(file, 'utf8')] as const);
+      return [...SERVICE_FILES, ...certificates].map(([name, text]) => ({
+        path: join(this.#path, host, name),
+        text,
+      }));
+    });
+    return files.flatMap(({ path, text }) => {
+      const exists = existsSync(path);
+      if (exists && readFileSync(path, 'utf8') === text) return [];
+      if (exists) renameSync(path, `${path}.old`);
+      writeNew(path, text, path.endsWith('.key') ? 0o600 : PUBLIC_MODE);
+      return `Wrote ${path}${exists ? `, and kept the previous one as ${basename(path)}.old` : ''}.`;
     });
   }
 
@@ -122,11 +170,8 @@ export class ClusterDirectory {
     const cluster = await this.#issue('node', node.id, nodeHosts(node.id, [node.host]));
     const directory = join(this.#path, node.host);
     mkdirSync(directory, { mode: 0o700 });
-    const { certificate, key } = certificatePaths(this.#certs, node.id);
-    for (const file of [certificatePaths(this.#certs, CA_NAME).certificate, certificate, key])
-      copyFileSync(file, join(directory, basename(file)));
+    copyCertificates(this.#certs, node.id, directory);
     writeNew(join(directory, CONFIG_FILE), configOf(cluster, node, members));
-    writeNew(join(directory, 'rollcall.service'), SYSTEMD_UNIT);
-    writeNew(join(directory, 'install.sh'), INSTALL_SCRIPT);
+    for (const [name, text] of SERVICE_FILES) writeNew(join(directory, name), text);
   }
 }

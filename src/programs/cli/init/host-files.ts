@@ -17,7 +17,8 @@ export const CERTS_DIRECTORY = 'certs';
 export const OPERATOR = 'operator';
 export const SETTINGS_FILE = 'operator.env';
 export const BALANCER_FILE = 'haproxy.cfg';
-const INSTALLED = '/etc/rollcall';
+export const CLUSTER_DIRECTORY = 'rollcall-cluster';
+export const INSTALLED = '/etc/rollcall';
 export const PORTS = { client: 7400, peer: 7401, http: 7402, probes: 7403, dns: 7453 } as const;
 const MAX_JOIN_ADDRESSES = 16;
 
@@ -86,6 +87,10 @@ Wants=network-online.target
 After=network-online.target
 
 [Service]
+# Started means that the ports are open, not that there is a quorum. systemd-notify reports it.
+Type=notify
+NotifyAccess=all
+TimeoutStartSec=5min
 User=rollcall
 StateDirectory=rollcall rollcall-backups
 StateDirectoryMode=0700
@@ -97,8 +102,31 @@ Restart=on-failure
 RestartSec=5
 RestartPreventExitStatus=2 11 12 14
 LimitNOFILE=65536
+UMask=0077
+ProtectSystem=strict
+ReadWritePaths=-${INSTALLED}/live
+CapabilityBoundingSet=
 NoNewPrivileges=yes
-ProtectSystem=full
+LockPersonality=yes
+PrivateDevices=yes
+PrivateTmp=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectHome=yes
+ProtectHostname=yes
+ProtectKernelLogs=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+ProtectProc=invisible
+RemoveIPC=yes
+# Netlink lists the host's addresses.
+RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
+RestrictNamespaces=yes
+RestrictRealtime=yes
+RestrictSUIDSGID=yes
+SystemCallArchitectures=native
+SystemCallFilter=@system-service
+SystemCallErrorNumber=EPERM
 
 [Install]
 WantedBy=multi-user.target
@@ -109,8 +137,17 @@ export const INSTALL_SCRIPT = `#!/bin/sh
 set -eu
 cd ${INSTALLED}
 id rollcall >/dev/null 2>&1 || useradd --system --user-group --shell /usr/sbin/nologin rollcall
-chown -R root:rollcall .
+mkdir -p live
+chown -hR root:rollcall .
 chmod -R g+rX,go-w .
+# The node may replace its certificate, for rollcall certs renew, but no other file.
+for file in n[0-9]*.crt; do
+  if [ -f "$file" ] && [ ! -L "$file" ]; then
+    cp -pT --remove-destination "$file" "live/$file"
+    ln -sf "live/$file" "$file"
+  fi
+done
+chmod g+w live
 # As the node's user, which must be able to run the program.
 runuser -u rollcall -- rollcall validate ${CONFIG_FILE}
 systemctl enable --now ${INSTALLED}/rollcall.service

@@ -25,12 +25,14 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { openTls } from '../../../shared/config/open-tls.ts';
 import { withFlagName } from '../output/field-names.ts';
+import { INSTALLED_CONFIG } from './local-node.ts';
 
 const DEFAULT_ENDPOINTS = '127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420';
 const DEFAULT_ENDPOINTS_HINT =
   'These are the default endpoints: for another cluster, set ROLLCALL_ENDPOINTS or load its operator.env';
 const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 600_000;
+const RENEWAL_REMEDY = "run rollcall certs renew, or for a service's, certs issue NAME --replace";
 const MAX_ENDPOINTS = 64;
 const TLS_OPTIONS = [
   ['tls-ca', 'CA certificate of the cluster; enables TLS'],
@@ -52,6 +54,8 @@ export interface ClientFlags {
   /** Set by `-o wide`. */
   readonly wide?: true;
   readonly timeoutMs: number;
+  /** Set by --timeout-ms, which then also covers nodes that are still starting. */
+  readonly unreachableMs?: number;
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
@@ -84,6 +88,10 @@ export function addClientOptions(
     '--token-file <file>',
     'file containing the access token (variables ROLLCALL_TOKEN and ROLLCALL_TOKEN_FILE)',
   );
+  command.option(
+    '--config <file>',
+    `use the node of this server configuration (default without endpoints: ${INSTALLED_CONFIG})`,
+  );
   const namespace = new Option(
     '-n, --namespace <name>',
     'namespace (variable ROLLCALL_CLI_NAMESPACE, default: default)',
@@ -104,6 +112,9 @@ export function addClientOptions(
       'timeout for the whole call, including retries',
       durationArg('milliseconds', 1, MAX_TIMEOUT_MS),
       DEFAULT_TIMEOUT_MS,
+    )
+    .on('option:timeout-ms', () =>
+      command.setOptionValue('unreachableMs', command.getOptionValue('timeoutMs')),
     );
 }
 
@@ -226,7 +237,10 @@ export function spreadOf(flag: string | undefined, context: CliContext): number 
  */
 function loadTls(flags: ClientFlags, context: CliContext, events: TlsEvents): TlsFiles | undefined {
   const paths = tlsPathsOf(flags, context);
-  return paths && openTls(paths, events);
+  const files = paths && openTls(paths, events);
+  // Most commands end before the first reload.
+  files?.warnBeforeExpiry();
+  return files;
 }
 
 export function tlsPathsOf(flags: ClientFlags, { environment }: CliContext): TlsPaths | undefined {
@@ -346,12 +360,13 @@ export function createClient(flags: ClientFlags, context: CliContext, warn: Warn
     endpoints: endpointsOf(flags, context),
     spread: flags.spread,
     timeoutMs: flags.timeoutMs,
+    unreachableMs: flags.unreachableMs,
     runtime: context.runtime,
     useProxy: usesHttpProxy(context),
     tls: loadTls(
       flags,
       context,
-      clientEvents((sentence) => warn(sentence, 'certificate')),
+      clientEvents((sentence) => warn(sentence, 'certificate'), RENEWAL_REMEDY),
     ),
     token: flags.anonymous === true ? undefined : loadToken(flags, context),
   });

@@ -1,10 +1,12 @@
 // Validates one file with the code of the command that reads it, and of the node that receives it.
+import { accessSync, constants } from 'node:fs';
 import { parseAddress } from '../../../shared/config/address.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import type { Limits } from '../../../shared/config/limits.ts';
 import {
   loadConfig,
   type LoadedConfig,
+  type NodeConfig,
   requireInitialMembers,
 } from '../../../shared/config/load-config.ts';
 import { isWildcard } from '../../../shared/lib/address.ts';
@@ -16,6 +18,8 @@ import type { CliContext } from '../context.ts';
 import { updatesFromFile, withUserPath } from '../options/definition-input.ts';
 import { instancesFromFile, stableIds } from '../options/instance-input.ts';
 import { withFlagName } from '../output/field-names.ts';
+import { nodeTlsRules, openTls } from '../../../shared/config/open-tls.ts';
+import { isInlinePem } from '../../../shared/lib/pem.ts';
 
 // Each function throws an error with the first problem, and warns through the context.
 
@@ -45,7 +49,23 @@ export function checkConfig(path: string, context: CliContext): Limits {
   } catch (error) {
     context.warn(`a node with an empty data directory would not start: ${messageOf(error)}`);
   }
+  checkCertificates(loaded.config, context);
   return loaded.config.limits;
+}
+
+/** Files that this process cannot read may belong to another host or user. */
+function checkCertificates(config: NodeConfig, context: CliContext): void {
+  const { tls } = config;
+  if (tls?.keyPair === undefined) return;
+  try {
+    for (const { from } of [tls.ca, tls.keyPair.cert, tls.keyPair.key])
+      if (!isInlinePem(from)) accessSync(from, constants.R_OK);
+  } catch {
+    return;
+  }
+  const onExpiring = (until: string): void =>
+    context.warn(`tls_cert: expires on ${until}: run rollcall certs renew`);
+  openTls(tls, { ...nodeTlsRules(config), onExpiring }).warnBeforeExpiry();
 }
 
 /** Whether a listener on `host` also occupies its port on `other`. */

@@ -13,6 +13,7 @@ import { pluralize, formatDuration, formatBytes, formatLatency } from '../model/
 import { Timestamp } from './badges.tsx';
 import { Mirrors, useMirrorProblems } from './mirrors.tsx';
 import { type Line, Plot } from './plot.tsx';
+import { utcMinute } from '../../../shared/model/grant-expiry.ts';
 
 interface NodeState {
   readonly nodeId: string;
@@ -90,6 +91,7 @@ async function pollAllNodes(session: Session): Promise<readonly NodeState[]> {
 function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | undefined {
   if (nodes.length === 0) return undefined;
   const lastIndex = Math.max(...nodes.map(({ status }) => Number(status?.last_index ?? 0)));
+  const hasTls = nodes.some(({ status }) => Number(status?.certificate_expires_at_ms) > 0);
   return (
     <div class="wide" role="region" aria-label="Nodes" tabIndex={0}>
       <table class="plain">
@@ -105,6 +107,7 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
               'Free disk',
               'Watches',
               'Version',
+              ...(hasTls ? ['Certificate expires'] : []),
             ].map((heading) => (
               <th key={heading} scope="col">
                 {heading}
@@ -118,11 +121,11 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
               <th scope="row">{nodeId}</th>
               <td>{address}</td>
               {status === undefined ? (
-                <td colSpan={7} class="unhealthy">
+                <td colSpan={hasTls ? 8 : 7} class="unhealthy">
                   unreachable from this browser
                 </td>
               ) : (
-                <NodeCells status={status} lastIndex={lastIndex} />
+                <NodeCells status={status} lastIndex={lastIndex} hasTls={hasTls} />
               )}
             </tr>
           ))}
@@ -135,11 +138,14 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
 function NodeCells({
   status,
   lastIndex,
+  hasTls,
 }: {
+  readonly hasTls: boolean;
   readonly status: NodeStatus;
   readonly lastIndex: number;
 }): VNode {
   const lag = lastIndex - Number(status.applied_index);
+  const expiresAtMs = Number(status.certificate_expires_at_ms);
   const free = Number(status.disk_free_bytes);
   return (
     <>
@@ -150,6 +156,7 @@ function NodeCells({
       <td>{free === 0 ? 'unknown' : formatBytes(free)}</td>
       <td>{status.watches ?? 'unknown'}</td>
       <td>{status.version}</td>
+      {hasTls && <td>{expiresAtMs > 0 ? `${utcMinute(expiresAtMs)} UTC` : 'unknown'}</td>}
     </>
   );
 }

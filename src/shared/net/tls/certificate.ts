@@ -54,6 +54,8 @@ interface CertificateRequest {
   readonly uri: string;
 }
 
+export type Issuance = Pick<CertificateRequest, 'from' | 'until' | 'serial'>;
+
 interface LeafRequest extends CertificateRequest {
   /**
    * Host names and IP addresses that the certificate is valid for; empty for a client certificate.
@@ -99,7 +101,8 @@ export function createCa(request: CertificateRequest): IssuedCertificate {
     extension(id_ce_subjectAltName, new SubjectAlternativeName([uriName(request.uri)])),
     extension(id_ce_subjectKeyIdentifier, new SubjectKeyIdentifier(keyIdentifier(spki))),
   ];
-  const certificate = signCert(request, commonName(request.name), spki, extensions, privateKey);
+  const name = commonName(request.name);
+  const certificate = signCert(request, name, name, spki, extensions, privateKey);
   return { certificate, key: pem(privateKey) };
 }
 
@@ -125,12 +128,33 @@ export function issueCertificate(
       new AuthorityKeyIdentifier({ keyIdentifier: issuerKey }),
     ),
   ];
-  const certificate = signCert(request, issuer.subject, spki, extensions, ca.key);
+  const certificate = signCert(
+    request,
+    commonName(request.name),
+    issuer.subject,
+    spki,
+    extensions,
+    ca.key,
+  );
   return { certificate, key: pem(privateKey) };
 }
 
+/** Signs a certificate again with new dates. Its key, names and extensions stay. */
+export function reissueCertificate(
+  current: X509Certificate,
+  request: Issuance,
+  ca: CertificateAuthority,
+): string {
+  const { issuer, subject, subjectPublicKeyInfo, extensions } = AsnConvert.parse(
+    current.raw,
+    Certificate,
+  ).tbsCertificate;
+  return signCert(request, subject, issuer, subjectPublicKeyInfo, [...(extensions ?? [])], ca.key);
+}
+
 function signCert(
-  request: CertificateRequest,
+  request: Issuance,
+  subject: Name,
   issuer: Name,
   spki: SubjectPublicKeyInfo,
   extensions: Extension[],
@@ -146,7 +170,7 @@ function signCert(
     signature: algorithm,
     issuer,
     validity: new Validity({ notBefore: request.from, notAfter: request.until }),
-    subject: commonName(request.name),
+    subject,
     subjectPublicKeyInfo: spki,
     extensions: new Extensions(extensions),
   });

@@ -38,6 +38,7 @@ export function connectSecurely(
   { files, expected }: SecurePeer,
   host: string,
   port: number,
+  certifiedHost = host,
 ): TLSSocket {
   const { ca, keyPair } = files.content;
   const socket = connect({
@@ -46,7 +47,7 @@ export function connectSecurely(
     ca: anchorsOf(ca),
     ...keyPair,
     ALPNProtocols: ['h2'],
-    checkServerIdentity: identityCheck(host, expected),
+    checkServerIdentity: identityCheck(certifiedHost, expected),
     // SNI does not allow IP addresses (RFC 6066, section 3).
     ...(isIP(host) === 0 ? { servername: host } : {}),
   });

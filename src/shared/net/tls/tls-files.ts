@@ -53,6 +53,8 @@ export interface TlsEvents {
    * and after it has expired.
    */
   onExpiring?(notAfter: string): void;
+  /** Added to the error for an expired certificate. */
+  readonly remedy?: string | undefined;
 }
 
 type Listener = (content: TlsContent) => void;
@@ -118,14 +120,15 @@ export class TlsFiles {
   }
 
   #verify(raw: TlsContent): TlsContent {
-    const content = validateFiles(this.#paths, raw);
+    const content = validateFiles(this.#paths, raw, this.#events.remedy);
     const problem = this.#events.verify?.(content);
     const { keyPair, ca } = this.#paths;
     if (problem !== undefined) throw new Error(`${fileLabel(keyPair?.cert ?? ca)} ${problem}`);
     return content;
   }
 
-  #warnBeforeExpiry(): void {
+  /** Calls `onExpiring` if that is due, as every reload does. */
+  warnBeforeExpiry(): void {
     const { keyPair } = this.#content;
     const now = Date.now();
     if (keyPair === undefined || now < (this.#warnAtMs ?? 0)) return;
@@ -139,7 +142,7 @@ export class TlsFiles {
 
   /** Reads the files now, as the timer does. Never rejects: errors go to `onRejected`. */
   async reload(): Promise<void> {
-    this.#warnBeforeExpiry();
+    this.warnBeforeExpiry();
     const { ca, keyPair } = this.#paths;
     try {
       const [newCa, cert, key] = await Promise.all([
@@ -170,7 +173,7 @@ export class TlsFiles {
   }
 }
 
-function validateFiles({ ca, keyPair }: TlsPaths, raw: TlsContent): TlsContent {
+function validateFiles({ ca, keyPair }: TlsPaths, raw: TlsContent, remedy?: string): TlsContent {
   const roots = withFileName(ca, () => certificatesIn(raw.ca));
   // An expired CA is harmless if another one is valid.
   const hasValidRoot = roots.some((one) => validityProblem(one) === undefined);
@@ -185,19 +188,28 @@ function validateFiles({ ca, keyPair }: TlsPaths, raw: TlsContent): TlsContent {
       `${fileLabel(keyPair.key)} is not the private key of ${fileLabel(keyPair.cert)}`,
     );
   }
-  assertWithinValidity(keyPair.cert, chain[0]);
+  assertWithinValidity(keyPair.cert, chain[0], remedy);
   return { ca: raw.ca, keyPair: { cert: chain.join(''), key } };
 }
 
-function assertWithinValidity(file: TlsFile, certificate: X509Certificate | undefined): void {
+function assertWithinValidity(
+  file: TlsFile,
+  certificate: X509Certificate | undefined,
+  remedy?: string,
+): void {
   const problem = certificate && validityProblem(certificate);
-  if (problem !== undefined) throw new Error(`${fileLabel(file)} is not valid ${problem}`);
+  if (certificate === undefined || problem === undefined) return;
+  const advice = remedy && Date.parse(certificate.validTo) < Date.now() ? `: ${remedy}` : '';
+  throw new Error(`${fileLabel(file)} is not valid ${problem}${advice}`);
 }
 
 /** Returns the text to follow "is not valid" if the certificate is outside its validity period. */
-function validityProblem({ validFrom, validTo }: X509Certificate): string | undefined {
-  if (Date.parse(validFrom) > Date.now()) return `before ${validFrom}: check the system clock`;
-  return Date.parse(validTo) < Date.now() ? `after ${validTo}` : undefined;
+export function validityProblem(
+  { validFrom, validTo }: X509Certificate,
+  nowMs = Date.now(),
+): string | undefined {
+  if (Date.parse(validFrom) > nowMs) return `before ${validFrom}: check the system clock`;
+  return Date.parse(validTo) < nowMs ? `after ${validTo}` : undefined;
 }
 
 const readSync = (file: TlsFile): string =>

@@ -1,4 +1,4 @@
-// Scenario: enables and then disables TLS node by node with the commands of docs/operations/tls.md.
+// Scenario: enables and then disables TLS node by node with the documented commands.
 // Clients write, read and watch throughout, and are restarted with the new settings between steps.
 import { join } from 'node:path';
 import { Load } from '../../../support/harness/load.ts';

@@ -43,8 +43,8 @@ export async function interrupted(env: RecoveryCluster): Promise<string> {
     timeout: 120_000,
   });
   expectThat(last.status === 0, `recover exited with ${last.status}: ${last.stderr}`);
-  env.startServer('recover', 'start n1', 'n1');
-  await env.runStep('restore', 'add the members');
+  env.startServer('restore', 'start n1', 'n1');
+  await env.run('rollcall status --wait 60\n');
   const after = contentOf(await client.list());
   expectThat(after.join() === before.join(), 'acknowledged writes are missing (G1)');
   await client.registerNew('last', 9999, 'last');

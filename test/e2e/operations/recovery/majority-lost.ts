@@ -31,7 +31,7 @@ export async function majorityLost(env: RecoveryCluster): Promise<string> {
   expectThat(report.includes('is intact'), `the survivor is not intact:\n${report}`);
   const output = await env.runStep('recover', 'on the host of n1', { typed: 'n1' });
   expectThat(output.includes('the only member of a new cluster'), `recover printed:\n${output}`);
-  env.startServer('recover', 'start n1', 'n1');
+  env.startServer('restore', 'start n1', 'n1');
   await env.completeCluster();
   const after = await client.list();
   expectThat(contentOf(after).join() === before.join(), 'acknowledged writes are missing (G1)');

@@ -12,9 +12,7 @@ export async function members(env: RecoveryCluster): Promise<string> {
   const { cluster } = env;
   await using load = await Load.begin(cluster);
   await env.prepare('n4');
-  await env.runStep('add', onMember);
-  const fourth = env.startServer('add', 'start the new server', 'n4');
-  await env.runStep('add', 'promote the new node');
+  const fourth = await env.addNode('n4');
   const { members: all } = await env.node('n1').status();
   const voters = all.filter(({ learner }) => !learner).map(({ node_id: id }) => id);
   expectThat(voters.includes('n4'), `the voters are ${voters.join()}`);

@@ -96,8 +96,11 @@ export class RecoveryCluster {
     { adaptHost }: StepOptions = {},
   ): ProcessNode {
     const target = this.#hostOf(id);
-    const commands = this.#commands(book, part, target, adaptHost);
-    const node = nodeOf(commands, target, join(this.cluster.directory, `${id}-next.log`));
+    return this.#start(this.#commands(book, part, target, adaptHost), target);
+  }
+
+  #start(commands: string, target: RunbookNode): ProcessNode {
+    const node = nodeOf(commands, target, join(this.cluster.directory, `${target.id}-next.log`));
     this.cluster.adopt(node);
     this.#prepared = [];
     node.start();
@@ -140,11 +143,25 @@ export class RecoveryCluster {
    * added with empty directories.
    */
   async completeCluster(): Promise<void> {
-    await this.runStep('restore', 'add the members');
-    this.startServer('restore', 'start n2', 'n2');
-    this.startServer('restore', 'start n3', 'n3');
-    await this.runStep('restore', 'promote the members');
+    await this.run('rollcall status --wait 60\n');
+    for (const id of ['n2', 'n3']) await this.addNode(id);
     await this.expectHealthy();
+  }
+
+  /** Follows the steps that replace n2, without the removal. */
+  async addNode(id: string): Promise<ProcessNode> {
+    const host = this.#hostOf(id);
+    const step = (part: string): string => {
+      const commands = commandsOf('replace', part)
+        .replace(/.*member remove.*\n/, '')
+        .replace(/(--join [^,]+)\S+/, '$1')
+        .replaceAll(/(\bn|10\.0\.0\.)2/g, (_, prefix: string) => prefix + id.slice(1));
+      return localize(commands, this.hosts, host);
+    };
+    await this.run(step("on a member's host"));
+    const node = this.#start(step('start the new server'), host);
+    await this.run(step('promote the new node'));
+    return node;
   }
 
   /** Verifies that all three nodes are voters with the same state. */
