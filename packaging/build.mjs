@@ -21,10 +21,8 @@ async function build() {
   run('npm run --silent gen');
   run('tsc -p tsconfig.build.json');
   run('rolldown -c rolldown.config.ts');
-  rmSync('dist/console', { recursive: true, force: true });
-  run('tsc -p src/programs/console');
   // Imported late, because it needs a development dependency.
-  (await import('./console-files.mjs')).assembleConsole('dist/console');
+  await (await import('./console-files.mjs')).assembleConsole('dist/console');
   for (const program of ['dist/cli/main.js', LAUNCHER]) chmodSync(program, 0o755);
 }
 

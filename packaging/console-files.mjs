@@ -1,8 +1,7 @@
-// Completes the console's directory: minified ES modules next to copies of the libraries. Nothing
-// is bundled, so the served modules match the source files.
-import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+// Builds the console's directory: one minified ES module next to copies of the libraries.
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { minifySync } from 'oxc-minify';
+import { build } from 'rolldown';
 
 const COPIED = [
   'src/programs/console/index.html',
@@ -14,17 +13,18 @@ const COPIED = [
   'node_modules/uplot/dist/uPlot.min.css',
 ];
 
-/** @param {string} folder The output of tsc. */
-export function assembleConsole(folder) {
-  // The console uses only the types of schema/.
-  rmSync(join(folder, 'shared/schema'), { recursive: true });
-  const parser = 'node_modules/eventsource-parser/dist/index.js';
-  copyFileSync(parser, join(folder, 'eventsource-parser.js'));
-  for (const name of readdirSync(folder, { recursive: true })) {
-    if (!name.endsWith('.js')) continue;
-    const file = join(folder, name);
-    writeFileSync(file, minifySync(name, readFileSync(file, 'utf8'), { module: true }).code);
-  }
+/** @param {string} folder */
+export async function assembleConsole(folder) {
+  await build({
+    input: {
+      'programs/console/main': 'src/programs/console/main.tsx',
+      'eventsource-parser': 'node_modules/eventsource-parser/dist/index.js',
+    },
+    // The import map of index.html resolves these.
+    external: /^(?:preact|uplot|eventsource-parser)/,
+    tsconfig: 'src/programs/console/tsconfig.json',
+    output: { dir: folder, cleanDir: true, minify: true, comments: false },
+  });
   for (const file of COPIED) copyFileSync(file, join(folder, basename(file)));
   for (const name of ['preact', 'uplot', 'eventsource-parser'])
     copyFileSync(`node_modules/${name}/LICENSE`, join(folder, `${name}.LICENSE`));
