@@ -14,7 +14,7 @@ import {
 } from './handlers/definitions.ts';
 import { renewCertificate } from './handlers/certificate.ts';
 import { diagnostics } from './handlers/diagnostics.ts';
-import { listEmptyServices } from './handlers/empty-services.ts';
+import { listEmptyServices, retireService } from './handlers/empty-services.ts';
 import { explain } from './handlers/explain.ts';
 import { grantHistory } from './handlers/grant-history.ts';
 import { listGrants } from './handlers/grant-list.ts';
@@ -99,6 +99,9 @@ export const unaryCalls: readonly UnaryCall[] = [
   row(registry, 'ListEmptyServices', listEmptyServices, {
     'GET /empty-services': 'Lists the services that are down because they have no instance.',
   }),
+  row(registry, 'RetireService', retireService, {
+    'DELETE /empty-services/:service_name': 'Retires a service that has no instance.',
+  }),
   row(registry, 'ListAgentMaintenance', listAgentMaintenance, {
     'GET /agents/maintenance': 'Lists the agents that are in maintenance mode.',
   }),
@@ -126,7 +129,10 @@ export const unaryCalls: readonly UnaryCall[] = [
   row(definitions, 'EndLastResort', endLastResort, {
     'DELETE /last-resorts/:name': 'Ends the last resort of a service.',
   }),
-  row(definitions, 'PreviewRemoval', previewRemoval),
+  row(definitions, 'PreviewRemoval', previewRemoval, {
+    'POST /protection/preview':
+      'Lists the services whose traffic goes only to the given instances.',
+  }),
   row(
     cluster,
     'Status',

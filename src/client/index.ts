@@ -11,8 +11,7 @@ export { requireLevel } from './core/check-support.ts';
 export { ClientError } from './core/client-error.ts';
 export {
   type DefinitionUpdate,
-  hasProtection,
-  hasRules,
+  findDefinition,
   updateDefinition,
   type UpdateResult,
 } from './core/definitions.ts';
@@ -34,3 +33,4 @@ export { mergeErrors } from './core/merge-errors.ts';
 export { isLiteralToken, TokenSource } from './core/token-source.ts';
 export { fetchAllPages } from './core/pagination.ts';
 export { watch } from './core/watch.ts';
+export { hasProtection, hasRules } from '../shared/model/definition-rules.ts';

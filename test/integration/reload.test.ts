@@ -114,10 +114,24 @@ function nodeBatch({ namespace, agent }: FollowNode, { revision }: Registry): Co
   );
 }
 
-/** Few drawn commands would find a last resort, so those that begin one come first. */
+/** Few drawn commands would find a check, an empty service or a last resort, so those come first. */
 function* drawBodies(rules: DrawRules, registry: Registry): Generator<CommandBody, never> {
   for (;;) {
     const body = drawBody(rules, registry);
+    if (body.kind === 'recordChecks') {
+      const target = { namespace: 'checked', instanceId: `i${registry.revision}` };
+      yield registerBatch({ ...target, checks: [reportedCheck('up')] });
+      const known = { ...target, generation: registry.revision, check: 'up' };
+      yield { ...body, items: body.items.flatMap((item) => [item, { ...item, ...known }]) };
+      continue;
+    }
+    if (body.kind === 'retireService') {
+      const [namespace, name] = [body.namespace, `${body.name}${registry.revision}`];
+      yield registerBatch({ namespace, serviceName: name, instanceId: name });
+      yield { kind: 'deregister', namespace, instanceId: name, generation: NONE, reason: name };
+      yield { ...body, name, definitionVersion: 0 };
+      continue;
+    }
     if (body.kind !== 'endLastResort') {
       yield body;
       continue;
@@ -138,6 +152,9 @@ function drawBody(rules: DrawRules, registry: Registry): CommandBody {
   // Few drawn reports would name an existing check. This is the one that `nodeBatch` registers.
   if (body.kind === 'reportCheck' && body.updatesOutput)
     return { ...body, check: body.instanceId, generation: NONE };
+  // Few drawn generations would be current.
+  if (body.kind === 'register' && rules.random.next() < 0.5) return { ...body, ifGeneration: NONE };
+  if ('generation' in body && rules.random.next() < 0.5) return { ...body, generation: NONE };
   if (body.kind === 'putDefinition') return { ...body, ifVersion: 0 };
   if ('withCallPolicy' in body) return { ...body, ifVersion: 1 };
   return 'keepsFlag' in body ? { ...body, reason: undefined } : body;

@@ -74,6 +74,10 @@ export class InstanceFixture {
       probe.target.kind === 'http' && probe.target.warningStatuses === String(condition);
     if (warns) return outcomeOf('warning', String(condition));
     const isHealthy = condition >= 200 && condition <= 299;
+    if (condition >= 400 && probe.target.kind === 'http' && probe.target.failureBodyBytes > 0) {
+      const body = `request ${this.probes.length}`;
+      return Promise.resolve({ result: 'failed', output: String(condition), reached: true, body });
+    }
     return outcomeOf(isHealthy ? 'passed' : 'failed', String(condition));
   }
 }

@@ -9,13 +9,14 @@ import {
   redact,
   secretScope,
   canSeeInstance,
+  visibleBody,
   visibleRegistry,
   withLastHeartbeat,
   withValidText,
 } from '../../core/registry/index.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
-import { authorizeRead, viewOf } from '../auth/principal.ts';
+import { authorizeRead, type Principal, viewOf } from '../auth/principal.ts';
 import { readOptions } from './lists.ts';
 import { pinRevision } from './pin-revision.ts';
 import type { InputOf } from '../validation/request-types.ts';
@@ -44,24 +45,34 @@ export async function getInstance(
     read.consistency === 'linearizable'
       ? await withExactHeartbeat(context, record, caller.shortWaitOptions)
       : record.encoded;
-  return { revision, ageMs, instance: withValidText(instance), checks: checkResults(record) };
+  return {
+    revision,
+    ageMs,
+    instance: withValidText(instance),
+    checks: checkResults(record, principal),
+  };
 }
 
 const NOT_CHECKED = {
   status: 'starting',
   output: '',
+  body: '',
   sinceMs: 0,
   checkedAtMs: 0,
   nodeId: '',
 } as const;
 
 /** The result of each health check, in definition order. */
-const checkResults = ({ health }: InstanceRecord): readonly MessageOf<'CheckResult'>[] =>
-  (health?.checks ?? []).map(({ name, result = NOT_CHECKED }) => {
-    const { status } = result;
+const checkResults = (
+  record: InstanceRecord,
+  { grant }: Principal,
+): readonly MessageOf<'CheckResult'>[] =>
+  (record.health?.checks ?? []).map(({ name, result = NOT_CHECKED }) => {
+    const { status, body = '' } = result;
     return {
       name,
       ...result,
+      body: visibleBody(body, record, grant),
       status: status === 'warning' ? 'healthy' : status,
       warning: status === 'warning',
     };
@@ -98,7 +109,7 @@ async function getAtRevision(
     revision: at,
     ageMs,
     instance: withValidText(redacted.encoded),
-    checks: checkResults(redacted),
+    checks: checkResults(redacted, principal),
   };
 }
 

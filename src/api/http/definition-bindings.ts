@@ -1,17 +1,19 @@
-// HTTP parameters of PutDefinition and SetProtection.
+// HTTP parameters of PutDefinition, SetProtection and PreviewRemoval.
 import { InputError } from '../../shared/model/values/input-error.ts';
 import { readMilliseconds } from '../../shared/model/values/duration.ts';
-import { readBoolean } from '../../shared/model/values/fields.ts';
+import { listOf, readBoolean, readName } from '../../shared/model/values/fields.ts';
 import { isRawMap, type RawValue } from '../../shared/input/raw-value.ts';
 import {
+  messageReader,
   readDefinition,
   readProtect,
   unwrapResponse,
 } from '../../shared/input/service-definition.ts';
+import type { Beat } from '../../shared/schema/gen/rollcall/v1/Beat.ts';
 import type { Definition } from '../../shared/schema/gen/rollcall/v1/Definition.ts';
 import { bind, type Bindings } from './binding.ts';
 import { mergeNamespace } from './decode.ts';
-import { FORCE, NAMESPACE } from './parameters.ts';
+import { FORCE, NAMESPACE, READ_OPTIONS } from './parameters.ts';
 import { customSchema, objectSchema } from './schema.ts';
 
 const PUT = {
@@ -26,6 +28,14 @@ const SET_PROTECTION = {
   last_resort_ms: [readMilliseconds, 'How long a last resort lasts.'],
 } as const;
 
+const readReference = messageReader<Pick<Beat, 'namespace' | 'instance_id'>>({
+  readers: { namespace: readName, instance_id: readName },
+  required: ['instance_id'],
+  suggestions: { id: 'instance_id' },
+  unknownHint: 'valid fields: namespace, instance_id',
+  example: '{"instance_id": "payment-1"}',
+});
+
 /** Also accepts the response of a GET, for read-modify-write. */
 function readBody(raw: RawValue | undefined): Definition {
   if (raw === undefined) {
@@ -39,6 +49,13 @@ function readBody(raw: RawValue | undefined): Definition {
 }
 
 export const definitionBindings: Bindings = {
+  PreviewRemoval: (invoke) =>
+    bind({
+      query: objectSchema(READ_OPTIONS),
+      body: objectSchema({ instances: [listOf(readReference), 'The instances that would leave.'] }),
+      bodyBytes: 256 * 1024,
+      handle: (call) => invoke(call, call.body),
+    }),
   SetProtection: (invoke) =>
     bind({
       query: objectSchema({}),

@@ -8,6 +8,7 @@ import { ClientError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
 import { backoffMs } from './retry.ts';
 import { hasSettings } from '../../shared/model/call-policy.ts';
+import { hasProtection, hasRules } from '../../shared/model/definition-rules.ts';
 
 export interface DefinitionUpdate {
   readonly namespace: string;
@@ -57,7 +58,7 @@ async function attemptUpdate(
   { namespace, name, modify }: DefinitionUpdate,
   { dryRun, force = false, newRequestId }: UpdateOptions,
 ): Promise<UpdateResult> {
-  const found = await findDefinition(client, namespace, name).catch(rethrowAsNotApplied);
+  const found = await findDefinition(client, namespace, name);
   const before = found?.definition ?? undefined;
   const version = before?.version ?? '0';
   const definition = { ...modify(before ?? {}), namespace, name, version, status: null };
@@ -112,24 +113,7 @@ async function requireSupport(
 
 const NO_DEFINITION = { revision: '0', definition: null, healthy: 0, total: 0 };
 
-export const hasProtection = ({ protect, last_resort_ms }: Definition): boolean =>
-  protect === 'ON' || protect === 'OFF' || Boolean(last_resort_ms);
-
-/** False for a definition that has no effect. */
-export const hasRules = ({
-  selector,
-  ports = [],
-  split = [],
-  failover = [],
-  call_policy,
-  ...rest
-}: Definition): boolean =>
-  (selector ?? null) !== null ||
-  ports.length + split.length + failover.length > 0 ||
-  hasSettings(call_policy) ||
-  hasProtection(rest);
-
-async function findDefinition(
+export async function findDefinition(
   client: RegistryClient,
   namespace: string,
   name: string,
@@ -138,7 +122,7 @@ async function findDefinition(
     return await client.definitions.get({ namespace, name });
   } catch (error) {
     if (error instanceof ClientError && error.status === 'NOT_FOUND') return undefined;
-    throw error;
+    return rethrowAsNotApplied(error);
   }
 }
 

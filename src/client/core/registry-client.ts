@@ -87,6 +87,7 @@ export class RegistryClient {
   readonly listInstances = this.#withFailover((service) => service.ListInstances);
   readonly listServices = this.#withFailover((service) => service.ListServices);
   readonly listEmptyServices = this.#withFailover((service) => service.ListEmptyServices);
+  readonly retireService = this.#withFailover((service) => service.RetireService);
   readonly listAgentMaintenance = this.#withFailover((service) => service.ListAgentMaintenance);
   readonly endAgentMaintenance = this.#withFailover((service) => service.EndAgentMaintenance);
 

@@ -68,6 +68,8 @@ export interface Check {
   readonly maxRedirects?: number;
   /** HTTP only: text that the first 64 KiB of the body must contain. */
   readonly bodyContains?: string;
+  /** HTTP only: how much of a failing response the result keeps, at most 512. Default: 0. */
+  readonly failureBodyBytes?: number;
   /**
    * HTTP and gRPC. Default: true if the check targets the instance's port and the registered server
    * uses TLS.

@@ -51,6 +51,7 @@ export const checkResults = ({ health }: InstanceRecord): CheckResult__Output[] 
     output: result?.output ?? '',
     since_ms: String(result?.sinceMs ?? 0),
     checked_at_ms: String(result?.checkedAtMs ?? 0),
+    body: '',
     node_id: result?.nodeId ?? '',
   }));
 

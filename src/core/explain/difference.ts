@@ -138,12 +138,11 @@ function checkChanges(before: InstanceRecord, after: InstanceRecord): readonly s
   const checks = after.health?.checks ?? [];
   const changes = checks.flatMap(({ name, result, ttlMs }) => {
     const oldValue = oldResults.get(name);
-    if (
-      result === undefined ||
-      (oldValue?.status === result.status && oldValue.output === result.output)
-    ) {
-      return [];
-    }
+    if (result === undefined) return [];
+    if (oldValue?.status === result.status && oldValue.output === result.output)
+      return oldValue.body === result.body
+        ? []
+        : `check ${quotedLabel(labels.get(name) ?? name)} fails with another response`;
     if (name === AGENT_MAINTENANCE) return `agent in maintenance${outputText(result)}`;
     return `check ${quotedLabel(labels.get(name) ?? name)} ${resultText(result, ttlMs !== undefined)}`;
   });

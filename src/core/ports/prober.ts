@@ -18,6 +18,8 @@ export interface ProbeOutcome {
   readonly result: 'passed' | 'warning' | 'failed' | 'unknown';
   /** A short summary: `200`, `503`, `connection refused`, `timed out after 2000 ms`. */
   readonly output: string;
+  /** The start of a failing response, if the check asks for it. */
+  readonly body?: string | undefined;
   /** The host responded, even if only to refuse the connection, so the network path works. */
   readonly reached: boolean;
 }

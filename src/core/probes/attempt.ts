@@ -28,6 +28,8 @@ export class Attempt {
   /** The TCP connection was established. */
   #isReached = false;
   #isDone = false;
+  /** A failure whose body is still being read. It replaces any later outcome, such as a timeout. */
+  #failure: AttemptOutcome | undefined;
 
   constructor(clock: Clock, timeoutMs: number, startMs = clock.now()) {
     this.#clock = clock;
@@ -63,6 +65,9 @@ export class Attempt {
         responded: (passed, output) =>
           this.#end({ result: passed ? 'passed' : 'failed', output, reached: true }),
         warned: (output) => this.#end({ result: 'warning', output, reached: true }),
+        failing: (output, body) => {
+          this.#failure = { result: 'failed', output, reached: true, ...(body !== '' && { body }) };
+        },
         redirected: (redirect) =>
           this.#end({ result: 'failed', output: String(redirect.status), reached: true, redirect }),
         failed: (error) => this.fail(error),
@@ -92,7 +97,7 @@ export class Attempt {
     this.#isDone = true;
     this.#cancelTimer();
     this.#exchange?.finish(Math.max(0, Math.round(this.#dueMs - this.#clock.now())));
-    this.#outcome.resolve(outcome);
+    this.#outcome.resolve(this.#failure ?? outcome);
   }
 }
 

@@ -22,6 +22,8 @@ export interface ResultSink {
   readonly responded: (passed: boolean, output: string) => void;
   /** The instance responded with a status that passes with a warning. */
   readonly warned: (output: string) => void;
+  /** The check has failed, however the exchange ends. May be repeated as the body arrives. */
+  readonly failing: (output: string, body: string) => void;
   readonly redirected: (redirect: Redirect) => void;
   readonly failed: (error: unknown) => void;
 }

@@ -1,11 +1,13 @@
 // An HTTP check: one request on its own connection. The result depends on the status code, and on
-// the body if the check expects a substring. The body is always read up to a limit, and never
-// reported.
+// the body if the check expects a substring. The body is always read up to a limit.
 import { request } from 'node:http';
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { Duplex, type Readable } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
 import { formatAddress } from '../../shared/lib/address.ts';
 import { isExpectedStatus } from '../../shared/lib/status-ranges.ts';
+import { printable } from '../../shared/lib/printable.ts';
+import { redactSecrets } from '../../shared/model/redact-secrets.ts';
 import type { HttpTarget } from '../registry/index.ts';
 import type { Connection, Connector, Destination } from './connection.ts';
 import { type Exchange, HTTP2_LIMITS, MAX_HEADER_BYTES, type ResultSink } from './exchange.ts';
@@ -149,6 +151,7 @@ interface ResponseHead {
 /** Reports the result, unless it depends on the body. */
 function evaluateHead(
   { status, location }: ResponseHead,
+  response: Readable,
   target: HttpTarget,
   sink: ResultSink,
 ): void {
@@ -158,9 +161,27 @@ function evaluateHead(
   } else if (warningStatuses !== '' && isExpectedStatus(warningStatuses, status)) {
     sink.warned(String(status));
   } else if (!isExpectedStatus(expectedStatuses, status)) {
-    sink.responded(false, maxRedirects > 0 ? String(status) : describe(status));
+    // A successful response is never kept: a check could otherwise read any internal page (SSRF).
+    if (target.failureBodyBytes > 0 && status >= 400)
+      keepBody(String(status), response, target.failureBodyBytes, sink);
+    else sink.responded(false, maxRedirects > 0 ? String(status) : describe(status));
   } else if (bodyContains === '') sink.responded(true, String(status));
 }
+
+function keepBody(output: string, response: Readable, maxBytes: number, sink: ResultSink): void {
+  let start = Buffer.alloc(0);
+  sink.failing(output, '');
+  response.on('data', (chunk: Buffer) => {
+    if (start.length === maxBytes) return;
+    start = Buffer.concat([start, chunk.subarray(0, maxBytes - start.length)]);
+    const line = printable(redactSecrets(wholeCharacters(start)).replaceAll(/\s+/g, ' ').trim());
+    // Replacements can be longer than what they replace.
+    sink.failing(output, wholeCharacters(Buffer.from(line).subarray(0, maxBytes)));
+    if (start.length === maxBytes) sink.responded(false, output);
+  });
+}
+
+const wholeCharacters = (bytes: Buffer): string => new StringDecoder().write(bytes);
 
 function readResponse(
   head: ResponseHead,
@@ -170,7 +191,7 @@ function readResponse(
 ): void {
   const expected = Buffer.from(target.bodyContains);
   const { status } = head;
-  evaluateHead(head, target, sink);
+  evaluateHead(head, response, target, sink);
   let remainingBytes = MAX_BODY_BYTES;
   // The end of the previous chunks, in case the substring spans several of them.
   let tail = Buffer.alloc(0);

@@ -101,9 +101,10 @@ async function followRedirects(
     const { target } = probe;
     if (redirect === undefined || target.kind !== 'http') {
       if (origin === undefined) return outcome;
-      // The instance itself has responded, even if the last hop is unreachable.
+      // The instance itself has responded, even if the last hop is unreachable. The body is
+      // dropped, because it may be that of another server.
       return {
-        ...outcome,
+        result: outcome.result,
         output: `${outcome.output}, after a redirect to ${origin}`,
         reached: true,
       };

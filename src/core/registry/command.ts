@@ -264,6 +264,14 @@ export interface EndLastResort {
   readonly namespace: string;
   readonly name: string;
 }
+/** Stops reporting a service without instances as down. Since level 20. */
+export interface RetireService {
+  readonly kind: 'retireService';
+  readonly namespace: string;
+  readonly name: string;
+  /** The current version of the service's definition, which is deleted, or 0 if it has none. */
+  readonly definitionVersion: number;
+}
 export type CommandBody =
   | Register
   | RegisterBatch
@@ -282,6 +290,7 @@ export type CommandBody =
   | PutDefinition
   | DeleteDefinition
   | ResolveDefinitions
+  | RetireService
   | SetProtection
   | StartProtection
   | EndLastResort;
@@ -362,7 +371,10 @@ export type ApplyResult =
   /** The command was rejected, because the service is protected. Since level 20. */
   | { readonly kind: 'wouldEmpty'; readonly revision: Revision; readonly service: EmptiedService }
   | { readonly kind: 'requestIdReused'; readonly revision: Revision }
-  /** For `setAgentMaintenance`, too many agents are in maintenance mode. */
+  /**
+   * For `setAgentMaintenance`, too many agents are in maintenance mode. For `retireService`, the
+   * limit is 0.
+   */
   | { readonly kind: 'tooManyInstances'; readonly revision: Revision; readonly limit: number }
   /** A grant was created or changed. This result and all below require level 6. */
   | { readonly kind: 'granted'; readonly revision: Revision }

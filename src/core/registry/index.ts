@@ -86,7 +86,7 @@ export {
   type StateHasher,
   type MetaWithoutHash,
 } from './state-hash.ts';
-export { redact, secretScope } from './access/redaction.ts';
+export { redact, secretScope, visibleBody } from './access/redaction.ts';
 export { type VisibleRegistry, visibleRegistry } from './access/visible-registry.ts';
 export {
   type PresentedCredentials,

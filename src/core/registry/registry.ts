@@ -38,7 +38,12 @@ import { currentHash, type RegistryState, metaWithoutHash } from './registry-sta
 import { deduplicatedResult } from './retries.ts';
 import { scrubber } from './scrub.ts';
 import type { Selector } from './selector.ts';
-import { countServices, listEmptyServices, type ServiceCounts } from './service-counts.ts';
+import {
+  countServices,
+  type EmptyServiceCount,
+  listEmptyServices,
+  type ServiceCounts,
+} from './service-counts.ts';
 import type { RevisionChanges, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
 import { virtualAddressTable } from './addresses/virtual-address-table.ts';
 
@@ -91,7 +96,7 @@ export interface Registry extends StateMachine {
   emptyServices(
     limit: number,
     isWanted: (service: ServicePosition) => boolean,
-  ): Steps<ServiceCounts>;
+  ): Steps<ServiceCounts<EmptyServiceCount>>;
   /** Revision of the last change to the service; undefined if it has no instances. */
   revisionOf(namespace: string, serviceName: string): Revision | undefined;
   get(namespace: string, instanceId: string): InstanceRecord | undefined;

@@ -2,7 +2,7 @@
 // ones without a healthy instance are selected first.
 import type { Steps } from '../../shared/lib/time-slicing.ts';
 import { countByStatus, findService } from './catalog.ts';
-import { addressKey, parseKey } from './codec/record-codec.ts';
+import { addressKey, type LastInstance, parseKey } from './codec/record-codec.ts';
 import type { ServicePosition } from './contract.ts';
 import { definedServices } from './definitions/defined-services.ts';
 import type { RegistryState } from './registry-state.ts';
@@ -14,9 +14,11 @@ type State = Pick<RegistryState, 'catalog' | 'addresses' | 'definitions'>;
 
 export type ServiceCount = ServicePosition & Readonly<Record<Status, number>>;
 
-export interface ServiceCounts {
+export type EmptyServiceCount = ServiceCount & Pick<EmptyService, 'lastInstance'>;
+
+export interface ServiceCounts<Service = ServiceCount> {
   /** Each service at most once. */
-  readonly services: readonly ServiceCount[];
+  readonly services: readonly Service[];
   /** The number of services beyond the limit. */
   readonly omitted: number;
 }
@@ -65,7 +67,7 @@ export function* listEmptyServices(
   state: State,
   limit: number,
   isWanted: (service: ServicePosition) => boolean,
-): Steps<ServiceCounts> {
+): Steps<ServiceCounts<EmptyServiceCount>> {
   const empty = sortedList<EmptyService>(({ order }) => order);
   const seen = new Set<string>();
   let visited = 0;
@@ -76,7 +78,7 @@ export function* listEmptyServices(
     }
     if (++visited % STEP === 0) yield STEP;
   }
-  const services: ServiceCount[] = [];
+  const services: EmptyServiceCount[] = [];
   const next = cursorFrom(empty, undefined, false);
   for (let service = next(); service !== undefined && services.length < limit; service = next()) {
     if (services.push(countsOf(service)) % STEP === 0) yield STEP;
@@ -84,9 +86,9 @@ export function* listEmptyServices(
   return { services, omitted: empty.size - services.length };
 }
 
-function countsOf({ key }: EmptyService): ServiceCount {
+function countsOf({ key, lastInstance }: EmptyService): EmptyServiceCount {
   const { scope: namespace, name: serviceName } = parseKey(key);
-  return { namespace, serviceName, ...NO_INSTANCES };
+  return { namespace, serviceName, lastInstance, ...NO_INSTANCES };
 }
 
 const keyOf = ({ namespace, serviceName }: ServicePosition): string =>
@@ -117,6 +119,7 @@ function pageAfter(
 
 interface EmptyService {
   readonly key: string;
+  readonly lastInstance: LastInstance | undefined;
   /** Sorts by the revision at which the service became empty, descending, and then by name. */
   readonly order: string;
 }
@@ -124,10 +127,11 @@ interface EmptyService {
 /**
  * Yields the services without instances that the replicated state still knows: by their virtual
  * address, which is retained for a day, or by their definition. Yields undefined for a definition
- * with instances, so that the caller can count the work.
+ * with instances and for a retired service, so that the caller can count the work.
  */
 function* emptyServices(state: State): Generator<EmptyService | undefined> {
-  for (const { key, emptyAt } of state.addresses.vacant) yield emptyService(key, emptyAt);
+  for (const { key, emptyAt, lastInstance, isRetired } of state.addresses.vacant)
+    yield isRetired ? undefined : emptyService(key, emptyAt, lastInstance);
   for (const { stored } of definedServices(state.definitions)) {
     const { namespace, name } = stored.definition;
     const isEmpty = findService(state.catalog, namespace, name) === undefined;
@@ -135,7 +139,8 @@ function* emptyServices(state: State): Generator<EmptyService | undefined> {
   }
 }
 
-const emptyService = (key: string, emptyAt: number): EmptyService => ({
+const emptyService = (key: string, emptyAt: number, lastInstance?: LastInstance): EmptyService => ({
   key,
+  lastInstance,
   order: `${String(Number.MAX_SAFE_INTEGER - emptyAt).padStart(16, '0')}${key}`,
 });

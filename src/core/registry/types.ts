@@ -30,6 +30,8 @@ export interface RecordedResult {
   readonly checkedAtMs: number;
   /** The node that ran the probe; '' for an initial or reported status. */
   readonly nodeId: string;
+  /** The start of the failing response. Read it through `visibleBody`. Since command level 20. */
+  readonly body?: string | undefined;
 }
 export interface CheckState {
   readonly name: string;

@@ -123,6 +123,11 @@ function onlyPort({ exposedPorts }: Container): number {
 function readOwnCheck(path: string, text: string, port: number): HealthCheck {
   const check = readCheckText(path, text, { host: 'localhost', port });
   if (check.address) throw new InputError(path, 'probes only its own container: remove address');
+  if (check.http?.failure_body_bytes)
+    throw new InputError(
+      path,
+      'is run by the agent, which keeps no response: remove failure_body_bytes',
+    );
   if (check.http?.max_redirects)
     throw new InputError(path, 'probes only its own container: remove max_redirects');
   if (check.reported) throw new InputError(path, 'must be a probe: use http, tcp or grpc');

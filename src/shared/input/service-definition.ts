@@ -33,7 +33,9 @@ interface MessageSpec<Message> extends Omit<MappingSpec, 'readers'> {
   readonly example: string;
 }
 
-function messageReader<Message extends object>(spec: MessageSpec<Message>): FieldReader<Message> {
+export function messageReader<Message extends object>(
+  spec: MessageSpec<Message>,
+): FieldReader<Message> {
   const fields = Object.entries<FieldReader>(spec.readers);
   const properties = Object.fromEntries(fields.map(([name, { schema }]) => [name, schema ?? {}]));
   return reader({ type: 'object', properties }, (path, raw) => {

@@ -1,4 +1,4 @@
-// The rate at which a host agent's check is stored or logged again, when only its output changes.
+// The rate at which a check is stored or logged again, when only its output or body changes.
 
 const MIN_INTERVAL_MS = 10_000;
 /** Consul's default for check_update_interval. */

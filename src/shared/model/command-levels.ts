@@ -89,6 +89,10 @@ export const DELEGATION_LEVEL = 20;
 export const ROTATION_LEVEL = 20;
 /** The checks of a stored node stop applying when its host agent expires. */
 export const NODE_EXPIRY_LEVEL = 20;
+/** An empty service records the removal of its last instance, and can be retired. */
+export const RETIREMENT_LEVEL = 20;
+/** The result of a check can have the start of the failing response. */
+export const FAILURE_BODY_LEVEL = 20;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 20;

@@ -19,7 +19,7 @@ export const addressMutants: readonly Mutant[] = [
     'an address moves with the range',
     [simulation, tests('unit/core/registry/addresses/virtual-addresses.test.ts')],
     'core/registry/addresses/virtual-addresses.ts',
-    'if (addresses.vacant.delete(alloc))\n    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION });',
+    'if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, IN_USE);',
     'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.address;\n    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION, address });\n  }',
   ),
   addresses(

@@ -46,6 +46,7 @@ function rightsFor(body: CommandBody): readonly string[] {
     case 'setProtection':
     case 'startProtection':
     case 'endLastResort':
+    case 'retireService':
       return [];
   }
 }

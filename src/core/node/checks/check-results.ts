@@ -84,7 +84,7 @@ export class CheckResultQueue {
     }
   }
 
-  #item({ task, status, output }: CheckResult): CheckResultItem {
+  #item({ task, status, output, body }: CheckResult): CheckResultItem {
     const { self, clock } = this.#node;
     const { namespace, instanceId, generation } = task.instance.record;
     const checkedAtMs = clock.unixNow();
@@ -99,6 +99,7 @@ export class CheckResultQueue {
       sinceMs: known?.status === status ? known.sinceMs : checkedAtMs,
       checkedAtMs,
       nodeId: self.nodeId,
+      ...(body !== undefined && { body }),
     };
   }
 
@@ -112,7 +113,8 @@ export class CheckResultQueue {
     if (record?.generation !== generation || known === undefined) return false;
     const { result: recorded } = known;
     if (recorded?.status !== result.status) return true;
-    return recorded.output !== result.output && recorded.sinceMs === result.sinceMs;
+    const isChanged = recorded.output !== result.output || recorded.body !== result.body;
+    return isChanged && recorded.sinceMs === result.sinceMs;
   }
 
   #propose(): void {

@@ -1,5 +1,6 @@
 // The state of one check of one instance, with its consecutive probe results. This is the only
 // place where thresholds are applied.
+import { isOutputDue } from '../../../shared/model/check-output.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import type {
   CheckStatus,
@@ -145,6 +146,17 @@ export function hasNewReason(task: CheckTask, nowMs: number): boolean {
   reason.refilledAtMs = refilledAtMs;
   reason.reported = reason.output;
   return true;
+}
+
+/** Whether to record another body for the same failure. Backs off, since it may never repeat. */
+export function hasNewBody(
+  task: CheckTask,
+  { result, output, body = '' }: ProbeOutcome,
+  unixNowMs: number,
+): boolean {
+  const recorded = result === 'failed' ? recordedResult(task) : undefined;
+  if (recorded?.status !== 'unhealthy' || recorded.output !== output) return false;
+  return isOutputDue({ ...recorded, output: recorded.body ?? '' }, body, unixNowMs);
 }
 
 /** Computes `recoveryMs` for an instance with these checks. */

@@ -6,6 +6,7 @@ import {
   type CheckTask,
   countResult,
   resetCounts,
+  hasNewBody,
   hasNewReason,
   hostOf,
   nextStatus,
@@ -32,6 +33,7 @@ export interface CheckResult {
   readonly task: CheckTask;
   readonly status: CheckStatus;
   readonly output: string;
+  readonly body?: string | undefined;
   /** The assignment under which the probe ran. */
   readonly assignment: Assignment;
 }
@@ -186,20 +188,25 @@ export class ProbeRunner {
 
   #evaluate(
     task: CheckTask,
-    { result, output, reached }: ProbeOutcome,
+    outcome: ProbeOutcome,
     { assignment, beganMs }: { readonly assignment: Assignment; readonly beganMs: number },
   ): void {
     const { connectivity, report } = this.#parts;
+    const { result, output, body, reached } = outcome;
     countResult(task, result, output);
     this.#arm(task);
-    const nowMs = this.#node.clock.now();
-    const status = nextStatus(task) ?? (hasNewReason(task, nowMs) ? 'unhealthy' : undefined);
+    const { clock } = this.#node;
+    const status =
+      nextStatus(task) ??
+      (hasNewReason(task, clock.now()) || hasNewBody(task, outcome, clock.unixNow())
+        ? 'unhealthy'
+        : undefined);
     if (status === undefined) return;
     const isCertain =
       result !== 'failed' ||
       reached ||
       assignment.spec.allPartitioned ||
       connectivity.isHostDown(hostOf(task), beganMs);
-    if (isCertain) report({ task, status, output, assignment });
+    if (isCertain) report({ task, status, output, body, assignment });
   }
 }

@@ -1,10 +1,11 @@
 // The header values, query string and body of a check often carry credentials. They are visible
 // only to principals that may register the service, and could therefore replace them anyway.
+import { isCopyId } from '../../../shared/model/copy-id.ts';
 import { coversName } from '../../../shared/model/name-pattern.ts';
 import { decodeInstance, encodeBody } from '../codec/instance-codec.ts';
 import type { Selector } from '../selector.ts';
 import type { HealthCheck, InstanceRecord } from '../types.ts';
-import type { Grant } from './grant.ts';
+import { allows, type Grant } from './grant.ts';
 import { canSeeInstance, type View, viewOf } from './view.ts';
 import { REDACTED, redactPath } from '../../../shared/model/redact-secrets.ts';
 
@@ -40,6 +41,22 @@ export function redact(record: InstanceRecord, scope: View | undefined): Instanc
   encoded.set(body);
   encoded.set(registryFields, body.length);
   return { ...record, encoded, encodedFrom: 0, bodyLength: body.length };
+}
+
+/**
+ * A failing response may reveal internals. A copy grants nothing, because any reader of its original
+ * can define one.
+ */
+export function visibleBody(
+  body: string,
+  { namespace, serviceName, instanceId }: InstanceRecord,
+  grant: Grant | undefined,
+): string {
+  if (body === '' || grant === undefined) return body;
+  const mayRead =
+    allows(grant, 'register', namespace, serviceName) ||
+    allows(grant, 'operate', namespace, serviceName);
+  return mayRead && !isCopyId(instanceId) ? body : REDACTED;
 }
 
 const hasCredentials = ({ target }: HealthCheck): boolean =>

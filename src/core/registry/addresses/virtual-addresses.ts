@@ -1,7 +1,7 @@
 // Allocates a stable virtual address to each service (docs/adr/0024). The address is assigned on
 // the first registration and freed after a day of registry time without instances. Allocation runs
 // while commands are applied, so it is identical on all nodes. Requires command level 4.
-import { VIRTUAL_IP_LEVEL } from '../../../shared/model/command-levels.ts';
+import { RETIREMENT_LEVEL, VIRTUAL_IP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import { type Ipv4Range, isWithin } from '../../../shared/lib/ipv4.ts';
 import type { Writable } from '../../../shared/lib/writable.ts';
@@ -9,6 +9,7 @@ import { hasNamedPorts, type Ports, portsOf } from '../codec/body-scan.ts';
 import { type Catalog, findService } from '../catalog.ts';
 import {
   addressKey,
+  type LastInstance,
   loadRange,
   loadVirtualService,
   NO_NAMED_PORTS,
@@ -45,6 +46,7 @@ const RETENTION_MS = 24 * 60 * 60 * 1000;
 const FREED_PER_COMMAND = 64;
 const MAX_PORTS = 256;
 const SCANNED_PER_COMMAND = 500;
+const MAX_REASON_LENGTH = 128;
 
 /**
  * An allocated address. It outlives its service by a day, so it is kept small: one object with the
@@ -121,12 +123,13 @@ export function updateAddresses(
   state: AddressState,
   changes: readonly Change[],
   at: Revision,
+  removedAtMs: number,
 ): void {
   if (state.level < VIRTUAL_IP_LEVEL) return;
   let last: InstanceRecord | undefined;
-  for (const { before, after } of changes) {
+  for (const { before, after, reason } of changes) {
     if (before !== undefined && before.serviceName !== after?.serviceName)
-      onRemoved(state, before, at);
+      onRemoved(state, before, at, { removedAtMs, reason: after === undefined ? reason : 'moved' });
     // Skip everything but registrations and new copies. A new copy has its original's generation,
     // so it is recognized by having no `before`.
     if (after === undefined || (after.generation !== at && before !== undefined)) continue;
@@ -139,16 +142,26 @@ export function updateAddresses(
 const isOfSameService = (one: InstanceRecord | undefined, other: InstanceRecord): boolean =>
   one?.serviceName === other.serviceName && one.namespace === other.namespace;
 
-function onRemoved(state: AddressState, record: InstanceRecord, at: Revision): void {
+function onRemoved(
+  state: AddressState,
+  record: InstanceRecord,
+  at: Revision,
+  removal: Omit<LastInstance, 'instanceId'>,
+): void {
   const { addresses, registryTimeMs } = state;
-  const { namespace, serviceName } = record;
+  const { namespace, serviceName, instanceId } = record;
   if (findService(state.catalog, namespace, serviceName) !== undefined) return;
   const key = addressKey(namespace, serviceName);
   const alloc = addresses.byService.get(key);
   if (alloc === undefined) {
     if (isWaiting(addresses, key)) remove(addresses.waiting, key);
   } else if (!addresses.vacant.has(alloc)) {
-    updateAllocation(state, alloc, { emptyMs: registryTimeMs, emptyAt: at });
+    const reason = removal.reason.slice(0, MAX_REASON_LENGTH).toWellFormed();
+    const lastInstance =
+      state.level < RETIREMENT_LEVEL
+        ? undefined
+        : { instanceId, removedAtMs: removal.removedAtMs, reason };
+    updateAllocation(state, alloc, { emptyMs: registryTimeMs, emptyAt: at, lastInstance });
     addresses.vacant.add(alloc);
   }
 }
@@ -162,8 +175,7 @@ function onRegistered(state: AddressState, record: InstanceRecord): void {
     insert(addresses.waiting, key);
     return;
   }
-  if (addresses.vacant.delete(alloc))
-    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION });
+  if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, IN_USE);
   // Until now, the service had only instances without a port.
   const port = alloc.port === 0 ? portsOf(record).port : 0;
   if (port !== 0) updateAllocation(state, alloc, { port });
@@ -175,6 +187,14 @@ function onRegistered(state: AddressState, record: InstanceRecord): void {
 }
 
 const NO_REVISION = revision(0);
+const IN_USE = { emptyMs: 0, emptyAt: NO_REVISION, lastInstance: undefined, isRetired: undefined };
+
+/** The address stays reserved, because clients may have cached it. */
+export function markRetired(state: AddressState, key: string): void {
+  const alloc = state.addresses.byService.get(key);
+  if (alloc === undefined || alloc.isRetired) return;
+  updateAllocation(state, alloc, { lastInstance: undefined, isRetired: true });
+}
 
 /** Adds new named ports. A known name keeps its first port number. */
 function mergePorts(
@@ -197,7 +217,7 @@ function assignAddress(state: AddressState, key: string, instances: readonly Por
   const first = instances.find(({ port }) => port !== 0) ?? instances[0];
   if (address === undefined || first === undefined) return false;
   const ports = instances.reduce(mergePorts, NO_NAMED_PORTS);
-  const service = { address, port: first.port, ports, emptyMs: 0, emptyAt: NO_REVISION };
+  const service = { address, port: first.port, ports, ...IN_USE };
   addAllocation(addresses, key, service, addRecord(tracker, key, storeVirtualService(service)));
   return true;
 }
@@ -223,10 +243,21 @@ const NO_BYTES = new Uint8Array(0);
 function addAllocation(
   addresses: VirtualAddresses,
   key: string,
-  { address, port, ports, emptyMs, emptyAt }: VirtualService,
+  { address, port, ports, emptyMs, emptyAt, lastInstance, isRetired }: VirtualService,
   { hashA, hashB }: RecordHash,
 ): void {
-  const alloc = { key, address, port, ports, emptyMs, emptyAt, hashA, hashB };
+  const alloc = {
+    key,
+    address,
+    port,
+    ports,
+    emptyMs,
+    emptyAt,
+    lastInstance,
+    isRetired,
+    hashA,
+    hashB,
+  };
   addresses.byService.set(key, alloc);
   addresses.byAddress.set(address, alloc);
   countInNamespace(addresses, alloc, 1);

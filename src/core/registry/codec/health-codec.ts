@@ -10,6 +10,7 @@ import {
   list,
   literal,
   maybe,
+  optional,
   revisionField,
   struct,
   text,
@@ -37,6 +38,7 @@ export const checkResultLayout: Layout<RecordedResult> = {
   sinceMs: uint,
   checkedAtMs: uint,
   nodeId: text,
+  body: optional(text),
 };
 
 const checkResult = struct<RecordedResult>('check result', checkResultLayout);

@@ -13,9 +13,12 @@ import { assert, InvariantError } from '../../../shared/lib/assert.ts';
 import {
   added,
   type Codec,
+  independent,
   type Layout,
+  literal,
   requireVersion,
   revisionField,
+  struct,
   text,
   uint,
   versioned,
@@ -301,6 +304,17 @@ export interface VirtualService {
   /** Registry time and revision of the last instance's removal; both 0 while instances exist. */
   readonly emptyMs: number;
   readonly emptyAt: Revision;
+  /** This field and the next are set only without instances. Since command level 20. */
+  readonly lastInstance?: LastInstance | undefined;
+  readonly isRetired?: true | undefined;
+}
+
+/** The removal that left a service without instances. */
+export interface LastInstance {
+  readonly instanceId: string;
+  /** Unix time. */
+  readonly removedAtMs: number;
+  readonly reason: string;
 }
 
 /** Shared, because an address outlives its service by a day and an empty map takes 200 bytes. */
@@ -326,6 +340,10 @@ export const { store: storeVirtualService, load: loadVirtualService } =
     ports: namedPorts,
     emptyMs: uint,
     emptyAt: revisionField,
+    lastInstance: independent(
+      struct<LastInstance>('last instance', { instanceId: text, removedAtMs: uint, reason: text }),
+    ),
+    isRetired: independent(literal(true)),
   });
 
 export const rangeLayout: Layout<Ipv4Range> = { first: uint, bits: uint };

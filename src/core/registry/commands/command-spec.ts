@@ -132,7 +132,7 @@ function commit(
   group: RevisionChanges,
 ): RevisionChanges {
   const { revision, changes } = group;
-  updateAddresses(state, changes, revision);
+  updateAddresses(state, changes, revision, header.unixTimeMs);
   updateFlags(state, changes);
   if (state.level >= JOURNAL_LEVEL) appendToJournal(state, header, changes, revision);
   state.revision = revision;

@@ -3,6 +3,7 @@
 import {
   AGENT_EXPIRY_LEVEL,
   CHECK_RESULTS_LEVEL,
+  FAILURE_BODY_LEVEL,
   PROTECTION_LEVEL,
   REPORTED_CHECKS_LEVEL,
   SILENCE_LEVEL,
@@ -33,6 +34,7 @@ import {
   removalTimeField,
 } from '../codec/health-codec.ts';
 import type {
+  CheckResultItem,
   CommandHeader,
   FollowNode,
   MarkMissedTtl,
@@ -80,13 +82,22 @@ const healthBatch = <Body extends RecordChecks | MarkMissedTtl>(
   apply: (state, header, body, at) => commitHealth(state, header, changesOf(state, body), at),
 });
 
-const checkResult = struct('check result', { ...refLayout, check: text, ...checkResultLayout });
+const checkResult = struct<CheckResultItem>('check result', {
+  ...refLayout,
+  check: text,
+  ...checkResultLayout,
+});
 
 export const recordChecks: CommandSpec<RecordChecks> = {
   ...healthBatch<RecordChecks>(checkResultChanges),
   codec: [6, { items: list(checkResult) }],
-  level: ({ items }) =>
-    items.some((one) => one.status === 'warning') ? REPORTED_CHECKS_LEVEL : CHECK_RESULTS_LEVEL,
+  sizeBytes: ({ items }) => items.reduce((sum, { body }) => sum + (body ? 1024 : 512), 0),
+  level({ items }) {
+    if (items.some((one) => one.body !== undefined)) return FAILURE_BODY_LEVEL;
+    return items.some((one) => one.status === 'warning')
+      ? REPORTED_CHECKS_LEVEL
+      : CHECK_RESULTS_LEVEL;
+  },
 };
 
 export const markMissedTtl: CommandSpec<MarkMissedTtl> = {

@@ -1,9 +1,10 @@
-// The commands for service definitions and virtual addresses.
+// The commands for service definitions, retirement and virtual addresses.
 import {
   CALL_POLICY_LEVEL,
   DEFINITIONS_LEVEL,
   FOLLOW_UP_LEVEL,
   PROTECTION_LEVEL,
+  RETIREMENT_LEVEL,
   VIRTUAL_IP_LEVEL,
 } from '../../../shared/model/command-levels.ts';
 import {
@@ -23,14 +24,21 @@ import {
 import { revision } from '../../../shared/lib/ids.ts';
 import { denyDefinition } from '../access/authorize.ts';
 import { canSee } from '../access/view.ts';
+import { findService } from '../catalog.ts';
 import { definitionCodec, encodeDefinition } from '../codec/definition-codec.ts';
-import { rangeLayout } from '../codec/record-codec.ts';
-import type { Allocate, DeleteDefinition, PutDefinition, ResolveDefinitions } from '../command.ts';
+import { addressKey, rangeLayout } from '../codec/record-codec.ts';
+import type {
+  Allocate,
+  DeleteDefinition,
+  PutDefinition,
+  ResolveDefinitions,
+  RetireService,
+} from '../command.ts';
 import { applyDefinition, type DefinitionCommand } from '../definitions/apply-definition.ts';
-import { findDefined } from '../definitions/defined-services.ts';
+import { findDefined, findStored } from '../definitions/defined-services.ts';
 import { applyFollowUp } from '../definitions/follow-up.ts';
 import { RecordWriter } from '../definitions/record-writer.ts';
-import { allocate, needsAllocationCommand } from '../addresses/virtual-addresses.ts';
+import { allocate, markRetired, needsAllocationCommand } from '../addresses/virtual-addresses.ts';
 import { type CommandSpec, commitDerived, updated } from './command-spec.ts';
 
 /** Approximate encoded size of the command. */
@@ -72,6 +80,15 @@ export const putDefinition: CommandSpec<PutDefinition> = {
 
 const ifVersion = optional(refine(uint, (version) => version > 0, 'must be omitted if 0'));
 
+const denyDelete: CommandSpec<DeleteDefinition | RetireService>['authorize'] = (
+  state,
+  grant,
+  body,
+) => {
+  const service = findDefined(state.definitions, body.namespace, body.name);
+  return denyDefinition(state, grant, body, service?.stored.definition);
+};
+
 export const deleteDefinition: CommandSpec<DeleteDefinition> = {
   codec: [
     13,
@@ -90,10 +107,7 @@ export const deleteDefinition: CommandSpec<DeleteDefinition> = {
   },
   sizeBytes: () => 256,
   needsDiskSpace: false,
-  authorize(state, grant, body) {
-    const service = findDefined(state.definitions, body.namespace, body.name);
-    return denyDefinition(state, grant, body, service?.stored.definition);
-  },
+  authorize: denyDelete,
   apply,
   canSeeResult: ({ view }, { namespace, name }) => canSee(view, namespace, name),
 };
@@ -136,4 +150,35 @@ export const allocateVirtualAddresses: CommandSpec<Allocate> = {
     result: updated(state, allocate(state, range)),
     group: undefined,
   }),
+};
+
+export const retireService: CommandSpec<RetireService> = {
+  codec: [23, { namespace: text, name: text, definitionVersion: uint }],
+  level: () => RETIREMENT_LEVEL,
+  sizeBytes: () => 256,
+  needsDiskSpace: false,
+  authorize: denyDelete,
+  dryRun(
+    { catalog, definitions, addresses, revision: current },
+    { namespace, name, definitionVersion },
+  ) {
+    if (findService(catalog, namespace, name) !== undefined)
+      return { kind: 'tooManyInstances', revision: current, limit: 0 };
+    const version = findStored(definitions, namespace, name)?.version ?? 0;
+    if (version !== definitionVersion)
+      return { kind: 'definitionRejected', revision: current, why: 'version', version };
+    const isKnown = version > 0 || addresses.byService.has(addressKey(namespace, name));
+    return isKnown ? undefined : { kind: 'notFound', revision: current };
+  },
+  apply(state, header, { namespace, name }, at) {
+    markRetired(state, addressKey(namespace, name));
+    const { group } = apply(
+      state,
+      header,
+      { kind: 'deleteDefinition', namespace, name, force: true },
+      at,
+    );
+    return { result: updated(state, 1), group };
+  },
+  canSeeResult: ({ view }, { namespace, name }) => canSee(view, namespace, name),
 };

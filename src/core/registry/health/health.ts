@@ -114,14 +114,17 @@ export function applyCheckResult(
   item: RecordedResult,
   registryTimeMs: number,
 ): Health {
-  const { status, output, checkedAtMs, nodeId } = item;
+  const { status, output, checkedAtMs, nodeId, body } = item;
   const known = health.checks.find(({ name }) => name === check);
   if (known === undefined) return health;
   const { result } = known;
   const sameStatus = result?.status === status;
-  if (sameStatus && result.output === output) return health;
+  if (sameStatus && result.output === output && result.body === body) return health;
   const sinceMs = sameStatus ? result.sinceMs : item.sinceMs;
-  const updated = { ...known, result: { status, output, sinceMs, checkedAtMs, nodeId } };
+  const updated = {
+    ...known,
+    result: { status, output, sinceMs, checkedAtMs, nodeId, ...(body !== undefined && { body }) },
+  };
   const next = sameStatus ? updated : restartCheck(updated, registryTimeMs);
   const checks = health.checks.map((one) => (one === known ? next : one));
   return withChecks(health, checks, registryTimeMs) ?? health;

@@ -27,6 +27,7 @@ import { addProtect } from './protect.ts';
 import { addProxy } from './proxy.ts';
 import { addRecover } from './recover.ts';
 import { addRegister } from './register.ts';
+import { addRetire } from './retire.ts';
 import { addRun } from './run.ts';
 import { addServer } from './server.ts';
 import { addSnapshot } from './snapshot.ts';
@@ -64,6 +65,7 @@ export function addAllCommands(program: Command, plainContext: CliContext): void
   program.commandsGroup('Services:');
   addRegister(program, context);
   addDeregister(program, context);
+  addRetire(program, context);
   addHeartbeat(program, context);
   addSetStatus(program, context);
   addReportCheck(program, context);

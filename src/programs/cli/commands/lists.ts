@@ -2,12 +2,13 @@
 // revision.
 import { instanceAddress } from '../../../shared/lib/address.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
+import { type LastInstance, lastInstanceText, outageRank } from '../../../shared/model/outage.ts';
 import type { Command } from 'commander';
 import { fetchAllPages } from '../../../client/index.ts';
 import type { CheckResult__Output } from '../../../shared/schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
+import { bestEffort } from '../best-effort.ts';
 import { fetchEmptyServices } from '../empty-services.ts';
-import type { ServiceName__Output } from '../../../shared/schema/gen/rollcall/v1/ServiceName.ts';
 import type { ServiceSummary__Output } from '../../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import { checkCells, checkText } from '../output/check-results.ts';
 import {
@@ -48,7 +49,7 @@ interface InstancesFlags extends ReadFlags {
 export function addServices(program: Command, context: CliContext): void {
   const command = program
     .command('services')
-    .summary('list services')
+    .summary('list services, outages first')
     .addOption(consistencyOption())
     .addOption(revisionOption());
   addClientOptions(command, { namespace: 'all' }).action(async (flags: ReadFlags) => {
@@ -78,14 +79,25 @@ export function addServices(program: Command, context: CliContext): void {
         );
         return;
       }
-      context.print(
-        serviceTable([...down.map((one) => ({ ...NO_INSTANCES, ...one })), ...services], flags),
+      const protection = await bestEffort(() =>
+        client.definitions.getProtection({ read: readOptions(flags) }),
       );
+      const lastResorts = new Set(
+        protection?.last_resorts
+          .filter((one) => !one.recovering)
+          .map((one) => `${one.namespace}/${one.name}`),
+      );
+      const rows = [
+        ...services.map((one) => ({ ...one, isLastResort: lastResorts.has(qualifiedName(one)) })),
+        ...down.map((one) => ({ ...NO_INSTANCES, ...one })),
+      ];
+      context.print(serviceTable(rows, flags, context.runtime.unixNow()));
     });
   });
 }
 
-const qualifiedName = (one: ServiceName__Output): string => `${one.namespace}/${one.service_name}`;
+const qualifiedName = (one: Pick<ServiceRow, 'namespace' | 'service_name'>): string =>
+  `${one.namespace}/${one.service_name}`;
 
 const NO_INSTANCES = {
   healthy: 0,
@@ -97,7 +109,20 @@ const NO_INSTANCES = {
   virtual_ports: {},
 };
 
-function serviceTable(services: readonly ServiceSummary__Output[], flags: ReadFlags): string {
+interface ServiceRow extends ServiceSummary__Output {
+  readonly last_instance?: LastInstance;
+  /** The instances that count as healthy have all failed. */
+  readonly isLastResort?: boolean;
+}
+
+const rankOf = (one: ServiceRow): number =>
+  outageRank(one.isLastResort ? 0 : one.healthy, one.total, one.last_instance);
+
+const stateOf = (one: ServiceRow): string =>
+  one.isLastResort ? 'last resort' : one.healthy === 0 ? 'down' : '';
+
+function serviceTable(rows: readonly ServiceRow[], flags: ReadFlags, nowMs: number): string {
+  const services = rows.toSorted((a, b) => rankOf(a) - rankOf(b));
   return formatColumns(services, [
     ['namespace', (one) => one.namespace, flags.namespace === '*'],
     ['service', (one) => one.service_name],
@@ -107,10 +132,11 @@ function serviceTable(services: readonly ServiceSummary__Output[], flags: ReadFl
     ['tags', (one) => one.tags.join(',')],
     ['revision', (one) => one.revision],
     ['named ports', (one) => formatPairs(one.virtual_ports, ','), flags.wide === true],
+    ['state', stateOf, services.some(stateOf)],
     [
-      'state',
-      (one) => (one.healthy === 0 ? 'down' : ''),
-      services.some(({ total }) => total === 0),
+      'last instance',
+      (one) => lastInstanceText(one.last_instance, nowMs),
+      services.some((one) => one.last_instance),
     ],
   ]);
 }

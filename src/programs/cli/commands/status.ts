@@ -1,5 +1,5 @@
 // `rollcall status`: shows the status that each node reports, and the problems of mirrors.
-import { overloadWarnings } from '../output/definition-warnings.ts';
+import { overloadWarnings } from '../../../shared/model/split-traffic.ts';
 import type { Command } from 'commander';
 import {
   allGrants,

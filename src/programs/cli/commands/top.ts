@@ -1,7 +1,6 @@
 // `rollcall top`: a live view of services and instances. Without a terminal, it prints the table
 // once.
-import { startsSnapshot } from '../../../shared/model/watch-reducer.ts';
-import { fetchEmptyServices } from '../empty-services.ts';
+import { bestEffort } from '../best-effort.ts';
 import type { Command } from 'commander';
 import { type RegistryClient, watch } from '../../../client/index.ts';
 import { addClientOptions } from '../options/client-options.ts';
@@ -15,15 +14,18 @@ import {
 } from '../options/read-options.ts';
 import { STALE_AFTER_MS } from '../../../shared/model/freshness.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { lastInstanceText } from '../../../shared/model/outage.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import { formatTable } from '../output/table.ts';
 import { InstanceTracker } from '../top/instance-tracker.ts';
 import { pageSize, renderFrame, applyKey, INITIAL_STATE, type TopState } from '../top/render.ts';
-import { SERVICE_HEADINGS, serviceCells } from '../top/service-table.ts';
+import { outagesFirst, SERVICE_HEADINGS, serviceCells } from '../top/service-table.ts';
 import type { Screen } from '../top/screen.ts';
 
 /** Minimum interval between redraws. */
 const MIN_REDRAW_MS = 100;
+/** A retirement causes no watch event, so the empty services are polled. */
+const EMPTY_POLL_MS = 5000;
 
 export function addTop(program: Command, context: CliContext): void {
   const command = program
@@ -41,7 +43,6 @@ export function addTop(program: Command, context: CliContext): void {
 async function top(flags: ReadFlags, context: CliContext): Promise<void> {
   const tracker = new InstanceTracker();
   const end = new AbortController();
-  const display = displayOptions(flags, context);
   let screen: Screen | undefined;
   /** Warnings deferred until the full-screen view closes. */
   const deferred: string[] = [];
@@ -53,7 +54,8 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
       isScheduled = false;
       if (screen === undefined || end.signal.aborted) return;
       const { columns, rows } = screen;
-      screen.draw(renderFrame(tracker, state, { columns, rows, ...display, statusText, isLive }));
+      const frame = { columns, rows, ...displayOptions(flags, context), statusText, isLive };
+      screen.draw(renderFrame(tracker, state, frame));
     });
   };
   const update = (next: TopState | undefined): void => {
@@ -81,8 +83,8 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
           onReconnect: (reason, endpoint) => showOutage(`${reason}; trying ${endpoint}`),
         });
         for await (const message of messages) {
-          if (startsSnapshot(message)) await rememberEmpty(client, tracker, flags);
           tracker.apply(message, context.runtime.unixNow());
+          await pollEmpty(client, tracker, flags);
           if (message.age_ms <= STALE_AFTER_MS)
             [statusText, isLive] = [`revision ${message.revision}`, true];
           if (printsOnce && tracker.isComplete) return printOnce(tracker, flags, context);
@@ -111,16 +113,27 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
   }
 }
 
-async function rememberEmpty(
+async function pollEmpty(
   client: RegistryClient,
   tracker: InstanceTracker,
   flags: ReadFlags,
 ): Promise<void> {
-  const { services } = await fetchEmptyServices(client, flags.namespace, readOptions(flags));
-  for (const service of services) tracker.remember(service);
+  const nowMs = client.runtime.now();
+  if (!tracker.isComplete || nowMs < tracker.polledAtMs + EMPTY_POLL_MS) return;
+  tracker.polledAtMs = nowMs;
+  // A stale read, so that the view does not wait for a quorum.
+  const read = { consistency: 'STALE', min_revision: tracker.revision } as const;
+  const found = await bestEffort(() =>
+    client.listEmptyServices(
+      { namespace: flags.namespace ?? '', read },
+      { timeoutMs: EMPTY_POLL_MS },
+    ),
+  );
+  if (found !== undefined) tracker.setEmpty(found.services);
 }
 
-const displayOptions = ({ namespace }: ReadFlags, { environment }: CliContext) => ({
+const displayOptions = ({ namespace }: ReadFlags, { environment, runtime }: CliContext) => ({
+  nowMs: runtime.unixNow(),
   namespace: namespace || DEFAULT_NAMESPACE,
   hasColour: (environment['NO_COLOR'] ?? '') === '',
 });
@@ -135,6 +148,15 @@ function printOnce(tracker: InstanceTracker, flags: ReadFlags, context: CliConte
           services,
           ...(down.length > 0 && { empty_services: down }),
         })
-      : formatTable(SERVICE_HEADINGS, [...down, ...services].map(serviceCells)),
+      : formatTable(
+          [...SERVICE_HEADINGS, ...(down.length > 0 ? ['last instance'] : [])],
+          [...services, ...down]
+            .toSorted(outagesFirst)
+            .map((one) =>
+              serviceCells(one).concat(
+                lastInstanceText(one.last_instance, context.runtime.unixNow()) || [],
+              ),
+            ),
+        ),
   );
 }

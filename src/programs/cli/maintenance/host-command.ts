@@ -1,6 +1,6 @@
 // `rollcall maintenance on|off --host`: checks the client's visible scope, runs the steps and
 // reports the result. After `on`, exit code 0 means that the machine is drained.
-import { coversName } from '../../../shared/model/name-pattern.ts';
+import { seesAllIn } from '../../../shared/model/host-maintenance.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { RegistryClient } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
@@ -87,20 +87,13 @@ export async function maintainHost(
   });
 }
 
-/** Lists omit what the client may not read, so a partial view would look like a drained machine. */
 async function requireVisibility(client: RegistryClient, namespace: string): Promise<void> {
   const { closed, own, grants, caller } = await client.access.list({ page_size: 1 });
   if (!closed) return;
   // An older node does not send `own`, and lists other grants only to an operator of all services.
   const grant = own ?? grants.find(({ name }) => name === caller);
   if (grant === undefined) return;
-  const isVisible = parseRules('allow', grant.allow).some(
-    (rule) =>
-      rule.permissions.some((permission) => permission !== 'dns' && permission !== 'backup') &&
-      rule.service === '*' &&
-      coversName(rule.namespace, namespace),
-  );
-  if (isVisible) return;
+  if (parseRules('allow', grant.allow).some((rule) => seesAllIn(rule, namespace))) return;
   const remedy =
     namespace === '*' ? 'read:*, or limit the command with --namespace' : `read:${namespace}/*`;
   throw new CommandFailed(

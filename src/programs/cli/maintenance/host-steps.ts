@@ -17,7 +17,12 @@ import { listAllInstances } from '../list-instances.ts';
 import { newRequestId } from '../options/client-options.ts';
 import { checkRemoval } from '../options/force-option.ts';
 import { isOriginal, type Machine } from './machine.ts';
-import { addressKey, HOST_REASON, type Ownership, readOwnership } from './ownership.ts';
+import {
+  type HistoryPage,
+  hostReason,
+  readOwnership,
+  selectEnded,
+} from '../../../shared/model/host-maintenance.ts';
 
 export interface HostJob {
   readonly client: RegistryClient;
@@ -38,6 +43,7 @@ export interface HostResult {
 
 /** Bounds the passes over instances that keep registering. */
 const MAX_PASSES = 20;
+const HISTORY_PAGE_SIZE = 1000;
 
 const isInScope = ({ namespace }: HostJob, one: Target): boolean =>
   namespace === '*' || one.namespace === namespace;
@@ -124,7 +130,7 @@ async function drainInstances(
         namespace: target.namespace,
         instance_id: target.instance_id,
         maintenance: 'ON',
-        reason: reason === '' ? HOST_REASON : `${HOST_REASON}: ${reason}`,
+        reason: hostReason(reason),
         request_id: requestIds.get(keyOf(target)) ?? '',
         drain,
         force,
@@ -140,12 +146,6 @@ async function drainInstances(
   return [...(await drainAll(client, present, untilMs, send)), ...removed];
 }
 
-const KEPT_BECAUSE = {
-  host: 'set for another host',
-  separate: 'set separately',
-  unknown: 'the audit log does not show what set it',
-} as const;
-
 /**
  * Also ends the maintenance of instances that are not registered now, as after a reboot: they would
  * otherwise return in maintenance mode.
@@ -153,49 +153,38 @@ const KEPT_BECAUSE = {
 export async function endMaintenance(job: HostJob, force: boolean): Promise<HostResult> {
   const { client, context, machine, reason } = job;
   const registered = await listRegistered(job);
-  const live = new Map(registered.map((one) => [keyOf(one), one]));
-  const known = new Map(await readOwnership(client, job.namespace));
-  for (const [key, instance] of live) {
-    if (known.has(key) || !isInScope(job, instance)) continue;
-    known.set(key, { instance, owner: instance.maintenance ? { kind: 'unknown' } : undefined });
-  }
-  const inMaintenance = [...known.values()].filter(({ owner }) => owner !== undefined);
+  const inMaintenance = await readOwnership(
+    historyReader(job),
+    registered.filter((one) => isInScope(job, one)),
+  );
   await machine.resolve(
     inMaintenance.flatMap(({ instance, owner }) =>
       owner?.kind === 'host' ? [instance, owner.location] : instance,
     ),
   );
-  const isOwn = ({ instance, owner }: Ownership): boolean =>
-    (owner?.kind === 'host' && machine.includes(owner.location)) ||
-    (force && machine.includes(instance));
-  const kept = inMaintenance.filter(
-    (one) => !isOwn(one) && machine.includes(one.instance) && live.has(keyOf(one.instance)),
-  );
-  // Ending the maintenance of a generated id ends that of the others at its address.
-  const sharesAddress = ({ instance }: Ownership): boolean =>
-    kept.some((one) => addressKey(one.instance) === addressKey(instance));
-  const own = inMaintenance.filter(isOwn);
-  const ended = await changeAll(
-    own.filter((one) => !sharesAddress(one)).map(({ instance }) => instance),
-    ({ namespace, instance_id }) => {
-      const request = { namespace, instance_id, reason, request_id: newRequestId(context) };
-      return outcomeAfter(client.setStatus({ ...request, maintenance: 'OFF' }), 'off');
-    },
-  );
+  const selected = selectEnded(inMaintenance, registered, machine, force);
+  const ended = await changeAll(selected.ended, ({ namespace, instance_id }) => {
+    const request = { namespace, instance_id, reason, request_id: newRequestId(context) };
+    return outcomeAfter(client.setStatus({ ...request, maintenance: 'OFF' }), 'off');
+  });
   const outcomes = [
     // The others were removed, and their maintenance had already ended.
     ...ended.filter(({ outcome }) => outcome !== 'not_registered'),
-    ...kept.map(({ instance, owner }) =>
-      outcomeOf(instance, 'kept', KEPT_BECAUSE[owner?.kind ?? 'unknown']),
-    ),
-    ...own
-      .filter((one) => sharesAddress(one) && live.has(keyOf(one.instance)))
-      .map(({ instance }) =>
-        outcomeOf(instance, 'kept', 'shares its address with a kept instance'),
-      ),
+    ...selected.kept.map(({ instance, why }) => outcomeOf(instance, 'kept', why)),
   ];
-  const problem = kept.some(({ owner }) => owner?.kind === 'unknown')
+  const problem = selected.hasUnknown
     ? 'the audit log does not show what set some of them: end those by id, or all with --force'
     : '';
   return { outcomes, registered, problem };
+}
+
+function historyReader({ client, namespace }: HostJob): (token: string) => Promise<HistoryPage> {
+  let size = HISTORY_PAGE_SIZE;
+  return (page_token) =>
+    client.history({ namespace, page_token, page_size: size }).catch((error: unknown) => {
+      // A node may have a lower limit.
+      if (!(error instanceof ClientError) || error.field !== 'page_size') throw error;
+      size = 0;
+      return client.history({ namespace, page_token });
+    });
 }

@@ -3,14 +3,12 @@
 import { canonicalIp } from '../../../shared/model/endpoint.ts';
 import { isIP } from 'node:net';
 import { parseCopyId } from '../../../shared/model/copy-id.ts';
+import { type Location, namesOf } from '../../../shared/model/host-maintenance.ts';
 import { errorCode } from '../../../shared/lib/errors.ts';
 import { nearestWord } from '../../../shared/lib/nearest-word.ts';
 import { plural } from '../../../shared/lib/plural.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { CliContext } from '../context.ts';
-
-/** The fields of an instance that identify its machine. */
-export type Location = Pick<Instance__Output, 'host' | 'origin'>;
 
 /** The time for all lookups of one list. */
 const LOOKUP_BUDGET_MS = 10_000;
@@ -24,8 +22,7 @@ function canonical(host: string): string {
   return canonicalIp(host.replace(/%.*/, '')) ?? host.toLowerCase();
 }
 
-const spellingsOf = ({ host, origin }: Location): readonly string[] =>
-  [host, origin?.agent ?? ''].filter((one) => one !== '').map(canonical);
+const spellingsOf = (location: Location): readonly string[] => namesOf(location).map(canonical);
 
 const firstLabel = (name: string): string => (isIP(name) === 0 ? name.replace(/\..*/, '') : name);
 

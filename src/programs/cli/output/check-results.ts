@@ -13,7 +13,7 @@ export function checkText(result: CheckResult__Output): string {
   const state = result.warning ? 'warning' : status.toLowerCase();
   // No node has checked an initial or reported status.
   const checkedBy = nodeId === '' ? '' : `, checked by ${nodeId}`;
-  return `${name}: ${state} since ${time}${checkedBy}${why}`;
+  return `${name}: ${state} since ${time}${checkedBy}${why}${result.body ? ` ${result.body}` : ''}`;
 }
 
 /**

@@ -1,7 +1,8 @@
 // Finds the parts of a service definition that have no effect yet, or that overload instances.
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
 import { DATACENTER_KEY } from '../../../shared/model/mirror-status.ts';
-import { selectorText, splitShares } from '../../../shared/model/rule-text.ts';
+import { selectorText } from '../../../shared/model/rule-text.ts';
+import { overloadWarnings } from '../../../shared/model/split-traffic.ts';
 import type { Definition__Output as Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
 import type { Instance__Output as Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../../../shared/schema/gen/rollcall/v1/Selector.ts';
@@ -47,24 +48,6 @@ export async function definitionWarnings(
     ...definition.failover.map((service) => failoverWarning(client, namespace, service)),
   ]);
   return [...found, ...overloadWarnings(definition)].filter((warning) => warning !== '');
-}
-
-/** An instance that gets this many times the mean traffic of its service is reported. */
-const OVERLOAD_FACTOR = 5;
-
-/** A subset keeps its percentage while it shrinks, as it does during a rolling replacement. */
-export function overloadWarnings({ split, status }: Definition): readonly string[] {
-  const { healthy = 0, split_healthy: sizes = [] } = status ?? {};
-  const serving = splitShares(split, sizes)
-    .map(({ subset, percent }, at) => ({ subset, percent, size: sizes[at] ?? 0 }))
-    .filter(({ size }) => size > 0);
-  const total = serving.reduce((sum, { percent }) => sum + percent, 0);
-  return serving
-    .filter(({ percent, size }) => percent / total >= (OVERLOAD_FACTOR * size) / healthy)
-    .map(
-      ({ subset, percent, size }) =>
-        `the subset ${subset} has ${size} of ${healthy} healthy instances, but gets ${Math.round((100 * percent) / total)}% of the traffic: change the split or add instances`,
-    );
 }
 
 async function emptyServiceWarning(

@@ -1,8 +1,8 @@
 // The model behind `top`: instances and recent events, built from a watch stream.
 import { type Category, categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
+import type { LastInstance } from '../../../shared/model/outage.ts';
 import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
-import type { ServiceName__Output } from '../../../shared/schema/gen/rollcall/v1/ServiceName.ts';
 import type { WatchResponse__Output } from '../../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 
 export interface ServiceRow {
@@ -17,7 +17,10 @@ export interface ServiceRow {
   readonly states: Readonly<Record<Category, number>>;
   readonly versions: readonly string[];
   readonly zones: readonly string[];
+  readonly last_instance?: LastInstance;
 }
+
+type Service = Pick<ServiceRow, 'namespace' | 'service_name' | 'last_instance'>;
 
 /** A change after the initial state. */
 export interface Event {
@@ -43,8 +46,10 @@ export class InstanceTracker {
   /** Newest first. */
   events: readonly Event[] = [];
   revision = '0';
+  /** When the empty services were last requested, by the monotonic clock. */
+  polledAtMs = Number.NEGATIVE_INFINITY;
   /** The services that a node reported as empty, and those that have changed since. */
-  readonly #mayBeDown = new Map<string, ServiceName__Output>();
+  readonly #mayBeDown = new Map<string, Service>();
   readonly #watch = new WatchReducer();
 
   /** True once the initial state has been fully received. */
@@ -56,7 +61,7 @@ export class InstanceTracker {
     this.revision = message.revision;
     this.#watch.apply(message, {
       onSnapshotStart: () => {
-        for (const one of this.instances.values()) this.remember(one);
+        for (const one of this.instances.values()) this.#remember(one);
         this.instances.clear();
       },
       onChange: (instance, { kind, reason }) => {
@@ -64,7 +69,10 @@ export class InstanceTracker {
         const before = this.instances.get(key);
         // When an instance moves to another service, its removal from the old one may arrive last.
         if (kind === 'REMOVE' && before?.service_name !== instance.service_name) return;
-        if (before !== undefined) this.remember(before);
+        if (before !== undefined) {
+          const last = { instance_id: before.instance_id, removed_at_ms: String(nowMs), reason };
+          this.#remember(before, last);
+        }
         if (kind === 'REMOVE') this.instances.delete(key);
         else this.instances.set(key, instance);
         if (!this.isComplete) return;
@@ -78,9 +86,15 @@ export class InstanceTracker {
     });
   }
 
+  /** Replaces the empty services with those that a node reports. */
+  setEmpty(services: readonly Service[]): void {
+    this.#mayBeDown.clear();
+    for (const one of services) this.#remember(one, one.last_instance);
+  }
+
   /** Keeps the service listed, as down, while it has no instance. */
-  remember({ namespace, service_name }: ServiceName__Output): void {
-    this.#mayBeDown.set(`${namespace}/${service_name}`, { namespace, service_name });
+  #remember({ namespace, service_name }: Service, last_instance: LastInstance = null): void {
+    this.#mayBeDown.set(`${namespace}/${service_name}`, { namespace, service_name, last_instance });
   }
 
   emptyServices(): readonly ServiceRow[] {
@@ -106,10 +120,10 @@ export class InstanceTracker {
 
 function summarize(
   instances: readonly Instance__Output[],
-  service: ServiceName__Output | undefined = instances[0],
+  service: Service | undefined = instances[0],
 ): readonly ServiceRow[] {
   if (service === undefined) return [];
-  const { namespace, service_name } = service;
+  const { namespace, service_name, last_instance } = service;
   const count = (status: Instance__Output['status']): number =>
     instances.filter((one) => one.status === status).length;
   const distinct = (read: (instance: Instance__Output) => string): readonly string[] =>
@@ -125,6 +139,7 @@ function summarize(
       states: countStates(instances),
       versions: distinct(({ version }) => version),
       zones: distinct(({ zone }) => zone),
+      ...(last_instance !== undefined && { last_instance }),
     },
   ];
 }

@@ -1,13 +1,21 @@
 // Rendering and key handling for `top`, independent of the terminal.
 import { instanceAddress } from '../../../shared/lib/address.ts';
 import { CATEGORIES, categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
+import { removalText, wasStopped } from '../../../shared/model/outage.ts';
 import { styleText } from 'node:util';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { plural } from '../../../shared/lib/plural.ts';
 import { truncateLine } from '../output/table.ts';
 import { type Cells, fitTable } from './fit-table.ts';
 import { countStates, type InstanceTracker, type ServiceRow } from './instance-tracker.ts';
-import { fitServices, SERVICE_HEADINGS, serviceCells, totalCount } from './service-table.ts';
+import {
+  fitServices,
+  outagesFirst,
+  SERVICE_HEADINGS,
+  serviceCells,
+  totalCount,
+  withCause,
+} from './service-table.ts';
 
 /** The sort orders. `trouble` puts the least healthy rows first. */
 const SORTS = ['name', 'trouble', 'size'] as const;
@@ -78,6 +86,8 @@ interface Frame {
   /** Status text: the current revision, or why the view is not live. */
   readonly statusText: string;
   readonly isLive: boolean;
+  /** Unix time. */
+  readonly nowMs: number;
 }
 
 const EVENT_ROWS = 4;
@@ -97,7 +107,7 @@ export function renderFrame(
     hasColour ? styleText(style, text, { validateStream: false }) : text;
   const clip = (line: string): string => truncateLine(line, columns);
   const found = [...tracker.instances.values()].filter((one) => matches(one, state.filter));
-  const table = buildTable(tracker, found, state, namespace === '*');
+  const table = buildTable(tracker, found, state, frame);
   const page = pageSize(frame);
   const firstRow = Math.min(state.firstRow, Math.max(0, table.rows.length - page));
   const visible = table.rows.slice(firstRow, firstRow + page).map(({ cells }) => cells);
@@ -121,9 +131,11 @@ export function renderFrame(
     paint(isLive ? 'bold' : ['bold', 'red'], clip(`rollcall top  ${scope}  ${statusText}`)),
     clip(`${table.count}: ${counts.join(', ')}${filter}${state.isTyping ? '_' : ''}`),
     paint('inverse', clip(headings.padEnd(columns))),
-    ...rows.map((row, position) =>
-      table.rows[firstRow + position]?.isOk === false ? paint('red', clip(row)) : clip(row),
-    ),
+    ...rows.map((row, position) => {
+      const { cause, isOk } = table.rows[firstRow + position] ?? {};
+      const line = clip(withCause(row, cause));
+      return isOk === false ? paint('red', line) : line;
+    }),
     ...blank,
     ...(frame.rows >= 20
       ? ['', ...eventLines, ...Array<string>(EVENT_ROWS - eventLines.length).fill('')]
@@ -143,6 +155,7 @@ interface Table {
   readonly headings: readonly string[];
   readonly rows: readonly {
     readonly cells: Cells;
+    readonly cause?: string;
     readonly isOk: boolean;
   }[];
 }
@@ -154,10 +167,10 @@ function buildTable(
   tracker: InstanceTracker,
   found: readonly Instance__Output[],
   { mode, sort, filter }: TopState,
-  hasNamespaces: boolean,
+  { namespace, nowMs }: Frame,
 ): Table {
   // The first column is the namespace. A single namespace is named in the title instead.
-  const firstColumn = hasNamespaces ? 0 : 1;
+  const firstColumn = namespace === '*' ? 0 : 1;
   if (mode === 'services') {
     const down = tracker
       .emptyServices()
@@ -165,7 +178,8 @@ function buildTable(
     const services = [...down, ...tracker.services(found)].toSorted(COMPARATORS[sort]);
     const rows = services.map((one) => ({
       cells: serviceCells(one).slice(firstColumn),
-      isOk: one.states.failing === 0 && totalCount(one) > 0,
+      cause: one.last_instance ? removalText(one.last_instance, nowMs) : '',
+      isOk: one.states.failing === 0 && (one.healthy > 0 || wasStopped(one.last_instance)),
     }));
     return {
       count: plural(services.length, 'service') + (down.length > 0 ? ` (${down.length} down)` : ''),
@@ -205,10 +219,7 @@ const { compare } = new Intl.Collator('en', { numeric: true });
 /** Ties stay sorted by name. */
 const COMPARATORS: Readonly<Record<TopState['sort'], (a: ServiceRow, b: ServiceRow) => number>> = {
   name: (a, b) => compare(a.service_name, b.service_name),
-  trouble: (a, b) =>
-    Math.sign(totalCount(a)) - Math.sign(totalCount(b)) ||
-    b.states.failing - a.states.failing ||
-    Math.sign(a.healthy) - Math.sign(b.healthy),
+  trouble: (a, b) => outagesFirst(a, b) || b.states.failing - a.states.failing,
   size: (a, b) => totalCount(b) - totalCount(a),
 };
 

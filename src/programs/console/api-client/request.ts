@@ -1,7 +1,7 @@
 // Sends a JSON request to a node and converts failures to displayable errors.
 
 export interface Call {
-  readonly method?: 'GET' | 'PUT' | 'DELETE';
+  readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly body?: object;
   readonly token: string;
   /** Idempotency key, which makes a write safe to retry. */
@@ -13,9 +13,12 @@ export class ApiError extends Error {
   override readonly name = 'ApiError';
   /** The HTTP status, or 0 if there was no response. */
   readonly status: number;
+  /** The failed precondition, such as `protected_service`, or ''. */
+  readonly condition: string;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, condition = '') {
     super(message);
+    this.condition = condition;
     this.status = status;
   }
 
@@ -53,10 +56,14 @@ export async function request<T>(url: string, options: Call): Promise<T> {
 /** Builds an error from the response's message, without the leading reason code. */
 export async function toApiError(response: Response): Promise<ApiError> {
   const body = (await response.json().catch(() => undefined)) as
-    | { readonly error?: { readonly message?: string } }
+    | { readonly error?: { readonly message?: string; readonly condition?: string } }
     | undefined;
   // In a 400 response, the leading word names the invalid field.
   const text = body?.error?.message;
   const message = response.status === 400 ? text : text?.replace(/^[a-z]+(?:_[a-z]+)+: /, '');
-  return new ApiError(response.status, message ?? `the node returned HTTP ${response.status}`);
+  return new ApiError(
+    response.status,
+    message ?? `the node returned HTTP ${response.status}`,
+    body?.error?.condition,
+  );
 }

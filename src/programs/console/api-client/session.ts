@@ -80,6 +80,16 @@ export class Session {
     return request<T>(`${node.url}v1/${path}`, { token: this.#token });
   }
 
+  /** Sends a request that has a body but changes nothing. */
+  dryRun<T>(method: 'POST' | 'PUT', path: string, body: object): Promise<T> {
+    return request<T>(`${this.nodes.current.url}v1/${path}`, { method, body, token: this.#token });
+  }
+
+  /** Reloads the data that is not streamed. */
+  poll(): void {
+    void this.#pollStatus();
+  }
+
   /**
    * Sends a write. If a node fails, retries on the next with the same idempotency key, so the write
    * is applied only once.
@@ -95,7 +105,10 @@ export class Session {
         failure = error;
       }
     }
-    throw failure;
+    throw new ApiError(
+      failure.status,
+      `the change may or may not have been applied: ${failure.message}`,
+    );
   }
 
   /** Reloads status and permissions after the node or the token has changed. */

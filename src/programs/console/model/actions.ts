@@ -6,7 +6,7 @@ import type { Instance } from './messages.ts';
 import type { Permission } from './permissions.ts';
 import { pluralize } from './format.ts';
 
-export interface Action {
+export interface InstanceAction {
   readonly name: string;
   readonly permission: Permission;
   /** Sentences for the confirmation dialog. */
@@ -14,26 +14,34 @@ export interface Action {
   readonly isDestructive: boolean;
   readonly request: (
     reason: string,
+    force: boolean,
   ) => readonly [path: string, options: Omit<Call, 'token' | 'key'>];
 }
 
 /** How long to wait for watchers to acknowledge a drain. */
-const DRAIN_MS = 15_000;
-const TIMEOUT_MS = DRAIN_MS + 10_000;
+export const DRAIN_MS = 15_000;
+export const TIMEOUT_MS = DRAIN_MS + 10_000;
 
-export function actionsFor(instance: Instance, service: Service | undefined): readonly Action[] {
+export function actionsFor(
+  instance: Instance,
+  service: Service | undefined,
+): readonly InstanceAction[] {
   // A copy follows its original and cannot be written to.
   if (instance.copy_of) return [];
   const { namespace, instance_id: id, generation, maintenance, status } = instance;
   const path = `instances/${encodeURIComponent(id)}`;
   const query = new URLSearchParams({ namespace });
-  const setStatusRequest = (body: object) => (reason: string) =>
+  const setStatusRequest = (body: object) => (reason: string, force: boolean) =>
     [
       `${path}/status?${query}`,
-      { method: 'PUT', body: { ...body, generation, reason }, timeoutMs: TIMEOUT_MS },
+      {
+        method: 'PUT',
+        body: { ...body, generation, reason, ...(force && { force }) },
+        timeoutMs: TIMEOUT_MS,
+      },
     ] as const;
   const remaining = remainingText(instance, service);
-  const toggleMaintenance: Action = maintenance
+  const toggleMaintenance: InstanceAction = maintenance
     ? {
         name: 'End maintenance',
         permission: 'operate',
@@ -51,7 +59,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
         isDestructive: false,
         request: setStatusRequest({ maintenance: 'on', drain_ms: DRAIN_MS }),
       };
-  const drain: Action = {
+  const drain: InstanceAction = {
     name: 'Drain',
     permission: 'register',
     effect: [
@@ -61,7 +69,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
     isDestructive: false,
     request: setStatusRequest({ status: 'draining', drain_ms: DRAIN_MS }),
   };
-  const deregister: Action = {
+  const deregister: InstanceAction = {
     name: 'Deregister',
     permission: 'deregister',
     effect: [

@@ -1,5 +1,6 @@
 // The console's copy of the registry, updated from the watch stream. A removed instance stays for a
 // while, marked as gone with its reason, so that rows do not vanish while being read.
+import type { LastInstance } from '../../../shared/model/outage.ts';
 import { instanceAddress } from '../../../shared/lib/address.ts';
 import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
 import { displayStatus, STATUSES } from './display-status.ts';
@@ -12,7 +13,9 @@ export interface Service extends Group {
   readonly namespace: string;
 }
 
-export type ServiceName = Pick<Instance, 'namespace' | 'service_name'>;
+export type ServiceName = Pick<Instance, 'namespace' | 'service_name'> & {
+  readonly last_instance?: LastInstance;
+};
 
 /** A change received from the stream. */
 export interface CatalogueEvent {
@@ -57,7 +60,7 @@ export class Catalogue {
   /** Revision of the first snapshot. */
   #firstRevision: number | undefined;
   /** The keys of the services that stay listed without instances. */
-  #empty: ReadonlySet<string> = new Set();
+  #empty = new Set<string>();
   #eventCount = 0;
   readonly #watch = new WatchReducer();
 
@@ -91,7 +94,16 @@ export class Catalogue {
   /** Sets the services that are down because they have no instance. */
   setEmpty(services: readonly ServiceName[]): void {
     this.#empty = new Set(services.map((one) => this.#serviceOf(one).key));
+    for (const one of services) this.#serviceOf(one).lastInstance = one.last_instance;
     for (const service of this.#services.values()) this.#dropIfUnused(service);
+  }
+
+  /** Drops a retired service at once, with its removed instances. */
+  retire(service: Service): void {
+    if (totalOf(service.counts) > 0) return;
+    this.#empty.delete(service.key);
+    for (const key of service.entries.keys()) this.#drop(service, key);
+    this.#dropIfUnused(service);
   }
 
   /** Sorted by name. */
@@ -173,6 +185,11 @@ export class Catalogue {
     if (serviceName !== undefined && serviceName !== service.name) return;
     const { instance } = before;
     this.#count(service, instance, -1);
+    service.lastInstance = {
+      instance_id: instance.instance_id,
+      removed_at_ms: String(nowMs),
+      reason: cause.reason,
+    };
     this.#store(service, { ...before, changedAtMs: nowMs, gone: { reason: cause.reason } });
     this.#addEvent({ atMs: nowMs, instance, before: instance, isGone: true, ...cause });
   }

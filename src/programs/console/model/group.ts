@@ -1,4 +1,5 @@
 // A group of instances with its counts by status: a service or a host.
+import type { LastInstance } from '../../../shared/model/outage.ts';
 import type { DisplayStatus } from './display-status.ts';
 import type { Instance } from './messages.ts';
 
@@ -24,6 +25,8 @@ export interface Group {
   /** Counts registered instances only. */
   readonly counts: Counts;
   changedAtMs: number;
+  /** Applies only to a service without instances. */
+  lastInstance?: LastInstance;
 }
 
 export const zeroCounts = (): Counts => ({

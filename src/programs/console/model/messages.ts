@@ -27,6 +27,7 @@ type AlwaysSet = 'instance' | 'change' | 'status';
 type Added =
   | AddedToInstance
   | 'warning'
+  | 'body'
   | 'definition_changes'
   | 'age_ms'
   | 'current'

@@ -1,4 +1,5 @@
 // Evaluates the user's permissions, so that the console offers only permitted actions.
+import { seesAllIn } from '../../../shared/model/host-maintenance.ts';
 import { coversName } from '../../../shared/model/name-pattern.ts';
 
 /** An entry of /v1/tokens. */
@@ -48,9 +49,27 @@ export const can = (
   service: string,
 ): boolean =>
   rules === undefined ||
-  rules.some((rule) => {
-    const [granted = '', scope = ''] = rule.split(':');
-    const [namespaceGlob = '', serviceGlob = '*'] = scope.split('/');
-    const isGranted = granted.split(',').some((one) => one === permission || one === 'all');
-    return isGranted && coversName(namespaceGlob, namespace) && coversName(serviceGlob, service);
-  });
+  rules
+    .map(parseRule)
+    .some(
+      (rule) =>
+        rule.permissions.some((one) => one === permission || one === 'all') &&
+        coversName(rule.namespace, namespace) &&
+        coversName(rule.service, service),
+    );
+
+export const seesEverything = (rules: AccessRules): boolean =>
+  rules === undefined || rules.some((rule) => seesAllIn(parseRule(rule), '*'));
+
+export const canOperateAny = (rules: AccessRules): boolean =>
+  rules === undefined ||
+  rules.some((rule) =>
+    parseRule(rule).permissions.some((one) => one === 'operate' || one === 'all'),
+  );
+
+/** Parses a rule in the canonical form that nodes return. */
+function parseRule(rule: string): Parameters<typeof seesAllIn>[0] {
+  const [granted = '', scope = ''] = rule.split(':');
+  const [namespace = '', service = '*'] = scope.split('/');
+  return { permissions: granted.split(','), namespace, service };
+}

@@ -1,4 +1,5 @@
 // Sort orders of the console's tables. An order is a column name, with a leading `-` if reversed.
+import { outageRank } from '../../../shared/model/outage.ts';
 import { instanceAddress } from '../../../shared/lib/address.ts';
 import { type Entry, type Group, isDown } from './group.ts';
 import { displayStatus, type DisplayStatus } from './display-status.ts';
@@ -63,14 +64,16 @@ export const INSTANCE_COLUMNS: SortColumns<Entry> = {
   registered: ({ instance }) => Number(instance.registered_at_ms),
 };
 
-/** No healthy instance first, then by share of failing instances, then any other without traffic. */
+/** Outages first, then by share of failing instances, then any other without traffic. */
 function healthRank(group: Group): number {
-  if (isDown(group)) return -1;
   const { healthy, unhealthy, starting, draining, maintenance } = group.counts;
-  const others = starting + draining + maintenance;
-  if (healthy === 0 && unhealthy + others > 0) return unhealthy > 0 ? 0 : 1;
-  if (unhealthy > 0) return 3 - unhealthy / (healthy + unhealthy + others);
-  return others > 0 ? 4 : 5;
+  const total = healthy + unhealthy + starting + draining + maintenance;
+  if (isDown(group) || (healthy === 0 && total > 0))
+    return (
+      outageRank(healthy, total, group.lastInstance) + (unhealthy === 0 && total > 0 ? 0.5 : 0)
+    );
+  if (unhealthy > 0) return 4 - unhealthy / total;
+  return total > healthy ? 5 : 6;
 }
 
 /** Sorts a group by the lowest value among its registered instances. */

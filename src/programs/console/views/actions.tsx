@@ -1,109 +1,104 @@
-// Action buttons for an instance, each with a confirmation dialog. Only actions that the token
-// permits are shown.
+// Action buttons for an instance, a service or a host, each with a confirmation dialog. Only actions
+// that the token permits are shown.
 import type { VNode } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import { type Action, actionsFor } from '../model/actions.ts';
+import { previewDrain, previewReturn } from '../changes/host.ts';
+import type { Preview } from '../changes/preview.ts';
+import { previewRetirement } from '../changes/service.ts';
+import { actionsFor, type InstanceAction } from '../model/actions.ts';
+import type { Service } from '../model/catalogue.ts';
+import { isDown } from '../model/group.ts';
 import type { Instance } from '../model/messages.ts';
-import { can } from '../model/permissions.ts';
+import { can, canOperateAny } from '../model/permissions.ts';
 import { pluralize } from '../model/format.ts';
+import { countBy } from './badges.tsx';
+import { ConfirmDialog, type DialogProps } from './confirm-dialog.tsx';
+import { SplitDialog } from './split-dialog.tsx';
+
+type Action = readonly [name: string, dialog: (props: DialogProps) => VNode];
 
 interface ActionsProps {
   readonly session: Session;
-  readonly instance: Instance;
+  readonly subject: string;
+  readonly actions: readonly Action[];
 }
 
-export function Actions({ session, instance }: ActionsProps): VNode | undefined {
+export function Actions({ session, subject, actions }: ActionsProps): VNode | undefined {
   const [selected, select] = useState<Action | undefined>(undefined);
   const [outcome, setOutcome] = useState('');
-  const { namespace, service_name: service } = instance;
-  const all = actionsFor(instance, session.catalogue.service(namespace, service));
-  const allowed = all.filter(({ permission }) =>
-    can(session.accessRules, permission, namespace, service),
-  );
-  if (allowed.length === 0) return undefined;
+  const onEnd = (result: string): void => {
+    select(undefined);
+    setOutcome(result);
+    session.poll();
+  };
+  if (actions.length === 0 && selected === undefined && outcome === '') return undefined;
   return (
     <div class="actions">
-      {allowed.map((action) => (
-        <button key={action.name} type="button" onClick={() => select(action)}>
-          {action.name}
+      {actions.map((action) => (
+        <button key={action[0]} type="button" onClick={() => select(action)}>
+          {action[0]}
         </button>
       ))}
       <span role="status">{outcome}</span>
-      {selected === undefined ? undefined : (
-        <ConfirmDialog
-          session={session}
-          action={selected}
-          id={instance.instance_id}
-          onEnd={(result) => {
-            select(undefined);
-            setOutcome(result);
-          }}
-        />
-      )}
+      {selected?.[1]({ name: selected[0], subject, onEnd })}
     </div>
   );
 }
 
-interface ConfirmDialogProps {
-  readonly session: Session;
-  readonly action: Action;
-  readonly id: string;
-  /** Called with the message to show on success, or with '' if the dialog is cancelled. */
-  readonly onEnd: (result: string) => void;
+const confirmed = (
+  name: string,
+  preview: () => Promise<Preview>,
+  options: { readonly hasReason?: boolean; readonly isDestructive?: boolean },
+): Action => [name, (props) => <ConfirmDialog {...props} {...options} preview={preview} />];
+
+export function instanceActions(session: Session, instance: Instance): readonly Action[] {
+  const { namespace, service_name: service } = instance;
+  return actionsFor(instance, session.catalogue.service(namespace, service))
+    .filter(({ permission }) => can(session.accessRules, permission, namespace, service))
+    .map((action) =>
+      confirmed(action.name, async () => instancePreview(session, action), {
+        hasReason: true,
+        isDestructive: action.isDestructive,
+      }),
+    );
 }
 
-function ConfirmDialog({ session, action, id, onEnd }: ConfirmDialogProps): VNode {
-  const dialog = useRef<HTMLDialogElement>(null);
-  const reason = useRef<HTMLInputElement>(null);
-  const [isBusy, setBusy] = useState(false);
-  const [problem, setProblem] = useState('');
-  useEffect(() => dialog.current?.showModal(), []);
-  const submit = async (): Promise<void> => {
-    setBusy(true);
-    setProblem('');
-    try {
-      const [path, options] = action.request(reason.current?.value.trim() ?? '');
-      const response = await session.write<{ readonly watchers_pending?: number }>(path, options);
-      const pending = response.watchers_pending ?? 0;
-      onEnd(
-        pending === 0
-          ? 'Done.'
-          : `Done, but ${pluralize(pending, 'client')} may still use the instance: keep it running for a while.`,
-      );
-    } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
-      setBusy(false);
-    }
-  };
-  return (
-    <dialog ref={dialog} aria-labelledby="dialog-title" onClose={() => onEnd('')}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void submit();
-        }}
-      >
-        <h2 id="dialog-title">{`${action.name}: ${id}`}</h2>
-        {action.effect.map((sentence) => (
-          <p key={sentence}>{sentence}</p>
-        ))}
-        <label>
-          Reason (recorded in the history)
-          <input ref={reason} maxLength={512} autocomplete="off" />
-        </label>
-        <p class="unhealthy" role="alert">
-          {problem}
-        </p>
-        <div class="choice">
-          <button type="button" onClick={() => dialog.current?.close()}>
-            Cancel
-          </button>
-          <button type="submit" class={action.isDestructive ? 'danger' : 'main'} disabled={isBusy}>
-            {isBusy ? 'Draining' : action.name}
-          </button>
-        </div>
-      </form>
-    </dialog>
-  );
+const instancePreview = (session: Session, { effect, request }: InstanceAction): Preview => ({
+  effect,
+  async apply(reason, force) {
+    const response = await session.write<{ readonly watchers_pending?: number }>(
+      ...request(reason, force),
+    );
+    const pending = response.watchers_pending ?? 0;
+    return pending === 0
+      ? 'Done.'
+      : `Done, but ${pluralize(pending, 'client')} may still use the instance: keep it running for a while.`;
+  },
+});
+
+export function serviceActions(
+  session: Session,
+  service: Service | undefined,
+  hasSplit: boolean,
+): readonly Action[] {
+  if (!service || !can(session.accessRules, 'operate', service.namespace, service.name)) return [];
+  const split: Action = [
+    'Change split',
+    (props) => <SplitDialog {...props} session={session} service={service} />,
+  ];
+  const retire = confirmed('Retire', () => previewRetirement(session, service), {
+    isDestructive: true,
+  });
+  const canSplit = hasSplit || countBy(service, ({ version }) => [version]).length > 0;
+  return [...(canSplit ? [split] : []), ...(isDown(service) ? [retire] : [])];
 }
+
+/** A host can be returned while it has no instances, as after a reboot. */
+export const hostActions = (session: Session, host: string): readonly Action[] =>
+  session.catalogue.isLoaded && canOperateAny(session.accessRules)
+    ? [
+        confirmed('Drain host', () => previewDrain(session, host), { hasReason: true }),
+        confirmed('Return host', () => previewReturn(session, host), { hasReason: true }),
+      ]
+    : [];

@@ -1,7 +1,8 @@
 // Small shared components: status badges, timestamps and counts.
+import { removalText, wasStopped } from '../../../shared/model/outage.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
 import type { VNode } from 'preact';
-import { type Entry, type Group, isDown } from '../model/group.ts';
+import type { Entry, Group } from '../model/group.ts';
 import { type DisplayStatus, STATUSES, badgeVariant, LABELS } from '../model/display-status.ts';
 import type { Instance } from '../model/messages.ts';
 import { formatExactTime, formatDuration, formatTime } from '../model/format.ts';
@@ -45,6 +46,24 @@ export function Ago({ ms }: { readonly ms: number | string }): VNode {
   );
 }
 
+/** When and why a service lost its last instance. */
+export function EmptyBadge({ group: { lastInstance: last } }: { readonly group: Group }): VNode {
+  if (!last) return <Badge variant="unhealthy">down, no instances</Badge>;
+  return (
+    <span title={formatExactTime(Number(last.removed_at_ms))}>
+      {wasStopped(last) ? (
+        <Badge variant="gone">stopped</Badge>
+      ) : (
+        <Badge variant="unhealthy">down</Badge>
+      )}{' '}
+      <span class="muted cause">
+        <span class="wide-only">· last instance {last.instance_id} </span>
+        {removalText(last, Date.now())}
+      </span>
+    </span>
+  );
+}
+
 /** Instance counts by status, as a bar and as text. */
 export function HealthBar({
   group,
@@ -53,7 +72,6 @@ export function HealthBar({
   readonly group: Group;
   readonly note?: string;
 }): VNode {
-  if (isDown(group)) return <Badge variant="unhealthy">down, no instances</Badge>;
   const { counts } = group;
   const present = STATUSES.filter((status) => counts[status] > 0);
   // Failures come first, so that a narrow column does not cut them off.
@@ -117,5 +135,19 @@ export function BreakdownCell({
 export const TextCell = ({ text }: { readonly text: string }): VNode => (
   <td title={text}>
     <span class="two-lines">{text}</span>
+  </td>
+);
+
+/** A list that wraps only between its items. */
+export const ListCell = ({ items }: { readonly items: readonly string[] }): VNode => (
+  <td title={items.join(', ')}>
+    <span class="two-lines">
+      {items.map((item, at) => [
+        <span key={item} class="item">
+          {at < items.length - 1 ? `${item},` : item}
+        </span>,
+        ' ',
+      ])}
+    </span>
   </td>
 );

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import type { Session } from '../api-client/session.ts';
 import type { Route } from '../model/route.ts';
+import { Actions, hostActions } from './actions.tsx';
 import { InstanceTable } from './instance-table.tsx';
 import { Link, toList } from './link.tsx';
 
@@ -21,6 +22,12 @@ export function HostView({ session, route }: HostViewProps): VNode {
             <Link to={toList('hosts')}>Hosts</Link> /
           </p>
           <h1>{route.name}</h1>
+          <Actions
+            key={route.name}
+            session={session}
+            subject={route.name}
+            actions={hostActions(session, route.name)}
+          />
         </div>
         {host === undefined ? (
           <p class="empty">

@@ -7,7 +7,7 @@ import { checkSchedule, checkSource, checkState } from '../model/check-source.ts
 import type { Explanation, InstanceResponse, Instance } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
 import { formatExactDuration } from '../model/format.ts';
-import { Actions } from './actions.tsx';
+import { Actions, instanceActions } from './actions.tsx';
 import { HistoryList } from './history.tsx';
 import { CopyOf, Link, Namespace, toHost, toList, toService } from './link.tsx';
 import { Ago, Badge, Timestamp, StatusBadge } from './badges.tsx';
@@ -50,7 +50,14 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
           ) : undefined}
           {entry === undefined ? undefined : <CopyOf instance={entry.instance} />}
           <p>{explanation.value?.summary}</p>
-          {exists ? <Actions session={session} instance={entry.instance} /> : undefined}
+          {exists ? (
+            <Actions
+              key={entry.key}
+              session={session}
+              subject={id}
+              actions={instanceActions(session, entry.instance)}
+            />
+          ) : undefined}
         </div>
         {entry === undefined ? (
           <p class="empty">
@@ -134,7 +141,15 @@ const Facts = ({ entry: { instance }, fetched }: FactsProps): VNode => (
           {Object.entries(instance.metadata).map(([name, value]) => (
             <tr key={name}>
               <th scope="row">{name}</th>
-              <td>{value}</td>
+              <td>
+                {/^https?:\/\/[!-~]+$/i.test(value) ? (
+                  <a href={value} target="_blank" rel="noreferrer">
+                    {value}
+                  </a>
+                ) : (
+                  value
+                )}
+              </td>
             </tr>
           ))}
         </tbody>
@@ -182,7 +197,10 @@ function Checks({
               )}
               {result.output && (
                 <Fact name="Last output">
-                  <samp>{result.output}</samp>
+                  <samp>
+                    {result.output}
+                    {result.body && `\n${result.body}`}
+                  </samp>
                 </Fact>
               )}
             </dl>

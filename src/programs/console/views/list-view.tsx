@@ -4,14 +4,23 @@ import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import { type Service, sumCounts, totalOf } from '../model/catalogue.ts';
-import type { Entry, Group } from '../model/group.ts';
+import { serviceColumnWidths } from '../model/column-widths.ts';
+import { type Entry, type Group, isDown } from '../model/group.ts';
 import { pluralize } from '../model/format.ts';
 import { sortByText } from '../model/natural-order.ts';
 import type { ListRoute } from '../model/route.ts';
 import { findRows, type Row } from '../model/search.ts';
 import { sharedPrefixes } from '../../../shared/lib/shared-prefix.ts';
 import { GROUP_COLUMNS, parseOrder } from '../model/sorting.ts';
-import { BreakdownCell, countBy, HealthBar, StatusBadge, TextCell } from './badges.tsx';
+import {
+  BreakdownCell,
+  countBy,
+  EmptyBadge,
+  HealthBar,
+  ListCell,
+  StatusBadge,
+  TextCell,
+} from './badges.tsx';
 import { Filter } from './filter.tsx';
 import { RecentChanges } from './history.tsx';
 import { ElidedLink, InstanceLink, toHost, toService } from './link.tsx';
@@ -87,6 +96,7 @@ export function ListView({ session, route }: ListViewProps): VNode {
           label={title}
           sorting={{
             headings,
+            widths: view === 'services' ? serviceColumnWidths(groups) : undefined,
             order: parseOrder(sort, GROUP_COLUMNS),
             onSort: (next) => update({ sort: next }),
           }}
@@ -153,13 +163,13 @@ function instanceCells(
       </td>
       <TextCell text={view === 'hosts' ? instance.service_name : instance.version} />
       <TextCell text={instance.zone} />
-      {view === 'hosts' ? undefined : <TextCell text={instance.tags.join(', ')} />}
+      {view === 'hosts' ? undefined : <ListCell items={instance.tags} />}
     </>
   );
 }
 
-const listText = (breakdown: ReturnType<typeof countBy>): string =>
-  breakdown.map(([value]) => value).join(', ');
+const valuesOf = (breakdown: ReturnType<typeof countBy>): readonly string[] =>
+  breakdown.map(([value]) => value);
 
 /** A split gives its instances derived weights, or a share of 0%. */
 const hasSplit = ({ entries }: Group): boolean =>
@@ -189,14 +199,30 @@ function groupCells(group: Service | Group, prefixes: ReadonlyMap<string, number
           plural="namespaces"
         />
       )}
+      {isDown(group) ? (
+        <td colSpan={4}>
+          <span class="two-lines">
+            <EmptyBadge group={group} />
+          </span>
+        </td>
+      ) : (
+        contentCells(group, isService)
+      )}
+    </>
+  );
+}
+
+function contentCells(group: Group, isService: boolean): VNode {
+  return (
+    <>
       <td>
         <HealthBar group={group} note={isService && hasSplit(group) ? 'split' : ''} />
       </td>
       {isService ? (
         <BreakdownCell breakdown={countBy(group, ({ version }) => [version])} plural="versions" />
       ) : (
-        <TextCell
-          text={listText(
+        <ListCell
+          items={valuesOf(
             sortByText(
               countBy(group, ({ service_name: name }) => [name]),
               ([name]) => name,
@@ -205,7 +231,7 @@ function groupCells(group: Service | Group, prefixes: ReadonlyMap<string, number
         />
       )}
       <BreakdownCell breakdown={countBy(group, ({ zone }) => [zone])} plural="zones" />
-      {isService ? <TextCell text={listText(countBy(group, ({ tags }) => tags))} /> : undefined}
+      {isService ? <ListCell items={valuesOf(countBy(group, ({ tags }) => tags))} /> : undefined}
     </>
   );
 }

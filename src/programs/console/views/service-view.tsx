@@ -1,4 +1,4 @@
-// The service view: how to call it, its instances, why some get no traffic, and its history.
+// The service view: its instances, why some get no traffic, how to call it, and its history.
 import { splitSentence } from '../../../shared/model/rule-text.ts';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
@@ -6,7 +6,9 @@ import type { Session } from '../api-client/session.ts';
 import { type Service, totalOf } from '../model/catalogue.ts';
 import type { Explanation } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
-import { type Breakdown, countBy } from './badges.tsx';
+import { isDown } from '../model/group.ts';
+import { Actions, serviceActions } from './actions.tsx';
+import { type Breakdown, countBy, EmptyBadge } from './badges.tsx';
 import { DefinitionFacts, useDefinition } from './definition.tsx';
 import { HistoryList } from './history.tsx';
 import { HowToCall } from './how-to-call.tsx';
@@ -49,16 +51,27 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
             {name}
             <Namespace name={namespace} />
           </h1>
+          {service && isDown(service) && (
+            <p>
+              <EmptyBadge group={service} />
+            </p>
+          )}
           <p class="muted">{explanation.value?.summary.replace(split, '')}</p>
+          <Actions
+            key={target}
+            session={session}
+            subject={name}
+            actions={serviceActions(session, service, split !== '')}
+          />
         </div>
         {definition && <DefinitionFacts definition={definition} />}
         {service === undefined || service.entries.size === 0 ? (
           <NoInstances session={session} />
         ) : (
           <>
-            <HowToCall key={service.key} session={session} service={service} />
             <Breakdowns service={service} />
             <InstanceTable session={session} route={route} group={service} reasons={reasons} />
+            <HowToCall key={service.key} session={session} service={service} />
           </>
         )}
       </section>

@@ -1,6 +1,10 @@
 // Every field of a health check, described once. Storage, JSON, files, flags, the SDK's options and
 // command levels follow from this table. registry.proto documents what the fields mean.
-import { CHECK_OPTIONS_LEVEL, REPORTED_CHECKS_LEVEL } from '../command-levels.ts';
+import {
+  CHECK_OPTIONS_LEVEL,
+  FAILURE_BODY_LEVEL,
+  REPORTED_CHECKS_LEVEL,
+} from '../command-levels.ts';
 import type { Protos } from '../../schema/messages.ts';
 import { camelCase } from '../../lib/camel-case.ts';
 
@@ -127,6 +131,12 @@ const TABLE: { readonly [Name in CheckFieldName]: Description & { readonly in: N
     type: 'text',
     level: CHECK_OPTIONS_LEVEL,
     flag: ['--check-body', '<text>', 'text that the response body must contain'],
+  },
+  failure_body_bytes: {
+    in: { http: 15 },
+    type: 'count',
+    level: FAILURE_BODY_LEVEL,
+    flag: ['--check-failure-body-bytes', '<n>', 'keep this much of a failing response, up to 512'],
   },
   tls: { in: { http: 5, grpc: 3 }, type: 'boolean' },
   tls_verify: {

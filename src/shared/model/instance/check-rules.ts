@@ -31,6 +31,7 @@ const MAX_STATUSES_BYTES = 128;
 const MAX_RAW_STATUSES_BYTES = 1024;
 const MAX_BODY_TEXT_BYTES = 1024;
 const MAX_REQUEST_BODY_BYTES = 4096;
+const MAX_FAILURE_BODY_BYTES = 512;
 const MAX_REDIRECTS = 10;
 /** A timeout may exceed the interval up to this value. */
 const LONG_TIMEOUT_MS = 60_000;
@@ -70,6 +71,8 @@ export function parseChecks(
         `${path}.http.body_contains`,
         'never matches a response to HEAD: use GET',
       );
+    if (target.kind === 'http' && target.method === 'HEAD' && target.failureBodyBytes > 0)
+      throw invalidArgument(`${path}.http.failure_body_bytes`, 'needs a response body: use GET');
   }
   return checks;
 }
@@ -115,6 +118,7 @@ const RULES: Readonly<Record<CheckFieldName, Rule | null>> = {
   expected_statuses: parseStatuses,
   warning_statuses: parseStatuses,
   body_contains: (field, text) => checkText(field, text, MAX_BODY_TEXT_BYTES),
+  failure_body_bytes: (field, bytes) => checkMax(field, bytes, MAX_FAILURE_BODY_BYTES),
   tls: null,
   tls_verify: null,
   tls_ca: parseCa,

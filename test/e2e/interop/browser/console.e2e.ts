@@ -12,12 +12,14 @@ import { signingIn } from './uses/signing-in.ts';
 import { failing } from './uses/failing.ts';
 import { browsing } from './uses/browsing.ts';
 import { operating } from './uses/operating.ts';
+import { onCall } from './uses/on-call.ts';
 import { mirroring } from './uses/mirroring.ts';
 
 /** The last scenario fills the cluster, so the order matters. */
 const scenarios = [
   ...browsing,
   ...operating,
+  ...onCall,
   ...changing,
   mirroring,
   ...failing,

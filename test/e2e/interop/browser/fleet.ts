@@ -16,8 +16,12 @@ const SERVICES = {
 export const LONG_VERSION = '2.15.0-rc1+build.20261224.7d9f8b6';
 export const FAILING_ID = 'payment-7d9f8b6c5d-x2k4p';
 export const WARNING_ID = 'mail-5c6b7f9d84-w9q2z';
+export const FAILURE_BODY = '{"db":"connection pool exhausted"}';
+export const RUNBOOK = 'https://wiki.example/runbooks/payment';
 export const CRITICAL_OUTPUT =
   'FATAL: remaining connection slots are reserved for non-replication superuser connections';
+
+const TEAMS = ['platform', 'storefront', 'fulfilment', 'observability'];
 
 const hash = (text: string): string => createHash('sha256').update(text).digest('hex');
 
@@ -32,7 +36,11 @@ function podsOf(namespace: string, service: string, row: number): readonly Sampl
     port: 8000 + row,
     version: isPayment && position < 3 ? LONG_VERSION : `2.${14 - (row % 9)}.${row % 3}`,
     zone: `eu-west-1${'abc'[((row + position) % 12) % 3]}`,
-    tags: [row % 3 === 0 ? 'grpc' : 'http'],
+    tags: [
+      row % 3 === 0 ? 'grpc' : 'http',
+      `team-${TEAMS[row % TEAMS.length]}`,
+      ...(isPayment ? ['pci-scope'] : []),
+    ],
   }));
 }
 
@@ -65,7 +73,8 @@ function checked(port: number): readonly SampleInstance[] {
       service_name: 'payment',
       instance_id: FAILING_ID,
       version: LONG_VERSION,
-      ...probed('/healthz'),
+      metadata: { runbook: RUNBOOK, contact: 'mailto:pay@example.com' },
+      ...probed('/healthz', { failure_body_bytes: 200 }),
     },
     {
       service_name: 'mail',
@@ -89,7 +98,7 @@ export async function withFleet<T>(
   action: (env: ConsoleFixture) => Promise<T>,
 ): Promise<T> {
   await using server = createServer(({ url }, response) =>
-    response.writeHead(url === '/busy' ? 429 : 503).end(),
+    response.writeHead(url === '/busy' ? 429 : 503).end(FAILURE_BODY),
   );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   await using env = await ConsoleFixture.start(nodes, [
@@ -121,4 +130,23 @@ export async function withFleet<T>(
     { what: 'the results of the probes', timeoutMs: 30_000 },
   );
   return await action(env);
+}
+
+/** Adds two outages, a service that was stopped on purpose, and a canary. */
+export async function addIncident(env: ConsoleFixture): Promise<void> {
+  const failing = { ttl_ms: 0, checks: [{ reported: {}, initial_status: 'critical' }] };
+  await env.register([
+    ...podsOf('default', 'fraud', 3).map((pod) => Object.assign(pod, failing)),
+    { service_name: 'invoice', instance_id: 'invoice-1', host: '127.0.1.10', ttl_ms: 2000 },
+    { service_name: 'files', instance_id: 'files-1', host: '127.0.1.10' },
+  ]);
+  await env.call('DELETE', '/instances/files-1');
+  await env.call('PUT', '/definitions/payment', {
+    split: [{ selector: { version: LONG_VERSION }, percent: 10 }],
+  });
+  await pollUntil(
+    async () => JSON.stringify(await env.call('GET', '/empty-services')).includes('invoice'),
+    { what: 'invoice to expire', timeoutMs: 30_000 },
+  );
+  await env.call('PUT', '/protection', { protect: 'on' });
 }

@@ -1,5 +1,6 @@
 // Assertions on a page's visible content.
-import type { Page } from 'playwright-core';
+import type { Locator, Page } from 'playwright-core';
+import { pollUntil } from '../../../support/poll.ts';
 
 /** Waits for the text. On timeout, fails with the page's actual text. */
 export async function sees(page: Page, text: string | RegExp): Promise<void> {
@@ -9,3 +10,15 @@ export async function sees(page: Page, text: string | RegExp): Promise<void> {
     throw new Error(`${text} not found on the page:\n${shown}`);
   });
 }
+
+/** Waits until the texts of the elements, joined with ` | `, match. */
+export async function reads(elements: Locator, wanted: RegExp): Promise<void> {
+  let text = '';
+  const matches = async (): Promise<boolean> => {
+    text = (await elements.allTextContents()).join(' | ');
+    return wanted.test(text);
+  };
+  await pollUntil(matches, { what: String(wanted), timeoutMs: 15_000, explain: () => text });
+}
+
+export const names = (page: Page): Locator => page.locator('.rows td:first-child a');

@@ -30,6 +30,7 @@ const target = fc.oneof(
       body_contains: text,
       body: text,
       max_redirects: uint32,
+      failure_body_bytes: uint32,
       warning_statuses: text,
       ...tls,
     }),

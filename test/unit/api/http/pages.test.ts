@@ -29,6 +29,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
   expect(operations.toSorted()).toEqual([
     'delete /agents/{agent}/maintenance',
     'delete /definitions/{name}',
+    'delete /empty-services/{service_name}',
     'delete /instances/{instance_id}',
     'delete /last-resorts/{name}',
     'delete /tokens/{name}',
@@ -49,6 +50,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'get /services/{service_name}/watch',
     'get /tokens',
     'get /tokens/history',
+    'post /protection/preview',
     'post /register',
     'post /register/batch',
     'post /tokens',

@@ -57,6 +57,8 @@ export class NaiveAccess {
       case 'reportCheck':
       case 'setAgentMaintenance':
         throw new Error(`${body.kind} is modelled in reported-checks.test.ts`);
+      case 'retireService':
+        throw new Error(`${body.kind} is modelled in service-counts.test.ts`);
       case 'setProtection':
       case 'startProtection':
       case 'endLastResort':

@@ -6,10 +6,10 @@ import { createRegistry, registryDefaults } from '../../../../src/core/registry/
 import type { CommandBody, ServiceCounts } from '../../../../src/core/registry/index.ts';
 import { commandOf, deregister, register } from './fixtures.ts';
 
-function registryWith(services: readonly string[]) {
+function registryWith(services: readonly string[], level = NEWEST_LEVEL) {
   const registry = createRegistry(registryDefaults);
   const apply = (body: CommandBody): void => void registry.apply(commandOf(body));
-  registry.raiseLevel(NEWEST_LEVEL);
+  registry.raiseLevel(level);
   apply({ kind: 'allocateVirtualAddresses', range: { first: 0x7f400000, bits: 12 } });
   for (const name of services) apply(register({ serviceName: name, instanceId: name }));
   return { registry, apply };
@@ -47,4 +47,29 @@ test('counts in steps, and lists a service once if it becomes empty meanwhile', 
   const counts = runSteps(steps);
   expect(counts.services[0]).toMatchObject({ serviceName: 's1599', healthy: 0 });
   expect([namesOf(counts).split(' ').toSorted(), counts.omitted]).toEqual([names, 0]);
+});
+
+test('a retired service keeps its address, and is reported again after a registration', () => {
+  const { registry, apply } = registryWith(['a', 'b']);
+  const names = (): string => namesOf(runSteps(registry.countServices(10)));
+  const address = registry.virtualIps.of('default', 'a');
+  apply(deregister('a'));
+  for (const name of ['a', 'b'])
+    apply({ kind: 'retireService', namespace: 'default', name, definitionVersion: 0 });
+  apply(deregister('b'));
+  expect(names()).toBe('b');
+  expect(registry.virtualIps.of('default', 'a')).toEqual(address);
+  apply(register({ serviceName: 'a', instanceId: 'a' }));
+  apply(deregister('a'));
+  expect(names()).toBe('a b');
+});
+
+test.for([
+  [19, undefined],
+  [20, 'deregistered'],
+] as const)('at level %i, the stored reason of the last removal is %s', ([level, reason]) => {
+  const { registry, apply } = registryWith(['a'], level);
+  apply(deregister('a'));
+  const { services } = runSteps(registry.emptyServices(1, () => true));
+  expect(services.map(({ lastInstance }) => lastInstance?.reason)).toEqual([reason]);
 });

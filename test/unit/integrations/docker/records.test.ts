@@ -77,6 +77,7 @@ test.each([
   ['check', 'reported'],
   ['check', 'http://192.0.2.9/'],
   ['check', '{tcp: 8080, address: 192.0.2.9}'],
+  ['check', '{http: {path: /, failure_body_bytes: 1}}'],
   ['check', '{http: {path: /, max_redirects: 1}}'],
 ])('rollcall.%s=%s is rejected by name', async (label, value) => {
   const record = await recordOf(containerOf('plain', { [label]: value }), SETTINGS);

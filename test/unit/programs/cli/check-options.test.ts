@@ -39,6 +39,7 @@ const FLAG_FIELDS = {
     port: 2,
     body: '',
     max_redirects: 0,
+    failure_body_bytes: 100,
     warning_statuses: '',
     method: 'POST',
     headers: { Authorization: 'Basic YTpi==', 'X-Probe': 'a: b' },
@@ -65,7 +66,7 @@ test('each flag sets its field', async () => {
     '--check https:2/up --check-name ready --check-interval-ms 5s --check-timeout-ms 700 ' +
       '--check-failures 4 --check-successes 1 --check-method post --check-host shop.example ' +
       '--check-status 2xx --check-status 401 --check-tls-ca ca.crt ' +
-      '--check-tls-server-name shop.internal',
+      '--check-tls-server-name shop.internal --check-failure-body-bytes 100',
     '--check-header=Authorization: Basic YTpi==',
     '--check-header=X-Probe=a: b',
     '--check-body="ok": true',

@@ -87,7 +87,7 @@ test.for([
     const [lines = []] = context.frames;
     expect(lines[0]).toContain(`rollcall top  ${title}  revision`);
     expect(lines[1]).toMatch(/ 1 maintenance$/);
-    expect(lines.join('\n')).toMatch(row);
+    expect(stripVTControlCharacters(lines.join('\n'))).toMatch(row);
     expect(Math.max(...lines.map((line) => stripVTControlCharacters(line).length))).toBe(80);
   },
 );
@@ -141,7 +141,15 @@ test.for([
       zone: '',
     } as Instance__Output);
   }
-  const frame = { columns, namespace, rows: 24, hasColour: false, statusText: '', isLive: true };
+  const frame = {
+    columns,
+    namespace,
+    rows: 24,
+    hasColour: false,
+    statusText: '',
+    isLive: true,
+    nowMs: 0,
+  };
   const [, summary, headings, first] = renderFrame(tracker, INITIAL_STATE, frame);
   expect(summary).toContain('1 failing');
   expect(headings).toMatch(/ FAIL(ING)?\b/);
@@ -159,16 +167,33 @@ describe.for([
     { revision: '1', reset: true, more: false, changes: [] } as unknown as WatchResponse__Output,
     0,
   );
-  for (const region of ['eu', 'us']) {
-    const name = `order-fulfilment-warehouse-sync-${region}-worker`;
-    tracker.remember({ namespace: 'default', service_name: name });
-  }
-  const frame = { columns, namespace, rows: 24, hasColour: false, statusText: '', isLive: true };
+  tracker.setEmpty(
+    ['eu', 'us'].map((region) => ({
+      namespace: 'default',
+      service_name: `order-fulfilment-warehouse-sync-${region}-worker`,
+    })),
+  );
+  const frame = {
+    columns,
+    namespace,
+    rows: 24,
+    hasColour: false,
+    statusText: '',
+    isLive: true,
+    nowMs: 0,
+  };
   const [, summary, , first, second] = renderFrame(tracker, INITIAL_STATE, frame);
 
   test('a service without instances is shown and counted as down', () => {
     expect(summary).toBe('2 services (2 down): 0 healthy');
     expect(first).toMatch(/ down +0 +0 +0 +0\b/);
+  });
+
+  test('an empty service shows when and why its last instance left', () => {
+    const last_instance = { instance_id: 'a', removed_at_ms: '0', reason: 'ttl_expired' };
+    tracker.setEmpty([{ namespace: 'a', service_name: 'tax', last_instance }]);
+    const lines = renderFrame(tracker, INITIAL_STATE, { ...frame, columns: 80, nowMs: 180_000 });
+    expect(lines[3]).toMatch(/tax +down +missed heartbeats 3 min ago$/);
   });
 
   test('similar names keep the part that differs', () => {

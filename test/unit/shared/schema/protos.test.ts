@@ -46,6 +46,7 @@ describe('the proto folder', () => {
       'ListAgentMaintenance',
       'EndAgentMaintenance',
       'ListEmptyServices',
+      'RetireService',
     ]);
     expect(Object.keys(rawService(serviceNames.health))).toEqual(['Check', 'List', 'Watch']);
   });

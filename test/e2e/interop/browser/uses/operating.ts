@@ -1,25 +1,12 @@
 // Console scenarios on a realistic fleet: readable IDs and reasons, sorting, namespaces, hosts,
 // history filters, call targets and checks.
-import type { Locator, Page } from 'playwright-core';
+import type { Locator } from 'playwright-core';
 import { assert } from '../../../../../src/shared/lib/assert.ts';
-import { pollUntil } from '../../../../support/poll.ts';
 import type { ConsoleFixture } from '../console-fixture.ts';
 import { CRITICAL_OUTPUT, FAILING_ID, LONG_VERSION, WARNING_ID, withFleet } from '../fleet.ts';
 import { eachView, WIDTHS } from '../screenshots.ts';
 import type { UseCase } from '../use-case.ts';
-import { sees } from '../visibility.ts';
-
-/** Waits until the texts of the elements, joined with ` | `, match. */
-async function reads(elements: Locator, wanted: RegExp): Promise<void> {
-  let text = '';
-  const matches = async (): Promise<boolean> => {
-    text = (await elements.allTextContents()).join(' | ');
-    return wanted.test(text);
-  };
-  await pollUntil(matches, { what: String(wanted), timeoutMs: 15_000, explain: () => text });
-}
-
-const names = (page: Page): Locator => page.locator('.rows td:first-child a');
+import { names, reads, sees } from '../visibility.ts';
 
 type Box = Readonly<Record<`${'scroll' | 'client'}${'Width' | 'Height'}`, number>>;
 

@@ -88,3 +88,22 @@ test('an unchanged registration restarts the removal timeouts of all checks', as
   await send(env, report('a', 'first', 'healthy'));
   expect(await env.until('a', 'gone', 70_000)).toBeGreaterThan(59_000);
 });
+
+test('a body that never repeats is stored with backoff, and delays no other change', async () => {
+  const env = await checkCluster();
+  env.targets.set('10.0.0.80:8080', 503);
+  const target = { ...EMPTY_HTTP_TARGET, failureBodyBytes: 100 };
+  const id = await env.add(8080, {}, { target, intervalMs: 1000, failuresToUnhealthy: 1 });
+  await env.until(id, /^unhealthy: 503/);
+  const body = (): unknown => env.record(id)?.health?.checks[0]?.result?.body;
+  expect(body()).toMatch(/^request/);
+  const revision = env.record(id)?.revision ?? 0;
+  await env.cluster.clock.advance(120_000);
+  // After 10, 20, 40 and 80 s.
+  expect(env.record(id)?.revision).toBe(revision + 4);
+  env.targets.set('10.0.0.80:8080', 500);
+  expect(await env.until(id, /^unhealthy: 500/)).toBeLessThan(3000);
+  env.targets.set('10.0.0.80:8080', 200);
+  await env.until(id, 'healthy');
+  expect(body()).toBeUndefined();
+});

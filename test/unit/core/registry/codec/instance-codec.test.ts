@@ -37,6 +37,7 @@ const check: fc.Arbitrary<HealthCheck> = fc.record(
         bodyContains: text,
         body: text,
         maxRedirects: uint32,
+        failureBodyBytes: uint32,
         warningStatuses: text,
         ...tls,
       }),

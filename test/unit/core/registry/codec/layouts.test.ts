@@ -90,6 +90,7 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
   setAgentMaintenance: ['why', '', null, true].map((change) => [15, 'ns', 'agent', change]),
   setProtection: [true, false, null].map((isOn) => [18, isOn, 20]),
   startProtection: [0, 1, 2].map((origin) => [19, true, origin]),
+  retireService: [[23, 'ns', 'web', 3]],
   endLastResort: [[20, 'ns', 'web']],
 };
 

@@ -1,0 +1,44 @@
+// The order in which the console and the CLI list services, and why an empty one has no instance.
+import { durationText } from '../lib/time-text.ts';
+import type { LastInstance__Output } from '../schema/gen/rollcall/v1/LastInstance.ts';
+
+/** Absent if the service has instances, or if the removal is not known. */
+export type LastInstance = Readonly<LastInstance__Output> | null | undefined;
+
+const FAILURES = new Map([
+  ['ttl_expired', 'missed heartbeats'],
+  ['silent', 'missed heartbeats'],
+  ['checks_failed', 'failed its checks'],
+  ['no_longer_matches', 'stopped matching'],
+  ['last_resort_ended', 'failed'],
+]);
+/** `rollcall run` and the host agent deregister a crashed process. 130 and 143 are stop signals. */
+const CRASH = /exited with code (?!(?:0|130|143)\b)|^container (?:exited|has no address)$/;
+
+/** Whether the last instance was removed on purpose. */
+export const wasStopped = (last: LastInstance): boolean =>
+  last ? !FAILURES.has(last.reason) && !CRASH.test(last.reason) : false;
+
+/** For example `missed heartbeats 3 min ago`. */
+export function removalText(
+  { reason, removed_at_ms: atMs }: NonNullable<LastInstance>,
+  nowMs: number,
+): string {
+  const ago = `${durationText(nowMs - Number(atMs))} ago`;
+  const cause = reason === 'deregistered' ? reason : FAILURES.get(reason);
+  return cause === undefined ? `left ${ago}${reason && `: ${reason}`}` : `${cause} ${ago}`;
+}
+
+/** For example `payment-1 missed heartbeats 3 min ago`, or ''. */
+export const lastInstanceText = (last: LastInstance, nowMs: number): string =>
+  last ? `${last.instance_id} ${removalText(last, nowMs)}` : '';
+
+/**
+ * 0: an outage. 1: empty for an unknown reason. 2: stopped. 3: has a healthy instance, which a last
+ * resort is not.
+ */
+export function outageRank(healthy: number, total: number, last: LastInstance): number {
+  if (total > 0) return healthy > 0 ? 3 : 0;
+  if (!last) return 1;
+  return wasStopped(last) ? 2 : 0;
+}
