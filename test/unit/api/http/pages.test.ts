@@ -54,6 +54,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'post /register',
     'post /register/batch',
     'post /tokens',
+    'post /tokens/{name}/rotate',
     'put /definitions/{name}',
     'put /heartbeat/{instance_id}',
     'put /instances/{instance_id}/checks/{check}',
