@@ -20,7 +20,7 @@ export const addressMutants: readonly Mutant[] = [
     [simulation, tests('unit/core/registry/addresses/virtual-addresses.test.ts')],
     'core/registry/addresses/virtual-addresses.ts',
     'if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, IN_USE);',
-    'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.address;\n    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION, address });\n  }',
+    'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.address;\n    updateAllocation(state, alloc, { ...IN_USE, address });\n  }',
   ),
   addresses(
     'an address is released with the last instance',

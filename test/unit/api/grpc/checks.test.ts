@@ -57,7 +57,14 @@ test('reads return checks with their defaults, and results with their reasons', 
       { name: 'port', tcp: { port: 9 } },
     ],
   });
-  const empty = { output: '', since_ms: '0', checked_at_ms: '0', node_id: '', warning: false };
+  const empty = {
+    output: '',
+    body: '',
+    since_ms: '0',
+    checked_at_ms: '0',
+    node_id: '',
+    warning: false,
+  };
   expect(before.checks).toEqual([
     { name: 'http', status: 'STARTING', ...empty },
     { name: 'port', status: 'STARTING', ...empty },
@@ -71,6 +78,7 @@ test('reads return checks with their defaults, and results with their reasons', 
       name: 'http',
       status: 'HEALTHY',
       output: '200',
+      body: '',
       since_ms: '1700000000000',
       checked_at_ms: '1700000000001',
       node_id: 'n2',
