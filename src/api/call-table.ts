@@ -43,6 +43,7 @@ import {
   setStatus,
 } from './handlers/registrations.ts';
 import type { Input } from './validation/request-types.ts';
+import { listCallers } from './handlers/callers.ts';
 
 type Handler<Request, Response> = (
   context: StatusContext,
@@ -101,6 +102,9 @@ export const unaryCalls: readonly UnaryCall[] = [
   }),
   row(registry, 'RetireService', retireService, {
     'DELETE /empty-services/:service_name': 'Retires a service that has no instance.',
+  }),
+  row(registry, 'ListCallers', listCallers, {
+    'GET /callers': 'Lists the clients that have looked services up.',
   }),
   row(registry, 'ListAgentMaintenance', listAgentMaintenance, {
     'GET /agents/maintenance': 'Lists the agents that are in maintenance mode.',

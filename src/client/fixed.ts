@@ -118,9 +118,10 @@ function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]
     register: () => Promise.resolve({ ...registered, generation: '1', replaced: null }),
     registerBatch: () =>
       Promise.resolve({ ...registered, generations: [], replaced: [], replaced_count: 0 }),
-    deregister: () => Promise.resolve({ revision: '1', existed: true, watchers_pending: 0 }),
+    deregister: () =>
+      Promise.resolve({ revision: '1', existed: true, watchers_pending: 0, blockers: [] }),
     heartbeat: () => Promise.resolve({ ...registered, failures: [], membership_index: '0' }),
-    setStatus: () => Promise.resolve({ revision: '1', watchers_pending: 0 }),
+    setStatus: () => Promise.resolve({ revision: '1', watchers_pending: 0, blockers: [] }),
     reportCheck: () => Promise.resolve({ revision: '1' }),
     getInstance: ({ instance_id: id, read }) =>
       respond(read, () => {

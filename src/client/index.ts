@@ -15,7 +15,7 @@ export {
   updateDefinition,
   type UpdateResult,
 } from './core/definitions.ts';
-export { awaitDrain, pendingWatchers } from './core/drain.ts';
+export { awaitDrain, type DrainResult, pendingWatchers } from './core/drain.ts';
 export { parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
 export { watchGrantExpiry, expiringSoon } from './core/grant-expiry.ts';
 export { allGrants, ownGrant } from './core/grants.ts';
@@ -34,3 +34,4 @@ export { isLiteralToken, TokenSource } from './core/token-source.ts';
 export { fetchAllPages } from './core/pagination.ts';
 export { watch } from './core/watch.ts';
 export { hasProtection, hasRules } from '../shared/model/definition-rules.ts';
+export { clientHeader } from './core/client-name.ts';

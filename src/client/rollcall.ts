@@ -36,6 +36,7 @@ import { Provider, type RegisterOptions } from './registration/provider.ts';
 import type { OtherServer } from './registration/server-address.ts';
 import { ClientError } from './core/client-error.ts';
 import { POLICY_LIMITS } from '../shared/model/call-policy.ts';
+import { noteRegistration } from './core/client-name.ts';
 
 export interface ExplainOptions extends AskOptions {
   /** Default: the client's namespace. */
@@ -256,6 +257,7 @@ export class Rollcall {
     server: Server | OtherServer,
     options: RegisterOptions = {},
   ): Promise<OwnInstance> {
+    noteRegistration(service);
     return this.#provider.register(service, server, options);
   }
 

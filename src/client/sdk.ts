@@ -25,6 +25,7 @@ export type {
   ServicesOptions,
   ServiceSummary,
 } from './discovery/queries.ts';
+import { sdkHeader } from './core/client-name.ts';
 export type { PickOptions, Service, ServiceOptions } from './discovery/service.ts';
 export type { Freshness, ReadyOptions } from './discovery/service-view.ts';
 export type { ClientEvent, Logger } from './core/events.ts';
@@ -130,6 +131,7 @@ function connect(options: RollcallOptions = {}): Rollcall {
     spread: order === 'random' ? nextSpread++ : undefined,
     runtime: processRuntime,
     background: true,
+    clientHeader: sdkHeader(),
     tls: loadTls(options.tls, (sentence) => emit({ kind: 'certificate', sentence })),
     token: loadToken(options.token),
   });

@@ -72,8 +72,8 @@ const BELOW_MODEL: ReadonlySet<string> = new Set(['lib', 'schema', 'raft']);
  * joined to by `|`. `.` stands for the files directly in the folder.
  */
 const SUBFOLDER_ORDER: Readonly<Record<string, string>> = {
-  'core/node': `runtime peers requests state leases watches history drains checks members snapshots
-    disk loop status lifecycle .`,
+  'core/node': `runtime peers requests state leases watches history drains callers checks members
+    snapshots disk loop status lifecycle .`,
   api: 'listener auth validation handlers . grpc|http',
 };
 

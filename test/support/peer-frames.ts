@@ -6,6 +6,7 @@ import { PROTOCOL_VERSION } from '../../src/core/ports/peer-protocol.ts';
 import type { Message } from '../../src/core/raft/index.ts';
 import { viewOf } from '../../src/core/registry/access/view.ts';
 import { key, sampleBodies } from './sample-commands.ts';
+import { callerFrames } from './caller-frames.ts';
 
 const credentials = { digest: 'ab'.repeat(32), actor: 'ann', from: '10.0.0.7' };
 
@@ -366,4 +367,5 @@ export const sampleFrames: readonly PeerFrame[] = [
     watches: [],
   },
   { kind: 'pinnedReport', count: 2 },
+  ...callerFrames,
 ];

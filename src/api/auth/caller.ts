@@ -59,6 +59,8 @@ export interface Caller {
   readonly isHttp?: true;
   /** The credentials that the client presented. */
   readonly credentials: Credentials;
+  /** The `rollcall-client` header. */
+  readonly clientHeader?: string | undefined;
   /** The connection of the call, if it has one. */
   readonly socket?: Socket;
   /** The client's certificate name and address. */

@@ -12,6 +12,7 @@ import { clientOriginOf } from '../auth/origin.ts';
 import { toCallFailure } from './status.ts';
 import { SMALL_RESPONSE_BYTES } from '../listener/unread-responses.ts';
 import { ownerOf } from '../auth/principal.ts';
+import { CLIENT_HEADER } from '../../shared/model/client-header.ts';
 
 /** Handler dependencies; one per server. */
 export interface HandlerContext extends CallContext {
@@ -87,6 +88,7 @@ export function streamCaller(call: Call, clock: Clock, signal: AbortSignal): Cal
     origin,
     credentials,
     socket: call.connection.socket,
+    clientHeader: call.header(CLIENT_HEADER),
     shortWaitOptions: options,
     peer: () => call.connection.peer,
     cancellable: () => options,
@@ -116,6 +118,7 @@ export function callerOf(call: Call, clock: Clock): Caller {
     origin,
     credentials,
     socket: call.connection.socket,
+    clientHeader: call.header(CLIENT_HEADER),
     shortWaitOptions,
     peer: () => call.connection.peer,
     cancellable() {

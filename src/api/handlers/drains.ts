@@ -7,8 +7,11 @@ import type { CallContext, Caller } from '../auth/caller.ts';
 import { resolvePrincipal, viewOf } from '../auth/principal.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import type { DrainInput } from '../validation/request-types.ts';
+import { operableBy } from './callers.ts';
 
 const DEFAULT_DRAIN_MS = 15_000;
+/** The time that members get to describe their pending watchers. */
+const BLOCKERS_MS = 500;
 
 /** Returns the drain timeout in milliseconds, or undefined if no drain was requested. */
 export function parseDrain(drain: DrainInput | undefined, limits: ApiLimits): number | undefined {
@@ -50,19 +53,31 @@ export async function withDrain<Result extends { readonly revision: Revision }>(
   { command, drainMs }: DrainRequest,
   caller: Caller,
   change: () => Promise<Result>,
-): Promise<Result & { readonly watchersPending: number }> {
-  if (drainMs === undefined) return { ...(await change()), watchersPending: 0 };
+): Promise<Result & { readonly watchersPending: number; readonly blockers: readonly string[] }> {
+  if (drainMs === undefined) return { ...(await change()), watchersPending: 0, blockers: [] };
   const { node, clock } = context;
   node.drains.admit();
-  const view = viewOf(await resolvePrincipal(context, caller));
+  const principal = await resolvePrincipal(context, caller);
   const result = await change();
   const { namespace, instanceId } = command;
   const { revision } = result;
   const { deadline = Number.POSITIVE_INFINITY, ...options } = caller.cancellable();
   const untilMs = Math.min(clock.now() + drainMs, deadline);
-  const watchersPending = await node.drains.wait(
-    { namespace, instanceId, revision, view },
-    { ...options, untilMs },
-  );
-  return { ...result, watchersPending };
+  const target = { namespace, instanceId, revision, view: viewOf(principal) };
+  let search: Promise<readonly string[]> | undefined;
+  const findBlockers = (): Promise<readonly string[]> =>
+    (search ??= node.callers.blockers(
+      { ...target, view: operableBy(principal.grant) },
+      Math.min(clock.now() + BLOCKERS_MS, deadline),
+    ));
+  // If the deadline leaves no time after the wait, the search overlaps the end of the wait.
+  const latestMs = deadline - BLOCKERS_MS;
+  const cancel =
+    latestMs < untilMs
+      ? clock.after(Math.max(0, latestMs - clock.now()), () => void findBlockers())
+      : undefined;
+  const watchersPending = await node.drains.wait(target, { ...options, untilMs });
+  cancel?.();
+  const hasTimedOut = watchersPending > 0 && clock.now() >= untilMs;
+  return { ...result, watchersPending, blockers: hasTimedOut ? await findBlockers() : [] };
 }

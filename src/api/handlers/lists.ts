@@ -34,6 +34,7 @@ import {
   parseNamespaceOrAll,
   staleRead,
 } from '../validation/request.ts';
+import { clientOf, recordLookup } from '../auth/client-identity.ts';
 
 /** The uint32 maximum, reported as the age_ms of a page whose revision is no longer current. */
 const UNKNOWN_AGE_MS = 4_294_967_295;
@@ -159,6 +160,8 @@ async function open<T>(
     const { ageMs, principal } = await authorizeRead(context, options, caller);
     const listing = query.listing(principal.grant);
     const { cacheKey, scope } = listing;
+    if (query.positionParts === 3)
+      recordLookup(context, clientOf(caller, 'list', principal.grant?.name), scope);
     const { revision } = node.registry;
     const readFirst = (): Steps<Page<T>> =>
       pageAt(context, query, listing, { revision, ageMs }, pinned);

@@ -35,6 +35,7 @@ import {
   parseReportCheck,
   parseSetStatus,
 } from '../validation/request.ts';
+import { noteRegistrant } from '../auth/client-identity.ts';
 
 type ResultOf<Kind extends ApplyResult['kind']> = Extract<ApplyResult, { readonly kind: Kind }>;
 
@@ -43,6 +44,7 @@ export async function register(
   input: RegisterInput,
   caller: Caller,
 ): Promise<MessageOf<'RegisterResponse'>> {
+  noteRegistrant(caller);
   const command = parseRegister(input, context.limits);
   const guard = context.registrationGuard;
   if (guard.appliesTo(command.item)) await guard.authorize(context, [command.item], caller);
@@ -81,6 +83,7 @@ export async function registerBatch(
   input: RegisterBatchInput,
   caller: Caller,
 ): Promise<MessageOf<'RegisterBatchResponse'>> {
+  noteRegistrant(caller);
   const command = await context.node.slicer.run(parseRegisterBatch(input, context.limits));
   const guard = context.registrationGuard;
   const guarded = command.items.filter(guard.appliesTo);

@@ -6,7 +6,7 @@ import { secretScope } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { lostRead, readsNone } from '../auth/lost-read.ts';
 import { type Principal, authorizeRead, ownerOf, viewOf } from '../auth/principal.ts';
-import { scopesOf, watchUser } from '../auth/watch-user.ts';
+import { scopesOf, StreamUser } from '../auth/watch-user.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { notCurrent } from './health.ts';
 import { requireKnownServices } from './protection.ts';
@@ -15,6 +15,7 @@ import { defaultSelector, type WatchInput } from '../validation/request-types.ts
 import { parseCurrentRead, parseSelector, staleRead } from '../validation/request.ts';
 import { checkCount, checkInstanceOrCopyId } from '../../shared/model/values/text.ts';
 import { reauthorizeStream } from '../auth/stream-reauthorization.ts';
+import { recordLookup } from '../auth/client-identity.ts';
 
 /**
  * Validates the acknowledgement in a watch message, and returns the arguments for
@@ -65,11 +66,17 @@ export async function openWatch(
   requireKnownServices(context, view, selector);
   const formatFor = ({ grant }: Principal): WatchFormat =>
     redactingFormat(watcher.format, secretScope(grant, selector));
+  const owner = ownerOf(context, caller);
+  const user = new StreamUser(context, caller, {
+    api: 'watch',
+    owner,
+    scopes: () => scopesOf(selector),
+  });
   const cursor = node.watches.open({
     sink: watcher.sink,
     connection: caller.socket,
-    owner: ownerOf(context, caller),
-    user: watchUser(context, caller, () => scopesOf(selector)),
+    owner,
+    user,
     format: formatFor(principal),
     selector: { ...selector, view },
     resumeToken,
@@ -96,6 +103,15 @@ export async function openWatch(
     },
     onLost: end,
   });
+  return withCleanup(cursor, () => {
+    unsubscribe();
+    stopChecking?.();
+    // A job that watches for a few seconds a day is a caller too.
+    recordLookup(context, user.client(), { ...selector, view });
+  });
+}
+
+function withCleanup(cursor: WatchCursor, cleanup: () => void): WatchCursor {
   return {
     drained: () => cursor.drained(),
     acknowledge: (revision, inUse) => cursor.acknowledge(revision, inUse),
@@ -103,8 +119,7 @@ export async function openWatch(
     setFormat: (format) => cursor.setFormat(format),
     stopAcking: () => cursor.stopAcking(),
     close(cause) {
-      unsubscribe();
-      stopChecking?.();
+      cleanup();
       cursor.close(cause);
     },
   };

@@ -17,6 +17,7 @@ import { InputError } from '../../shared/model/values/input-error.ts';
 import type { RawValue } from '../../shared/input/raw-value.ts';
 import type { Schema } from './schema.ts';
 import { HttpError, type HttpFailure } from './status.ts';
+import { CLIENT_HEADER } from '../../shared/model/client-header.ts';
 
 /** The dependencies of handlers; one per server. */
 export interface HandlerContext extends CallContext {
@@ -256,6 +257,7 @@ function callerOf(
     credentials: new Credentials(() => tokenOf(request)),
     socket: request.socket,
     isHttp: true,
+    clientHeader: headerOf(request, CLIENT_HEADER),
     shortWaitOptions,
     peer: () => `${request.socket.remoteAddress ?? ''}:${request.socket.remotePort ?? 0}`,
     cancellable() {

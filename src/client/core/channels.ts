@@ -19,6 +19,7 @@ import { isDialStuck } from './dial-timeout.ts';
 import { processRuntime } from './process.ts';
 import type { ClientRuntime } from './runtime.ts';
 import type { TokenSource } from './token-source.ts';
+import { CLIENT_HEADER } from '../../shared/model/client-header.ts';
 
 export interface ChannelSettings {
   readonly runtime: ClientRuntime;
@@ -30,6 +31,8 @@ export interface ChannelSettings {
   readonly subject?: ExpectedSubject;
   /** The access token, if any. */
   readonly token?: TokenSource | undefined;
+  /** Returns the `rollcall-client` header. Default: none is sent. */
+  readonly clientHeader?: () => string;
   /** If true, connections do not keep the process alive. Default: false. */
   readonly background?: boolean;
   /** The HTTP/2 flow control window in bytes. Default: 64 KiB, which is enough within a site. */
@@ -107,7 +110,7 @@ export class Channels {
   }
 
   #create(endpoint: string): Stubs {
-    const { tls, subject, token, background, useProxy, windowBytes } = this.#settings;
+    const { tls, subject, background, useProxy, windowBytes } = this.#settings;
     const name = this.#nameOf(endpoint);
     const secure = tls && secureChannel(tls, name, subject);
     const security = secure?.credentials ?? credentials.createInsecure();
@@ -115,7 +118,7 @@ export class Channels {
     connectUntil(this.#closed, security);
     connectUntil(abandoned.signal, security);
     if (background === true) unrefConnections(security);
-    const calls = tokenOptions(token);
+    const calls = headerOptions(this.#settings);
     const options: ClientOptions = {
       ...CHANNEL_OPTIONS,
       // Off by default: grpc-js would use an HTTP proxy even for loopback addresses.
@@ -163,15 +166,16 @@ export class Channels {
   }
 }
 
-/** Adds the token to every call, streams included. */
-const tokenOptions = (token: TokenSource | undefined): ClientOptions =>
-  token === undefined
+/** Adds the token and the client's name to every call, streams included. */
+const headerOptions = ({ token, clientHeader }: ChannelSettings): ClientOptions =>
+  token === undefined && clientHeader === undefined
     ? {}
     : {
         callInvocationTransformer(properties) {
           if (properties.metadata === ANONYMOUS) return properties;
           const metadata = properties.metadata.clone();
-          metadata.set('authorization', `Bearer ${token.current}`);
+          if (token !== undefined) metadata.set('authorization', `Bearer ${token.current}`);
+          if (clientHeader !== undefined) metadata.set(CLIENT_HEADER, clientHeader());
           return { ...properties, metadata };
         },
       };

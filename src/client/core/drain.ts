@@ -7,8 +7,9 @@ import type { RegistryCalls } from './registry-api.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 import type { CallContext, RegistryClient } from './registry-client.ts';
 
-interface DrainResult {
+export interface DrainResult {
   readonly watchers_pending: number;
+  readonly blockers?: readonly string[];
 }
 
 /** Timeout for the write itself: a node reports a missing quorum within 2 s. */
@@ -67,7 +68,7 @@ export const childSignal = (signal: AbortSignal | undefined): { readonly signal?
   signal === undefined ? {} : { signal: AbortSignal.any([signal]) };
 
 /**
- * Resends the deregistration with a drain, and returns the number of watchers still pending after
+ * Resends the deregistration with a drain, and returns the watchers still pending after
  * `drainMs`. Returns undefined on a ClientError, which must not block the shutdown.
  */
 export async function pendingWatchers(
@@ -75,7 +76,7 @@ export async function pendingWatchers(
   request: DeregisterRequest,
   drainMs: number,
   signal?: AbortSignal,
-): Promise<number | undefined> {
+): Promise<DrainResult | undefined> {
   const call = async (drain: Drain, context: CallContext): Promise<DrainResult> => {
     try {
       return await client.deregister({ ...request, drain }, context);
@@ -87,8 +88,7 @@ export async function pendingWatchers(
     }
   };
   try {
-    const response = await awaitDrain(client, drainMs, call, childSignal(signal).signal);
-    return response.watchers_pending;
+    return await awaitDrain(client, drainMs, call, childSignal(signal).signal);
   } catch (error) {
     if (error instanceof ClientError) return undefined;
     throw error;

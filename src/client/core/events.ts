@@ -2,6 +2,7 @@
 import { channel } from 'node:diagnostics_channel';
 import { printable } from '../../shared/lib/printable.ts';
 import type { GrantExpiry } from './grant-expiry.ts';
+import { blockersText } from '../../shared/model/blockers-text.ts';
 
 /** Any logger with `info` and `warn`, such as pino or console. */
 export interface Logger {
@@ -35,9 +36,14 @@ export type ClientEvent =
   | { readonly kind: 'taken'; readonly id: string }
   /**
    * The instance was deregistered. `pending` counts the watchers that may still use it; undefined
-   * if unknown.
+   * if unknown. `blockers` describes up to five, if the client has `operate` on the service.
    */
-  | { readonly kind: 'left'; readonly id: string; readonly pending: number | undefined }
+  | {
+      readonly kind: 'left';
+      readonly id: string;
+      readonly pending: number | undefined;
+      readonly blockers?: readonly string[];
+    }
   /** Shutdown aborted `requests` requests or connections; undefined if they cannot be counted. */
   | { readonly kind: 'aborted'; readonly id: string; readonly requests: number | undefined }
   /** The application's signal handlers are called although requests are still in flight. */
@@ -133,7 +139,7 @@ function logLineOf(event: ClientEvent): readonly ['info' | 'warn', string] {
         ? ['info', `${event.id} is deregistered and drained`]
         : [
             'warn',
-            `${event.id} is deregistered, but ${event.pending ?? 'some'} watchers may still use it`,
+            `${event.id} is deregistered, but ${event.pending ?? 'some'} watchers may still use it${blockersText(event.blockers)}`,
           ];
     case 'aborted':
       return [

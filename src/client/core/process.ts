@@ -27,6 +27,7 @@ export const randomHex = (bytes: number): string => randomBytes(bytes).toString(
 export const readEnv = (
   name:
     | 'CACHE_FILE'
+    | 'CLIENT_NAME'
     | 'ENDPOINTS'
     | 'ENDPOINT_ORDER'
     | 'NAMESPACE'

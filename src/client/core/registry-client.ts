@@ -88,6 +88,7 @@ export class RegistryClient {
   readonly listServices = this.#withFailover((service) => service.ListServices);
   readonly listEmptyServices = this.#withFailover((service) => service.ListEmptyServices);
   readonly retireService = this.#withFailover((service) => service.RetireService);
+  readonly listCallers = this.#withFailover((service) => service.ListCallers);
   readonly listAgentMaintenance = this.#withFailover((service) => service.ListAgentMaintenance);
   readonly endAgentMaintenance = this.#withFailover((service) => service.EndAgentMaintenance);
 

@@ -9,6 +9,7 @@ import type { CheckReports, GenerationSource, ReportOptions } from './check-repo
 import { Registrar, type RegistrarEvent } from './registrar.ts';
 import { keyOf, type InstanceSpec } from './registration.ts';
 import type { WorkerGroup } from './worker-group.ts';
+import { blockersOf } from '../../shared/model/blockers-text.ts';
 
 /** An active registration. */
 export interface ActiveInstance {
@@ -214,7 +215,12 @@ export class ActiveInstances {
       case 'deregistered': {
         const { instance, watchersPending: pending } = event;
         this.#pendingWatchers.set(keyOf(instance), pending);
-        return this.#emit({ kind: 'left', id: instance.instance_id, pending });
+        return this.#emit({
+          kind: 'left',
+          id: instance.instance_id,
+          pending,
+          ...blockersOf(event),
+        });
       }
     }
   }

@@ -17,6 +17,7 @@ import type { RegistryCalls } from '../core/registry-api.ts';
 import { runBounded } from '../core/bounded-concurrency.ts';
 import { actionableProblem } from '../core/outage.ts';
 import type { CallContext } from '../core/registry-client.ts';
+import { blockersOf } from '../../shared/model/blockers-text.ts';
 
 export type RegistrarEvent =
   /**
@@ -42,6 +43,7 @@ export type RegistrarEvent =
       readonly instance: InstanceSpec;
       readonly existed: boolean;
       readonly watchersPending: number | undefined;
+      readonly blockers?: readonly string[];
     };
 
 /** By default, deregisters without a drain. */
@@ -178,9 +180,18 @@ export class Registrar {
     options.onDeregistered?.();
     await Promise.all(
       removals.map(async ({ instance, existed, request }) => {
-        const watchersPending =
-          drainMs === undefined ? 0 : await pendingWatchers(this.#client, request, drainMs, signal);
-        this.#report({ kind: 'deregistered', instance, existed, watchersPending });
+        const drain =
+          drainMs === undefined
+            ? { watchers_pending: 0 }
+            : await pendingWatchers(this.#client, request, drainMs, signal);
+        const watchersPending = drain?.watchers_pending;
+        this.#report({
+          kind: 'deregistered',
+          instance,
+          existed,
+          watchersPending,
+          ...blockersOf(drain),
+        });
       }),
     );
     if (failure !== undefined) throw failure;

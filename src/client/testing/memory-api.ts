@@ -116,7 +116,7 @@ async function writeAndDrain(
   const pending =
     drainMs === undefined ? 0 : await memory.awaitDrain(body.instanceId, result.revision, drainMs);
   const existed = result.kind === 'deregistered' && result.existed;
-  return { revision: String(result.revision), existed, watchers_pending: pending };
+  return { revision: String(result.revision), existed, watchers_pending: pending, blockers: [] };
 }
 
 function renew(memory: MemoryRegistry, { beats = [] }: HeartbeatRequest) {

@@ -63,6 +63,8 @@ import { Supervisor } from './lifecycle/supervisor.ts';
 import { copiedDataDirDetector, watchHousekeeping } from './status/housekeeping.ts';
 import { GrantUseSearch } from './watches/grant-uses.ts';
 import { NodeWatchHub } from './watches/watch-publisher.ts';
+import { CallerSearch } from './callers/caller-search.ts';
+import { LookupTable } from './callers/lookup-table.ts';
 
 export type NodeParts = ReturnType<typeof withLoop>;
 
@@ -180,6 +182,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
   const pendingWatchers = new PendingWatchers({ ...base, holders, hub });
   const pinnedWatchers = new PinnedWatchers({ ...base, holders });
   const labels = new MemberLabels(base);
+  const lookups = new LookupTable(base);
   return {
     ...base,
     leases,
@@ -189,6 +192,8 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     pendingWatchers,
     pinnedWatchers,
     barrier: new Barrier({ ...base, holders, hub, pendingWatchers, pinnedWatchers, labels }),
+    lookups,
+    callers: new CallerSearch({ ...base, holders, hub, lookups }),
     checks: new Checks(base),
     allocations: new AddressAllocator(base),
     followUps: new FollowUps(base, definitionWork(base)),
@@ -299,6 +304,8 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.barrier,
     node.checks,
     node.grantUses,
+    node.lookups,
+    node.callers,
     node.lastHour,
     watchHousekeeping(node),
     node.memoryScrub,

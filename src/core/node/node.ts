@@ -16,6 +16,7 @@ import type { Beat, GrantNarrowing, Member, MemberChange } from '../ports/peer-p
 import type {
   BackupOptions,
   CallOptions,
+  CallerFinder,
   ClusterGrantUses,
   DrainBarrier,
   HeartbeatResult,
@@ -30,6 +31,7 @@ import { requestError, throwIfStopping } from './runtime/request-error.ts';
 import { shutDown } from './lifecycle/shutdown.ts';
 import { nodeStatus } from './status/status.ts';
 import type { WatchHub } from '../ports/watch-hub.ts';
+import type { LookupRecorder } from '../ports/callers.ts';
 
 /**
  * Starts a node on open stores. Resolves once it listens for peers. Cluster formation and log
@@ -63,6 +65,14 @@ class Node implements RegistryNode {
 
   get drains(): DrainBarrier {
     return this.#parts.barrier;
+  }
+
+  get callers(): CallerFinder {
+    return this.#parts.callers;
+  }
+
+  get lookups(): LookupRecorder {
+    return this.#parts.lookups;
   }
 
   get slicer(): Slicer {

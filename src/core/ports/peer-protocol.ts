@@ -12,13 +12,14 @@ import type {
   RuleScope,
 } from '../registry/index.ts';
 import type { ProbeOutcome } from './prober.ts';
+import type { CallersPage, CallersQuery } from './callers.ts';
 
 /**
  * Incremented for every incompatible change. A node supports one version and rejects all others.
  */
 export const PROTOCOL_VERSION = 1;
 /** The highest frame type number in this protocol version (core/transport/frame-wire.ts). */
-export const NEWEST_FRAME = 30;
+export const NEWEST_FRAME = 34;
 
 /**
  * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
@@ -507,6 +508,20 @@ export interface GrantUseResponse extends GrantUses {
   readonly id: number;
 }
 
+/**
+ * Requests for a member's callers and for the watchers that block a drain, and their responses. Sent
+ * only to peers that support these frames.
+ */
+export type CallerFrame = { readonly id: number } & (
+  | ({ readonly kind: 'blockersRequest' } & Pick<
+      DrainRequest,
+      'namespace' | 'instanceId' | 'revision'
+    >)
+  | { readonly kind: 'blockersResponse'; readonly blockers: readonly string[] }
+  | ({ readonly kind: 'callersRequest' } & CallersQuery)
+  | ({ readonly kind: 'callersResponse' } & CallersPage)
+);
+
 export type PeerFrame =
   | { readonly kind: 'raft'; readonly message: Message }
   | FormationFrame
@@ -533,6 +548,7 @@ export type PeerFrame =
   | CheckResults
   | ShutdownNotice
   | PinnedReport
+  | CallerFrame
   | ProbeRequest
   | ProbeResponse
   | ClockRequest

@@ -32,6 +32,7 @@ import type {
 import type { Clock, Fatal, LogStore, PeerTransport, StateStore } from './ports.ts';
 import type { Prober } from './prober.ts';
 import type { WatchHub } from './watch-hub.ts';
+import type { CallersQuery, ClusterCallers, LookupRecorder } from './callers.ts';
 
 /** A node's dependencies and settings, supplied by the composition root (cli/) or by tests. */
 export interface NodeOptions {
@@ -379,6 +380,16 @@ export interface DrainBarrier {
   ): Promise<number>;
 }
 
+/** Asks all members, with or without a quorum. Never rejects. */
+export interface CallerFinder {
+  list(query: CallersQuery): Promise<ClusterCallers>;
+  /**
+   * Describes up to five watchers that a drain waits for, from the members that respond by
+   * `untilMs`. Describes none unless the target's `view` covers the instance.
+   */
+  blockers(target: DrainTarget, untilMs: number): Promise<readonly string[]>;
+}
+
 /** The write path for all catalog changes (core/node/loop/writes.ts). */
 export interface Writer {
   /**
@@ -445,6 +456,8 @@ export interface RegistryNode {
   readonly writes: Writer;
   readonly watches: WatchHub;
   readonly drains: DrainBarrier;
+  readonly callers: CallerFinder;
+  readonly lookups: LookupRecorder;
   /** Time-slices the long-running work of all requests. */
   readonly slicer: Slicer;
   status(): NodeStatus;

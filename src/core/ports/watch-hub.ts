@@ -15,6 +15,7 @@ import type {
   View,
 } from '../registry/index.ts';
 import type { CallPolicy } from '../../shared/model/call-policy.ts';
+import type { KeyedClient } from './callers.ts';
 
 /** A change as a watcher with one selector sees it: an instance that stops matching is removed. */
 export type ProjectedChange =
@@ -74,13 +75,24 @@ export interface WatchSink {
   end(error: Error): void;
 }
 
-/** Describes a watch when called, because its client's grant and its services can change. */
-export type WatchUser = () => {
-  readonly owner: Owner;
-  /** The client's address. */
-  readonly from: string;
-  readonly scopes: Iterable<RuleScope>;
-};
+/** Describes a stream on demand, because its client's grant and its services can change. */
+export interface WatchUser {
+  owner(): Owner;
+  client(): KeyedClient;
+  /** The client's address and port. */
+  peer(): string;
+  readonly scopes: () => Iterable<WatchedScope>;
+}
+
+/** The optional fields are for a stream that the hub does not serve itself. */
+export interface WatchedScope extends RuleScope {
+  /** The hold on the oldest state that the client may use. */
+  readonly hold?: DrainHold | undefined;
+  /** When the oldest unacknowledged change was sent, in monotonic time. */
+  readonly behindSinceMs?: number | undefined;
+  /** The client has subscribed to every service, not to this one in particular. */
+  readonly isWildcard?: boolean;
+}
 
 /**
  * Options for opening a watch. The hub parses the resume token and throws invalidArgument if it is
@@ -137,6 +149,8 @@ export type ServiceScope = Omit<PinScope, 'instanceId'>;
  * registry later. It may close its subscription, and must not throw.
  */
 export interface Subscriber {
+  /** Describes the clients of its holds, for a drain that times out. */
+  readonly holdsFor?: string;
   /** An instance in the scope was added, changed, removed or moved to another service. */
   changed(record: InstanceRecord, change: InstanceChange): void;
   /** A snapshot replaced the registry, so anything may have changed. */

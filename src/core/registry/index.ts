@@ -94,7 +94,15 @@ export {
   resolveGrant,
 } from './access/authentication.ts';
 export type * from './types.ts';
-export { canSee, canSeeInstance, canSeeAllIn, canSeeAnyIn, type View } from './access/view.ts';
+export {
+  canSee,
+  canSeeInstance,
+  canSeeAllIn,
+  canSeeAnyIn,
+  type View,
+  viewOf as viewOfScopes,
+} from './access/view.ts';
+export { isKnownService, mayLookUp } from './lookup-scope.ts';
 export type { ServiceCount, ServiceCounts } from './service-counts.ts';
 export { noSuchInstance, noSuchInstanceAt, rejectionError } from './rejection-error.ts';
 export type * from './access/grant-command.ts';

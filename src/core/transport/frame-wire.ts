@@ -42,6 +42,7 @@ import {
 import { failureLayout } from './failure-wire.ts';
 import { identityLayout, memberChangeCodec, memberOutcomeCodec } from './member-wire.ts';
 import { messageCodec } from './raft-wire.ts';
+import type { CallerRow } from '../ports/callers.ts';
 
 const id = uint;
 const instance = { namespace: text, instanceId: text };
@@ -115,6 +116,21 @@ const checkers = list(nodeIdField);
 const scope = { namespace: text, service: text };
 const scopes = list(struct<RuleScope>('scope', scope));
 const grantUses = list(struct<GrantUse>('grant use', { ...scope, count: uint, names: list(text) }));
+const callersQuery = { ...scope, caller: text, mayOperate: scopes, mayRead: scopes, after: text };
+const callerRow = struct<CallerRow>('caller', {
+  ...scope,
+  name: text,
+  principal: text,
+  address: text,
+  api: enumeration({ watch: 0, list: 1, xds: 2, dns: 3, consul: 4, 'consul-dns': 5 }),
+  software: text,
+  guess: text,
+  streams: uint,
+  drainsWait: flag,
+  behindMs: uint,
+  inUse: list(text),
+  idleMs: uint,
+});
 const probeResult = enumeration({ passed: 0, warning: 1, failed: 2, unknown: 3 });
 
 export const { encode: frameToArray, decode: frameFromArray } = union<PeerFrame>('frame', {
@@ -152,4 +168,8 @@ export const { encode: frameToArray, decode: frameFromArray } = union<PeerFrame>
   grantUseRequest: [28, { id, name: text, mayRead: scopes, mayRegister: scopes }],
   grantUseResponse: [29, { id, instances: grantUses, watches: grantUses }],
   pinnedReport: [30, { count: uint }],
+  blockersRequest: [31, { id, ...instance, revision }],
+  blockersResponse: [32, { id, blockers: list(text) }],
+  callersRequest: [33, { id, ...callersQuery, limit: uint }],
+  callersResponse: [34, { id, rows: list(callerRow), observedMs: roundedMs, evicted: flag }],
 });

@@ -112,6 +112,7 @@ export class ConsulResolver {
     const lookup = serviceLookup(service);
     const entry = this.#services.find(lookup.key, nowMs);
     if (entry === undefined) return { lookup };
+    this.#services.queried.add(query.address, lookup, entry.exists);
     if (entry.isUnknown === true) return 'failed';
     const { endpoints, updateId } = entry;
     const negative = negativeReply(endpoints, tag);
@@ -147,7 +148,7 @@ function negativeReply(endpoints: EndpointSet, tag: string | undefined): Reply |
 }
 
 function serviceLookup(service: string): Lookup {
-  const key = `consul-service ${service}`;
+  const key = `consul-service ${DEFAULT_NAMESPACE} ${service}`;
   if (service === MEMBER_SERVICE) return { kind: 'members', key };
   return { kind: 'consulService', key, namespace: DEFAULT_NAMESPACE, service };
 }

@@ -30,6 +30,8 @@ export interface Query {
   readonly type: number;
   /** The local address that received the query; '' if unknown. */
   readonly localAddress: string;
+  /** The client's address. Without it, the lookup is not recorded. */
+  readonly address?: string;
 }
 
 type ReverseName = Extract<ParsedName, { readonly kind: 'address' }>;
@@ -99,13 +101,14 @@ export class Resolver {
 
   #serviceReply(
     qname: ServiceName,
-    { name, type }: Query,
+    { name, type, address }: Query,
     nowMs: number,
     view: View | undefined,
   ): Reply | 'failed' | Pending {
     const cached = this.#names.get(name) ?? newCachedName(qname);
     const entry = this.#services.find(cached.lookup.key, nowMs);
     if (entry === undefined) return { lookup: cached.lookup };
+    this.#services.queried.add(address, cached.lookup, entry.exists);
     if (view && entry.endpoints.size === 0 && hasHiddenChildren(qname, view)) return NODATA;
     if (entry.isUnknown === true) return 'failed';
     const start = answerOffset(name);

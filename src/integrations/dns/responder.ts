@@ -78,7 +78,7 @@ export class Responder {
     const { name, type } = question;
     const { transport, address, localAddress } = client;
     const scope = clients.scopeOf(address);
-    const request = { name, type, localAddress };
+    const request = { name, type, localAddress, address };
     // The native zone's result for a reverse name may expire while the query waits for a node.
     const native =
       earlier?.lookup.kind === 'node'

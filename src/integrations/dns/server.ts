@@ -13,6 +13,7 @@ import { ServiceFeed } from './service-feed.ts';
 import type { DnsCounters } from './counters.ts';
 import type { ThreadData } from './thread.ts';
 import type { FromThread, WarningEvent, ToThread } from './thread-messages.ts';
+import { recordQueries } from './queried-services.ts';
 
 export interface DnsThread {
   postMessage(message: ToThread, transfer: ArrayBuffer[]): void;
@@ -162,6 +163,10 @@ class DnsServer implements DnsListener {
         return feed.lookUp(message.lookups);
       case 'release':
         return feed.release(message.releases);
+      case 'queried': {
+        const { slicer, lookups } = this.#options.node;
+        return void slicer.run(recordQueries(lookups, message));
+      }
       case 'warning':
         this.#options.log.warn(
           { event: message.event, detail: message.detail },

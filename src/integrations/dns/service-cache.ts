@@ -15,6 +15,7 @@ import type {
   Update,
 } from './thread-messages.ts';
 import type { Zone } from './zone.ts';
+import { QueriedServices } from './queried-services.ts';
 
 /** The cached state of one lookup. */
 export interface CacheEntry extends Pick<LookupResult, 'exists' | 'isUnknown' | 'zoneOctets'> {
@@ -75,6 +76,7 @@ const NO_ENDPOINTS = new EndpointSet();
 export class ServiceCache {
   /** Called for each of an entry's `names` when the entry changes or is dropped. */
   onInvalidated: (name: string) => void = () => {};
+  readonly queried: QueriedServices;
   readonly #context: Context;
   readonly #entries = new Map<string, CacheEntry>();
   /** When each LookupResult expires, the soonest first. */
@@ -98,6 +100,7 @@ export class ServiceCache {
 
   constructor(context: Context) {
     this.#context = context;
+    this.queried = new QueriedServices(context.clock, context.send);
   }
 
   /** Returns undefined if the query has to wait; see `whenReady`. */

@@ -186,6 +186,7 @@ export class ServiceFeed {
     const subscription = this.#context.node.watches.subscribe(
       { namespace, services: [service] },
       {
+        holdsFor: 'DNS clients may have cached it',
         changed: ({ instanceId }) => this.#markChanged(feed, instanceId),
         reset: () => this.#drop(feed),
       },

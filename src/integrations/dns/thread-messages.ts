@@ -3,7 +3,7 @@
 import type { View, VirtualAddress } from '../../core/registry/index.ts';
 import type { DnsAccess } from './client-access.ts';
 
-/** A request from the DNS thread for registry data. `key` is its opaque cache key. */
+/** A request from the DNS thread for registry data. `key` is its cache key. */
 export type Lookup = { readonly key: string } & (
   | { readonly kind: 'service' | 'virtual'; readonly namespace: string; readonly service: string }
   /** A service with the tags and weights that the `consul.` zone needs. */
@@ -21,7 +21,20 @@ export type Lookup = { readonly key: string } & (
 /** Looks up a node by its canonical IP address. No queried name has a space. */
 export const reverseKey = (address: string): string => ` ${address}`;
 
+/** The services that were queried in the last second. */
+export interface QueryReport {
+  readonly kind: 'queried';
+  /**
+   * An address, followed by the lookup key `KIND NAMESPACE SERVICE` of each service. Strings are
+   * much cheaper to pass between threads than objects.
+   */
+  readonly lines: readonly string[];
+  /** The kinds of services for which the report has reached a limit. */
+  readonly dropped: readonly ('existing' | 'missing')[];
+}
+
 export type FromThread =
+  | QueryReport
   | { readonly kind: 'listening'; readonly port: number }
   | { readonly kind: 'failed'; readonly reason: string }
   | { readonly kind: 'lookup'; readonly lookups: readonly Lookup[] }

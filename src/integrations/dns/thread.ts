@@ -92,6 +92,7 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
         services.update(message.updates);
         return;
       case 'stop':
+        services.queried.stop();
         void listeners.close().finally(() => port.close());
     }
   });

@@ -10,7 +10,7 @@ import { createThrottledLog, type ThrottledLog } from '../../shared/telemetry/th
 import { AccessError } from '../../api/auth/access-error.ts';
 import { Credentials } from '../../api/auth/credentials.ts';
 import { authorizeRead, ownerOf } from '../../api/auth/principal.ts';
-import { watchUser } from '../../api/auth/watch-user.ts';
+import { StreamUser } from '../../api/auth/watch-user.ts';
 import { reauthorizeStream } from '../../api/auth/stream-reauthorization.ts';
 import { isAuthenticated } from '../../api/grpc/authenticate.ts';
 import { checkMessageSize, failCall, streamCaller } from '../../api/grpc/call.ts';
@@ -30,6 +30,8 @@ import { MAX_NAMES_PER_NODE, type ResourceType } from './resource-types.ts';
 import { type XdsServices, XdsSession } from './session.ts';
 import { parseVersion } from './version.ts';
 import { WorkQueue } from './work-queue.ts';
+import { type Declaration, declaredText } from '../../api/auth/client-identity.ts';
+import { UNNAMED_XDS_CLUSTER } from '../../shared/model/client-header.ts';
 
 /** The largest first request that is searched for a token. Envoy's `node` alone has about 60 KB. */
 const MAX_ANONYMOUS_BYTES = 256 * 1024;
@@ -69,6 +71,11 @@ export function adsHandler(
 }
 
 const forLog = (text: string): string => maskTokens(text.slice(0, MAX_LOGGED_LENGTH));
+
+const declarationOf = ({ nodeCluster, nodeId, userAgent }: DiscoveryRequest): Declaration => ({
+  name: declaredText((nodeCluster !== UNNAMED_XDS_CLUSTER && nodeCluster) || nodeId),
+  software: declaredText(userAgent),
+});
 
 class AdsStream {
   readonly #services: Services;
@@ -148,13 +155,20 @@ class AdsStream {
     // A failure here ends only this stream; in a feed's step it would end the process.
     loadSchema();
     const owner = ownerOf(context, caller);
-    const user = watchUser(context, caller, () => this.#session?.services() ?? []);
+    const user = new StreamUser(context, caller, {
+      api: 'xds',
+      owner,
+      scopes: () => this.#session?.services() ?? [],
+      declared: declarationOf(first),
+    });
     this.#cleanups.push(context.node.watches.reserve(owner, this.#fail, user));
     const events = {
       onNack: this.#onNack,
       onInvalidName: this.#onInvalidName,
       onLostRead: (denial: Error) => this.#logRejection(denial, this.#call.connection.peer),
       onError: this.#fail,
+      onUnsubscribed: (namespace: string, service: string) =>
+        context.node.lookups.record(user.client(), namespace, service),
     };
     const { userAgent, zone, clusters } = first;
     const client = { owner, grant: principal.grant, userAgent, zone, clusters };

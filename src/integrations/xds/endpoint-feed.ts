@@ -103,7 +103,7 @@ export class EndpointFeed {
   /** Undefined until the service is loaded. */
   current: Assignment | undefined;
   readonly #context: FeedContext;
-  readonly #target: FeedTarget;
+  readonly target: FeedTarget;
   #subscription: Subscription | undefined;
   #changedIds: Set<string> | undefined;
   #table: EndpointTable | undefined;
@@ -116,7 +116,7 @@ export class EndpointFeed {
   constructor(context: FeedContext, key: string, target: FeedTarget) {
     this.key = key;
     this.#context = context;
-    this.#target = target;
+    this.target = target;
     const changedAt = context.node.registry.revisionOf(target.namespace, target.service);
     if (changedAt === undefined && !this.#isUnknown) {
       this.current = ABSENT;
@@ -132,14 +132,14 @@ export class EndpointFeed {
   }
 
   get #isUnknown(): boolean {
-    const { namespace, service } = this.#target;
+    const { namespace, service } = this.target;
     return this.#context.node.registry.protection.isUnknown(namespace, service);
   }
 
   /** For a client that has every change up to this revision from an earlier stream. */
   holdResumed(revision: number): SharedHold {
     const { node, clock } = this.#context;
-    const changedAt = node.registry.revisionOf(this.#target.namespace, this.#target.service);
+    const changedAt = node.registry.revisionOf(this.target.namespace, this.target.service);
     if (changedAt !== undefined && changedAt <= revision && revision <= node.registry.revision) {
       const current = this.isCurrent ? this.current : undefined;
       return current?.hold?.retain() ?? new SharedHold(clock, this.#subscribe().hold());
@@ -154,7 +154,7 @@ export class EndpointFeed {
   close(): void {
     this.#isClosed = true;
     this.#context.behind.delete(this);
-    this.#context.absent.delete(this.#target, this);
+    this.#context.absent.delete(this.target, this);
     this.#unsubscribe();
     this.current?.hold?.release(0);
   }
@@ -167,8 +167,9 @@ export class EndpointFeed {
 
   #subscribe(): Subscription {
     return (this.#subscription ??= this.#context.node.watches.subscribe(
-      { namespace: this.#target.namespace, services: [this.#target.service] },
+      { namespace: this.target.namespace, services: [this.target.service] },
       {
+        holdsFor: 'xDS clients have just acknowledged or disconnected',
         changed: ({ instanceId }) => {
           (this.#changedIds ??= new Set()).add(instanceId);
           this.#schedule();
@@ -200,7 +201,7 @@ export class EndpointFeed {
     }
     if (this.#unnotified === undefined) {
       const subscription = this.#subscribe();
-      const table = (this.#table ??= new EndpointTable(this.#target.portName, this.#target.client));
+      const table = (this.#table ??= new EndpointTable(this.target.portName, this.target.client));
       this.#update(table);
       if (!this.isCurrent) return true;
       this.#publish(table, subscription);
@@ -226,7 +227,7 @@ export class EndpointFeed {
   /** Pages and changed instances both read current records, so their order does not matter. */
   #update(table: EndpointTable): void {
     const { registry } = this.#context.node;
-    const { namespace, service } = this.#target;
+    const { namespace, service } = this.target;
     if (this.#load !== undefined) {
       const selector = { ...selectAll(namespace), services: [service] };
       const { records, more } = registry.list(selector, this.#load.after, PAGE);

@@ -13,6 +13,7 @@ import {
 } from './endpoint-feed.ts';
 import type { SharedHold } from './shared-hold.ts';
 import { ITEMS_PER_STEP } from './work-queue.ts';
+import type { WatchedScope } from '../../core/ports/watch-hub.ts';
 
 /** An ACK means accepted, not in effect: a client may start calls from the old state this long. */
 const SETTLE_MS = 1000;
@@ -31,25 +32,30 @@ interface Entry extends FeedListener {
   sent: SharedHold | undefined;
 }
 
+interface Events {
+  onChange(): void;
+  onRemoved(target: FeedTarget): void;
+}
+
 export class EndpointSubscriptions {
   readonly #feeds: EndpointFeeds;
   readonly #claim: Claim;
   readonly #noEndpoints: Buffer;
-  readonly #onChange: () => void;
+  readonly #events: Events;
   readonly #entries = new Map<string, Entry>();
   /** New entries that wait for their feed, because their client may have a newer state. */
   readonly #waiting = new Set<Entry>();
   readonly #unsent = new Set<Entry>();
-  /** Entries whose last response was rejected. Each is sent alone until it is accepted. */
-  readonly #rejected = new Set<Entry>();
+  /** Entries that the client rejects, and since when. Each is sent alone until it is accepted. */
+  readonly #rejected = new Map<Entry, number>();
   #unacknowledged: Entry[] = [];
   #completeRevision = 0;
 
-  constructor(feeds: EndpointFeeds, claim: Claim, userAgent: string, onChange: () => void) {
+  constructor(feeds: EndpointFeeds, claim: Claim, userAgent: string, events: Events) {
     this.#feeds = feeds;
     this.#claim = claim;
     this.#noEndpoints = encodeNoEndpoints(userAgent);
-    this.#onChange = onChange;
+    this.#events = events;
   }
 
   /** With the last encoded response, the client has every change up to this revision. */
@@ -87,6 +93,18 @@ export class EndpointSubscriptions {
   /** The number of endpoints that the client has or is about to be sent; 0 if unknown. */
   countOf(name: string): number {
     return this.#entries.get(name)?.feed?.current?.count ?? 0;
+  }
+
+  /** `sentAtMs` is the time of the unacknowledged response, if there is one. */
+  progressOf(
+    name: string,
+    sentAtMs: number | undefined,
+  ): Pick<WatchedScope, 'hold' | 'behindSinceMs'> {
+    const entry = this.#entries.get(name);
+    if (entry === undefined) return {};
+    const isDue = entry.sent !== undefined || this.#unsent.has(entry);
+    const behindSinceMs = this.#rejected.get(entry) ?? (isDue ? sentAtMs : undefined);
+    return { hold: (entry.oldest ?? entry.sent)?.hold, behindSinceMs };
   }
 
   /** Sends the endpoints again, even if they are unchanged. */
@@ -138,11 +156,11 @@ export class EndpointSubscriptions {
   }
 
   /** Envoy skips the resources after an invalid one, so each is sent again on its own. */
-  reject(): void {
+  reject(sentAtMs: number): void {
     const entries = this.#unacknowledged.splice(0);
     for (const entry of entries) {
       if (this.#entries.get(entry.name) !== entry) continue;
-      this.#rejected.add(entry);
+      if (!this.#rejected.has(entry)) this.#rejected.set(entry, sentAtMs);
       if (entries.length > 1) this.resend(entry.name);
     }
   }
@@ -168,7 +186,7 @@ export class EndpointSubscriptions {
     const onCurrent = (): void => {
       if (!this.#waiting.delete(entry) && entry.assignment === entry.feed?.current) return;
       this.#unsent.add(entry);
-      this.#onChange();
+      this.#events.onChange();
     };
     const entry: Entry = {
       name,
@@ -200,7 +218,9 @@ export class EndpointSubscriptions {
   #remove(entry: Entry, usedForMs: number): void {
     this.#entries.delete(entry.name);
     this.#forget(entry, usedForMs);
-    if (entry.feed !== undefined) this.#feeds.unsubscribe(entry.feed, entry);
+    if (entry.feed === undefined) return;
+    this.#feeds.unsubscribe(entry.feed, entry);
+    this.#events.onRemoved(entry.feed.target);
   }
 
   /** Cancels what is due, and releases the holds. */

@@ -20,6 +20,7 @@ export interface DiscoveryRequest {
   /** Set in a NACK. */
   error: string | undefined;
   nodeId: string;
+  nodeCluster: string;
   /** `node.user_agent_name`, such as `gRPC Java`. */
   userAgent: string;
   /** `node.metadata["rollcall.token"]`, or ''. */
@@ -52,6 +53,11 @@ class RequestReader {
 
   text(field: string): string {
     return readText(this.#reader, field);
+  }
+
+  /** For a field that is only displayed: invalid UTF-8 is replaced. */
+  lenientText(): string {
+    return Buffer.from(this.#reader.bytes()).toString();
   }
 
   nested(readers: FieldReaders): void {
@@ -93,6 +99,7 @@ function readRequest(reader: RequestReader, length: number): DiscoveryRequest {
     nonce: '',
     error: undefined,
     nodeId: '',
+    nodeCluster: '',
     userAgent: '',
     token: '',
     zone: '',
@@ -138,6 +145,7 @@ function readNode(reader: RequestReader, request: DiscoveryRequest): void {
   };
   reader.nested({
     1: () => (request.nodeId = reader.text('node.id')),
+    2: () => (request.nodeCluster = reader.lenientText()),
     3: () => reader.nested({ 1: readEntry }),
     4: () =>
       reader.nested({

@@ -5,7 +5,7 @@ import type { Claim, FairLimit, Owner } from '../../shared/lib/fair-limit.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { Steps } from '../../shared/lib/time-slicing.ts';
 import type { Call } from '../../shared/net/grpc/call.ts';
-import type { Grant, RuleScope, View } from '../../core/registry/index.ts';
+import type { Grant, View } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';
 import type { ClusterFeeds, ClusterSubscription } from './cluster-feed.ts';
 import type { XdsCounters } from './counters.ts';
@@ -30,6 +30,7 @@ import type { ClientTraits } from './endpoint-table.ts';
 import { NameResolver } from './name-resolver.ts';
 import { type ClientKind, POLICY_RESOURCES } from './policy-resources.ts';
 import type { CallPolicy } from '../../shared/model/call-policy.ts';
+import type { WatchedScope } from '../../core/ports/watch-hub.ts';
 
 /** What all streams of a listener share. */
 export interface XdsServices {
@@ -51,6 +52,8 @@ export interface SessionEvents {
   readonly onInvalidName: (name: string) => void;
   /** The client keeps the endpoints of a service, but gets no updates for it. */
   readonly onLostRead: (denial: Error) => void;
+  /** The client no longer follows a service. Both names are '*' with wildcard CDS. */
+  onUnsubscribed(namespace: string, service: string): void;
   /** The stream must end. */
   onError(error: unknown): void;
 }
@@ -137,9 +140,15 @@ export class XdsSession {
     this.#grant = grant;
     this.#namesClaim = { owner, evict: () => events.onError(tooManyNames()) };
     const claim = { owner, evict: () => events.onError(tooManyTargets()) };
-    this.#endpoints = new EndpointSubscriptions(services.endpoints, claim, userAgent, () => {
-      this.#types.cds.isChanged ||= this.#countsEndpoints;
-      this.#wake();
+    this.#endpoints = new EndpointSubscriptions(services.endpoints, claim, userAgent, {
+      onChange: () => {
+        this.#types.cds.isChanged ||= this.#countsEndpoints;
+        this.#wake();
+      },
+      onRemoved: ({ namespace, service }) =>
+        this.#allClusters === undefined
+          ? events.onUnsubscribed(namespace, service)
+          : events.onUnsubscribed('*', '*'),
     });
     this.#traits = {
       isGrpc: userAgent.startsWith('gRPC'),
@@ -165,11 +174,14 @@ export class XdsSession {
   }
 
   /** The services whose endpoints the client has subscribed to. */
-  *services(): Iterable<RuleScope> {
+  *services(): Iterable<WatchedScope> {
     for (const name of this.#types.eds.names ?? []) {
       if (this.#isClosed) return;
       const target = this.#resolver.parse(name, this.#view);
-      if (target !== undefined) yield { namespace: target.namespace, service: target.service };
+      if (target === undefined) continue;
+      const { namespace, service } = target;
+      const progress = this.#endpoints.progressOf(name, this.#types.eds.unacknowledged?.sentAtMs);
+      yield { namespace, service, isWildcard: this.#allClusters !== undefined, ...progress };
     }
   }
 
@@ -217,7 +229,7 @@ export class XdsSession {
     state.unacknowledged = undefined;
     if (error !== undefined) {
       counters.nacks[type]++;
-      if (type === 'eds') this.#endpoints.reject();
+      if (type === 'eds') this.#endpoints.reject(sentAtMs);
       return this.#events.onNack(type, error);
     }
     counters.acks.add(context.clock.now() - sentAtMs);

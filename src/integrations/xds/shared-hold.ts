@@ -14,6 +14,10 @@ export class SharedHold {
     this.#hold = hold;
   }
 
+  get hold(): DrainHold {
+    return this.#hold;
+  }
+
   get isReleased(): boolean {
     return this.#references === 0;
   }

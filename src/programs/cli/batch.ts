@@ -3,6 +3,7 @@ import {
   awaitDrain,
   type CallContext,
   ClientError,
+  type DrainResult,
   type RegistryClient,
   runBounded,
 } from '../../client/index.ts';
@@ -12,6 +13,7 @@ import type { Drain } from '../../shared/schema/gen/rollcall/v1/Drain.ts';
 import { bestEffort } from './best-effort.ts';
 import { CommandFailed } from './context.ts';
 import { withFlagName } from './output/field-names.ts';
+import { blockersOf } from '../../shared/model/blockers-text.ts';
 
 /** Below the lowest possible `streams_per_connection` setting. */
 const CONCURRENCY = 64;
@@ -30,6 +32,7 @@ export interface Outcome {
   readonly detail: string;
   /** Null if there was no drain, or if its result is unknown. */
   readonly watchers_pending: number | null;
+  readonly blockers?: readonly string[];
 }
 
 export type Target = Pick<Outcome, 'namespace' | 'instance_id'>;
@@ -78,13 +81,9 @@ export async function drainAll(
   client: RegistryClient,
   outcomes: readonly Outcome[],
   untilMs: number,
-  repeat: (
-    target: Target,
-    drain: Drain,
-    call: CallContext,
-  ) => Promise<{ readonly watchers_pending: number }>,
+  repeat: (target: Target, drain: Drain, call: CallContext) => Promise<DrainResult>,
 ): Promise<readonly Outcome[]> {
-  const pending = new Map<Outcome, number>();
+  const pending = new Map<Outcome, DrainResult>();
   let hasTimedOut = false;
   await runBounded(outcomes, CONCURRENCY, async (target) => {
     // Each further call would wait for the shortest drain that a node accepts.
@@ -96,10 +95,14 @@ export async function drainAll(
         return repeat(target, { timeout_ms: waitMs }, call);
       }),
     );
-    if (response !== undefined) pending.set(target, response.watchers_pending);
+    if (response !== undefined) pending.set(target, response);
     hasTimedOut ||= response?.watchers_pending !== 0 && client.runtime.now() >= untilMs;
   });
-  return outcomes.map((one) => ({ ...one, watchers_pending: pending.get(one) ?? null }));
+  return outcomes.map((one) => ({
+    ...one,
+    watchers_pending: pending.get(one)?.watchers_pending ?? null,
+    ...blockersOf(pending.get(one)),
+  }));
 }
 
 /** The error for a command with these outcomes, if any. An unknown outcome takes precedence. */

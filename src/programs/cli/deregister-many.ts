@@ -179,6 +179,7 @@ function describe(result: Outcome, { drainMs }: DeregisterFlags): string {
   }
   const text = outcome === 'unknown' ? 'outcome unknown' : outcome.replace('_', ' ');
   if (detail !== '') return `${keyOf(result)}: ${text}: ${detail}`;
-  const drain = drainMs === undefined ? '' : `; ${pendingText(pending ?? undefined)}`;
+  const drain =
+    drainMs === undefined ? '' : `; ${pendingText(pending ?? undefined, result.blockers)}`;
   return `${keyOf(result)}: ${text}${drain}`;
 }

@@ -114,6 +114,7 @@ const OTHER_VARIABLES = new Set(
   [
     'CACHE_FILE',
     'CLI_NAMESPACE',
+    'CLIENT_NAME',
     'CONFIG',
     'ENDPOINTS',
     'NAMESPACE',

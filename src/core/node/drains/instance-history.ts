@@ -8,6 +8,7 @@ import {
   type InstanceRecord,
   matches,
   canSee,
+  canSeeAllIn,
   canSeeAnyIn,
   type Selector,
   type View,
@@ -73,6 +74,12 @@ export class InstanceHistory {
     if (!this.isVisibleIn(view)) return false;
     if (services.length === 0 || this.#services.size === 0) return true;
     return services.some((service) => this.#services.has(service));
+  }
+
+  /** Whether `view` covers every service that the instance may have been in. */
+  isWithin(view: View | undefined): boolean {
+    if (this.#services.size === 0) return canSeeAllIn(view, this.#namespace);
+    return [...this.#services].every((service) => canSee(view, this.#namespace, service));
   }
 
   /** Whether the instance was ever in a service visible in `view`, as far as is known. */

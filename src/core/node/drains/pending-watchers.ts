@@ -171,9 +171,11 @@ export class PendingWatchers implements Component {
   }
 }
 
+type Drain = Pick<PendingQuery, 'subject'>;
+
 /** Whether the holder may still act on a state in which the instance was healthy. */
-const isBehind = ({ subject }: PendingQuery, holder: StateHolder): boolean =>
+export const isBehind = ({ subject }: Drain, holder: StateHolder): boolean =>
   subject !== undefined && holder.oldestRevisionInUse < subject.healthyUntil(holder.selector);
 
-const usesInstance = ({ subject }: PendingQuery, { inUse, selector }: StateHolder): boolean =>
+export const usesInstance = ({ subject }: Drain, { inUse, selector }: StateHolder): boolean =>
   inUse !== undefined && subject?.isInUse(inUse, selector) === true;

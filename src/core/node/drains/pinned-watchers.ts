@@ -70,7 +70,7 @@ export class PinnedWatchers implements Component {
       complete: latest,
       latest,
       returnedMs: undefined,
-      holder: unknownWatchers(),
+      holder: unknownWatchers(`xDS clients that know only node ${from} have not reconnected`),
     };
     this.#remotes.set(from, remote);
     remote.latest = latest;

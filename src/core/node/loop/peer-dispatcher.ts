@@ -4,6 +4,7 @@
 import type { NodeId, Revision } from '../../../shared/lib/ids.ts';
 import type {
   AuthRequest,
+  CallerFrame,
   ClockRequest,
   ClockResponse,
   DrainRequest,
@@ -47,6 +48,7 @@ import type { LogRetention } from '../snapshots/log-retention.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
 import type { GrantUseSearch } from '../watches/grant-uses.ts';
 import type { SnapshotSource } from '../snapshots/snapshot-source.ts';
+import type { CallerSearch } from '../callers/caller-search.ts';
 
 interface Context
   extends Pick<Environment, 'clock' | 'limits' | 'quorumMs' | 'firstId' | 'registry'> {
@@ -58,6 +60,7 @@ interface Context
   readonly labels: MemberLabels;
   readonly clockOffset: ClockOffset;
   readonly grantUses: GrantUseSearch;
+  readonly callers: CallerSearch;
   readonly pendingWatchers: PendingWatchers;
   readonly pinnedWatchers: { onReport(from: NodeId, count: number): void };
   readonly barrier: Barrier;
@@ -229,9 +232,6 @@ export class PeerDispatcher implements Component {
       case 'diskReport':
         if (!peers.isFromMember(from)) return;
         return diskReports.onReport(from, frame.lowOnSpace);
-      case 'freshnessReport':
-        if (!peers.isFromMember(from)) return;
-        return this.#node.freshness.onReport(from, frame);
       case 'checkerStatus':
       case 'checkAssignment':
       case 'checkResults':
@@ -244,10 +244,13 @@ export class PeerDispatcher implements Component {
       case 'grantUseRequest':
       case 'grantUseResponse':
       case 'pinnedReport':
-        return this.#onDiagnostic(from, frame);
+      case 'blockersRequest':
+      case 'blockersResponse':
+      case 'callersRequest':
+      case 'callersResponse':
       case 'shutdownNotice':
-        if (!peers.isFromMember(from)) return;
-        return this.#node.labels.stops.onShutdownNotice(from);
+      case 'freshnessReport':
+        return this.#onMemberFrame(from, frame);
       case 'snapshotRequest':
         if (!this.#isTrusted(from)) return;
         return snapshotSource.serve(from, frame, this.#reply(from));
@@ -268,16 +271,26 @@ export class PeerDispatcher implements Component {
     }
   }
 
-  #onDiagnostic(
+  #onMemberFrame(
     from: NodeId,
-    frame: ClockRequest | ClockResponse | GrantUseRequest | GrantUseResponse | PinnedReport,
+    frame:
+      | ClockRequest
+      | ClockResponse
+      | GrantUseRequest
+      | GrantUseResponse
+      | PinnedReport
+      | CallerFrame
+      | Extract<PeerFrame, { kind: 'shutdownNotice' | 'freshnessReport' }>,
   ): void {
-    const { peers, clockOffset, grantUses, pinnedWatchers } = this.#node;
+    const { peers, clockOffset, grantUses, pinnedWatchers, callers } = this.#node;
     if (!peers.isFromMember(from)) return;
-    if (frame.kind === 'grantUseRequest') void grantUses.serve(frame, this.#reply(from));
+    if (frame.kind === 'freshnessReport') this.#node.freshness.onReport(from, frame);
+    else if (frame.kind === 'shutdownNotice') this.#node.labels.stops.onShutdownNotice(from);
+    else if (frame.kind === 'grantUseRequest') void grantUses.serve(frame, this.#reply(from));
     else if (frame.kind === 'grantUseResponse') grantUses.onResponse(frame);
     else if (frame.kind === 'pinnedReport') pinnedWatchers.onReport(from, frame.count);
-    else clockOffset.onFrame(from, frame);
+    else if ('sentMs' in frame) clockOffset.onFrame(from, frame);
+    else void callers.onFrame(frame, this.#reply(from));
   }
 
   /**

@@ -88,6 +88,7 @@ function laneOf(frame: PeerFrame): Lane {
     case 'writeRequest':
     case 'checkResults':
     case 'grantUseResponse':
+    case 'callersResponse':
       return frameBytes(frame) > SMALL_WRITE_BYTES ? 'bulk' : 'urgent';
     case 'formation':
     case 'writeResponse':
@@ -108,6 +109,9 @@ function laneOf(frame: PeerFrame): Lane {
     case 'grantUseRequest':
     case 'shutdownNotice':
     case 'pinnedReport':
+    case 'blockersRequest':
+    case 'blockersResponse':
+    case 'callersRequest':
     case 'probeRequest':
     case 'probeResponse':
     case 'memberRequest':
@@ -162,8 +166,15 @@ export function frameBytes(frame: PeerFrame): number {
       return 64 + (frame.instances.length + frame.watches.length) * 1536;
     case 'snapshotChunk':
       return 128 + frame.data.length;
+    case 'blockersRequest':
     case 'drainRequest':
       return 256;
+    case 'blockersResponse':
+      return 64 + frame.blockers.length * 512;
+    case 'callersRequest':
+      return 1024 + (frame.mayOperate.length + frame.mayRead.length) * 128;
+    case 'callersResponse':
+      return 64 + frame.rows.length * 512;
     case 'authRequest':
     case 'memberRequest':
       return 512;

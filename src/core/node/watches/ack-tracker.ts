@@ -50,6 +50,10 @@ export class AckTracker {
     this.#unacked = complete ? revision : NO_STATE;
   }
 
+  get isOutstanding(): boolean {
+    return this.#unacked !== 0;
+  }
+
   acknowledged(revision: number): void {
     this.#oldest = Math.max(this.#oldest, revision);
     if (revision >= this.#unacked) this.#unacked = 0;

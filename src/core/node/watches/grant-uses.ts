@@ -100,16 +100,17 @@ export class GrantUseSearch implements Component {
         instances.add({ namespace, service, count: 1, names: [instanceId] });
       yield 1;
     }
-    for (const describe of hub.watchUsers()) {
-      const { owner, from, scopes } = describe();
+    for (const [user] of hub.watchUsers()) {
+      const owner = user.owner();
       yield 1;
       if (owner.isAnonymous || owner.name !== name) continue;
       const counted = new Set<string>();
-      for (const scope of scopes) {
+      for (const { namespace, service } of user.scopes()) {
+        const scope = { namespace, service };
         yield 1;
         if (counted.has(keyOf(scope)) || !losesAccess(scope, grant.view, mayRead)) continue;
         counted.add(keyOf(scope));
-        watches.add({ ...scope, count: 1, names: [from] });
+        watches.add({ ...scope, count: 1, names: [user.client().address] });
       }
     }
     return { instances: instances.rows(), watches: watches.rows() };

@@ -1,7 +1,7 @@
 // Tracks this node's acknowledging watchers, which a drain may have to wait for. A watcher whose
 // connection broke may keep acting on what it received, so drains wait for it during a grace
 // period.
-import type { DrainHold, ServiceScope } from '../../ports/watch-hub.ts';
+import type { DrainHold, ServiceScope, WatchUser } from '../../ports/watch-hub.ts';
 import { selectAll, type Selector } from '../../registry/index.ts';
 import { UNKNOWN_STATE } from './ack-tracker.ts';
 import type { Component } from '../runtime/component.ts';
@@ -19,6 +19,10 @@ export interface StateHolder {
    * revision.
    */
   readonly inUse?: ReadonlySet<string> | undefined;
+  /** Its client, or a description of the clients that it stands for. */
+  readonly user?: WatchUser | string | undefined;
+  /** When the oldest unacknowledged change was sent, in monotonic time. */
+  readonly behindSinceMs?: number;
 }
 
 /**
@@ -26,9 +30,11 @@ export interface StateHolder {
  * another node or exited.
  */
 const GRACE_MS = 5000;
+const RESTARTED = 'the watchers of a restarted node are reconnecting';
 
 /** Stands in for watchers whose selectors and states are unknown, such as before a restart. */
-export const unknownWatchers = (): StateHolder => ({
+export const unknownWatchers = (user: string): StateHolder => ({
+  user,
   selector: selectAll('*'),
   oldestRevisionInUse: UNKNOWN_STATE,
 });
@@ -60,7 +66,7 @@ export class StateHolders implements Component {
    */
   constructor(node: Context, restarted: boolean) {
     this.#node = node;
-    if (restarted) this.#startGrace(unknownWatchers(), GRACE_MS);
+    if (restarted) this.#startGrace(unknownWatchers(RESTARTED), GRACE_MS);
   }
 
   listen(listener: HoldersListener): void {
@@ -95,22 +101,30 @@ export class StateHolders implements Component {
    * services, so drains wait until it calls `release`. `unchangedThrough` returns the last revision
    * at which the services are known to have had that state.
    */
-  hold(scope: ServiceScope, unchangedThrough: (() => number) | 'unknown' = () => 0): DrainHold {
+  hold(
+    scope: ServiceScope,
+    user?: string,
+    unchangedThrough: (() => number) | 'unknown' = () => 0,
+  ): DrainHold {
     const selector = { ...selectAll(scope.namespace), services: scope.services, view: scope.view };
     const { revision } = this.#node.registry;
-    const holder: StateHolder = {
+    const holder: StateHolder & DrainHold = {
+      user,
       selector,
       get oldestRevisionInUse() {
         return unchangedThrough === 'unknown' ? 0 : Math.max(revision, unchangedThrough());
       },
-    };
-    this.joined(holder);
-    return {
       release: (usedForMs) => {
         if (usedForMs === 0) this.ended(holder);
         else if (this.#connected.delete(holder)) this.#startGrace(holder, usedForMs);
       },
     };
+    this.joined(holder);
+    return holder;
+  }
+
+  isConnected(holder: StateHolder): boolean {
+    return this.#connected.has(holder);
   }
 
   isTracked(holder: StateHolder): boolean {

@@ -47,10 +47,15 @@ export class Subscriptions {
     group.subscribers.add(subscriber);
     return {
       hold: (state) => {
-        if (state === 'unknown') return this.#holders.hold(scope, state);
-        if (group.subscribers.size === 0) return this.#holders.hold(scope);
+        const { holdsFor } = subscriber;
+        if (state === 'unknown') return this.#holders.hold(scope, holdsFor, state);
+        if (group.subscribers.size === 0) return this.#holders.hold(scope, holdsFor);
         const run = (group.unchanged ??= { lastRevision: undefined });
-        return this.#holders.hold(scope, () => run.lastRevision ?? this.#publishedRevision);
+        return this.#holders.hold(
+          scope,
+          holdsFor,
+          () => run.lastRevision ?? this.#publishedRevision,
+        );
       },
       close: () => {
         if (!group.subscribers.delete(subscriber) || group.subscribers.size > 0) return;

@@ -15,7 +15,7 @@ import type {
 import type { StateHolder, StateHolders } from './holders.ts';
 import { AckTracker, UNKNOWN_STATE } from './ack-tracker.ts';
 import type { WatcherGroup } from './watcher-group.ts';
-import type { WatchCursor, WatchFormat, WatchSink } from '../../ports/watch-hub.ts';
+import type { WatchCursor, WatchFormat, WatchSink, WatchUser } from '../../ports/watch-hub.ts';
 import type { WatchMessages } from './watch-messages.ts';
 import { mergeGroups, projectChange } from './watch-projection.ts';
 import type { WatchRing } from './watch-ring.ts';
@@ -72,6 +72,7 @@ export interface WatcherOptions {
   readonly watcherGroup: WatcherGroup<Watcher>;
   readonly format: WatchFormat;
   readonly sink: WatchSink;
+  readonly user: WatchUser | undefined;
   /** If undefined, the watch starts with the full state. */
   readonly resumeAt: ResumeFrom | undefined;
   /**
@@ -92,6 +93,8 @@ const MERGED_CHANGES = 8192;
 
 export class Watcher implements WatchCursor, StateHolder {
   inUse: ReadonlySet<string> | undefined;
+  behindSinceMs = Number.POSITIVE_INFINITY;
+  readonly user: WatchUser | undefined;
   readonly progressMs: number | undefined;
   #isProgressDue: boolean;
   /** Keeps a progress notification due, because messages with changes have no call policies. */
@@ -135,6 +138,7 @@ export class Watcher implements WatchCursor, StateHolder {
     this.#source = options.source;
     this.#format = options.format;
     this.#sink = options.sink;
+    this.user = options.user;
     this.#lastSentMs = options.source.node.clock.now();
     this.#position = this.#startPosition(resumeAt);
   }
@@ -184,7 +188,11 @@ export class Watcher implements WatchCursor, StateHolder {
     if (inUse.some((id) => before?.has(id) !== true)) holders.onInUseAdded(this);
     // Revision 0 acknowledges nothing.
     if (acknowledged > 0 && acknowledged <= this.#sentRevision) {
+      const oldest = this.oldestRevisionInUse;
       this.#acks.acknowledged(acknowledged);
+      // Only the time of the last message is kept, so after some progress the lag is a lower bound.
+      if (!this.#acks.isOutstanding) this.behindSinceMs = Number.POSITIVE_INFINITY;
+      else if (acknowledged > oldest) this.behindSinceMs = this.#lastSentMs;
       const { until } = this.#oldSelector ?? {};
       if (until !== undefined && acknowledged >= until) this.#oldSelector = undefined;
     }
@@ -421,6 +429,8 @@ export class Watcher implements WatchCursor, StateHolder {
 
   #send(message: Uint8Array, sentRevision: Revision): void {
     this.#lastSentMs = this.#source.node.clock.now();
+    if (this.#acks.isOutstanding)
+      this.behindSinceMs = Math.min(this.behindSinceMs, this.#lastSentMs);
     this.#sentRevision = sentRevision;
     this.#isProgressDue = this.#arePoliciesDue;
     this.#guarded(() => {

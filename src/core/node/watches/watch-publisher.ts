@@ -90,7 +90,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   readonly #slots: FairLimit;
   /** Each watcher, with the function that releases its slot. */
   readonly #watchers = new Map<Watcher, () => void>();
-  readonly #users = new Set<WatchUser>();
+  readonly #users = new Map<WatchUser, Watcher | undefined>();
   readonly #byConnection = new SetMap<object, Watcher>();
   /** Watchers whose resume token is ahead of this node's revision. */
   readonly #waiting = new Set<Watcher>();
@@ -162,10 +162,12 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
       watcherGroup,
       format,
       sink,
+      user: options.user,
       resumeAt,
       progressMs,
       hasForeignState: resumeToken !== '' && resumeAt === undefined,
     });
+    if (options.user !== undefined) this.#users.set(options.user, watcher);
     const { connection = watcher } = options;
     this.#byConnection.add(connection, watcher);
     this.#watchers.set(watcher, () => {
@@ -184,15 +186,15 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   reserve(owner: Owner, evict: (error: RegistryError) => void, user?: WatchUser): () => void {
     const claim = { owner, evict: () => evict(this.#limitError()) };
     if (!this.#slots.acquire(claim)) throw this.#limitError();
-    if (user !== undefined) this.#users.add(user);
+    if (user !== undefined) this.#users.set(user, undefined);
     return () => {
       this.#slots.release(claim);
       if (user !== undefined) this.#users.delete(user);
     };
   }
 
-  /** The open watches, blocking queries and xDS streams. */
-  watchUsers(): readonly WatchUser[] {
+  /** The open watches, blocking queries and xDS streams. Only a watch has a `Watcher`. */
+  watchUsers(): readonly (readonly [WatchUser, Watcher | undefined])[] {
     return [...this.#users];
   }
 

@@ -31,6 +31,7 @@ import {
 import { rotated } from './rotation.ts';
 import type { ConsulCall, ConsulContext } from './route.ts';
 import { type Batch, WaitingQueries, type WakeScope } from './waiting-queries.ts';
+import { clientOf } from '../../../api/auth/client-identity.ts';
 
 const DEFAULT_WAIT_MS = 300_000;
 const MAX_WAIT_MS = 600_000;
@@ -75,7 +76,9 @@ export class BlockingQueries {
     const { caller, consistency, index } = request;
     this.#rejectIfOutdated(request);
     const hasQuorum = await this.barrier.pass(caller, consistency, index - 1);
-    const { view, expiresAtMs } = accessOf(this.#context, caller, query);
+    const { view, expiresAtMs, name } = accessOf(this.#context, caller, query);
+    const client = clientOf(caller, 'consul', name);
+    this.#context.node.lookups.record(client, query.namespace, query.service ?? '*', view);
     if (query.service !== undefined)
       requireKnownServices(this.#context, view, { ...query, services: [query.service] });
     const changedAt = this.reader.serviceRevision(query, view);

@@ -21,6 +21,8 @@ export function parseConsistency(query: Query): Consistency {
 
 /** What a client may read. Valid only in the event loop iteration that produced it. */
 export interface Access {
+  /** The name of the client's grant, if it has one. */
+  readonly name?: string;
   readonly view: View | undefined;
   /** Unix time; 0 means never. */
   readonly expiresAtMs: number;

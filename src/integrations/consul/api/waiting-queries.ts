@@ -5,7 +5,7 @@ import type { SlicedTask } from '../../../shared/lib/time-slicing.ts';
 import type { ServiceScope, Subscription } from '../../../core/ports/watch-hub.ts';
 import type { Change } from '../../../core/registry/index.ts';
 import { ownerOf } from '../../../api/auth/principal.ts';
-import { scopesOf, watchUser } from '../../../api/auth/watch-user.ts';
+import { scopesOf, StreamUser } from '../../../api/auth/watch-user.ts';
 import type { CallContext, Caller } from '../../../api/auth/caller.ts';
 
 export interface Waiter<Shared> {
@@ -90,8 +90,15 @@ export class WaitingQueries<Shared> {
     const evict = (error: Error): void => {
       if (this.#remove(waiting)) waiter.fail(error);
     };
-    const user = scope && watchUser(this.#context, waiter.caller, () => scopesOf(scope));
-    const release = node.watches.reserve(ownerOf(this.#context, waiter.caller), evict, user);
+    const owner = ownerOf(this.#context, waiter.caller);
+    const user =
+      scope &&
+      new StreamUser(this.#context, waiter.caller, {
+        api: 'consul',
+        owner,
+        scopes: () => scopesOf(scope),
+      });
+    const release = node.watches.reserve(owner, evict, user);
     const group = this.#groups.get(key) ?? this.#createGroup(key, scope);
     const wake = (): void => this.enqueue(this.#resumeEach([waiting]));
     const limitMs = node.isCurrent ? waitMs : Math.min(waitMs, STALE_WAIT_MS);

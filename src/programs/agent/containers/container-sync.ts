@@ -14,6 +14,7 @@ import { readRecord } from '../takeover.ts';
 import { ContainerHealth } from './container-health.ts';
 import type { ContainerRecord } from './container-record.ts';
 import { type Stop, stopOf } from './container-stop.ts';
+import { blockersText } from '../../../shared/model/blockers-text.ts';
 
 export interface ContainerContext extends SyncContext {
   readonly engine: Engine;
@@ -211,16 +212,21 @@ export class ContainerSync {
     const { namespace, instance_id } = instance;
     const request = { namespace, instance_id, reason: STOPPING, request_id: newRequestId() };
     const done = new AbortController();
-    const pending = await Promise.race([
+    const drain = await Promise.race([
       // A registration that is in flight must not follow the removal.
       this.#syncing.then(() =>
         done.signal.aborted ? undefined : pendingWatchers(client, request, drainMs, done.signal),
       ),
-      client.runtime.sleep(drainMs, AbortSignal.any([ended, done.signal])),
+      client.runtime.sleep(drainMs, AbortSignal.any([ended, done.signal])).then(() => undefined),
     ]);
     done.abort();
-    if (pending === 0) log('info', 'drained', `drained ${key}`);
-    else log('warn', 'drain-incomplete', `${key} stops, although clients may still use it`);
+    if (drain?.watchers_pending === 0) log('info', 'drained', `drained ${key}`);
+    else
+      log(
+        'warn',
+        'drain-incomplete',
+        `${key} stops, although clients may still use it${blockersText(drain?.blockers)}`,
+      );
   }
 
   async #forwardSignal({ id }: Container, ended: AbortSignal): Promise<void> {

@@ -42,6 +42,7 @@ import { addXds } from './xds.ts';
 import type { CliContext } from '../context.ts';
 import { addOutputOptions, withOutputFormat } from '../options/output-option.ts';
 import { splitQualifiedId } from '../options/qualified-id.ts';
+import { addCallers } from './callers.ts';
 
 export function addAllCommands(program: Command, plainContext: CliContext): void {
   const context = withOutputFormat(program, plainContext);
@@ -87,6 +88,7 @@ export function addAllCommands(program: Command, plainContext: CliContext): void
   addGet(program, context);
   addExplain(program, context);
   addHistory(program, context);
+  addCallers(program, context);
   addWatch(program, context);
   addTop(program, context);
   addProxy(program, context);

@@ -1,4 +1,5 @@
 // `rollcall proxy`: a load balancer on a stable address, for clients without registry integration.
+import { hostname } from 'node:os';
 import { expandPath } from '../../../shared/config/path-settings.ts';
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError, Option } from 'commander';
@@ -188,7 +189,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const cacheFile = cacheFileOf(flags, context, log);
   const setReloadTarget = reloadOnHangup(context, log);
   await withClient(
-    { ...flags, spread: spreadOf(flags.endpointOrder, context) },
+    { ...flags, spread: spreadOf(flags.endpointOrder, context), clientName: `proxy@${hostname()}` },
     context,
     'idempotent',
     async (registry) => {

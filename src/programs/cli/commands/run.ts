@@ -141,7 +141,7 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
     });
     const { drainMs, minDrain: minDrainMs, stopSignal, killAfter: killAfterMs } = flags;
     const options = { drainMs, minDrainMs, stopSignal, killAfterMs };
-    return new Supervisor(service, options, context, log).run(args);
+    return new Supervisor(service, options, context, log).run(args, initial[0]?.service_name);
   };
   let spread: number | undefined;
   try {

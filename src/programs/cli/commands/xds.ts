@@ -76,7 +76,7 @@ export function addXds(program: Command, context: CliContext): void {
     )
     .option(
       '--node-id <id>',
-      "the client's name in the nodes' logs (default: random)",
+      "the client's name in logs and `rollcall callers` (default: random)",
       normalizeName,
     );
   addClientOptions(command, { namespace: false }).action((flags: BootstrapFlags) => {

@@ -186,7 +186,7 @@ function scopeWarnings(
 
 function describe(result: Outcome): string {
   const { outcome, detail, watchers_pending: pending } = result;
-  const drain = pendingText(pending ?? undefined);
+  const drain = pendingText(pending ?? undefined, result.blockers);
   const texts: Readonly<Record<string, string>> = {
     on: `maintenance is on; ${drain}`,
     already_on: `maintenance was already on; ${drain}`,

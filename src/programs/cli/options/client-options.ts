@@ -3,6 +3,7 @@ import { problemOf } from '../../../shared/model/error-catalogue.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
   ClientError,
+  clientHeader,
   watchGrantExpiry,
   isLiteralToken,
   parseEndpointOrder,
@@ -44,6 +45,8 @@ export interface ClientFlags {
   readonly endpoints?: string;
   /** See RegistryClientOptions. Set by commands that run on many hosts. */
   readonly spread?: number | undefined;
+  /** The default for ROLLCALL_CLIENT_NAME. */
+  readonly clientName?: string;
   readonly namespace?: string;
   /** Set if `namespace` is from the environment, so that an id may name another one. */
   readonly isDefaultNamespace?: true;
@@ -356,7 +359,10 @@ export async function withClient<T>(
 
 /** Reads the endpoints and the credentials. The client connects at its first call. */
 export function createClient(flags: ClientFlags, context: CliContext, warn: Warn): RegistryClient {
+  const name = unquote(context.environment['ROLLCALL_CLIENT_NAME'] ?? '') || flags.clientName;
+  const header = clientHeader(name ?? '', 'cli');
   return new RegistryClient({
+    clientHeader: () => header,
     endpoints: endpointsOf(flags, context),
     spread: flags.spread,
     timeoutMs: flags.timeoutMs,

@@ -1,8 +1,14 @@
 // --drain-ms: waits until watchers have stopped using the instance.
 import { Option } from 'commander';
-import { type CallContext, awaitDrain, type RegistryClient } from '../../../client/index.ts';
+import {
+  type CallContext,
+  awaitDrain,
+  type DrainResult,
+  type RegistryClient,
+} from '../../../client/index.ts';
 import type { Drain } from '../../../shared/schema/gen/rollcall/v1/Drain.ts';
 import { durationArg } from './client-options.ts';
+import { blockersText } from '../../../shared/model/blockers-text.ts';
 
 const MAX_DRAIN_MS = 3_600_000;
 
@@ -17,7 +23,7 @@ export const drainOption = (): Option =>
   ).argParser(durationArg('milliseconds', 1, MAX_DRAIN_MS));
 
 /** Makes the call and, with --drain-ms, waits for the drain. */
-export function callWithDrain<Result extends { readonly watchers_pending: number }>(
+export function callWithDrain<Result extends DrainResult>(
   client: RegistryClient,
   { drainMs }: DrainFlags,
   call: (drain: { readonly drain?: Drain }, context?: CallContext) => Promise<Result>,
@@ -30,16 +36,16 @@ export function callWithDrain<Result extends { readonly watchers_pending: number
 export function withDrainResult(
   summary: string,
   { drainMs }: DrainFlags,
-  { watchers_pending: pending }: { readonly watchers_pending: number },
+  { watchers_pending: pending, blockers }: DrainResult,
 ): string {
   if (drainMs === undefined) return summary;
   const waited = pending === 0 ? '' : `after ${drainMs} ms `;
-  return `${summary}; ${waited}${pendingText(pending)}`;
+  return `${summary}; ${waited}${pendingText(pending, blockers)}`;
 }
 
 /** `pending` is undefined if the count is unknown. */
-export function pendingText(pending: number | undefined): string {
+export function pendingText(pending: number | undefined, blockers?: readonly string[]): string {
   if (pending === undefined) return 'it is unknown whether watchers still use it';
   if (pending === 0) return 'all watchers have stopped using it';
-  return `${pending} ${pending === 1 ? 'watcher' : 'watchers'} may still be using it`;
+  return `${pending} ${pending === 1 ? 'watcher' : 'watchers'} may still be using it${blockersText(blockers)}`;
 }

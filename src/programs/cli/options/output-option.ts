@@ -16,10 +16,11 @@ export function addOutputOptions(parent: Command): void {
     if (!has('--json')) continue;
     // In `report-check`, --output is the output of the check.
     const flags = has('--output') ? '-o <format>' : '-o, --output <format>';
+    const formats = command.name() === 'callers' ? [...FORMATS, 'dot'] : FORMATS;
     command.addOption(
       new Option(flags, 'output format; wide adds columns to some tables')
-        .choices(FORMATS)
-        .argParser((text) => choiceArg(FORMATS)(withoutEquals(text))),
+        .choices(formats)
+        .argParser((text) => choiceArg(formats)(withoutEquals(text))),
     );
   }
 }

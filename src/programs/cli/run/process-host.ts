@@ -39,13 +39,15 @@ export const processHost: ProgramHost = {
 async function start(
   [file = '', ...args]: readonly string[],
   { onOrphans, warn }: ProgramEvents = {},
+  clientName?: string,
 ): Promise<RunningProgram> {
   const watchdog = startWatchdog(({ message }) =>
     warn?.(`the program will keep running if this command is killed: ${message}`),
   );
   let child: ChildProcess;
   try {
-    child = spawn(file, args, { stdio: 'inherit', detached: true });
+    const env = { ROLLCALL_CLIENT_NAME: clientName, ...process.env };
+    child = spawn(file, args, { stdio: 'inherit', detached: true, env });
     if (child.pid === undefined) throw await new Promise((resolve) => child.once('error', resolve));
   } catch (error) {
     watchdog.dismiss();

@@ -39,9 +39,14 @@ export type PortState = 'open' | 'closed' | 'unknown';
 export interface ProgramHost {
   /**
    * Starts a program that inherits the standard streams. The program is killed if this process
-   * dies. Rejects with CommandFailed if it cannot be started.
+   * dies. Rejects with CommandFailed if it cannot be started. `clientName` is its default for
+   * ROLLCALL_CLIENT_NAME.
    */
-  start(args: readonly string[], events?: ProgramEvents): Promise<RunningProgram>;
+  start(
+    args: readonly string[],
+    events?: ProgramEvents,
+    clientName?: string,
+  ): Promise<RunningProgram>;
   /** True if this process is in the foreground of a terminal, where Ctrl-C reaches it. */
   isInForeground(): boolean;
   /**

@@ -14,6 +14,7 @@ import type { CliContext } from '../context.ts';
 import { pendingText } from '../options/drain-option.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import type { PortState } from './program-host.ts';
+import { blockersText } from '../../../shared/model/blockers-text.ts';
 
 export interface ServiceOptions {
   readonly client: RegistryClient;
@@ -223,7 +224,7 @@ export class ServiceLifecycle {
           (pending ?? 0) > 0
             ? ` after ${this.#drainMs} ms, so stopping the program may abort requests: raise --drain-ms`
             : '';
-        return log(`${done}; ${pendingText(pending)}${advice}`);
+        return log(`${done}; ${pendingText(pending)}${advice}${blockersText(event.blockers)}`);
       }
     }
   }

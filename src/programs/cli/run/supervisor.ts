@@ -50,17 +50,21 @@ export class Supervisor {
   }
 
   /** Resolves with the program's exit code. Rejects if the registry rejects the registration. */
-  async run(args: readonly string[]): Promise<number> {
+  async run(args: readonly string[], clientName?: string): Promise<number> {
     const { host } = this.#context;
     host.onSignal((signal) => this.#onSignal(signal));
-    const starting = host.start(args, {
-      warn: this.#log,
-      onOrphans: (exitCode) => {
-        if (this.#shutdown !== undefined) return;
-        this.#log(`the program exited with code ${exitCode}; stopping its remaining processes`);
-        this.#shutdown = this.#drainAndStop(undefined, exitReason(exitCode));
+    const starting = host.start(
+      args,
+      {
+        warn: this.#log,
+        onOrphans: (exitCode) => {
+          if (this.#shutdown !== undefined) return;
+          this.#log(`the program exited with code ${exitCode}; stopping its remaining processes`);
+          this.#shutdown = this.#drainAndStop(undefined, exitReason(exitCode));
+        },
       },
-    });
+      clientName,
+    );
     this.#program = starting.catch(() => undefined);
     const program = await starting;
     let rejection: ClientError | undefined;

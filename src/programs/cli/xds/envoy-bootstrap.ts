@@ -9,6 +9,7 @@ import {
   UNLIMITED,
   UNSENT_RETRY,
 } from '../../../shared/model/envoy-defaults.ts';
+import { UNNAMED_XDS_CLUSTER } from '../../../shared/model/client-header.ts';
 
 export interface EnvoyRoute {
   readonly listen: Address;
@@ -55,7 +56,7 @@ export function envoyBootstrap(
   return {
     node: {
       id: nodeId,
-      cluster: 'rollcall-client',
+      cluster: UNNAMED_XDS_CLUSTER,
       locality: zone && { zone },
       metadata: isDynamic ? { [CLUSTERS_KEY]: services.join() } : undefined,
     },

@@ -34,6 +34,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'delete /last-resorts/{name}',
     'delete /tokens/{name}',
     'get /agents/maintenance',
+    'get /callers',
     'get /cluster',
     'get /cluster/hour',
     'get /definitions',

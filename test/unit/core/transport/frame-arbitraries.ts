@@ -18,6 +18,7 @@ import type {
   CheckResultItem,
 } from '../../../../src/core/registry/index.ts';
 import { tagged } from '../../../support/properties.ts';
+import { callerFrames } from '../../../support/caller-frames.ts';
 
 const count = fc.oneof(fc.nat(300), fc.maxSafeNat());
 const index = count.map(logIndex);
@@ -261,6 +262,7 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
   tagged('grantUseRequest', { id: count, name: fc.string(), mayRead: scopes, mayRegister: scopes }),
   tagged('grantUseResponse', { id: count, instances: grantUses, watches: grantUses }),
   tagged('pinnedReport', { count }),
+  fc.constantFrom(...callerFrames),
   tagged('clockRequest', { sentMs: count }),
   tagged('clockResponse', { sentMs: count, unixMs: count }),
   tagged('probeRequest', {

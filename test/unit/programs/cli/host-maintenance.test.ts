@@ -133,7 +133,9 @@ test('on fails if a watcher is pending at the timeout', async () => {
   await messages.return();
   expect([exitCode, out]).toEqual([
     1,
-    'default/a: maintenance is on; 1 watcher may still be using it',
+    expect.stringMatching(
+      /^default\/a: maintenance is on; 1 watcher may still be using it \(.+\)$/,
+    ),
   ]);
   expect(err).toContain('127.0.0.3 is not safe to reboot');
 });

@@ -47,6 +47,7 @@ describe('the proto folder', () => {
       'EndAgentMaintenance',
       'ListEmptyServices',
       'RetireService',
+      'ListCallers',
     ]);
     expect(Object.keys(rawService(serviceNames.health))).toEqual(['Check', 'List', 'Watch']);
   });

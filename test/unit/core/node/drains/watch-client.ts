@@ -5,6 +5,7 @@ import type {
   ProjectedChange,
   WatchCursor,
   WatchMessage,
+  WatchUser,
 } from '../../../../../src/core/ports/watch-hub.ts';
 import type { RegistryNode } from '../../../../../src/core/ports/registry-node.ts';
 import { selector } from '../catalogue.ts';
@@ -27,8 +28,10 @@ export class WatchClient {
   #stream = 0;
   #received = { revision: revision(0), resumeToken: '' };
   #ackedToken = '';
+  readonly #user: WatchUser | undefined;
 
-  constructor(node: RegistryNode) {
+  constructor(node: RegistryNode, user?: WatchUser) {
+    this.#user = user;
     this.moveTo(node);
   }
 
@@ -48,6 +51,7 @@ export class WatchClient {
         end: () => undefined,
       },
       acknowledges: true,
+      ...(this.#user && { user: this.#user }),
     });
   }
 

@@ -1,0 +1,60 @@
+// Finds the only service at each address, to guess the name of a client that declares none.
+import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import { isCopyId } from '../../../shared/model/copy-id.ts';
+import { canonicalIp } from '../../../shared/model/endpoint.ts';
+import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import {
+  decodeEndpoint,
+  type ListPosition,
+  type RuleScope,
+  selectAll,
+} from '../../registry/index.ts';
+import type { Environment } from '../runtime/environment.ts';
+
+type Context = Pick<Environment, 'clock' | 'registry' | 'slicer'>;
+
+/** The value is undefined for an address with several services. */
+export type ServicesByHost = ReadonlyMap<string, RuleScope | undefined>;
+
+const PAGE = { count: 256, bytes: 1 << 20 };
+/** Reusing a scan for a time in proportion to its size keeps scans below 1 % of the CPU. */
+const REUSE_MS_PER_INSTANCE = 0.5;
+
+export class HostServices {
+  readonly #node: Context;
+  #scan: { revision: number; untilMs: number; result: Promise<ServicesByHost> } | undefined;
+
+  constructor(node: Context) {
+    this.#node = node;
+  }
+
+  get(): Promise<ServicesByHost> {
+    const { registry, clock, slicer } = this.#node;
+    const { revision, instanceCount } = registry;
+    const last = this.#scan;
+    if (last && (last.revision === revision || clock.now() < last.untilMs)) return last.result;
+    const reuseMs = instanceCount > PAGE.count ? instanceCount * REUSE_MS_PER_INSTANCE : 0;
+    this.#scan = { revision, untilMs: clock.now() + reuseMs, result: slicer.run(this.#read()) };
+    return this.#scan.result;
+  }
+
+  *#read(): Steps<ServicesByHost> {
+    const hosts = new Map<string, RuleScope | undefined>();
+    let after: ListPosition | undefined;
+    do {
+      const { records, more } = this.#node.registry.list(selectAll('*'), after, PAGE);
+      for (const { namespace, serviceName: service, instanceId, encoded } of records) {
+        if (isCopyId(instanceId) || service === NODE_SERVICE) continue;
+        const host = canonicalIp(decodeEndpoint(encoded).host);
+        if (host === undefined) continue;
+        const known = hosts.get(host);
+        if (!hosts.has(host)) hosts.set(host, { namespace, service });
+        else if (known?.service !== service || known.namespace !== namespace)
+          hosts.set(host, undefined);
+      }
+      after = more ? records.at(-1) : undefined;
+      yield records.length;
+    } while (after !== undefined);
+    return hosts;
+  }
+}

@@ -1,0 +1,147 @@
+// Reads one page of this node's callers from its open streams and its recorded lookups.
+import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import { ALL_IN_USE } from '../../../shared/model/instances-in-use.ts';
+import {
+  type CallerRow,
+  type CallersPage,
+  type CallersQuery,
+  type KeyedClient,
+  rowKey,
+} from '../../ports/callers.ts';
+import type { WatchUser } from '../../ports/watch-hub.ts';
+import {
+  canSee,
+  mayLookUp,
+  type RuleScope,
+  type View,
+  viewOfScopes,
+} from '../../registry/index.ts';
+import type { Environment } from '../runtime/environment.ts';
+import type { StateHolder, StateHolders } from '../watches/holders.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
+import type { ServicesByHost } from './host-services.ts';
+import { ENTRIES_PER_STEP, type LookupTable } from './lookup-table.ts';
+import { MAX_IN_USE_SHOWN, RowPage } from './row-page.ts';
+
+export interface CallerSources extends Pick<Environment, 'clock' | 'registry'> {
+  readonly hub: NodeWatchHub;
+  readonly holders: StateHolders;
+  readonly lookups: LookupTable;
+}
+
+type Usage = Pick<CallerRow, 'streams' | 'drainsWait' | 'behindMs' | 'inUse' | 'idleMs'>;
+
+export class LocalCallers {
+  readonly #node: CallerSources;
+  readonly #query: CallersQuery;
+  readonly #hosts: ServicesByHost;
+  readonly #operable: View | undefined;
+  readonly #readable: View | undefined;
+  readonly #page: RowPage;
+  readonly #nowMs: number;
+  #visited = 0;
+
+  constructor(node: CallerSources, query: CallersQuery, hosts: ServicesByHost) {
+    this.#node = node;
+    this.#query = query;
+    this.#hosts = hosts;
+    this.#operable = viewOfScopes(query.mayOperate);
+    this.#readable = viewOfScopes(query.mayRead);
+    this.#page = new RowPage(query);
+    this.#nowMs = node.clock.now();
+  }
+
+  *read(): Steps<CallersPage> {
+    const { hub, lookups } = this.#node;
+    for (const [user, watcher] of hub.watchUsers()) yield* this.#addStream(user, watcher);
+    for (const entry of lookups.all()) {
+      if (++this.#visited % ENTRIES_PER_STEP === 0) yield ENTRIES_PER_STEP;
+      const target = this.#targetOf(entry);
+      if (target === undefined) continue;
+      const { client, seenMs } = entry;
+      if (entry.service === '*' && !this.#canRead(client, target)) continue;
+      const [drainsWait, idleMs] = [client.api === 'dns', this.#ageOf(seenMs)];
+      this.#add(entry, client, { streams: 0, drainsWait, behindMs: 0, inUse: [], idleMs });
+    }
+    const evicted = lookups.hasEvicted(this.#query);
+    return { rows: this.#page.rows(), observedMs: lookups.observedMs, evicted };
+  }
+
+  *#addStream(user: WatchUser, watcher: StateHolder | undefined): Steps<void> {
+    // An xDS stream may have several names for one service.
+    const counted = new Set<string>();
+    let client: KeyedClient | undefined;
+    for (const scope of user.scopes()) {
+      if (++this.#visited % ENTRIES_PER_STEP === 0) yield ENTRIES_PER_STEP;
+      const target = this.#targetOf(scope);
+      if (target === undefined) continue;
+      client ??= user.client();
+      if (!this.#canRead(client, target)) continue;
+      const isTracked = watcher !== undefined && this.#node.holders.isTracked(watcher);
+      const shown = scope.isWildcard === true ? { namespace: '*', service: '*' } : scope;
+      const before = counted.size;
+      this.#add(shown, client, {
+        streams: counted.add(rowKey(shown, '')).size - before,
+        drainsWait: isTracked || client.api === 'xds',
+        behindMs: this.#ageOf((isTracked ? watcher : scope).behindSinceMs),
+        inUse: isTracked ? this.#inUse(watcher, target) : [],
+        idleMs: 0,
+      });
+    }
+  }
+
+  /** What the scope and the query have in common, if the requester may operate all of that. */
+  #targetOf(scope: RuleScope): RuleScope | undefined {
+    const namespace = narrower(scope.namespace, this.#query.namespace);
+    const service = narrower(scope.service, this.#query.service);
+    if (namespace === undefined || service === undefined) return undefined;
+    return canSee(this.#operable, namespace, service) ? { namespace, service } : undefined;
+  }
+
+  #canRead({ principal }: KeyedClient, target: RuleScope): boolean {
+    const { grants } = this.#node.registry;
+    return !grants.enabled || mayLookUp(grants.byName(principal)?.view, target);
+  }
+
+  /** A watch of several services must not reveal the instances of the others. */
+  #inUse({ inUse, selector }: StateHolder, { namespace, service }: RuleScope): readonly string[] {
+    const isWithinTarget =
+      selector.namespace === namespace && (service === '*' || selector.services.length === 1);
+    const belongs = (id: string): boolean =>
+      id === ALL_IN_USE || this.#node.registry.get(namespace, id)?.serviceName === service;
+    return [...(inUse ?? [])]
+      .filter((id) => isWithinTarget || belongs(id))
+      .slice(0, MAX_IN_USE_SHOWN);
+  }
+
+  #add({ namespace, service }: RuleScope, client: KeyedClient, usage: Usage): void {
+    const { name, principal, address, api, software } = client;
+    const only = name === '' && software === '' ? this.#hosts.get(address) : undefined;
+    const guess = only && canSee(this.#readable, only.namespace, only.service) ? only.service : '';
+    const { caller } = this.#query;
+    if (caller !== '' && ![name, guess, principal, address].includes(caller)) return;
+    const key = rowKey({ namespace, service }, client.key);
+    if (!this.#page.accepts(key)) return;
+    this.#page.add(key, {
+      namespace,
+      service,
+      name,
+      principal,
+      address,
+      api,
+      software,
+      guess,
+      ...usage,
+    });
+  }
+
+  #ageOf(sinceMs: number | undefined): number {
+    return Math.max(0, Math.round(this.#nowMs - (sinceMs ?? this.#nowMs)));
+  }
+}
+
+/** Undefined if the names, of which either may be '*', do not overlap. */
+function narrower(one: string, other: string): string | undefined {
+  if (one === '*') return other;
+  return other === '*' || other === one ? one : undefined;
+}

@@ -1,0 +1,161 @@
+// When each client last looked each service up on this node. Kept in memory only.
+import { type Claim, FairLimit } from '../../../shared/lib/fair-limit.ts';
+import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import { MAX_LABEL_BYTES } from '../../../shared/model/label.ts';
+import type { KeyedClient, LookupRecorder } from '../../ports/callers.ts';
+import { isKnownService, mayLookUp, type RuleScope, type View } from '../../registry/index.ts';
+import type { Component } from '../runtime/component.ts';
+import type { Environment } from '../runtime/environment.ts';
+
+type Context = Pick<Environment, 'clock' | 'registry' | 'slicer'>;
+
+interface Entry extends Claim, RuleScope {
+  readonly client: KeyedClient;
+  pool: Pool;
+  seenMs: number;
+}
+
+const RETENTION_MS = 24 * 3_600_000;
+/** Missing services have their own limit, so that random names cannot evict the others. */
+const MAX_EXISTING = 45_000;
+const MAX_MISSING = 5000;
+const SWEEP_MS = 60_000;
+/** Choosing an entry to evict visits every owner, so a full pool does that only this often. */
+const EVICTIONS_PER_SECOND = 100;
+
+class Pool {
+  readonly limit: FairLimit;
+  evictedMs = Number.NEGATIVE_INFINITY;
+  /** The owners that were found to have their fair share in this second. */
+  readonly #saturated = new Set<string>();
+  #attempts = 0;
+  #resetAtMs = 0;
+
+  constructor(max: number) {
+    this.limit = new FairLimit(max);
+  }
+
+  admit(claim: Claim, nowMs: number): boolean {
+    if (this.limit.fits(1)) return this.limit.acquire(claim);
+    this.evictedMs = nowMs;
+    if (nowMs >= this.#resetAtMs) {
+      this.#resetAtMs = nowMs + 1000;
+      this.#attempts = 0;
+      this.#saturated.clear();
+    }
+    const { name } = claim.owner;
+    if (this.#saturated.has(name) || ++this.#attempts > EVICTIONS_PER_SECOND) return false;
+    if (this.limit.acquire(claim)) return true;
+    this.#saturated.add(name);
+    return false;
+  }
+}
+
+export class LookupTable implements LookupRecorder, Component {
+  readonly #node: Context;
+  /** By namespace, service and client. Nested, so that a lookup builds no key. */
+  readonly #entries = new Map<string, Map<string, Map<string, Entry>>>();
+  readonly #pools = { existing: new Pool(MAX_EXISTING), missing: new Pool(MAX_MISSING) };
+  readonly #startedMs: number;
+  /** The time of the last tick, which saves each lookup a clock read. */
+  #nowMs: number;
+  #sweptMs: number;
+
+  constructor(node: Context) {
+    this.#node = node;
+    this.#startedMs = this.#nowMs = this.#sweptMs = node.clock.now();
+  }
+
+  record(client: KeyedClient, namespace: string, service: string, view?: View): void {
+    const entry = this.#entries.get(namespace)?.get(service)?.get(client.key);
+    if (entry !== undefined) entry.seenMs = this.#nowMs;
+    else if (isName(namespace) && isName(service) && mayLookUp(view, { namespace, service }))
+      this.#add(client, detached(namespace), detached(service));
+  }
+
+  markEvicted(kind: 'existing' | 'missing'): void {
+    this.#pools[kind].evictedMs = this.#nowMs;
+  }
+
+  get observedMs(): number {
+    return Math.min(RETENTION_MS, this.#node.clock.now() - this.#startedMs);
+  }
+
+  /** Whether lookups in the scope may have been lost to a limit. */
+  hasEvicted(scope: RuleScope): boolean {
+    const { existing, missing } = this.#pools;
+    const isExisting = scope.service !== '*' && this.#poolOf(scope) === existing;
+    const pools = isExisting ? [existing] : [existing, missing];
+    return pools.some(({ evictedMs }) => this.#nowMs - evictedMs < RETENTION_MS);
+  }
+
+  *all(): Generator<Entry> {
+    for (const services of this.#entries.values())
+      for (const clients of services.values()) yield* clients.values();
+  }
+
+  tick(nowMs: number): void {
+    this.#nowMs = nowMs;
+    if (nowMs < this.#sweptMs + SWEEP_MS) return;
+    this.#sweptMs = nowMs;
+    if (this.#entries.size > 0) void this.#node.slicer.run(this.#sweep());
+  }
+
+  #poolOf(scope: RuleScope): Pool {
+    return this.#pools[isKnownService(this.#node.registry, scope) ? 'existing' : 'missing'];
+  }
+
+  #add(client: KeyedClient, namespace: string, service: string): void {
+    const entry: Entry = {
+      namespace,
+      service,
+      client,
+      // DNS clients are always anonymous, and must not lose their share for it.
+      owner: { name: client.principal || client.address, isAnonymous: false },
+      pool: this.#poolOf({ namespace, service }),
+      seenMs: this.#nowMs,
+      evict: () => void (this.#promote(entry) || this.#remove(entry)),
+    };
+    if (!entry.pool.admit(entry, this.#nowMs)) return;
+    const services = this.#entries.get(namespace) ?? new Map<string, Map<string, Entry>>();
+    const clients = services.get(service) ?? new Map<string, Entry>();
+    this.#entries.set(namespace, services.set(service, clients.set(client.key, entry)));
+  }
+
+  /** Moves the entry to the other pool if its service has appeared. */
+  #promote(entry: Entry): boolean {
+    const { existing, missing } = this.#pools;
+    if (entry.pool === existing || this.#poolOf(entry) === missing) return false;
+    if (!existing.admit(entry, this.#nowMs)) return false;
+    missing.limit.release(entry);
+    entry.pool = existing;
+    return true;
+  }
+
+  #remove(entry: Entry): void {
+    const services = this.#entries.get(entry.namespace);
+    const clients = services?.get(entry.service);
+    entry.pool.limit.release(entry);
+    clients?.delete(entry.client.key);
+    if (clients?.size === 0) services?.delete(entry.service);
+    if (services?.size === 0) this.#entries.delete(entry.namespace);
+  }
+
+  *#sweep(): Steps<void> {
+    let visited = 0;
+    for (const entry of this.all()) {
+      if (this.#nowMs - entry.seenMs >= RETENTION_MS) this.#remove(entry);
+      else this.#promote(entry);
+      if (++visited % ENTRIES_PER_STEP === 0) yield ENTRIES_PER_STEP;
+    }
+  }
+}
+
+export const ENTRIES_PER_STEP = 128;
+
+/** DNS and Consul clients can ask for names that no service can have. */
+const isName = (text: string): boolean =>
+  text.length <= MAX_LABEL_BYTES && /^(?:[\w.-]+|\*)$/.test(text);
+
+/** A slice of a string would keep the whole request in memory. */
+const detached = (text: string): string => Buffer.from(text).toString();
