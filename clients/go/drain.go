@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"rollcall.local/rollcall/internal/wire"
@@ -78,17 +79,21 @@ func (r *Registration) deregister(ctx context.Context) error {
 		return err
 	}
 	request.Drain, call.timeout = &wire.Drain{}, drainTimeout+attemptTimeout
+	blockers := ""
 	for {
 		if err := r.client.nodes.call(ctx, call); err != nil {
 			// Not wrapped: the outcome of the removal is known.
-			return fmt.Errorf("%w: %v", ErrDrainIncomplete, err)
+			return fmt.Errorf("%w: %v%s", ErrDrainIncomplete, err, blockers)
 		}
 		if response.WatchersPending == 0 {
 			return nil
 		}
+		if len(response.Blockers) > 0 {
+			blockers = " (" + strings.Join(response.Blockers, "; ") + ")"
+		}
 		// A node that shuts down responds early.
 		if !sleep(ctx, 250*time.Millisecond) {
-			return fmt.Errorf("%w: %d pending", ErrDrainIncomplete, response.WatchersPending)
+			return fmt.Errorf("%w: %d pending%s", ErrDrainIncomplete, response.WatchersPending, blockers)
 		}
 	}
 }

@@ -86,6 +86,7 @@ func (c *Client) RegisterInBackground(instance Instance, options ...RegisterOpti
 }
 
 func (c *Client) newRegistration(instance Instance, options []RegisterOption) (*Registration, error) {
+	firstService.CompareAndSwap(nil, &instance.Service)
 	r := &Registration{
 		client: c, record: instance.toWire(c.namespace), reporters: map[string]*reporter{}, deregisterID: requestID(),
 		fenced: make(chan struct{}), started: make(chan struct{}), stopped: make(chan struct{}),

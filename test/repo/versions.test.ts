@@ -14,6 +14,14 @@ test('the lock file, the chart and the clients have the version of the server', 
   expect(chart).toMatchObject({ version, appVersion: version });
   const pep440 = version.replace('-dev', '.dev0');
   expect(read('clients/python/pyproject.toml')).toContain(`\nversion = "${pep440}"\n`);
+  const declarations = [
+    'src/client/core/client-name.ts',
+    'clients/go/client_name.go',
+    'clients/python/src/rollcall_client/_client_name.py',
+    'clients/java/client/src/main/java/local/rollcall/ClientName.java',
+  ];
+  for (const path of declarations)
+    expect(/version += ['"](.*)['"]/i.exec(read(path))?.[1], path).toBe(version);
   const poms = ['.', 'client', 'starter'].map((module) => `clients/java/${module}/pom.xml`);
   for (const path of [...poms, 'docs/guides/java.md', 'docs/guides/spring.md'])
     expect(/\d+\.\d+\.\d+[\w-]*(?=<\/version>|`)/.exec(read(path))?.[0], path).toBe(

@@ -1388,6 +1388,7 @@ func (*Drain) Descriptor() ([]byte, []int) {
 type DeregisterResponse struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	WatchersPending uint32                 `protobuf:"varint,3,opt,name=watchers_pending,json=watchersPending,proto3" json:"watchers_pending,omitempty"`
+	Blockers        []string               `protobuf:"bytes,4,rep,name=blockers,proto3" json:"blockers,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1427,6 +1428,13 @@ func (x *DeregisterResponse) GetWatchersPending() uint32 {
 		return x.WatchersPending
 	}
 	return 0
+}
+
+func (x *DeregisterResponse) GetBlockers() []string {
+	if x != nil {
+		return x.Blockers
+	}
+	return nil
 }
 
 type HeartbeatRequest struct {
@@ -3037,9 +3045,10 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12,\n" +
 	"\x05drain\x18\x06 \x01(\v2\x16.rollcall.client.DrainR\x05drain\"\a\n" +
-	"\x05Drain\"?\n" +
+	"\x05Drain\"[\n" +
 	"\x12DeregisterResponse\x12)\n" +
-	"\x10watchers_pending\x18\x03 \x01(\rR\x0fwatchersPending\"?\n" +
+	"\x10watchers_pending\x18\x03 \x01(\rR\x0fwatchersPending\x12\x1a\n" +
+	"\bblockers\x18\x04 \x03(\tR\bblockers\"?\n" +
 	"\x10HeartbeatRequest\x12+\n" +
 	"\x05beats\x18\x01 \x03(\v2\x15.rollcall.client.BeatR\x05beats\"e\n" +
 	"\x04Beat\x12\x1c\n" +

@@ -11,6 +11,7 @@ from grpc import StatusCode
 
 from . import _wire_pb2 as wire
 from ._checks import CheckStatus, parse_check_status, reported_name, unsupported_field
+from ._client_name import note_registration
 from ._config import build
 from ._errors import (
     ClosedError,
@@ -36,6 +37,7 @@ def _is_lost(error: RollcallError) -> bool:
 
 class Lease:
     def __init__(self, nodes: Nodes, record: wire.Instance, bound: str | None) -> None:
+        note_registration(record.service_name)
         self.id = record.instance_id
         self.generation = 0
         self.interval = 0.0
@@ -188,6 +190,7 @@ class Lease:
         """Returns whether every watcher has stopped using the removed instance."""
         if self._removal is None:
             return True
+        blockers = ""
         with suppress(RollcallError):
             while time.monotonic() < deadline:
                 response = self._nodes.call(
@@ -199,8 +202,10 @@ class Lease:
                 )
                 if not response.watchers_pending:
                     return True
+                if response.blockers:
+                    blockers = f" ({'; '.join(response.blockers)})"
                 time.sleep(0.1)  # A node that shuts down responds early.
-        log.warning("%s is deregistered, but watchers may still use it", self.id)
+        log.warning("%s is deregistered, but watchers may still use it%s", self.id, blockers)
         return False
 
     def _require_check_support(self) -> None:

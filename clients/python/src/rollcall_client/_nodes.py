@@ -11,6 +11,7 @@ from grpc import StatusCode
 
 from . import _wire_pb2 as wire
 from ._channel import Channel, Metadata, Response
+from ._client_name import client_header
 from ._config import TLS, Token, load_tls, rng
 from ._endpoints import Endpoints
 from ._errors import (
@@ -74,7 +75,8 @@ class Nodes:
         return self.count * self._endpoints.addresses + len(self._endpoints.learned)
 
     def metadata(self) -> tuple[tuple[str, str], ...]:
-        return (("authorization", f"Bearer {self._token.current()}"),) if self._token else ()
+        token = (("authorization", f"Bearer {self._token.current()}"),) if self._token else ()
+        return (*token, client_header())
 
     def acquire(self, timeout: float = ATTEMPT_TIMEOUT) -> Connection:
         """Returns the current connection, which the caller must release."""

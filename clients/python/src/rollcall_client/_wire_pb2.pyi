@@ -83,10 +83,12 @@ class DeregisterRequest(_message.Message):
     def __init__(self, namespace: _Optional[str] = ..., instance_id: _Optional[str] = ..., generation: _Optional[int] = ..., request_id: _Optional[str] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ...) -> None: ...
 
 class DeregisterResponse(_message.Message):
-    __slots__ = ["watchers_pending"]
+    __slots__ = ["blockers", "watchers_pending"]
+    BLOCKERS_FIELD_NUMBER: _ClassVar[int]
     WATCHERS_PENDING_FIELD_NUMBER: _ClassVar[int]
+    blockers: _containers.RepeatedScalarFieldContainer[str]
     watchers_pending: int
-    def __init__(self, watchers_pending: _Optional[int] = ...) -> None: ...
+    def __init__(self, watchers_pending: _Optional[int] = ..., blockers: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Drain(_message.Message):
     __slots__ = []

@@ -24,6 +24,7 @@ final class Credentials {
   private static final Metadata.Key<String> AUTHORIZATION =
       Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
 
+  private final ClientName name;
   private final String tokenSetting;
   private final String tokenSource;
   private final String ca;
@@ -35,6 +36,7 @@ final class Credentials {
     tokenSetting = config.get("TOKEN", "").isEmpty() ? "TOKEN_FILE" : "TOKEN";
     tokenSource = config.get(tokenSetting, "");
     ca = config.get("TLS_CA", "");
+    name = new ClientName(config);
     cert = config.get("TLS_CERT", "");
     key = config.get("TLS_KEY", "");
     token = tokenSource.isEmpty() ? null : readToken();
@@ -43,6 +45,7 @@ final class Credentials {
 
   Metadata headers() {
     Metadata headers = new Metadata();
+    name.addTo(headers);
     if (token != null) {
       try {
         token = readToken();

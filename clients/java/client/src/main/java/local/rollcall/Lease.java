@@ -28,6 +28,7 @@ final class Lease {
     this.nodes = nodes;
     record = definition.record.build().toBuilder().setNamespace(namespace).build();
     bound = definition.bound;
+    ClientName.noteRegistration(record.getServiceName());
   }
 
   /** Sends a heartbeat, and registers the instance if the registry does not have it. */
@@ -195,13 +196,22 @@ final class Lease {
 
   private boolean drain(Rpc<Wire.DeregisterResponse> rpc, long deadlineMs) {
     long attemptMs = Registration.DRAIN_TIMEOUT.toMillis() + Nodes.ATTEMPT_MS;
+    String blockers = "";
     try {
-      while (nodes.call(rpc, deadlineMs - Tasks.nowMs(), attemptMs).getWatchersPending() > 0) {
+      while (true) {
+        var response = nodes.call(rpc, deadlineMs - Tasks.nowMs(), attemptMs);
+        if (response.getWatchersPending() == 0) {
+          return true;
+        }
+        blockers = String.join("; ", response.getBlockersList());
         // A node that shuts down responds early.
         Tasks.sleep(250);
       }
-      return true;
     } catch (RollcallException e) {
+      if (!blockers.isEmpty()) {
+        Rollcall.LOG.log(
+            Level.WARNING, "the drain of " + record.getInstanceId() + " timed out: " + blockers);
+      }
       return false;
     }
   }
