@@ -29,6 +29,10 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     file: '../bench/run.js',
     about: 'benchmarks, optionally against etcd or another commit',
   },
+  callers: {
+    scenarios: 'interop/callers/callers.e2e.ts',
+    about: 'callers and drain blockers with real clients',
+  },
   chaos: {
     file: './e2e/faults/chaos/run.js',
     about: 'seeded random faults under load, on real processes',

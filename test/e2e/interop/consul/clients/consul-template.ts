@@ -48,13 +48,18 @@ async function run(cluster: Cluster, binary: string): Promise<string> {
   return `consul-template ${VERSION}: follows registration, maintenance, TTL expiry and removal`;
 }
 
+export async function installConsulTemplate(): Promise<string> {
+  const directory = await cached(`consul-template-${VERSION}`, (cwd) => {
+    const module = `github.com/hashicorp/consul-template@v${VERSION}`;
+    return build(cwd, ['go', 'install', module], { GOBIN: cwd });
+  });
+  return join(directory, 'consul-template');
+}
+
 export const consulTemplate: Scenario = {
   name: 'consul-template',
   async prepare() {
-    const directory = await cached(`consul-template-${VERSION}`, (cwd) => {
-      const module = `github.com/hashicorp/consul-template@v${VERSION}`;
-      return build(cwd, ['go', 'install', module], { GOBIN: cwd });
-    });
-    return (cluster) => run(cluster, join(directory, 'consul-template'));
+    const binary = await installConsulTemplate();
+    return (cluster) => run(cluster, binary);
   },
 };
