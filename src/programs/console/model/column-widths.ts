@@ -5,7 +5,7 @@ import type { Instance } from './messages.ts';
 
 /** Bounds the work, which is repeated for every change. */
 const MAX_SERVICES = 200;
-const MAX_INSTANCES = 10;
+const MAX_INSTANCES = 3;
 /** In characters, as are the limits below. */
 const PADDING = 3;
 const HEALTH = 32;

@@ -138,16 +138,20 @@ export const TextCell = ({ text }: { readonly text: string }): VNode => (
   </td>
 );
 
+/** About two lines. The tooltip has all items. */
+const MAX_ITEMS = 10;
+
 /** A list that wraps only between its items. */
 export const ListCell = ({ items }: { readonly items: readonly string[] }): VNode => (
   <td title={items.join(', ')}>
     <span class="two-lines">
-      {items.map((item, at) => [
+      {items.slice(0, MAX_ITEMS).map((item, at) => [
         <span key={item} class="item">
           {at < items.length - 1 ? `${item},` : item}
         </span>,
         ' ',
       ])}
+      {items.length > MAX_ITEMS && '…'}
     </span>
   </td>
 );
