@@ -69,4 +69,10 @@ const readme = read('docs/guides/client.md').replaceAll(
 );
 writeFileSync(join(target, 'README.md'), readme);
 writeFileSync(join(target, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
+// The generated stubs, which are internal, declare every method again in camelCase.
+for (const service of ['Registry', 'Cluster']) {
+  const file = join(target, `dist/commonjs/shared/schema/gen/rollcall/v1/${service}.d.ts`);
+  const aliases = /^[ \t]+[a-z]\w*\(.*\): grpc\.Client.*;\n/gm;
+  writeFileSync(file, readFileSync(file, 'utf8').replaceAll(aliases, ''));
+}
 process.stdout.write(`${target}\n`);
