@@ -14,7 +14,7 @@ import { print } from '../../../support/print.ts';
 import { ProcessCluster, ProcessNode, serverCommand } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { bodyOf, SpawnedProgram } from '../../../support/spawned-program.ts';
-import { Builds } from '../../operations/earlier version/builds.ts';
+import { Builds } from '../../operations/upgrade/builds.ts';
 import { Driver } from '../clients/driver.ts';
 import { install } from '../clients/installation.ts';
 import { installConsulTemplate } from '../consul/clients/consul-template.ts';
@@ -206,7 +206,7 @@ test('members of release 0.4.0 are named as too old, and keep their connections'
   expect(listed.err).toContain('n2 is too old to report its callers, n3 is too old');
   expect(await rollcall(1, 'callers pay')).toMatchObject({
     status: 1,
-    err: expect.stringMatching(/upgrade/),
+    err: expect.stringMatching(/earlier version/),
   });
   for (const { program } of frozen) program.kill('SIGSTOP');
   expect((await rollcall(0, 'deregister pay-1 --drain 2s')).out).toMatch(
