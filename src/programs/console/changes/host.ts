@@ -18,6 +18,7 @@ import { pluralize } from '../model/format.ts';
 import type { Instance } from '../model/messages.ts';
 import { can, seesEverything } from '../model/permissions.ts';
 import type { Preview } from './preview.ts';
+import { blockersText } from '../../../shared/model/blockers-text.ts';
 
 /** A browser opens six connections to a node, and the watch and the polls need theirs. */
 const CONCURRENCY = 4;
@@ -156,18 +157,19 @@ async function setStatus(
   body: object,
 ): Promise<void> {
   const path = `instances/${encodeURIComponent(id)}/status?${new URLSearchParams({ namespace })}`;
-  const { watchers_pending: pending } = await session
-    .write<{ readonly watchers_pending: number }>(path, {
+  const { watchers_pending: pending, blockers } = await session
+    .write<{ readonly watchers_pending: number; readonly blockers?: readonly string[] }>(path, {
       method: 'PUT',
       body,
       timeoutMs: TIMEOUT_MS,
     })
     .catch((error: unknown) => {
-      if (error instanceof ApiError && error.status === 404) return { watchers_pending: 0 };
+      if (error instanceof ApiError && error.status === 404)
+        return { watchers_pending: 0, blockers: [] };
       throw error;
     });
   if (pending > 0)
     throw new Error(
-      `in maintenance, but ${pluralize(pending, 'watcher')} may still use it: drain again to keep waiting`,
+      `in maintenance, but ${pluralize(pending, 'watcher')} may still use it: drain again to keep waiting${blockersText(blockers)}`,
     );
 }

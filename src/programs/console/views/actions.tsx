@@ -15,6 +15,7 @@ import { pluralize } from '../model/format.ts';
 import { countBy } from './badges.tsx';
 import { ConfirmDialog, type DialogProps } from './confirm-dialog.tsx';
 import { SplitDialog } from './split-dialog.tsx';
+import { blockersText } from '../../../shared/model/blockers-text.ts';
 
 type Action = readonly [name: string, dialog: (props: DialogProps) => VNode];
 
@@ -67,13 +68,14 @@ export function instanceActions(session: Session, instance: Instance): readonly 
 const instancePreview = (session: Session, { effect, request }: InstanceAction): Preview => ({
   effect,
   async apply(reason, force) {
-    const response = await session.write<{ readonly watchers_pending?: number }>(
-      ...request(reason, force),
-    );
+    const response = await session.write<{
+      readonly watchers_pending?: number;
+      readonly blockers?: readonly string[];
+    }>(...request(reason, force));
     const pending = response.watchers_pending ?? 0;
     return pending === 0
       ? 'Done.'
-      : `Done, but ${pluralize(pending, 'client')} may still use the instance: keep it running for a while.`;
+      : `Done, but ${pluralize(pending, 'client')} may still use the instance: keep it running for a while${blockersText(response.blockers)}.`;
   },
 });
 

@@ -15,6 +15,7 @@ import { HowToCall } from './how-to-call.tsx';
 import { InstanceTable } from './instance-table.tsx';
 import { Link, Namespace, toList } from './link.tsx';
 import { useResponse } from './use-response.ts';
+import { Callers } from './callers.tsx';
 
 interface ServiceViewProps {
   readonly session: Session;
@@ -74,6 +75,7 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
             <HowToCall key={service.key} session={session} service={service} />
           </>
         )}
+        <Callers session={session} namespace={namespace} name={name} />
       </section>
       <aside>
         <h2>History</h2>

@@ -14,6 +14,7 @@ import { browsing } from './uses/browsing.ts';
 import { operating } from './uses/operating.ts';
 import { onCall } from './uses/on-call.ts';
 import { mirroring } from './uses/mirroring.ts';
+import { callers } from './uses/callers.ts';
 
 /** The last scenario fills the cluster, so the order matters. */
 const scenarios = [
@@ -21,6 +22,7 @@ const scenarios = [
   ...operating,
   ...onCall,
   ...changing,
+  callers,
   mirroring,
   ...failing,
   ...signingIn,
