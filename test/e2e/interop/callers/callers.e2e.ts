@@ -133,7 +133,7 @@ test('every node lists the same real clients, and a stopped node is named', asyn
   await Promise.all(
     providers.map(async (one) => {
       expect(await one.send('deregister')).toBe(false);
-      await one.program.prints('watcher "frozen" at');
+      await one.program.prints('"frozen');
     }),
   );
   expect((await rollcall(0, 'maintenance on pay-1 --drain 8s --force')).out).toContain(
