@@ -53,6 +53,12 @@ async function useConsole(output: string, home: string): Promise<void> {
   } finally {
     process.kill(pid, 'SIGCONT');
   }
+  await page.getByRole('link', { name: 'Cluster', exact: true }).click();
+  await sees(page, 'Certificate expires');
+  await page
+    .getByRole('cell', { name: /^[\d-]{10} [\d:]{5} UTC$/ })
+    .first()
+    .waitFor();
 }
 
 async function run(): Promise<string> {
