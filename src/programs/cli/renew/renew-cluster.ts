@@ -104,6 +104,9 @@ async function renewMembers(renewal: Renewal): Promise<readonly Result[]> {
 async function findMembers({
   client,
 }: Renewal): Promise<{ readonly members?: readonly Target[]; readonly problem?: string }> {
+  // On a slow host, the first connection can outlast the short timeout of the query.
+  const first = client.endpoints.map((endpoint) => client.status(endpoint, client.timeoutMs));
+  await Promise.any(first).catch(() => undefined);
   const responses = await queryCluster(client);
   const [newest] = responses
     .flatMap(({ status }) => (status?.members.length ? status : []))
