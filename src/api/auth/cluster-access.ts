@@ -107,7 +107,7 @@ export function checkOperator(principal: Principal): void {
   throw missingPermission(principal.name, 'operate', '*');
 }
 
-export const mayOperate = ({ grant }: Principal): boolean =>
+const mayOperate = ({ grant }: Principal): boolean =>
   grant === undefined || isOperator(grant);
 
 /** True if the client's host may administer the cluster while access control is off. */
