@@ -40,6 +40,7 @@ class Pair {
     const node = nodeOf({
       firstId: 1,
       quorumMs: 2000,
+      options: {},
       clock,
       leases,
       registry: catalogue.registry,
