@@ -1,6 +1,6 @@
 // The namespace of a command without --namespace: ROLLCALL_CLI_NAMESPACE, or else `default`.
 // Released scripts rely on commands ignoring ROLLCALL_NAMESPACE, so that variable gets a warning.
-import { validNamespace } from '../../../client/index.ts';
+import { validNamespace } from '../../../client/core/names.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { Command } from 'commander';
