@@ -107,8 +107,7 @@ export function checkOperator(principal: Principal): void {
   throw missingPermission(principal.name, 'operate', '*');
 }
 
-const mayOperate = ({ grant }: Principal): boolean =>
-  grant === undefined || isOperator(grant);
+const mayOperate = ({ grant }: Principal): boolean => grant === undefined || isOperator(grant);
 
 /** True if the client's host may administer the cluster while access control is off. */
 export const isAdminHost = ({ allowRemoteAdmin }: CallContext, caller: Caller): boolean =>
