@@ -79,7 +79,10 @@ const httpWrites = (await everyRoute(http.url))
           /\{(\w+)\}/g,
           (_, name: string) => (draws.field(name) as string | undefined) ?? 'app',
         );
-        const drawn = schema && draws.message(schema);
+        // The `instances` of a preview are references, like beats.
+        const drawn = path.endsWith('/protection/preview')
+          ? { instances: draws.field('beats') }
+          : schema && draws.message(schema);
         // The path has these fields, and the body must not contradict it.
         const body =
           drawn &&
