@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { tempDir } from '../support/disposable.ts';
 import { commandsOf, runCommands } from '../support/harness/runbook.ts';
 import { until } from '../support/poll.ts';
@@ -26,6 +26,9 @@ const STAND_INS = {
     exec 9>"$ROOT/running"; flock 9
     $(sed -n 's/^ExecStart=//p' "$ROOT/etc/rollcall/rollcall.service") >"$ROOT/log" 2>&1 </dev/null & echo $! >"$ROOT/pid"`,
 };
+
+// The procedures run dozens of commands in one test, which takes minutes on a slow host.
+vi.setConfig({ testTimeout: 600_000 });
 
 /** Runs a command as if that many days ago. The systemd suite moves the nodes' clocks instead. */
 const daysAgo = (days: number): string =>
