@@ -47,7 +47,9 @@ type HTTPCheck struct {
 	BodyContains string
 	// MaxRedirects is at most 10.
 	MaxRedirects int
-	TLS          *CheckTLS
+	// FailureBodyBytes is how much of a failing response the registry keeps, at most 512.
+	FailureBodyBytes int
+	TLS              *CheckTLS
 }
 
 // A TCPCheck opens a connection, by default to the instance's port.
@@ -127,6 +129,7 @@ func (c Check) toWire() (*wire.HealthCheck, error) {
 			Host: h.Host, Headers: maps.Clone(h.Headers), MaxRedirects: toUint32(h.MaxRedirects),
 			ExpectedStatuses: h.ExpectedStatuses, WarningStatuses: h.WarningStatuses, BodyContains: h.BodyContains,
 			Tls: h.TLS != nil, TlsVerify: tls.Verify, TlsCa: tls.CA, TlsServerName: tls.ServerName,
+			FailureBodyBytes: toUint32(h.FailureBodyBytes),
 		}}
 	}
 	if c.TCP != nil {
@@ -157,6 +160,8 @@ func (c Check) tls() CheckTLS {
 // commandLevel is the level from which nodes know all fields of the check.
 func (c Check) commandLevel() uint32 {
 	switch h := cmp.Or(c.HTTP, &HTTPCheck{}); {
+	case h.FailureBodyBytes != 0:
+		return 20
 	case c.Reported != nil, c.InitialStatus != 0, c.Address != "", c.DeregisterAfter != 0,
 		h.Body != "", h.MaxRedirects != 0, h.WarningStatuses != "":
 		return 12

@@ -41,7 +41,7 @@ func TestEveryCheckFieldCanBeSet(t *testing.T) {
 		want(t, err, nil)
 		return message
 	}
-	http := &HTTPCheck{"x", "x", "x", 1, "x", map[string]string{"x": "x"}, "x", "x", "x", 1, tls}
+	http := &HTTPCheck{"x", "x", "x", 1, "x", map[string]string{"x": "x"}, "x", "x", "x", 1, 1, tls}
 	all := convert(Check{http, nil, nil, nil, "x", "x", time.Second, time.Second, 1, 1, Passing, time.Second})
 	for _, message := range []proto.Message{
 		all, all.GetHttp(),

@@ -737,6 +737,7 @@ type HttpCheck struct {
 	Body             string                 `protobuf:"bytes,12,opt,name=body,proto3" json:"body,omitempty"`
 	MaxRedirects     uint32                 `protobuf:"varint,13,opt,name=max_redirects,json=maxRedirects,proto3" json:"max_redirects,omitempty"`
 	WarningStatuses  string                 `protobuf:"bytes,14,opt,name=warning_statuses,json=warningStatuses,proto3" json:"warning_statuses,omitempty"`
+	FailureBodyBytes uint32                 `protobuf:"varint,15,opt,name=failure_body_bytes,json=failureBodyBytes,proto3" json:"failure_body_bytes,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -867,6 +868,13 @@ func (x *HttpCheck) GetWarningStatuses() string {
 		return x.WarningStatuses
 	}
 	return ""
+}
+
+func (x *HttpCheck) GetFailureBodyBytes() uint32 {
+	if x != nil {
+		return x.FailureBodyBytes
+	}
+	return 0
 }
 
 type TcpCheck struct {
@@ -2981,7 +2989,7 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	" \x01(\x0e2\x1c.rollcall.client.CheckStatusR\rinitialStatus\x12\x18\n" +
 	"\aaddress\x18\v \x01(\tR\aaddress\x12.\n" +
 	"\x13deregister_after_ms\x18\f \x01(\rR\x11deregisterAfterMsB\x06\n" +
-	"\x04kind\"\x84\x04\n" +
+	"\x04kind\"\xb2\x04\n" +
 	"\tHttpCheck\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
@@ -2998,7 +3006,8 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\x0ftls_server_name\x18\v \x01(\tR\rtlsServerName\x12\x12\n" +
 	"\x04body\x18\f \x01(\tR\x04body\x12#\n" +
 	"\rmax_redirects\x18\r \x01(\rR\fmaxRedirects\x12)\n" +
-	"\x10warning_statuses\x18\x0e \x01(\tR\x0fwarningStatuses\x1a:\n" +
+	"\x10warning_statuses\x18\x0e \x01(\tR\x0fwarningStatuses\x12,\n" +
+	"\x12failure_body_bytes\x18\x0f \x01(\rR\x10failureBodyBytes\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x1e\n" +

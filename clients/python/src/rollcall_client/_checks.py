@@ -24,6 +24,7 @@ _LEVELS = {
         "max_redirects",
         "warning_statuses",
     },
+    20: {"failure_body_bytes"},
 }
 
 
@@ -70,6 +71,7 @@ class HttpCheck(_TlsProbe):
     expected_statuses: str = ""
     warning_statuses: str = ""
     max_redirects: int = 0
+    failure_body_bytes: int = 0
 
 
 @dataclass(frozen=True, kw_only=True)

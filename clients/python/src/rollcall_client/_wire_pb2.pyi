@@ -189,7 +189,7 @@ class HistoryResponse(_message.Message):
     def __init__(self, entries: _Optional[_Iterable[_Union[HistoryEntry, _Mapping]]] = ...) -> None: ...
 
 class HttpCheck(_message.Message):
-    __slots__ = ["body", "body_contains", "expected_statuses", "headers", "host", "max_redirects", "method", "path", "port", "tls", "tls_ca", "tls_server_name", "tls_verify", "warning_statuses"]
+    __slots__ = ["body", "body_contains", "expected_statuses", "failure_body_bytes", "headers", "host", "max_redirects", "method", "path", "port", "tls", "tls_ca", "tls_server_name", "tls_verify", "warning_statuses"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -200,6 +200,7 @@ class HttpCheck(_message.Message):
     BODY_CONTAINS_FIELD_NUMBER: _ClassVar[int]
     BODY_FIELD_NUMBER: _ClassVar[int]
     EXPECTED_STATUSES_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_BODY_BYTES_FIELD_NUMBER: _ClassVar[int]
     HEADERS_FIELD_NUMBER: _ClassVar[int]
     HOST_FIELD_NUMBER: _ClassVar[int]
     MAX_REDIRECTS_FIELD_NUMBER: _ClassVar[int]
@@ -214,6 +215,7 @@ class HttpCheck(_message.Message):
     body: str
     body_contains: str
     expected_statuses: str
+    failure_body_bytes: int
     headers: _containers.ScalarMap[str, str]
     host: str
     max_redirects: int
@@ -225,7 +227,7 @@ class HttpCheck(_message.Message):
     tls_server_name: str
     tls_verify: bool
     warning_statuses: str
-    def __init__(self, path: _Optional[str] = ..., port: _Optional[int] = ..., method: _Optional[str] = ..., headers: _Optional[_Mapping[str, str]] = ..., tls: bool = ..., host: _Optional[str] = ..., expected_statuses: _Optional[str] = ..., body_contains: _Optional[str] = ..., tls_verify: bool = ..., tls_ca: _Optional[str] = ..., tls_server_name: _Optional[str] = ..., body: _Optional[str] = ..., max_redirects: _Optional[int] = ..., warning_statuses: _Optional[str] = ...) -> None: ...
+    def __init__(self, path: _Optional[str] = ..., port: _Optional[int] = ..., method: _Optional[str] = ..., headers: _Optional[_Mapping[str, str]] = ..., tls: bool = ..., host: _Optional[str] = ..., expected_statuses: _Optional[str] = ..., body_contains: _Optional[str] = ..., tls_verify: bool = ..., tls_ca: _Optional[str] = ..., tls_server_name: _Optional[str] = ..., body: _Optional[str] = ..., max_redirects: _Optional[int] = ..., warning_statuses: _Optional[str] = ..., failure_body_bytes: _Optional[int] = ...) -> None: ...
 
 class Instance(_message.Message):
     __slots__ = ["checks", "condition", "copy_of", "generation", "host", "instance_id", "lifecycle", "maintenance", "metadata", "namespace", "port", "ports", "region", "revision", "service_name", "status", "subset", "tags", "ttl_ms", "version", "weight", "zone"]

@@ -26,6 +26,7 @@ http = HttpCheck(
     expected_statuses="200",
     warning_statuses="429",
     max_redirects=1,
+    failure_body_bytes=100,
     **tls,
 )
 rollcall = Client()
