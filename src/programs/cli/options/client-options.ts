@@ -26,9 +26,8 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { openTls } from '../../../shared/config/open-tls.ts';
 import { withFlagName } from '../output/field-names.ts';
-import { INSTALLED_CONFIG } from './local-node.ts';
+import { DEFAULT_ENDPOINTS, INSTALLED_CONFIG } from './local-node.ts';
 
-const DEFAULT_ENDPOINTS = '127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420';
 const DEFAULT_ENDPOINTS_HINT =
   'These are the default endpoints: for another cluster, set ROLLCALL_ENDPOINTS or load its operator.env';
 const DEFAULT_TIMEOUT_MS = 10_000;
@@ -93,7 +92,7 @@ export function addClientOptions(
   );
   command.option(
     '--config <file>',
-    `use the node of this server configuration (default without endpoints: ${INSTALLED_CONFIG})`,
+    `use the node of this server configuration (default if the default endpoints are closed: ${INSTALLED_CONFIG})`,
   );
   const namespace = new Option(
     '-n, --namespace <name>',

@@ -3,14 +3,16 @@ import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { parseFile } from '../../../shared/config/config-file.ts';
 import { expandPath } from '../../../shared/config/path-settings.ts';
+import { isWildcard, splitAddress } from '../../../shared/lib/address.ts';
 import { unquote } from '../../../shared/lib/unquote.ts';
 import type { CliContext } from '../context.ts';
 
+export const DEFAULT_ENDPOINTS = '127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420';
 /** Where the hosts of `rollcall init` have the file. */
 export const INSTALLED_CONFIG = '/etc/rollcall/rollcall.yaml';
 
 /** Fills in the connection options that no flag or variable sets. --config overrides endpoints. */
-export function useLocalNode(command: Command, context: CliContext): void {
+export async function useLocalNode(command: Command, context: CliContext): Promise<void> {
   if (!command.options.some(({ long }) => long === '--endpoints')) return;
   const flags = command.opts<Record<string, string | undefined>>();
   const { environment } = context;
@@ -22,9 +24,11 @@ export function useLocalNode(command: Command, context: CliContext): void {
   if (file === undefined) return;
   const text = (key: string): string => (typeof file[key] === 'string' ? file[key] : '');
   const address = text('advertise_client') || text('listen_client');
+  const listen = text('listen_client') || '127.0.0.1:7400';
   // The default endpoints may already reach a node without TLS.
   if (!isSet('config') && (address === '' || text('tls_ca') === '')) return;
-  if (!isSet('endpoints')) command.setOptionValue('endpoints', address || '127.0.0.1:7400');
+  if (!isSet('config') && (await hasOtherServer(listen, context))) return;
+  if (!isSet('endpoints')) command.setOptionValue('endpoints', address || listen);
   if (text('tls_ca') === '') return;
   const setPath = (option: string, key: string): void =>
     void command.setOptionValue(option, expandPath(key, text(key), environment['HOME']));
@@ -35,6 +39,16 @@ export function useLocalNode(command: Command, context: CliContext): void {
   if (tokenSuffices || isSet('tlsCert', 'TLS_CERT')) return;
   setPath('tlsCert', 'tls_cert');
   setPath('tlsKey', 'tls_key');
+}
+
+/** Whether a default endpoint leads elsewhere than to the node, such as to `rollcall dev`. */
+async function hasOtherServer(listenClient: string, context: CliContext): Promise<boolean> {
+  const own = splitAddress(listenClient);
+  const probes = DEFAULT_ENDPOINTS.split(',')
+    .map(splitAddress)
+    .filter(({ host, port }) => port !== own.port || !(host === own.host || isWildcard(own.host)))
+    .map(({ host, port }) => context.host.probePort(host, port));
+  return (await Promise.all(probes)).includes('open');
 }
 
 function readSettings(

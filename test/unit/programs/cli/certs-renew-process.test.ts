@@ -2,6 +2,8 @@
 import { copyFileSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Command } from 'commander';
+import { INSTALLED_CONFIG, useLocalNode } from '../../../../src/programs/cli/options/local-node.ts';
 import { readCa, readCertificate } from '../../../../src/programs/cli/certificate-files.ts';
 import { reissueCertificate } from '../../../../src/shared/net/tls/certificate.ts';
 import { expiryOf } from '../../../../src/shared/net/tls/renewal.ts';
@@ -122,21 +124,34 @@ test('a member that is down and a CA that expires fail the run, which still rene
   expect(readCertificate(at('live.crt')).validTo).toBe(readCertificate(at('ca.crt')).validTo);
 });
 
-test("on a node's host, commands find the node in its configuration", async () => {
-  const config = JSON.stringify({
+/** A host that has the node's configuration at `path`, and one open port on loopback. */
+function nodeHost(path: string, listen: string, openPort: number): FakeContext {
+  const context = new FakeContext();
+  const config = {
+    listen_client: listen,
     advertise_client: endpoint,
     tls_ca: at('ca.crt'),
     tls_cert: at('link.crt'),
     tls_key: at('n1.key'),
-  });
-  for (const [path, flags] of [
-    ['/etc/rollcall/rollcall.yaml', ''],
-    ['node.yaml', '--config node.yaml'],
-  ] as const) {
-    const context = new FakeContext();
-    context.files.set(path, config);
-    expect((await run(`status ${flags}`, context)).out).toContain(endpoint);
-  }
+  };
+  context.files.set(path, JSON.stringify(config));
+  context.host.probePort = (_host?: string, port?: number) =>
+    Promise.resolve(port === openPort ? 'open' : 'closed');
+  return context;
+}
+
+test.each([
+  ['status', INSTALLED_CONFIG, '10.0.0.1:7400', 22],
+  ['status', INSTALLED_CONFIG, '0.0.0.0:7400', 7400],
+  ['status --config node.yaml', 'node.yaml', '10.0.0.1:7400', 7400],
+])('%s finds the node of %s, which listens on %s', async (command, path, listen, openPort) => {
+  expect((await run(command, nodeHost(path, listen, openPort))).out).toContain(endpoint);
+});
+
+test.each([7400, 7410])("a server on 127.0.0.1:%i precedes the host's node", async (port) => {
+  const command = new Command().option('--endpoints <list>');
+  await useLocalNode(command, nodeHost(INSTALLED_CONFIG, '10.0.0.1:7400', port));
+  expect(command.opts()).toEqual({});
 });
 
 test('a renewal needs operate:*', async () => {
