@@ -50,6 +50,15 @@ function missingFiles(path: string, text: string): readonly string[] {
 const conflictMarkers = (text: string): readonly string[] =>
   text.match(/^(?:<{7}|>{7}) .*$/gm) ?? [];
 
+const cellCount = (row: string): number => row.split(/(?<!\\)\|/).length;
+
+/** Markdown drops the cells of a row that its header lacks. */
+const unevenRows = (text: string): readonly string[] =>
+  (text.match(/(?:^\|.*\n)+/gm) ?? []).flatMap((table) => {
+    const [header = '', ...rows] = table.trim().split('\n');
+    return rows.filter((row) => cellCount(row) !== cellCount(header));
+  });
+
 /** Returns the long-running suites whose command is missing from docs/internals/testing.md. */
 const unlistedSuites = (names: readonly string[], text: string): readonly string[] =>
   names.filter((name) => !new RegExp(`npm run (?:suite -- )?${name}[ \`]`).test(text));
@@ -73,6 +82,11 @@ describe('the documents', () => {
   test('contain no merge conflict markers', () => {
     expect(documents.flatMap((path) => conflictMarkers(read(path)))).toEqual([]);
     expect(conflictMarkers('a\n<<<<<<< HEAD\nb\n=======\nc\n>>>>>>> other\n')).toHaveLength(2);
+  });
+
+  test('have tables whose rows match their headers', () => {
+    expect(documents.flatMap((path) => unevenRows(read(path)))).toEqual([]);
+    expect(unevenRows('| a |\n|---|\n| b \\| c |\n| d | e |\n')).toEqual(['| d | e |']);
   });
 
   test('list every suite in docs/internals/testing.md', () => {
