@@ -143,8 +143,10 @@ export class LeaseSlots {
     this.#grants[slot] = grant;
   }
 
-  recordsOfGrant(grant: number): readonly InstanceRecord[] {
-    return this.#records.filter((_, slot): _ is InstanceRecord => this.#grants[slot] === grant);
+  recordsOfGrants(grants: ReadonlySet<number>): readonly InstanceRecord[] {
+    return this.#records.filter((_, slot): _ is InstanceRecord =>
+      grants.has(this.#grants[slot] ?? 0),
+    );
   }
 
   #grow(): void {

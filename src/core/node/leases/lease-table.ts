@@ -194,9 +194,9 @@ export class Leases {
     if (slot !== undefined) this.#current?.slots.setGrant(slot, grantNumber);
   }
 
-  /** The instances with a TTL that were last renewed with this grant, under this leader. */
-  renewedBy(grantNumber: number): readonly InstanceRecord[] {
-    return (this.#current?.slots.recordsOfGrant(grantNumber) ?? []).filter(
+  /** The instances with a TTL that were last renewed with these grants, under this leader. */
+  renewedBy(grantNumbers: ReadonlySet<number>): readonly InstanceRecord[] {
+    return (this.#current?.slots.recordsOfGrants(grantNumbers) ?? []).filter(
       ({ ttlMs, health }) => ttlMs > 0 || health?.checks.some((one) => one.ttlMs !== undefined),
     );
   }

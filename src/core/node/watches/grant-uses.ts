@@ -87,12 +87,15 @@ export class GrantUseSearch implements Component {
     );
   }
 
+  /** Includes the grants that it has issued, which are revoked with it. */
   *#search({ name, mayRead, mayRegister }: GrantNarrowing): Steps<GrantUses> {
     const { registry, leases, hub } = this.#node;
     const grant = registry.grants.byName(name);
     if (grant === undefined) return { instances: [], watches: [] };
+    const issued = registry.grants.all().filter(({ issuer }) => issuer === name);
+    const affected = new Set([grant, ...issued].map(({ number }) => number));
     const [instances, watches] = [new UseTable(), new UseTable()];
-    for (const { namespace, serviceName: service, instanceId } of leases.renewedBy(grant.number)) {
+    for (const { namespace, serviceName: service, instanceId } of leases.renewedBy(affected)) {
       if (
         registry.grants.allow(grant.number, 'register', namespace, service) &&
         losesAccess({ namespace, service }, undefined, mayRegister)
@@ -103,12 +106,13 @@ export class GrantUseSearch implements Component {
     for (const [user] of hub.watchUsers()) {
       const owner = user.owner();
       yield 1;
-      if (owner.isAnonymous || owner.name !== name) continue;
+      const used = owner.isAnonymous ? undefined : registry.grants.byName(owner.name);
+      if (used === undefined || !affected.has(used.number)) continue;
       const counted = new Set<string>();
       for (const { namespace, service } of user.scopes()) {
         const scope = { namespace, service };
         yield 1;
-        if (counted.has(keyOf(scope)) || !losesAccess(scope, grant.view, mayRead)) continue;
+        if (counted.has(keyOf(scope)) || !losesAccess(scope, used.view, mayRead)) continue;
         counted.add(keyOf(scope));
         watches.add({ ...scope, count: 1, names: [user.client().address] });
       }

@@ -28,3 +28,23 @@ test('they name the permissions, instances and watches that are affected', async
     unchecked_nodes: [],
   });
 });
+
+test("a team's revocation names the clients of the grants that it issued", async () => {
+  await using env = await startFixture();
+  await newestLevel(env.node);
+  const admin = (await runAt(env.address, 'token bootstrap')).out;
+  const rollcall = async (line: string, token = admin): Promise<string> =>
+    (await runAt(env.address, line, { environment: { ROLLCALL_TOKEN: token } })).out;
+  const team = await rollcall('token create shop --allow all,delegate:default/*');
+  const issued = await rollcall('token create cart --allow register:default/cart', team);
+  const register = 'register --service cart --host 127.0.0.1 --ttl-ms 60s';
+  await rollcall(`${register} --port 1 --id of-team`, issued);
+  await rollcall(`${register} --port 2 --id of-admin`);
+  using xds = new AdsClient(env.address, { authorization: `Bearer ${issued}` });
+  xds.subscribe('eds', ['cart']);
+  await xds.accept('eds');
+  expect(JSON.parse(await rollcall('token revoke shop --json')).impact).toMatchObject({
+    instances: [{ service: 'cart', names: ['of-team'] }],
+    watches: [{ service: 'cart', count: 1 }],
+  });
+});
