@@ -16,6 +16,7 @@ import {
   type MakeGrant,
   type Credential,
   type Rule,
+  usesPreviousToken,
 } from '../../core/registry/index.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import { AccessError } from '../auth/access-error.ts';
@@ -24,7 +25,7 @@ import type { CallContext, Caller } from '../auth/caller.ts';
 import { impactOf, mayManage } from './grant-impact.ts';
 import { rejectionOf } from './grant-errors.ts';
 import { digestOfToken, TOKEN_BYTES, deriveToken, formatToken } from '../auth/credentials.ts';
-import { authorizeRead, submitAsClient } from '../auth/principal.ts';
+import { authorizeRead, resolvePrincipal, submitAsClient } from '../auth/principal.ts';
 import type { ChangeGrantInput, CreateGrantInput, InputOf } from '../validation/request-types.ts';
 import {
   checkDnsRules,
@@ -165,6 +166,7 @@ export async function rotateGrant(
   );
   requireAdminHost(context, caller);
   const { requestId, secret, keepToken } = input;
+  if (keepToken && overlapMs === 0) await preventLockout(context, name, caller);
   const token = keepToken ? '' : newToken(context, name, input);
   const digest = keepToken ? '' : digestOfToken(token);
   const fields = { kind: 'changeGrant', name, rules: undefined } as const;
@@ -177,6 +179,16 @@ export async function rotateGrant(
     'alreadyExists',
     `name: the grant has the token of an earlier attempt or of another rotation: if that token is lost, rotate ${name} again`,
     { field: 'name' },
+  );
+}
+
+/** A client that ends the overlap of its own token may have lost the new one. */
+async function preventLockout(context: CallContext, name: string, caller: Caller): Promise<void> {
+  const { grant } = await resolvePrincipal(context, caller);
+  if (grant?.name !== name || !usesPreviousToken(grant)) return;
+  throw new RegistryError(
+    'failedPrecondition',
+    `overlap: would invalidate the token of this request: use the new token of ${name}, or rotate again if it is lost`,
   );
 }
 

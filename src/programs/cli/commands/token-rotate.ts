@@ -1,7 +1,9 @@
 // `rollcall token rotate`: replaces the token of a grant.
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { requireLevel } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
+import { unquote } from '../../../shared/lib/unquote.ts';
+import { parseDuration } from '../../../shared/model/values/duration.ts';
 import { ROTATION_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { CliContext } from '../context.ts';
 import {
@@ -13,17 +15,24 @@ import {
   type SecretFlags,
   suggestName,
 } from '../grant-writes.ts';
-import { addClientOptions, durationArg, normalizeName } from '../options/client-options.ts';
+import { addClientOptions, normalizeName } from '../options/client-options.ts';
 import { timeText } from '../output/grant-table.ts';
 
 interface RotateFlags extends SecretFlags {
-  /** In seconds. */
+  /** In milliseconds. */
   readonly overlap?: number;
   readonly keepToken?: true;
   readonly expires?: string;
 }
 
-const MAX_OVERLAP_SECONDS = 30 * 24 * 60 * 60;
+const MAX_OVERLAP_MS = 30 * 24 * 3_600_000;
+
+/** Requires a unit: 24 seconds instead of 24 hours would cut the grant's clients off. */
+function parseOverlap(text: string): number {
+  const ms = unquote(text) === '0' ? 0 : parseDuration(unquote(text));
+  if (ms !== undefined && ms <= MAX_OVERLAP_MS) return ms;
+  throw new InvalidArgumentError('It must be 0, or a time with a unit like 24h, up to 30d.');
+}
 
 export function addTokenRotate(token: Command, context: CliContext): void {
   const command = token
@@ -33,7 +42,7 @@ export function addTokenRotate(token: Command, context: CliContext): void {
     .option(
       '--overlap <time>',
       'how long previous tokens stay valid; 0 for a leaked token (default: 24h)',
-      durationArg('seconds', 0, MAX_OVERLAP_SECONDS),
+      parseOverlap,
     )
     .option('--keep-token', 'create no token, and only shorten or extend the overlap')
     .option('--expires <time>', 'new lifetime from now (90d) or expiry date (2027-06-30)')
@@ -51,7 +60,7 @@ async function rotate(name: string, flags: RotateFlags, context: CliContext): Pr
     throw new ConfigError('--overlap: required with --keep-token, as in --overlap 0');
   const request = {
     name,
-    overlap_ms: Math.ceil((overlap ?? 0) * 1000),
+    overlap_ms: overlap ?? 0,
     no_overlap: overlap === 0,
     keep_token: keepToken,
     ...expiryFields(flags, context),

@@ -37,6 +37,19 @@ test('the previous token works until the overlap ends, which also ends its strea
   expect((await rollcall('token rotate wep')).err).toContain('did you mean web?');
 });
 
+test('an overlap needs a unit, and cannot be ended with a token that depends on it', async () => {
+  await using env = await start();
+  const { rollcall } = env;
+  for (const overlap of ['24', '31d'])
+    expect((await rollcall(`token rotate bootstrap --overlap ${overlap}`)).err).toContain('24h');
+  const next = (await rollcall('token rotate bootstrap --overlap 30d')).out;
+  const end = 'token rotate bootstrap --keep-token --overlap 0';
+  expect((await rollcall(end)).err).toContain('would invalidate the token of this request');
+  expect((await rollcall('services')).exitCode).toBe(0);
+  expect((await rollcall(end, next)).exitCode).toBe(0);
+  expect((await rollcall('services')).exitCode).toBe(1);
+});
+
 test('a retried rotation returns the same token, or an error if it cannot', async () => {
   await using env = await start();
   const first = (await env.rollcall('token create web --allow read:*')).out;
