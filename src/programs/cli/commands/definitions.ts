@@ -45,7 +45,7 @@ import {
   withReadClient,
 } from '../options/read-options.ts';
 import { definitionDetails, definitionTable, qualifiedName } from '../output/definition-text.ts';
-import { definitionWarnings } from '../output/definition-warnings.ts';
+import { definitionWarnings, replacedSubsetWarnings } from '../output/definition-warnings.ts';
 import { FORCE_HELP } from '../options/force-option.ts';
 import { withForceFlag } from '../output/field-names.ts';
 import { jsonLine } from '../output/json-output.ts';
@@ -345,5 +345,6 @@ async function warningsOf(
       ? [`the file has version ${fileVersion}, and replaces version ${before?.version}`]
       : []),
     ...(await definitionWarnings(client, definition)),
+    ...replacedSubsetWarnings(before?.split ?? [], definition.split),
   ];
 }

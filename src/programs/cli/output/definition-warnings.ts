@@ -50,6 +50,26 @@ export async function definitionWarnings(
   return [...found, ...overloadWarnings(definition)].filter((warning) => warning !== '');
 }
 
+/** A mistyped version replaces the subset that was meant, which then has no limit on its traffic. */
+export function replacedSubsetWarnings(
+  before: Definition['split'],
+  after: Definition['split'],
+): readonly string[] {
+  const rest = after.reduce((left, { percent }) => left - percent, 100);
+  if (rest === 0 || subsetsNotIn(before, after).length === 0) return [];
+  return subsetsNotIn(after, before)
+    .filter(({ percent }) => percent < rest)
+    .map(
+      ({ selector, percent }) =>
+        `${selectorText(selector)} had ${percent}% and is no longer in the split, so it shares the remaining ${rest}%`,
+    );
+}
+
+function subsetsNotIn(other: Definition['split'], split: Definition['split']): Definition['split'] {
+  const known = new Set(other.map(({ selector }) => selectorText(selector)));
+  return split.filter(({ selector }) => !known.has(selectorText(selector)));
+}
+
 async function emptyServiceWarning(
   client: RegistryClient,
   { namespace, name, selector, status }: Definition,

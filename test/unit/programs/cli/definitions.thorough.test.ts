@@ -208,6 +208,7 @@ test('a part that matches nothing gets a warning', async () => {
     ['split web v3=0', 'no instance matches version v3'],
     ['split web v1=0 v2=0', 'version v1 has 0%, and no other instance is healthy'],
     ['split web v2=0', ''],
+    ['split web V2=0', 'v2 had 0% and is no longer in the split, so it shares the remaining 100%'],
     ['split pai v2=10', 'registered under its name. Did you mean pay?'],
     [
       'define kubernetes --port 443',
