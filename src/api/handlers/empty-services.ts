@@ -48,7 +48,7 @@ export async function retireService(
   if (result.kind === 'tooManyInstances') {
     throw new RegistryError(
       'failedPrecondition',
-      `service_name: ${service} has instances: stop or deregister them first`,
+      `service_name: ${service} has instances: stop or deregister them first, and end a last resort with rollcall protect --end-last-resort`,
     );
   }
   if (result.kind !== 'definitionRejected') throw toError(result, principal);

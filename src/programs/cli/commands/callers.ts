@@ -14,6 +14,7 @@ import {
   withClient,
 } from '../options/client-options.ts';
 import { callerGraph } from '../output/caller-graph.ts';
+import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { formatColumns } from '../output/table.ts';
 
@@ -43,6 +44,8 @@ export function addCallers(program: Command, context: CliContext): void {
         else {
           if (result.callers.length > 0) context.print(table(result.callers, service, flags));
           context.warn(observation);
+          if (result.callers.length === 0 && partial === '')
+            await warnOfEmptyList(client, { namespace, service, read: {} }, context);
         }
         if (partial !== '') throw new CommandFailed(partial, EXIT.failed);
       }),

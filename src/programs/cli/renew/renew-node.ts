@@ -49,9 +49,12 @@ export async function renewNode(target: Target, renewal: Renewal): Promise<Outco
     const path = certificatePaths(directory, id).certificate;
     if (status === 'INVALID_ARGUMENT') throw new Error(`it rejected ${path}: ${reason}`, { cause });
     if (!renewal.usesSsh)
-      throw new Error(`${reason}. If it lacks ${path}, repeat with --ssh, or copy that file`, {
-        cause,
-      });
+      throw new Error(
+        `${reason}. Repeat once the node runs. If its certificate has expired or it cannot install one, use --ssh, or copy ${path}`,
+        {
+          cause,
+        },
+      );
     const { host } = splitAddress(endpoint);
     const isRenewed = await installOverSsh({ id, host }, wanted, issuer.certificate, context);
     return { ...(await verifySoon(target, wanted, renewal)), isRenewed };

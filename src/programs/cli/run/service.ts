@@ -222,7 +222,7 @@ export class ServiceLifecycle {
         const { watchersPending: pending } = event;
         const advice =
           (pending ?? 0) > 0
-            ? ` after ${this.#drainMs} ms, so stopping the program may abort requests: raise --drain-ms`
+            ? ` after ${this.#drainMs} ms, so stopping the program may abort requests: see rollcall callers, or raise --drain-ms`
             : '';
         return log(`${done}; ${pendingText(pending)}${advice}${blockersText(event.blockers)}`);
       }

@@ -84,7 +84,7 @@ test('a watch takes the name of a later registration, and stays listed when it e
   expect(await runAt(env.address, 'callers pay')).toMatchObject({
     exitCode: 0,
     out: '',
-    err: expect.stringMatching(/^No lookup observed since/),
+    err: expect.stringMatching(/^No lookup observed since.*\nThere is no service pay /),
   });
   const client = env.registry();
   const stream = await watch(client, headers('; node/1'), ['pay']);
