@@ -1,6 +1,6 @@
 // Access tokens and the `authorization` header. The header is parsed lazily and cached, because
 // streams are re-authorized on every grant change.
-import { createHash, createHmac } from 'node:crypto';
+import { createHmac, hash } from 'node:crypto';
 import { adoptedTokenIn, tokensIn } from '../../shared/model/token-text.ts';
 
 export type PresentedToken =
@@ -27,8 +27,7 @@ export const deriveToken = (secret: string, name: string, requestId: string): st
       .digest(),
   );
 
-export const digestOfToken = (token: string): string =>
-  createHash('sha256').update(token).digest('hex');
+export const digestOfToken = (token: string): string => hash('sha256', token);
 
 export class Credentials {
   readonly #authorization: () => string;

@@ -8,7 +8,7 @@ import {
   withValidText,
 } from '../../core/registry/index.ts';
 import { ListResponses } from '../handlers/list-responses.ts';
-import { openInstanceList, openServiceList } from '../handlers/lists.ts';
+import { openServiceList, type PreparedList, prepareInstanceList } from '../handlers/lists.ts';
 import { type HandlerContext, unary, type UnaryHandler } from './call.ts';
 import { encodeItems, encodePage, encodeServiceSummary } from './encode.ts';
 import { decoderOf } from './request-decoder.ts';
@@ -24,15 +24,36 @@ const listEncoder =
 
 const encodeInstances = listEncoder(({ encoded }: InstanceRecord) => withValidText(encoded));
 
+const MAX_PREPARED = 1024;
+const MAX_PREPARED_BYTES = 256;
+
+/** Clients repeat the same requests, so a short one is decoded and validated only once. */
+function preparedLists(context: HandlerContext): (request: Buffer) => PreparedList {
+  const lists = new Map<string, PreparedList>();
+  const prepare = (request: Buffer): PreparedList =>
+    prepareInstanceList(context, decodeListInstances(request, context.limits));
+  return (request) => {
+    if (request.length > MAX_PREPARED_BYTES) return prepare(request);
+    const key = request.toString('latin1');
+    const known = lists.get(key);
+    if (known !== undefined) return known;
+    if (lists.size === MAX_PREPARED) lists.clear();
+    const list = prepare(request);
+    lists.set(key, list);
+    return list;
+  };
+}
+
 export function listHandlers(context: HandlerContext) {
   const { limits } = context;
   const responses = new ListResponses(context);
   const format = { encodePage };
+  const prepared = preparedLists(context);
   const framed = (handler: UnaryHandler): Method =>
     unary(context, handler, { isFramed: true, isRead: true });
   return {
     ListInstances: framed(async (bytes, caller) => {
-      const list = await openInstanceList(context, decodeListInstances(bytes, limits), caller);
+      const list = await prepared(bytes)(caller);
       return (await responses.encode(list, encodeInstances, format)).bytes;
     }),
     ListServices: framed(async (bytes, caller) => {

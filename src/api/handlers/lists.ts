@@ -109,25 +109,40 @@ interface Listing<T> {
 /** Returns a summary's encoded size in the API's format, limited to `maxBytes` bytes. */
 export type SummaryBytes = (summary: ServiceSummary, maxBytes: number) => number;
 
-export function openInstanceList(
+export const openInstanceList = (
   context: CallContext,
   input: InputOf<'ListInstancesRequest'>,
   caller: Caller,
-): Promise<AuthorizedList<InstanceRecord>> {
+): Promise<AuthorizedList<InstanceRecord>> => prepareInstanceList(context, input)(caller);
+
+/** Authenticates the client and waits for the read's consistency, on every call. */
+export type PreparedList = (caller: Caller) => Promise<AuthorizedList<InstanceRecord>>;
+
+/** Validates the request. The result serves any number of calls, of any clients. */
+export function prepareInstanceList(
+  context: CallContext,
+  input: InputOf<'ListInstancesRequest'>,
+): PreparedList {
   const selector = parseSelector(input.selector ?? defaultSelector, context.limits);
   const pageSize = parsePageSize(input.pageSize, context.limits);
+  let latest: { grant: Grant | undefined; listing: Listing<InstanceRecord> } | undefined;
   const query: Pagination<InstanceRecord> = {
     digest: () => selectorDigest(selector),
     positionParts: 3,
-    listing: (grant) =>
-      instanceListing(
+    listing(grant) {
+      // A change to a grant replaces its object.
+      if (latest !== undefined && latest.grant === grant) return latest.listing;
+      const listing = instanceListing(
         context,
         { view: grant?.view, ...selector },
         pageSize,
         secretScope(grant, selector),
-      ),
+      );
+      latest = { grant, listing };
+      return listing;
+    },
   };
-  return open(context, query, input, caller);
+  return (caller) => open(context, query, input, caller);
 }
 
 export function openServiceList(

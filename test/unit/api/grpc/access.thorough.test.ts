@@ -119,6 +119,21 @@ describe('access control', () => {
     ).toMatchObject({ code: status.PERMISSION_DENIED });
   });
 
+  test('applies the current grant of each client to a repeated list request', async () => {
+    const admin = await bootstrap();
+    const team = await create(admin, { name: 'team', allow: ['read:one/*'] });
+    for (const namespace of ['one', 'two'])
+      await rpc(registry(admin), 'register', { instance: instance({ namespace }) });
+    const request = { selector: { namespace: '*' } };
+    const seenBy = async (token: string): Promise<string> => {
+      const page = await rpc(registry(token), 'listInstances', request);
+      return page.instances.map(({ namespace }) => namespace).join();
+    };
+    expect([await seenBy(admin), await seenBy(team)]).toEqual(['one,two', 'one']);
+    await rpc(access(admin), 'changeGrant', { name: 'team', allow: ['read:two/*'] });
+    expect([await seenBy(team), await seenBy(admin)]).toEqual(['two', 'one,two']);
+  });
+
   test('records the principal as the actor of a change', async () => {
     const admin = await bootstrap();
     const watch = registry(admin).watch();
