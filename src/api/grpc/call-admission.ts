@@ -1,6 +1,7 @@
 // Queues gRPC calls while the node is busy, and rejects those that it can no longer serve in time.
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { Call, Method } from '../../shared/net/grpc/call.ts';
+import { constantFailure } from '../../shared/net/grpc/response-headers.ts';
 import { RequestQueue } from '../listener/request-queue.ts';
 import type { HandlerContext } from './call.ts';
 import { toCallFailure } from './status.ts';
@@ -17,11 +18,13 @@ const SERVICE_MS = 1000;
  */
 const MAX_WAIT_FRACTION = 0.25;
 
-const OVERLOADED = toCallFailure(
-  new RegistryError(
-    'resourceExhausted',
-    'this node is overloaded and did not start the call: retry later, or use another node',
-    { retryAfterMs: 500 },
+const OVERLOADED = constantFailure(
+  toCallFailure(
+    new RegistryError(
+      'resourceExhausted',
+      'this node is overloaded and did not start the call: retry later, or use another node',
+      { retryAfterMs: 500 },
+    ),
   ),
 );
 

@@ -9,6 +9,8 @@ export interface CallFailure {
   readonly code: Status;
   readonly details: string;
   readonly fields?: readonly HeaderField[];
+  /** Set by `constantFailure`. */
+  readonly trailers?: readonly HeaderField[];
 }
 
 const BASE_HEADERS = [
@@ -41,7 +43,7 @@ export const UNSUPPORTED_TYPE: readonly HeaderField[] = [indexableField(':status
 /** Returns trailers if the headers were sent (`headersSent`), otherwise a Trailers-Only response. */
 export function failureFields(failure: CallFailure, headersSent: boolean): readonly HeaderField[] {
   const { code, details, fields = [] } = failure;
-  const trailers = [
+  const trailers = failure.trailers ?? [
     { name: 'grpc-status', value: String(code) },
     // encodeURI throws on a lone surrogate, which the round trip through UTF-8 replaces.
     { name: 'grpc-message', value: encodeURI(Buffer.from(details).toString()) },
@@ -49,6 +51,12 @@ export function failureFields(failure: CallFailure, headersSent: boolean): reado
   ];
   return headersSent ? trailers : [...BASE_HEADERS, ...trailers];
 }
+
+/** For a failure that many calls get: it is encoded once, and sent once per connection. */
+export const constantFailure = (failure: CallFailure): CallFailure => ({
+  ...failure,
+  trailers: failureFields(failure, true).map(({ name, value }) => indexableField(name, value)),
+});
 
 /** The failure for a method that takes exactly one request message and got none, or a second. */
 export const wrongRequestCount = (count: 'no' | 'a second', path: string): CallFailure => ({
