@@ -103,24 +103,36 @@ export interface Ports {
 }
 
 const PORT = 5;
+const WEIGHT = 12;
 const PORTS = 13;
 
-/** Hot path: runs for every registration. Relies on fields up to 15 having one-byte keys. */
-export function hasNamedPorts({ encoded, bodyLength }: InstanceRecord): boolean {
+/**
+ * The value of a varint field, or the length of another one; undefined if it is absent. Hot path:
+ * it allocates nothing, and relies on fields up to 15 being in order and having one-byte keys.
+ */
+function peekField({ encoded, bodyLength }: Body, field: number): number | undefined {
   let at = 0;
   while (at < bodyLength) {
     const key = encoded[at++] ?? 0;
-    if (key >>> 3 >= PORTS) return key >>> 3 === PORTS;
+    if (key >>> 3 > field) break;
     let content = 0;
     let byte = 0x80;
     for (let shift = 0; byte >= 0x80; shift += 7) {
       byte = encoded[at++] ?? 0;
       content |= (byte & 0x7f) << shift;
     }
+    if (key >>> 3 === field) return content >>> 0;
     if ((key & 7) === 2) at += content;
   }
-  return false;
+  return undefined;
 }
+
+export const hasNamedPorts = (record: Body): boolean => peekField(record, PORTS) !== undefined;
+
+export const mainPortOf = (record: Body): number => peekField(record, PORT) ?? 0;
+
+/** The weight in the client's body, regardless of any split. */
+export const registeredWeightOf = (record: Body): number => peekField(record, WEIGHT) ?? 0;
 
 export function portsOf({ encoded, bodyLength }: InstanceRecord): Ports {
   const reader = protobuf.Reader.create(encoded.subarray(0, bodyLength));

@@ -87,14 +87,3 @@ export function readCondition({ encoded, bodyLength }: Encoded): string {
   }
   return '';
 }
-
-/** The weight that the client registered, regardless of any traffic split. */
-export function registeredWeightOf({ encoded, bodyLength }: Encoded): number {
-  const reader = new protobuf.Reader(encoded);
-  while (reader.pos < bodyLength) {
-    const key = reader.uint32();
-    if (key >>> 3 === WEIGHT) return reader.uint32();
-    reader.skipType(key & 7);
-  }
-  return 0;
-}

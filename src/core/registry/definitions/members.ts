@@ -9,8 +9,14 @@ import {
   type InstanceEntry,
   recordCost,
 } from '../catalog.ts';
-import { portsOf, remoteSubsetOf, sameBytes, zoneOf } from '../codec/body-scan.ts';
-import { readCondition, readRouting, registeredWeightOf } from '../codec/routing-fields.ts';
+import {
+  mainPortOf,
+  registeredWeightOf,
+  remoteSubsetOf,
+  sameBytes,
+  zoneOf,
+} from '../codec/body-scan.ts';
+import { readCondition, readRouting } from '../codec/routing-fields.ts';
 import { type RegistryState, storedCondition } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
 import { cursorFrom } from '../sorted-list.ts';
@@ -85,7 +91,7 @@ export function newMember(
 
 /** Whether a copy with these port mappings has a main port. */
 export const hasPortIn = ([main]: Definition['ports'], record: InstanceRecord): boolean =>
-  Boolean(main?.targetPort || main?.targetName || portsOf(record).port);
+  Boolean(main?.targetPort || main?.targetName || mainPortOf(record));
 
 /** How much more an existing copy costs once it is updated. */
 export function growthOf({ isOutdated, published, record, role, definition }: Member): number {

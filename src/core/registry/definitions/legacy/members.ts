@@ -10,7 +10,8 @@ import {
   findService,
   type InstanceEntry,
 } from '../../catalog.ts';
-import { hasRouting, registeredWeightOf } from '../../codec/routing-fields.ts';
+import { registeredWeightOf } from '../../codec/body-scan.ts';
+import { hasRouting } from '../../codec/routing-fields.ts';
 import { STATUSES } from '../../selector.ts';
 import { ownStatus } from '../../health/status.ts';
 import type { InstanceRecord } from '../../types.ts';
