@@ -12,8 +12,8 @@ export interface Proposal {
 }
 
 export type Input =
-  /** One tick (10 ms) of the caller's monotonic clock. */
-  | { readonly kind: 'tick' }
+  /** One tick (10 ms) of the caller's monotonic clock. Overload slows failure detection. */
+  | { readonly kind: 'tick'; readonly isOverloaded?: boolean }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message }
   /** Appends the proposals if this node is the leader; otherwise lists them in Ready.rejected. */
   | { readonly kind: 'propose'; readonly proposals: readonly Proposal[] }

@@ -43,7 +43,8 @@ export function becomeLeader(state: RaftState): void {
 
 const EMPTY_PAYLOAD = new Uint8Array(0);
 
-export function tickLeader(state: RaftState, leader: Leader): void {
+/** The CheckQuorum window advances only with `countsSilence`. */
+export function tickLeader(state: RaftState, leader: Leader, countsSilence: boolean): void {
   leader.idleTicks += 1;
   if (leader.quiesceTicks > 0) {
     leader.quiesceTicks -= 1;
@@ -59,7 +60,7 @@ export function tickLeader(state: RaftState, leader: Leader): void {
   }
   tickTransfer(state, leader);
   if (state.role !== leader) return;
-  leader.windowTicks += 1;
+  if (countsSilence) leader.windowTicks += 1;
   if (leader.windowTicks >= state.config.electionTicks && !checkQuorum(state, leader)) return;
   leader.heartbeatElapsedTicks += 1;
   if (leader.fastHeartbeatTicks > 0) leader.fastHeartbeatTicks -= 1;

@@ -88,7 +88,7 @@ function step(state: RaftState, input: Input): void {
   wakeOnInput(state, input);
   switch (input.kind) {
     case 'tick':
-      return tick(state);
+      return tick(state, input.isOverloaded ?? false);
     case 'message':
       return receive(state, input.from, input.message);
     case 'propose':
@@ -127,14 +127,21 @@ function step(state: RaftState, input: Input): void {
   }
 }
 
-function tick(state: RaftState): void {
+/**
+ * An overloaded node waits this many times as long for a silent leader or quorum. Its peers are
+ * probably overloaded too, and an election would only add work (docs/adr/0072).
+ */
+const OVERLOAD_TIMEOUT_FACTOR = 4;
+
+function tick(state: RaftState, isOverloaded: boolean): void {
   const role = state.role;
+  const countsSilence = !isOverloaded || state.ticks % OVERLOAD_TIMEOUT_FACTOR === 0;
   if (role.kind === 'leader') {
-    tickLeader(state, role);
+    tickLeader(state, role, countsSilence);
   } else {
     tickReads(state);
     if (role.kind === 'follower') tickSnapshot(state, role);
-    tickElection(state);
+    if (countsSilence || currentLeader(state) === undefined) tickElection(state);
   }
   // Runs last, so that a leader that steps down for a disk stall does not count this tick towards
   // its election timeout.

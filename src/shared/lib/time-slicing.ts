@@ -1,5 +1,6 @@
 // Cooperative time slicing: long work runs as a generator of short steps, and the event loop runs
 // between slices of them, so that no request delays Raft heartbeats or other requests.
+import { BacklogMeter } from './backlog-meter.ts';
 
 /**
  * Work that can be suspended. It yields after each step, with the step's cost in records visited
@@ -48,6 +49,7 @@ export class Slicer {
   readonly #clock: SliceClock;
   readonly #jobs: Job[] = [];
   readonly #tasks = new Set<SlicedTask>();
+  readonly #backlog = new BacklogMeter();
   #spentMs = 0;
   #spentCost = 0;
   #isScheduled = false;
@@ -108,9 +110,15 @@ export class Slicer {
     return this.#postponements > 0;
   }
 
+  /** Whether work has lately been pending for most of the time. */
+  get isOverloaded(): boolean {
+    return this.#backlog.isOverloaded(this.#clock.now());
+  }
+
   #scheduleSlice(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
+    this.#backlog.record(this.#clock.now(), true);
     this.#clock.defer(this.#postponeOrRun);
   }
 
@@ -154,6 +162,7 @@ export class Slicer {
       if (task(() => clock.now() >= endMs)) this.schedule(task);
       this.#spentMs = clock.now() - startMs;
     }
+    this.#backlog.record(startMs + this.#spentMs, this.#isScheduled);
   }
 
   readonly #runJobs: SlicedTask = (shouldYield) => {

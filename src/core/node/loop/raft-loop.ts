@@ -39,7 +39,7 @@ import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 interface Context
   extends Pick<
     Environment,
-    'clock' | 'log' | 'logStore' | 'counters' | 'lifecycle' | 'fatal' | 'crash'
+    'clock' | 'log' | 'logStore' | 'counters' | 'lifecycle' | 'fatal' | 'crash' | 'slicer'
   > {
   readonly core: RaftHandle;
   readonly membership: MembershipView;
@@ -150,7 +150,7 @@ export class RaftLoop {
       this.#node;
     try {
       ticker.flushIdleTicks();
-      core.inputs.stepInto(raft);
+      core.inputs.stepInto(raft, this.#node.slicer.isOverloaded);
       this.#stepRequests(raft);
       for (let readies = 0; readies < MAX_READIES && raft.hasReady(); readies++) {
         this.#runner?.run(raft.takeReady());

@@ -41,14 +41,15 @@ export class Inputs {
   }
 
   /** Steps the idle ticks, then the queued inputs, then the elapsed time. */
-  stepInto(raft: Pick<Raft, 'step'>): void {
-    for (; this.#sleptTicks > 0; this.#sleptTicks--) raft.step({ kind: 'tick' });
+  stepInto(raft: Pick<Raft, 'step'>, isOverloaded = false): void {
+    const tick: Input = { kind: 'tick', isOverloaded };
+    for (; this.#sleptTicks > 0; this.#sleptTicks--) raft.step(tick);
     const inputs = this.#queue;
     this.#queue = [];
     for (const input of inputs) raft.step(input);
     if (this.#gapTicks > 0) raft.step({ kind: 'clockGap', ticks: this.#gapTicks });
     this.#gapTicks = 0;
-    for (; this.#dueTicks > 0; this.#dueTicks--) raft.step({ kind: 'tick' });
+    for (; this.#dueTicks > 0; this.#dueTicks--) raft.step(tick);
   }
 
   clear(): void {

@@ -1,0 +1,62 @@
+// How long nodes wait for silent peers, depending on their own load.
+import { expect, test } from 'vitest';
+import { electedCluster } from '../../../../support/elected-cluster.ts';
+import { type MemoryCluster, registration } from '../../../../support/memory-cluster.ts';
+
+function overload(cluster: MemoryCluster, id: string, forMs: number): void {
+  const { clock, node } = cluster.running(id);
+  const endMs = clock.now() + forMs;
+  // Each event loop iteration takes time.
+  clock.defer = (callback) => void clock.after(2, callback);
+  node.slicer.schedule(() => clock.now() < endMs);
+}
+
+/** Returns the time to a new leader, after a fault that follows the backlog by `restMs`. */
+async function failoverMs(
+  fault: 'pause' | 'crash',
+  backlogMs: number,
+  restMs = 0,
+): Promise<number> {
+  const { cluster, leader, follower, other } = await electedCluster();
+  for (const id of [follower, other]) overload(cluster, id, backlogMs);
+  await cluster.clock.advance(backlogMs + restMs);
+  await cluster.register(leader, 'ends-quiescence');
+  const startMs = cluster.clock.now();
+  if (fault === 'crash') await cluster.crash(leader);
+  else cluster.running(leader).clock.pause();
+  await cluster.clock.until(
+    () => [follower, other].some((id) => cluster.node(id).status().role === 'leader'),
+    'a new leader',
+  );
+  if (fault === 'pause') cluster.running(leader).clock.resume();
+  return cluster.clock.now() - startMs;
+}
+
+test('overloaded followers outwait a long garbage collection, but replace a frozen leader', async () => {
+  const ms = await failoverMs('pause', 5000);
+  expect(ms).toBeGreaterThan(1100);
+  expect(ms).toBeLessThan(2500);
+});
+
+test('they replace a leader whose process has exited at once', async () => {
+  expect(await failoverMs('crash', 5000)).toBeLessThan(150);
+});
+
+test('a short or past backlog does not delay the election', async () => {
+  expect(await failoverMs('pause', 800)).toBeLessThan(700);
+  expect(await failoverMs('pause', 15_000, 10_000)).toBeLessThan(700);
+});
+
+test('an overloaded leader outwaits a silent quorum, acknowledges nothing, and steps down (G15)', async () => {
+  const { cluster, leader, follower, other } = await electedCluster();
+  overload(cluster, leader, 5000);
+  await cluster.clock.advance(5000);
+  await cluster.register(leader, 'ends-quiescence');
+  cluster.network.partition(`${leader} | ${follower} ${other}`);
+  const write = cluster.write(leader, registration('a')).catch(() => 'not acknowledged');
+  await cluster.clock.advance(1100);
+  expect(cluster.node(leader).status().role).toBe('leader');
+  await cluster.clock.advance(1400);
+  expect(cluster.node(leader).status().role).not.toBe('leader');
+  expect(await cluster.finish(write)).toBe('not acknowledged');
+});
