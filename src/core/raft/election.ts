@@ -210,8 +210,8 @@ export function handlePeerExit(state: RaftState, peer: NodeId): void {
   forgetLeader(state, timer, `the process of leader ${peer} is gone`);
 }
 
-/** Advances the election timer of a non-leader by one tick. */
-export function tickElection(state: RaftState): void {
+/** Advances a non-leader's election timer. While it has a leader, that needs `countsSilence`. */
+export function tickElection(state: RaftState, countsSilence: boolean): void {
   const role = state.role;
   assert(role.kind !== 'leader', 'a leader does not campaign');
   const { timer } = role;
@@ -220,6 +220,7 @@ export function tickElection(state: RaftState): void {
       role.quiesceTicks -= 1;
       return;
     }
+    if (role.leader !== undefined && !countsSilence) return;
     role.noContactTicks += 1;
   }
   if (role.kind !== 'candidate' && currentLeader(state) === undefined && awaitsVote(state)) return;

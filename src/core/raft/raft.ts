@@ -141,7 +141,7 @@ function tick(state: RaftState, isOverloaded: boolean): void {
   } else {
     tickReads(state);
     if (role.kind === 'follower') tickSnapshot(state, role);
-    if (countsSilence || currentLeader(state) === undefined) tickElection(state);
+    tickElection(state, countsSilence);
   }
   // Runs last, so that a leader that steps down for a disk stall does not count this tick towards
   // its election timeout.

@@ -77,6 +77,16 @@ test('steps down within the remaining quiescence plus two election timeouts of a
   }
 });
 
+test('overload does not extend the quiescence of a follower', () => {
+  const cluster = start(15);
+  cluster.run(IDLE_TICKS);
+  while (cluster.heartbeatsTo(n2, 1) === 0);
+  expect(cluster.node(n2).core.quiescent).toBe(true);
+  for (let tick = 0; tick < quiesceTicks; tick++)
+    cluster.step(n2, { kind: 'tick', isOverloaded: true });
+  expect(cluster.node(n2).core.quiescent).toBe(false);
+});
+
 test('quiesces for the same interval as a sole voter', () => {
   const cluster = start(14, true, 'n1');
   cluster.run(IDLE_TICKS);
