@@ -35,7 +35,12 @@ export class Fixture implements AsyncDisposable {
     this.cluster = cluster;
     this.first = first;
     this.admin = clientFor(endpoints.toReversed(), { timeoutMs: TIMEOUT_MS });
-    this.env = { ROLLCALL_ENDPOINTS: endpoints.join(), ROLLCALL_ENDPOINT_ORDER: 'listed' };
+    this.env = {
+      ROLLCALL_ENDPOINTS: endpoints.join(),
+      ROLLCALL_ENDPOINT_ORDER: 'listed',
+      // Container images often set this, and every Python process then compiles all its imports.
+      PYTHONDONTWRITEBYTECODE: '',
+    };
   }
 
   /** Starts one node, or three if `first` gives the role of the first. */
