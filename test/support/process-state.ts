@@ -1,5 +1,6 @@
 // Reads process state from /proc (proc(5)).
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
+import { constants } from 'node:os';
 
 /** One letter: T is stopped, Z a zombie. undefined: there is no such process. */
 export function processState(pid: number): string | undefined {
@@ -36,4 +37,14 @@ export function runDelayMs(pid: number): number | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** The ids of the threads that do not block the signal. The main thread's id is the pid. */
+export function threadsAccepting(pid: number, signal: NodeJS.Signals): readonly number[] {
+  const bit = 1n << BigInt(constants.signals[signal] - 1);
+  const accepts = (id: string): boolean => {
+    const status = readFileSync(`/proc/${pid}/task/${id}/status`, 'utf8');
+    return (BigInt(`0x${/SigBlk:\s(\w+)/.exec(status)?.[1]}`) & bit) === 0n;
+  };
+  return readdirSync(`/proc/${pid}/task`).filter(accepts).map(Number);
 }

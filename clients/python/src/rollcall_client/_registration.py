@@ -15,6 +15,7 @@ from ._lease import DRAIN_TIMEOUT, Lease
 from ._monitor import Monitor
 from ._nodes import ATTEMPT_TIMEOUT, Nodes
 from ._process import has_uwsgi_fork_hooks, is_uwsgi_master
+from ._threads import background_thread
 
 Status = Literal["starting", "healthy", "draining"]
 
@@ -57,7 +58,7 @@ class Registration:
         self._removed: bool | None = None
         self._drained: bool | None = None
         self._is_idle = threading.Event()
-        self._thread = threading.Thread(target=self._run, name="rollcall-heartbeat", daemon=True)
+        self._thread = background_thread("rollcall-heartbeat", self._run)
         self._thread.start()
         if is_uwsgi_master() and not has_uwsgi_fork_hooks():
             log.warning(
@@ -195,7 +196,7 @@ class Registration:
             self._lease.stop.set()
             self._monitor.notify_all()
 
-    def _run(self) -> None:
+    def _run(self) -> Callable[[], object] | None:
         lease = self._lease
         began = time.monotonic()
         try:
@@ -219,12 +220,12 @@ class Registration:
             except FencedError as error:
                 log.warning("%s", error)
                 self._end(error)
-                if self._on_fenced:
-                    self._on_fenced()
+                return self._on_fenced
             except RollcallError as error:
                 if error.code is not logged and not lease.stop.is_set():
                     log.warning("renewal of %s was rejected, retrying: %s", self.id, error)
                 logged = error.code
+        return None
 
     def _remove(self, deadline: float) -> None:
         with self._leaving:

@@ -5,12 +5,12 @@ import os
 import signal
 import socket
 import sys
-import threading
 import time
 from collections.abc import Callable, Sequence
 from types import FrameType
 
 from ._process import park_if_forked
+from ._threads import background_thread
 
 # A supervisor may forward a signal that the whole process group has received.
 _DUPLICATE_WITHIN = 0.5
@@ -57,4 +57,4 @@ def defer_signals(signals: Sequence[int], drain: Callable[[], object]) -> None:
             raise RuntimeError(f"{name} has a native handler, as in uWSGI: use `rollcall run`")
         if previous[number] != signal.SIG_IGN:
             signal.signal(number, handle)
-    threading.Thread(target=run, name="rollcall-signals", daemon=True).start()
+    background_thread("rollcall-signals", run).start()

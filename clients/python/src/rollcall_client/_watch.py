@@ -14,6 +14,7 @@ from ._errors import DENIALS, RejectedError, RollcallError, UnavailableError, de
 from ._nodes import ATTEMPT_TIMEOUT, Connection, Nodes, retry_delay
 from ._process import is_uwsgi_master, park_if_forked
 from ._saved_list import SavedList
+from ._threads import background_thread
 from ._view import Update, View
 
 _PROGRESS_INTERVAL_MS = 2000
@@ -116,7 +117,7 @@ class Watch:
         with self._starting:
             if not self._thread and not is_uwsgi_master():
                 name = f"rollcall-watch-{self._selector.services[0]}"
-                thread = threading.Thread(target=self._run, name=name, daemon=True)
+                thread = background_thread(name, self._run)
                 # Python 3.12 starts no thread once the main thread has returned.
                 with suppress(RuntimeError):
                     thread.start()

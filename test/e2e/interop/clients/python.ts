@@ -1,7 +1,7 @@
 // The Python client under real servers, across forks, and with its HTTP libraries.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { expect } from 'vitest';
 import { Certificates } from '../../../support/certificates.ts';
 import { condaInstall } from '../../../support/conda.ts';
 import { freePorts } from '../../../support/free-ports.ts';
+import { childrenOf, processState, threadsAccepting } from '../../../support/process-state.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { bodyOf, SpawnedProgram } from '../../../support/spawned-program.ts';
 import { cached, digestOf } from '../install.ts';
@@ -97,12 +98,18 @@ async function bothWorkersCall(server: SpawnedProgram, port: number, id: string)
   };
   const worker = await call();
   process.kill(worker, 'SIGSTOP');
-  await server.until('the worker to stop', () =>
-    /State:\sT/.test(readFileSync(`/proc/${worker}/status`, 'utf8')),
-  );
+  await server.until('the worker to stop', () => processState(worker) === 'T');
   await call();
   process.kill(worker, 'SIGCONT');
 }
+
+/** uWSGI exits within its signal handler, which deadlocks in any other thread. */
+const signalsReachMainThreads = (server: SpawnedProgram): Promise<void> =>
+  server.until('background threads to block signals', () =>
+    [server.pid, ...childrenOf(server.pid)].every((pid) =>
+      threadsAccepting(pid, 'SIGINT').every((thread) => thread === pid),
+    ),
+  );
 
 const workersFollow =
   (command: string, { prefix = '', registers = false } = {}): Scenario =>
@@ -121,6 +128,7 @@ const workersFollow =
     await bothWorkersCall(server, port, 'new');
     const isGunicorn = command.startsWith(GUNICORN);
     if (isGunicorn || registers) await fixture.hasStatuses('shop', ['HEALTHY']);
+    if (command.startsWith(UWSGI)) await signalsReachMainThreads(server);
     server.kill('SIGTERM');
     await exitsCleanly(server);
     // uWSGI's master runs no exit handlers.

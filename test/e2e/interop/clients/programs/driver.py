@@ -5,6 +5,7 @@ With --asyncio it uses the coroutines. The event loop is blocked between command
 
 import asyncio
 import json
+import signal
 import sys
 import threading
 import time
@@ -35,6 +36,10 @@ class Driver:
         self.held = AsyncExitStack()
         self.fenced = threading.Event()
         self.web = build_opener(ProxyHandler({}))
+
+    def on_fenced(self) -> None:
+        assert not signal.pthread_sigmask(signal.SIG_BLOCK, []), "the callback blocks signals"
+        self.fenced.set()
 
     async def pick(self) -> Instance:
         pick = self.watched.pick()
@@ -74,7 +79,7 @@ class Driver:
                 server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
                 threading.Thread(target=server.serve_forever, daemon=True).start()
                 self.me = self.client.register(
-                    port=server.server_port, ttl=ttlMs / 1000, on_fenced=self.fenced.set, **args
+                    port=server.server_port, ttl=ttlMs / 1000, on_fenced=self.on_fenced, **args
                 )
                 await self.me.aready() if ASYNC else self.me.ready()
             case "state":
