@@ -6,6 +6,7 @@ export const callerWith = (token: string): Caller => ({
   credentials: new Credentials(() => token),
   origin: () => ({ actor: '', from: '127.0.0.1' }),
   shortWaitOptions: {},
+  hasGivenUp: () => false,
   peer: () => '127.0.0.1:1',
   cancellable: () => ({ signal: new AbortController().signal }),
 });

@@ -75,6 +75,8 @@ export interface Caller {
    * Options for longer waits, with a signal that is aborted when the client cancels or disconnects.
    */
   cancellable(): CallOptions & { readonly signal: AbortSignal };
+  /** Whether the client has cancelled or disconnected, or is about to reach its own deadline. */
+  hasGivenUp(): boolean;
   /** The socket's remote address and port. */
   peer(): string;
 }

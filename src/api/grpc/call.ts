@@ -90,6 +90,7 @@ export function streamCaller(call: Call, clock: Clock, signal: AbortSignal): Cal
     socket: call.connection.socket,
     clientHeader: call.header(CLIENT_HEADER),
     shortWaitOptions: options,
+    hasGivenUp: () => signal.aborted,
     peer: () => call.connection.peer,
     cancellable: () => options,
   };
@@ -120,6 +121,7 @@ export function callerOf(call: Call, clock: Clock): Caller {
     socket: call.connection.socket,
     clientHeader: call.header(CLIENT_HEADER),
     shortWaitOptions,
+    hasGivenUp: () => call.hasEnded || (deadline !== undefined && clock.now() >= deadline),
     peer: () => call.connection.peer,
     cancellable() {
       withSignal ??= { signal: cancelSignalOf(call), ...shortWaitOptions };

@@ -46,12 +46,12 @@ async function handleHeartbeat(
   const request =
     checkMessageSize(context, bytes).length <= MAX_UNSLICED_BYTES
       ? decodeHeartbeat(bytes, context.limits)
-      : await context.node.slicer.run(decodeInSteps(bytes, context.limits));
+      : await context.node.slicer.run(decodeInSteps(bytes, context.limits), { isUrgent: true });
   const turn = caller.socket && batches.join(caller.socket);
   if (turn !== undefined) await turn;
   const { result, beats } = await heartbeat(context, request.beats, caller);
   if (result.failures.length <= STEP_FAILURES) return encodeHeartbeatResponse(result, beats);
-  return context.node.slicer.run(encodeInSteps({ result, beats }));
+  return context.node.slicer.run(encodeInSteps({ result, beats }), { isUrgent: true });
 }
 
 /** Concatenated protobuf messages decode as one, with their repeated fields joined. */

@@ -9,6 +9,7 @@ import { parseCurrentRead, parseNamespaceOrAll } from '../validation/request.ts'
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { readOptions } from './lists.ts';
 import { submit, toError } from './registrations.ts';
+import { runQuery } from './run-query.ts';
 
 const MAX_SERVICES = 1000;
 
@@ -21,7 +22,9 @@ export async function listEmptyServices(
   const wanted = parseNamespaceOrAll('namespace', input.namespace, limits);
   const read = readOptions(parseCurrentRead(input.read), caller);
   const view = viewOf((await authorizeRead(context, read, caller)).principal);
-  return node.slicer.run(
+  return runQuery(
+    context,
+    caller,
     node.registry.emptyServices(
       MAX_SERVICES,
       ({ namespace, serviceName }) =>

@@ -15,6 +15,7 @@ import { readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseCurrentRead } from '../validation/request.ts';
 import { checkText, parseNamespace } from '../../shared/model/values/text.ts';
+import { runQuery } from './run-query.ts';
 
 export async function explain(
   context: CallContext,
@@ -46,7 +47,7 @@ export async function explain(
     registry: node.registry,
     view,
     nowMs: clock.unixNow(),
-    run: (steps) => node.slicer.run(steps),
+    run: (steps) => runQuery(context, caller, steps),
     async changes(query, limit) {
       try {
         return (await node.history({ ...query, sinceMs: 0, view }, Infinity, limit)).changes;

@@ -41,7 +41,9 @@ export async function heartbeat(
   const principal = await resolvePrincipal(context, caller);
   const filtering = filterValid(beats, limits);
   const { valid, positions } =
-    beats.length > BEATS_PER_STEP ? await node.slicer.run(filtering) : runSteps(filtering);
+    beats.length > BEATS_PER_STEP
+      ? await node.slicer.run(filtering, { isUrgent: true })
+      : runSteps(filtering);
   const send = ({ grant }: Principal): Promise<HeartbeatResult> => {
     const batch = grant === undefined ? valid : valid.map((beat) => withGrant(grant.number, beat));
     return node.heartbeat(batch, caller.shortWaitOptions);

@@ -22,6 +22,7 @@ import { pinRevision } from './pin-revision.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseRead } from '../validation/request.ts';
 import { checkInstanceOrCopyId, parseNamespace } from '../../shared/model/values/text.ts';
+import { runQuery } from './run-query.ts';
 
 export async function getInstance(
   context: CallContext,
@@ -89,7 +90,7 @@ async function getAtRevision(
   options: ReadOptions,
   caller: Caller,
 ): Promise<MessageOf<'GetInstanceResponse'>> {
-  const { registry, slicer } = context.node;
+  const { registry } = context.node;
   const target = {
     at,
     field: 'at_revision',
@@ -100,7 +101,7 @@ async function getAtRevision(
     const change = (yield* pinned.undoOverlay())?.changeOf({ namespace, instanceId });
     return change === undefined ? registry.get(namespace, instanceId) : change.before;
   }
-  const record = await slicer.run(read());
+  const record = await runQuery(context, caller, read());
   if (record === undefined || !canSeeInstance(viewOf(principal), record)) {
     throw noSuchInstanceAt(at);
   }

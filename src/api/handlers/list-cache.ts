@@ -19,8 +19,8 @@ interface Entry<Page> {
 }
 
 /**
- * Call it once, with the built page or with undefined if there is none. The page is stored unless a
- * service that it covers has changed meanwhile.
+ * Call it with the built page or with undefined if there is none. The page is stored unless a
+ * service that it covers has changed meanwhile. Only the first call counts.
  */
 export type FinishBuild<Page> = (page: Page | undefined) => void;
 
@@ -58,6 +58,7 @@ export class ListCache<Page extends CachedPage> {
   /** Starts tracking changes for a page that is built at the current revision, `builtAt`. */
   beginBuild(key: string, builtAt: Revision, scope: ServiceScope): FinishBuild<Page> {
     let isStale = false;
+    let isFinished = false;
     const invalidate = (): void => {
       isStale = true;
       subscription.close();
@@ -65,6 +66,8 @@ export class ListCache<Page extends CachedPage> {
     };
     const subscription = this.#hub.subscribe(scope, { changed: invalidate, reset: invalidate });
     return (page) => {
+      if (isFinished) return;
+      isFinished = true;
       if (page === undefined || isStale) return subscription.close();
       // The items count twice, because the cached response holds a copy.
       const bytes = 2 * page.items.length + key.length + ENTRY_OVERHEAD_BYTES;

@@ -4,6 +4,7 @@ import type { Steps } from '../../shared/lib/time-slicing.ts';
 import type { CallContext } from '../auth/caller.ts';
 import { type FinishBuild, ListCache } from './list-cache.ts';
 import type { AuthorizedList, Page } from './lists.ts';
+import { runQuery } from './run-query.ts';
 
 /** Page metadata. */
 export type PageMeta = Omit<Page<never>, 'items'>;
@@ -48,36 +49,53 @@ export class ListResponses {
     encodeItems: (items: readonly T[]) => Steps<Buffer>,
     format: ListFormat,
   ): ListResponse | Promise<ListResponse> {
-    const { cacheKey, revision, ageMs } = list;
-    const cached = cacheKey === undefined ? undefined : this.#cache.get(cacheKey, revision);
-    if (cached !== undefined) return respond(cached, revision, ageMs, format);
+    const cached = this.#cached(list, format);
+    if (cached !== undefined) return cached;
+    const { cacheKey, revision, scope, caller } = list;
     const finish =
-      cacheKey === undefined ? undefined : this.#cache.beginBuild(cacheKey, revision, list.scope);
-    return this.#context.node.slicer.run(this.#build(list, encodeItems, format, finish));
+      cacheKey === undefined ? undefined : this.#cache.beginBuild(cacheKey, revision, scope);
+    const steps = this.#unlessCached(list, format, build(list, encodeItems, format, finish));
+    return runQuery(this.#context, caller, steps).finally(() => finish?.(undefined));
   }
 
-  *#build<T>(
-    { cacheKey, revision, ageMs, read }: AuthorizedList<T>,
-    encodeItems: (items: readonly T[]) => Steps<Buffer>,
+  #cached(
+    { cacheKey, revision, ageMs }: AuthorizedList<unknown>,
     format: ListFormat,
-    finish: FinishBuild<CachedList> | undefined,
+  ): ListResponse | undefined {
+    const page = cacheKey === undefined ? undefined : this.#cache.get(cacheKey, revision);
+    return page && respond(page, revision, ageMs, format);
+  }
+
+  /** Another request may finish the same list at any step. */
+  *#unlessCached(
+    list: AuthorizedList<unknown>,
+    format: ListFormat,
+    steps: Steps<ListResponse>,
   ): Steps<ListResponse> {
-    let page: CachedList | undefined;
-    try {
-      // A request that was queued ahead of this one may have built the same list.
-      const cached = cacheKey === undefined ? undefined : this.#cache.get(cacheKey, revision);
-      if (cached !== undefined) return respond(cached, revision, ageMs, format);
-      const { items, ...meta } = yield* read();
-      const encoded = yield* encodeItems(items);
-      if (cacheKey === undefined || meta.nextPageToken !== '') {
-        return { meta, bytes: format.encodePage(encoded, meta) };
-      }
-      page = { items: encoded, allUnhealthy: meta.allUnhealthy };
-      return respond(page, revision, ageMs, format);
-    } finally {
-      finish?.(page);
+    for (;;) {
+      const cached = this.#cached(list, format);
+      if (cached !== undefined) return cached;
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      yield step.value;
     }
   }
+}
+
+function* build<T>(
+  { revision, ageMs, read }: AuthorizedList<T>,
+  encodeItems: (items: readonly T[]) => Steps<Buffer>,
+  format: ListFormat,
+  finish: FinishBuild<CachedList> | undefined,
+): Steps<ListResponse> {
+  const { items, ...meta } = yield* read();
+  const encoded = yield* encodeItems(items);
+  if (finish === undefined || meta.nextPageToken !== '') {
+    return { meta, bytes: format.encodePage(encoded, meta) };
+  }
+  const page = { items: encoded, allUnhealthy: meta.allUnhealthy };
+  finish(page);
+  return respond(page, revision, ageMs, format);
 }
 
 /**

@@ -67,6 +67,7 @@ export interface AuthorizedList<T> {
   };
   readonly revision: Revision;
   readonly ageMs: number;
+  readonly caller: Caller;
   readonly read: () => Steps<Page<T>>;
 }
 
@@ -181,7 +182,7 @@ async function open<T>(
     const readFirst = (): Steps<Page<T>> =>
       pageAt(context, query, listing, { revision, ageMs }, pinned);
     const pinned = defined(node.watches.pin(revision, scope), 'current revision must be pinnable');
-    return { cacheKey, scope, revision, ageMs, read: readFirst };
+    return { cacheKey, scope, revision, ageMs, caller, read: readFirst };
   }
   // All pages use the first page's revision, whichever node serves them.
   const cursor =
@@ -198,7 +199,7 @@ async function open<T>(
   const ageMs = revision === node.registry.revision ? pinnedRead.ageMs : UNKNOWN_AGE_MS;
   const readNext = (): Steps<Page<T>> =>
     pageAt(context, query, listing, { ...cursor, ageMs }, pinnedRead.pinned);
-  return { cacheKey: undefined, scope: listing.scope, revision, ageMs, read: readNext };
+  return { cacheKey: undefined, scope: listing.scope, revision, ageMs, caller, read: readNext };
 }
 
 function* pageAt<T>(

@@ -127,7 +127,8 @@ export async function serve(
     const parsing = bytes && options.parseBody(bytes, request.raw);
     const isSliced = (bytes?.length ?? 0) > MAX_UNSLICED_BYTES;
     const rawBody =
-      parsing && (isSliced ? await options.context.node.slicer.run(parsing) : runSteps(parsing));
+      parsing &&
+      (isSliced ? await options.context.node.slicer.run(parsing, target) : runSteps(parsing));
     const call = readCall(options, { route: target, bareLists, rawBody }, request, reply.raw);
     const result = await target.handle(call);
     if (result === undefined) return;
@@ -259,6 +260,7 @@ function callerOf(
     isHttp: true,
     clientHeader: headerOf(request, CLIENT_HEADER),
     shortWaitOptions,
+    hasGivenUp: () => request.socket.destroyed,
     peer: () => `${request.socket.remoteAddress ?? ''}:${request.socket.remotePort ?? 0}`,
     cancellable() {
       withSignal ??= { ...shortWaitOptions, signal: disconnectSignal(response) };

@@ -16,6 +16,7 @@ import { createMetrics } from './metrics.ts';
 import { serviceMetrics } from './metrics-services.ts';
 import { READ_OPTIONS, readInput } from './parameters.ts';
 import { objectSchema } from './schema.ts';
+import { runQuery } from '../handlers/run-query.ts';
 
 /** Matches the default timeout of Prometheus. */
 const TIMEOUT_MS = 60_000;
@@ -94,16 +95,18 @@ async function* targetChunks(
   read: ReadInput,
   caller: Caller,
 ): AsyncGenerator<string, undefined, undefined> {
-  const { slicer } = context.node;
   let pageToken = '';
   do {
     const input = { selector, read, pageSize: 0, pageToken };
-    const page = await slicer.run((await openInstanceList(context, input, caller)).read());
+    const list = await openInstanceList(context, input, caller);
+    const page = await runQuery(context, caller, list.read());
     // When listing all services, skip the copies that service definitions make: Prometheus would
     // scrape the same instance twice.
     const isNamed = selector.services.length > 0;
     const records = page.items.filter(({ instanceId }) => isNamed || !isCopyId(instanceId));
-    const targets = (await slicer.run(mapInSteps(records, targetOf))).filter((one) => one !== '');
+    const targets = (await runQuery(context, caller, mapInSteps(records, targetOf))).filter(
+      (one) => one !== '',
+    );
     if (targets.length > 0) yield targets.join(',');
     pageToken = page.nextPageToken;
   } while (pageToken !== '');

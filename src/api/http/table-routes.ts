@@ -3,7 +3,7 @@
 import type protobuf from 'protobufjs';
 import { type FieldReader, readBoolean, readText } from '../../shared/model/values/fields.ts';
 import { defined } from '../../shared/lib/assert.ts';
-import type { Slicer, Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/lib/time-slicing.ts';
 import { publicSchema } from '../../shared/schema/protos.ts';
 import { type UnaryCall, unaryCalls } from '../call-table.ts';
 import { isUrgentRpc } from '../listener/request-queue.ts';
@@ -56,18 +56,18 @@ function createInvoker(context: HandlerContext, call: UnaryCall): Invoke<unknown
   const { slicer } = context.node;
   const convert = converterOf(call.request);
   const encode = jsonEncoderOf(call.response);
+  const isUrgent = isUrgentRpc(call.service, call.rpc);
+  /** Single-step work bypasses the slicer, so that it does not queue behind long requests. */
+  function run<T>(steps: Steps<T>): T | Promise<T> {
+    const first = steps.next();
+    return first.done === true ? first.value : slicer.run(steps, { isUrgent });
+  }
   return async ({ path, query, requestId, caller }, fields) => {
     const request = { request_id: requestId, read: query as object, ...path, ...fields };
-    const input = await run(slicer, convert(request));
+    const input = await run(convert(request));
     const message = await call.handler(context, input as never, caller);
-    return { body: await run(slicer, encode(message)) };
+    return { body: await run(encode(message)) };
   };
-}
-
-/** Single-step work bypasses the slicer, so that it does not queue behind long requests. */
-function run<T>(slicer: Slicer, steps: Steps<T>): T | Promise<T> {
-  const first = steps.next();
-  return first.done === true ? first.value : slicer.run(steps);
 }
 
 function defaultBinding({ request }: UnaryCall, path: string): Binding<unknown> {

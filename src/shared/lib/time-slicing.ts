@@ -1,6 +1,7 @@
 // Cooperative time slicing: long work runs as a generator of short steps, and the event loop runs
 // between slices of them, so that no request delays Raft heartbeats or other requests.
 import { BacklogMeter } from './backlog-meter.ts';
+import { type Job, JobQueue } from './job-queue.ts';
 
 /**
  * Work that can be suspended. It yields after each step, with the step's cost in records visited
@@ -23,11 +24,11 @@ interface SliceClock {
 export const SLICE_MS = 5;
 /** The cost budget of one slice (see `Steps`). Unlike SLICE_MS, it works on a simulated clock. */
 const SLICE_COST = 8192;
-/**
- * The maximum number of jobs that take turns (round robin). Others wait in arrival order, which
- * bounds the memory held by partial results.
- */
 const MAX_ACTIVE_JOBS = 8;
+/** Each further one makes all of them take longer, and so miss more deadlines. */
+const MAX_ACTIVE_QUERIES = 4;
+/** A query that reaches this cost continues among the long ones. */
+const SHORT_QUERY_COST = 512;
 /** A slice is postponed for at most this many event loop iterations, and at most this long. */
 const MAX_POSTPONEMENTS = 64;
 const MAX_POSTPONED_MS = 4 * SLICE_MS;
@@ -35,19 +36,18 @@ const MAX_POSTPONED_MS = 4 * SLICE_MS;
 const ITEMS_PER_STEP = 8;
 
 /**
- * Work submitted with `Slicer.run`. Each call runs one step and returns its cost, or undefined when
- * the job has ended.
- */
-type Job = () => number | undefined;
-
-/**
  * Runs work on one shared budget, so that concurrent work does not add up to a long stall. Each
  * task gets an equal share of a slice. All jobs together count as one task, so a backlog of list
- * requests does not delay watches.
+ * requests does not delay watches. Their queues take turns in that share.
  */
 export class Slicer {
   readonly #clock: SliceClock;
-  readonly #jobs: Job[] = [];
+  readonly #urgentJobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
+  readonly #jobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
+  readonly #shortQueries = new JobQueue(1, 'alternating');
+  readonly #longQueries = new JobQueue(MAX_ACTIVE_QUERIES, 'alternating');
+  /** The queues that have jobs, in the order of their turns. */
+  readonly #queues = new Set<JobQueue>();
   readonly #tasks = new Set<SlicedTask>();
   readonly #backlog = new BacklogMeter();
   #spentMs = 0;
@@ -63,25 +63,39 @@ export class Slicer {
 
   /**
    * Starts the work at once if the current slice has budget left, and continues it in later slices.
-   * Rejects with whatever the work throws.
+   * Rejects with whatever the work throws. Urgent work has its own queue.
    */
-  run<T>(steps: Steps<T>): Promise<T> {
+  run<T>(steps: Steps<T>, { isUrgent = false } = {}): Promise<T> {
     return new Promise((resolve, reject) => {
-      const job: Job = () => {
-        try {
-          const step = steps.next();
-          if (step.done !== true) return step.value;
-          resolve(step.value);
-        } catch (error) {
-          reject(error);
-        }
-        return undefined;
+      const job = { step: () => this.#step(steps, resolve, reject) !== undefined };
+      if (this.#start(job)) this.#add(isUrgent ? this.#urgentJobs : this.#jobs, job);
+    });
+  }
+
+  /**
+   * Like `run`, for a read of unknown cost. Once `abortReason` returns an error, the query may be
+   * rejected with it. Its steps are then never resumed.
+   */
+  runQuery<T>(steps: Steps<T>, abortReason: () => Error | undefined): Promise<T> {
+    return new Promise((resolve, reject) => {
+      let totalCost = 0;
+      const step = (): boolean => {
+        const cost = this.#step(steps, resolve, reject);
+        totalCost += cost ?? 0;
+        return cost !== undefined;
       };
-      let isPending = true;
-      while (isPending && this.#hasBudget) isPending = this.#step(job);
-      if (!isPending) return;
-      this.#jobs.push(job);
-      this.schedule(this.#runJobs);
+      const abort = (): boolean => {
+        const reason = abortReason();
+        if (reason !== undefined) reject(reason);
+        return reason !== undefined;
+      };
+      const staysShort = (): boolean => {
+        if (totalCost < SHORT_QUERY_COST) return true;
+        this.#add(this.#longQueries, { step, abort });
+        return false;
+      };
+      if (this.#start({ step }) && staysShort())
+        this.#add(this.#shortQueries, { step: () => step() && staysShort(), abort });
     });
   }
 
@@ -135,17 +149,30 @@ export class Slicer {
     else this.#runSlice();
   };
 
-  get #hasBudget(): boolean {
-    return this.#spentMs < SLICE_MS && this.#spentCost < SLICE_COST;
+  /** Uses the rest of the current slice. Returns whether the job has more steps. */
+  #start(job: Job): boolean {
+    while (this.#spentMs < SLICE_MS && this.#spentCost < SLICE_COST) if (!job.step()) return false;
+    return true;
   }
 
-  /** Returns whether the job has more steps. */
-  #step(job: Job): boolean {
+  /** Returns the cost of the step, or undefined if the work has ended. */
+  #step<T>(
+    steps: Steps<T>,
+    resolve: (result: T) => void,
+    reject: (error: unknown) => void,
+  ): number | undefined {
     const startMs = this.#clock.now();
-    const cost = job();
+    let cost: number | undefined;
+    try {
+      const step = steps.next();
+      if (step.done === true) resolve(step.value);
+      else cost = step.value;
+    } catch (error) {
+      reject(error);
+    }
     this.#spentMs += this.#clock.now() - startMs;
     this.#spentCost += cost ?? 0;
-    return cost !== undefined;
+    return cost;
   }
 
   #runSlice(): void {
@@ -165,13 +192,22 @@ export class Slicer {
     this.#backlog.record(startMs + this.#spentMs, this.#isScheduled);
   }
 
+  #add(queue: JobQueue, job: Job): void {
+    queue.add(job);
+    this.#queues.add(queue);
+    this.schedule(this.#runJobs);
+  }
+
   readonly #runJobs: SlicedTask = (shouldYield) => {
-    do {
-      const job = this.#jobs.shift();
-      if (job === undefined) return false;
-      if (this.#step(job)) this.#jobs.splice(MAX_ACTIVE_JOBS - 1, 0, job);
-    } while (this.#spentCost < SLICE_COST && !shouldYield());
-    return this.#jobs.length > 0;
+    const isOver = (): boolean => this.#spentCost >= SLICE_COST || shouldYield();
+    for (const queue of this.#queues) {
+      do queue.advance();
+      while (!queue.isEmpty && !isOver());
+      this.#queues.delete(queue);
+      if (!queue.isEmpty) this.#queues.add(queue);
+      if (isOver()) break;
+    }
+    return this.#queues.size > 0;
   };
 }
 

@@ -81,7 +81,7 @@ export class Leases {
     this.#awaitsListeners = !this.#isListening;
     if (this.#awaitsListeners) return;
     const steps = this.#grantAll(leadership, nowLeaseMs);
-    if (steps.next().done !== true) void this.#node.slicer.run(steps);
+    if (steps.next().done !== true) void this.#node.slicer.run(steps, { isUrgent: true });
   }
 
   get #isListening(): boolean {

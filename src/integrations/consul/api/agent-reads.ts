@@ -34,6 +34,7 @@ import { Filters } from './list-filters.ts';
 import { accessOf, viewKey } from './read-barrier.ts';
 import type { ConsulCall, ConsulContext, ConsulRoute } from './route.ts';
 import { clientOwner, isRegisteredBy } from './writes/lookup.ts';
+import { runQuery } from '../../../api/handlers/run-query.ts';
 
 const RECORDS_PER_STEP = 256;
 
@@ -70,7 +71,8 @@ export function agentReadRoutes(
       await queries.barrier.pass(call.caller, 'leader');
       for (;;) {
         const { view } = accessOf(context, call.caller);
-        const response = await context.node.slicer.run(read(agentOf(context, queries, call, view)));
+        const steps = read(agentOf(context, queries, call, view));
+        const response = await runQuery(context, call.caller, steps);
         // The client's permissions may have changed between slices.
         if (viewKey(accessOf(context, call.caller).view) !== viewKey(view)) continue;
         const { statusCode = 200, headers = {}, body } = response;

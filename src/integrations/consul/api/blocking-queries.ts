@@ -83,7 +83,7 @@ export class BlockingQueries {
       requireKnownServices(this.#context, view, { ...query, services: [query.service] });
     const changedAt = this.reader.serviceRevision(query, view);
     if (index === 0 || (changedAt ?? 0) >= index || this.#waiting.isClosed) {
-      this.#respond(request, query, {}, hasQuorum);
+      this.#respond(request, query, undefined, hasQuorum);
     } else {
       this.#block(request, query, view, expiresAtMs, changedAt);
     }
@@ -195,13 +195,21 @@ export class BlockingQueries {
   }
 
   /** Authorizes the client in the event loop iteration that starts to write its result. */
-  #respond(request: Request, query: CatalogQuery, batch: Batch<Shared>, hasQuorum: boolean): void {
+  #respond(
+    request: Request,
+    query: CatalogQuery,
+    woken: Batch<Shared> | undefined,
+    hasQuorum: boolean,
+  ): void {
+    const batch = woken ?? {};
+    // The other queries of a batch need the result even if this client disconnects.
+    const requester = woken === undefined ? request.caller : undefined;
     try {
       this.#rejectIfOutdated(request);
       if (request.consistency === 'consistent' && !this.barrier.knownLeader) throw noLeader();
       const { view } = accessOf(this.#context, request.caller, query);
       if (batch.shared?.viewKey !== viewKey(view)) {
-        batch.shared = { viewKey: viewKey(view), result: this.reader.read(query, view) };
+        batch.shared = { viewKey: viewKey(view), result: this.reader.read(query, view, requester) };
       }
       const { shared } = batch;
       const { result } = shared;

@@ -24,6 +24,7 @@ import type { JsonBody } from './json-body.ts';
 import { MEMBER_SERVICE, memberEntry } from './members.ts';
 import { viewKey } from './read-barrier.ts';
 import type { ConsulContext } from './route.ts';
+import { type Requester, runQuery } from '../../../api/handlers/run-query.ts';
 
 /** A query, independent of its client. */
 export interface CatalogQuery {
@@ -60,6 +61,14 @@ export interface CatalogResult {
   readonly revision: Revision;
 }
 
+interface Build {
+  readonly revision: Revision;
+  readonly result: Promise<CatalogResult>;
+  /** It may be aborted once all of them have given up. */
+  readonly requesters: Requester[];
+}
+
+const ALWAYS_WAITING: Requester = { hasGivenUp: () => false };
 const NO_LIMIT = { count: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
 const FIRST = { count: 1, bytes: Number.POSITIVE_INFINITY };
 /** The record bytes that one step presents. A small record counts as `MIN_RECORD_BYTES`. */
@@ -68,6 +77,10 @@ const MIN_RECORD_BYTES = 512;
 const MAX_CACHED_RECORDS = 5000;
 const STEP_COST = 128;
 const MAX_NAMESPACES = 10_000;
+
+/** The latest requester is the most likely to be waiting. */
+const isWanted = (requesters: readonly Requester[]): boolean =>
+  requesters.findLast((one) => !one.hasGivenUp()) !== undefined;
 
 const changesRegistration = ({ before, after }: Change): boolean =>
   before?.generation !== after?.generation;
@@ -87,7 +100,7 @@ export class CatalogReader {
   readonly #context: ConsulContext;
   readonly #defaultNamespace: string;
   readonly #cache: ListCache<JsonBody & { readonly items: { readonly length: number } }>;
-  readonly #building = new Map<string, { revision: Revision; result: Promise<CatalogResult> }>();
+  readonly #building = new Map<string, Build>();
   readonly #registeredAt = new Map<string, Revision>();
   #trackedSince: Revision;
 
@@ -129,7 +142,11 @@ export class CatalogReader {
   }
 
   /** Returns a result that includes every change applied so far. */
-  read(query: CatalogQuery, view: View | undefined): CatalogResult | Promise<CatalogResult> {
+  read(
+    query: CatalogQuery,
+    view: View | undefined,
+    requester = ALWAYS_WAITING,
+  ): CatalogResult | Promise<CatalogResult> {
     const { node } = this.#context;
     const { revision } = node.registry;
     const changedAt = query.ignoresHealth
@@ -142,7 +159,8 @@ export class CatalogReader {
     const cached = this.#cache.get(key, revision);
     if (cached !== undefined) return { body: cached, changedAt, revision };
     const running = this.#building.get(key);
-    if (running !== undefined && running.revision >= changedAt) {
+    if (running !== undefined && running.revision >= changedAt && isWanted(running.requesters)) {
+      running.requesters.push(requester);
       return running.result.then(({ body }) => ({ body, changedAt, revision }));
     }
     const finish = this.#cache.beginBuild(key, revision, scopeOf(query, view));
@@ -151,7 +169,9 @@ export class CatalogReader {
       if (this.#building.get(key)?.result === result) this.#building.delete(key);
     };
     const source = this.#source(scopeOf(query, view), members, query);
-    const result: Promise<CatalogResult> = node.slicer.run(query.build(source)).then(
+    const requesters = [requester];
+    const all = { hasGivenUp: () => !isWanted(requesters) };
+    const result: Promise<CatalogResult> = runQuery(this.#context, all, query.build(source)).then(
       (body) => {
         end(body);
         return { body, changedAt, revision };
@@ -161,7 +181,7 @@ export class CatalogReader {
         throw error;
       },
     );
-    this.#building.set(key, { revision, result });
+    this.#building.set(key, { revision, result, requesters });
     return result;
   }
 

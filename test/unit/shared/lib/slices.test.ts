@@ -72,6 +72,58 @@ test('a short job overtakes a long one', async () => {
   expect(await Promise.all(jobs)).toEqual([1003, 12]);
 });
 
+const WAITING = (): undefined => undefined;
+const SCAN = { cost: 256 };
+
+test('short queries and jobs wait for none of 40 long queries', async () => {
+  const { state, slicer, run, work } = manualLoop();
+  for (let query = 0; query < 20; query++) void slicer.runQuery(work(1000, SCAN), WAITING);
+  const others = [slicer.runQuery(work(3), WAITING), slicer.run(work(3))];
+  for (let query = 0; query < 20; query++) void slicer.runQuery(work(1000, SCAN), WAITING);
+  run();
+  expect(Math.max(...(await Promise.all(others)))).toBeLessThan(1000);
+  expect(state.nowMs).toBe(40_006);
+});
+
+test('urgent work overtakes a backlog of jobs', async () => {
+  const { slicer, run, work } = manualLoop();
+  for (let job = 0; job < 100; job++) void slicer.run(work(100));
+  const urgent = slicer.run(work(3), { isUrgent: true });
+  run();
+  expect(await urgent).toBeLessThan(20);
+});
+
+test('five times too many queries keep most of the throughput, and leave no backlog', async () => {
+  const { state, slicer, run, work } = manualLoop();
+  const [scanMs, timeoutMs, periodMs] = [50, 2000, 30_000];
+  const late = new Error('late');
+  const outcomes: Promise<boolean>[] = [];
+  let patient: Promise<number> | undefined;
+  slicer.schedule(() => {
+    while (outcomes.length < (5 * state.nowMs) / scanMs + 1) {
+      const deadlineMs = state.nowMs + timeoutMs;
+      const abortReason = () => (state.nowMs < deadlineMs ? undefined : late);
+      const query = slicer.runQuery(work(scanMs, SCAN), abortReason).catch(() => Infinity);
+      outcomes.push(query.then((doneMs) => doneMs <= deadlineMs));
+    }
+    if (state.nowMs > 10_000) patient ??= slicer.runQuery(work(scanMs, SCAN), WAITING);
+    return state.nowMs < periodMs;
+  });
+  run();
+  const served = (await Promise.all(outcomes)).filter(Boolean).length;
+  expect(served).toBeGreaterThan((0.7 * periodMs) / scanMs);
+  expect(await patient).toBeLessThan(10_000 + 2 * timeoutMs);
+  expect(state.nowMs).toBeLessThan(periodMs + 1.2 * timeoutMs);
+});
+
+test('a query whose client has given up finishes if it delays no other', async () => {
+  const { state, slicer, run, work } = manualLoop();
+  const abortReason = () => (state.nowMs < 20 ? undefined : new Error('late'));
+  const query = slicer.runQuery(work(100, SCAN), abortReason);
+  run();
+  expect(await query).toBe(100);
+});
+
 test('a slice also ends by cost when the clock does not advance', () => {
   const { slicer, run, work } = manualLoop();
   void slicer.run(work(10, { ms: 0, cost: 4096 }));
