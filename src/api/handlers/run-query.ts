@@ -5,6 +5,25 @@ import type { CallContext, Caller } from '../auth/caller.ts';
 
 export type Requester = Pick<Caller, 'hasGivenUp'>;
 
+/** The clients that share a query. Once all have given up, a new client must start another. */
+export class Requesters implements Requester {
+  readonly #all: Requester[];
+
+  constructor(first: Requester) {
+    this.#all = [first];
+  }
+
+  /** Returns false if the query may already have been aborted. */
+  join(requester: Requester): boolean {
+    return !this.hasGivenUp() && this.#all.push(requester) > 0;
+  }
+
+  hasGivenUp(): boolean {
+    while (this.#all.at(-1)?.hasGivenUp()) this.#all.pop();
+    return this.#all.length === 0;
+  }
+}
+
 const OVERLOADED = new RegistryError(
   'resourceExhausted',
   'this node is overloaded and did not finish the read in time: retry later, or use another node',

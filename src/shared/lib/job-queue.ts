@@ -4,7 +4,7 @@
 export interface Job {
   /** Runs one step. Returns whether the job stays in this queue. */
   step(): boolean;
-  /** Ends the job if nobody needs its result any more. Returns whether it did. */
+  /** Ends the job if its result is no longer needed. Returns whether it did. */
   abort?(): boolean;
 }
 

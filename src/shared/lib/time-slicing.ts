@@ -35,6 +35,11 @@ const MAX_POSTPONED_MS = 4 * SLICE_MS;
 /** Items that `mapInSteps` converts in one step. The largest instances take about 1 ms each. */
 const ITEMS_PER_STEP = 8;
 
+const queryQueues = (): Readonly<Record<'short' | 'long', JobQueue>> => ({
+  short: new JobQueue(1, 'alternating'),
+  long: new JobQueue(MAX_ACTIVE_QUERIES, 'alternating'),
+});
+
 /**
  * Runs work on one shared budget, so that concurrent work does not add up to a long stall. Each
  * task gets an equal share of a slice. All jobs together count as one task, so a backlog of list
@@ -44,8 +49,7 @@ export class Slicer {
   readonly #clock: SliceClock;
   readonly #urgentJobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
   readonly #jobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
-  readonly #shortQueries = new JobQueue(1, 'alternating');
-  readonly #longQueries = new JobQueue(MAX_ACTIVE_QUERIES, 'alternating');
+  readonly #queries = { read: queryQueues(), watch: queryQueues() };
   /** The queues that have jobs, in the order of their turns. */
   readonly #queues = new Set<JobQueue>();
   readonly #tasks = new Set<SlicedTask>();
@@ -74,9 +78,14 @@ export class Slicer {
 
   /**
    * Like `run`, for a read of unknown cost. Once `abortReason` returns an error, the query may be
-   * rejected with it. Its steps are then never resumed.
+   * rejected with it. Its steps are then never resumed. Each kind has its own queues.
    */
-  runQuery<T>(steps: Steps<T>, abortReason: () => Error | undefined): Promise<T> {
+  runQuery<T>(
+    steps: Steps<T>,
+    abortReason: () => Error | undefined,
+    kind: 'read' | 'watch' = 'read',
+  ): Promise<T> {
+    const { short, long } = this.#queries[kind];
     return new Promise((resolve, reject) => {
       let totalCost = 0;
       const step = (): boolean => {
@@ -91,11 +100,11 @@ export class Slicer {
       };
       const staysShort = (): boolean => {
         if (totalCost < SHORT_QUERY_COST) return true;
-        this.#add(this.#longQueries, { step, abort });
+        this.#add(long, { step, abort });
         return false;
       };
       if (this.#start({ step }) && staysShort())
-        this.#add(this.#shortQueries, { step: () => step() && staysShort(), abort });
+        this.#add(short, { step: () => step() && staysShort(), abort });
     });
   }
 

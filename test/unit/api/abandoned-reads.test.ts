@@ -18,8 +18,12 @@ const TIMEOUT_MS = 600_000;
 class ObservedSlicer extends Slicer {
   readonly queries: Promise<unknown>[] = [];
 
-  override runQuery<T>(steps: Steps<T>, abortReason: () => Error | undefined): Promise<T> {
-    const result = super.runQuery(steps, abortReason);
+  override runQuery<T>(
+    steps: Steps<T>,
+    abortReason: () => Error | undefined,
+    kind?: 'read' | 'watch',
+  ): Promise<T> {
+    const result = super.runQuery(steps, abortReason, kind);
     this.queries.push(result);
     return result;
   }
@@ -56,6 +60,7 @@ async function startBusyNode() {
   queries.length = 0;
   return {
     env,
+    client,
     state,
     queries,
     queued: () => until('a query', () => queries.length > 0),
@@ -108,4 +113,18 @@ test('a shared Consul query continues for the client that stays', async () => {
   const [response] = await once(staying, 'response');
   expect(await json(response)).toHaveLength(899);
   await expect(queries[0]).resolves.toBeDefined();
+});
+
+test('a woken Consul query is dropped when its client disconnects', async () => {
+  const { env, client, queries } = await startBusyNode();
+  await using consul = await startConsulFixture({ env });
+  const url = `${consul.url}/v1/health/service/large?index=${env.node.registry.revision + 1}`;
+  const blocked = get(url, { agent: false }).on('error', () => undefined);
+  await once(blocked, 'finish');
+  await bodyOf(consul.port, '/v1/health/service/small');
+  expect(queries).toHaveLength(1);
+  await rpc(client, 'Deregister', { instance_id: 'i1' }, TIMEOUT_MS);
+  await until('the woken query', () => queries.length > 1);
+  blocked.destroy();
+  await expect(queries[1]).rejects.toMatchObject({ code: 'resourceExhausted' });
 });

@@ -173,7 +173,11 @@ const requests: Readonly<Record<string, (name: Name) => Promise<unknown>>> = {
     });
     const criteria = { accepts: () => true, test: () => singleStep(() => true) };
     const build = (source: CatalogSource) => healthEntries(source, criteria);
-    return reader.read({ key: '', namespace, service, build }, accessOf(context, caller).view);
+    return reader.read(
+      { key: '', namespace, service, build },
+      accessOf(context, caller).view,
+      caller,
+    );
   },
   'Explain for an instance': ({ namespace, instanceId }) =>
     explain(context, { namespace, instanceId, serviceName: '', read: defaultRead }, caller),

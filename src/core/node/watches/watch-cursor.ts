@@ -19,7 +19,7 @@ import type { WatchCursor, WatchFormat, WatchSink, WatchUser } from '../../ports
 import type { WatchMessages } from './watch-messages.ts';
 import { mergeGroups, projectChange } from './watch-projection.ts';
 import type { WatchRing } from './watch-ring.ts';
-import { pinState, readStatePart } from './watch-state.ts';
+import { pinState, readStatePart, runUntilClosed } from './watch-state.ts';
 import type { Environment } from '../runtime/environment.ts';
 
 /** The parts of the hub that a watcher uses. */
@@ -319,7 +319,7 @@ export class Watcher implements WatchCursor, StateHolder {
       case 'needsState':
       case 'resetting':
         this.#isReading = true;
-        void this.#source.node.slicer.run(this.#sendState());
+        runUntilClosed(this.#source.node.slicer, this.#sendState(), () => this.#closed);
         return false;
       case 'behind':
         return this.#sendChanges(this.#position.from);

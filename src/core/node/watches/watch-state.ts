@@ -2,7 +2,7 @@
 import { defined } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
-import { mapInSteps, type Steps } from '../../../shared/lib/time-slicing.ts';
+import { mapInSteps, type Slicer, type Steps } from '../../../shared/lib/time-slicing.ts';
 import type { WatchFormat, WatchHub } from '../../ports/watch-hub.ts';
 import {
   canSee,
@@ -91,6 +91,17 @@ export function* readStatePart(
     ...messages.restamp(),
   });
   return { message, more, last: records.at(-1) };
+}
+
+const CLOSED = new Error('the watch is closed');
+
+/** Runs the steps that send a part. Small states overtake large ones. */
+export function runUntilClosed(slicer: Slicer, steps: Steps<void>, isClosed: () => boolean): void {
+  void slicer
+    .runQuery(steps, () => (isClosed() ? CLOSED : undefined), 'watch')
+    .catch((error: unknown) => {
+      if (error !== CLOSED) throw error;
+    });
 }
 
 const unreadableServices = ({ namespace, services, view }: MessageGroup['selector']): string[] =>

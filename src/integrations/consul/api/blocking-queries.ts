@@ -1,5 +1,6 @@
 // Serves reads that support Consul's consistency modes and blocking queries. An index is 1 + a
 // revision, so it means the same on every node.
+import { type Requester, Requesters } from '../../../api/handlers/run-query.ts';
 import type { OutgoingHttpHeaders } from 'node:http';
 import { parseGoDuration } from '../format/go-duration.ts';
 import { FILTERED_HEADER } from '../format/mirror-headers.ts';
@@ -54,8 +55,12 @@ interface Request extends Pick<ConsulCall, 'caller' | 'response'> {
 /** The result that the queries of a batch share, as long as their visible scope is `viewKey`. */
 interface Shared {
   readonly viewKey: string;
+  readonly requesters: Requesters;
   result: CatalogResult | Promise<CatalogResult>;
 }
+
+const joins = ({ result, requesters }: Shared, requester: Requester): boolean =>
+  !(result instanceof Promise) || requesters.join(requester);
 
 export class BlockingQueries {
   readonly barrier: ReadBarrier;
@@ -83,7 +88,7 @@ export class BlockingQueries {
       requireKnownServices(this.#context, view, { ...query, services: [query.service] });
     const changedAt = this.reader.serviceRevision(query, view);
     if (index === 0 || (changedAt ?? 0) >= index || this.#waiting.isClosed) {
-      this.#respond(request, query, undefined, hasQuorum);
+      this.#respond(request, query, {}, hasQuorum);
     } else {
       this.#block(request, query, view, expiresAtMs, changedAt);
     }
@@ -195,21 +200,15 @@ export class BlockingQueries {
   }
 
   /** Authorizes the client in the event loop iteration that starts to write its result. */
-  #respond(
-    request: Request,
-    query: CatalogQuery,
-    woken: Batch<Shared> | undefined,
-    hasQuorum: boolean,
-  ): void {
-    const batch = woken ?? {};
-    // The other queries of a batch need the result even if this client disconnects.
-    const requester = woken === undefined ? request.caller : undefined;
+  #respond(request: Request, query: CatalogQuery, batch: Batch<Shared>, hasQuorum: boolean): void {
     try {
       this.#rejectIfOutdated(request);
       if (request.consistency === 'consistent' && !this.barrier.knownLeader) throw noLeader();
       const { view } = accessOf(this.#context, request.caller, query);
-      if (batch.shared?.viewKey !== viewKey(view)) {
-        batch.shared = { viewKey: viewKey(view), result: this.reader.read(query, view, requester) };
+      if (batch.shared?.viewKey !== viewKey(view) || !joins(batch.shared, request.caller)) {
+        const requesters = new Requesters(request.caller);
+        const result = this.reader.read(query, view, requesters);
+        batch.shared = { viewKey: viewKey(view), requesters, result };
       }
       const { shared } = batch;
       const { result } = shared;

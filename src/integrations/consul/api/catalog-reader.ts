@@ -24,7 +24,7 @@ import type { JsonBody } from './json-body.ts';
 import { MEMBER_SERVICE, memberEntry } from './members.ts';
 import { viewKey } from './read-barrier.ts';
 import type { ConsulContext } from './route.ts';
-import { type Requester, runQuery } from '../../../api/handlers/run-query.ts';
+import { type Requester, Requesters, runQuery } from '../../../api/handlers/run-query.ts';
 
 /** A query, independent of its client. */
 export interface CatalogQuery {
@@ -64,11 +64,9 @@ export interface CatalogResult {
 interface Build {
   readonly revision: Revision;
   readonly result: Promise<CatalogResult>;
-  /** It may be aborted once all of them have given up. */
-  readonly requesters: Requester[];
+  readonly requesters: Requesters;
 }
 
-const ALWAYS_WAITING: Requester = { hasGivenUp: () => false };
 const NO_LIMIT = { count: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
 const FIRST = { count: 1, bytes: Number.POSITIVE_INFINITY };
 /** The record bytes that one step presents. A small record counts as `MIN_RECORD_BYTES`. */
@@ -77,10 +75,6 @@ const MIN_RECORD_BYTES = 512;
 const MAX_CACHED_RECORDS = 5000;
 const STEP_COST = 128;
 const MAX_NAMESPACES = 10_000;
-
-/** The latest requester is the most likely to be waiting. */
-const isWanted = (requesters: readonly Requester[]): boolean =>
-  requesters.findLast((one) => !one.hasGivenUp()) !== undefined;
 
 const changesRegistration = ({ before, after }: Change): boolean =>
   before?.generation !== after?.generation;
@@ -145,7 +139,7 @@ export class CatalogReader {
   read(
     query: CatalogQuery,
     view: View | undefined,
-    requester = ALWAYS_WAITING,
+    requester: Requester,
   ): CatalogResult | Promise<CatalogResult> {
     const { node } = this.#context;
     const { revision } = node.registry;
@@ -159,8 +153,11 @@ export class CatalogReader {
     const cached = this.#cache.get(key, revision);
     if (cached !== undefined) return { body: cached, changedAt, revision };
     const running = this.#building.get(key);
-    if (running !== undefined && running.revision >= changedAt && isWanted(running.requesters)) {
-      running.requesters.push(requester);
+    if (
+      running !== undefined &&
+      running.revision >= changedAt &&
+      running.requesters.join(requester)
+    ) {
       return running.result.then(({ body }) => ({ body, changedAt, revision }));
     }
     const finish = this.#cache.beginBuild(key, revision, scopeOf(query, view));
@@ -169,9 +166,9 @@ export class CatalogReader {
       if (this.#building.get(key)?.result === result) this.#building.delete(key);
     };
     const source = this.#source(scopeOf(query, view), members, query);
-    const requesters = [requester];
-    const all = { hasGivenUp: () => !isWanted(requesters) };
-    const result: Promise<CatalogResult> = runQuery(this.#context, all, query.build(source)).then(
+    const requesters = new Requesters(requester);
+    const steps = query.build(source);
+    const result: Promise<CatalogResult> = runQuery(this.#context, requesters, steps).then(
       (body) => {
         end(body);
         return { body, changedAt, revision };
