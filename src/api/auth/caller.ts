@@ -28,7 +28,7 @@ export interface CallContext {
   readonly secrets: Secrets;
   readonly registrationGuard: RegistrationGuard;
   /** Collects the settings and metrics of the server process, if the node runs in one. */
-  readonly diagnostics?: () => Promise<MessageOf<'DiagnosticsResponse'>>;
+  readonly diagnostics?: (caller: Caller) => Promise<MessageOf<'DiagnosticsResponse'>>;
   /** Resolves with the expiry that the peer port then serves. Undefined without TLS. */
   readonly installRenewal?: ((certificate: string) => Promise<number>) | undefined;
 }

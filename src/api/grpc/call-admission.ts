@@ -1,8 +1,9 @@
 // Queues gRPC calls while the node is busy, and rejects those that it can no longer serve in time.
+import type { Slicer } from '../../shared/lib/time-slicing.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { Call, Method } from '../../shared/net/grpc/call.ts';
 import { constantFailure } from '../../shared/net/grpc/response-headers.ts';
-import { RequestQueue } from '../listener/request-queue.ts';
+import { type Priority, RequestQueue } from '../listener/request-queue.ts';
 import type { HandlerContext } from './call.ts';
 import { toCallFailure } from './status.ts';
 
@@ -28,44 +29,56 @@ const OVERLOADED = constantFailure(
   ),
 );
 
+interface CallQueue {
+  readonly requests: RequestQueue;
+  length: number;
+  /** How long the latest call has waited, or 0 if it left the queue empty. */
+  lastWaitMs: number;
+}
+
+const callQueue = (requests: RequestQueue): CallQueue => ({ requests, length: 0, lastWaitMs: 0 });
+
 export class CallAdmission {
   readonly #clock: HandlerContext['clock'];
-  readonly #queue: RequestQueue;
+  readonly #slicer: Slicer;
+  readonly #normal: CallQueue;
   #waitingBytes = 0;
-  /** How long the latest call has waited, or 0 if it left the queue empty. */
-  #lastWaitMs = 0;
 
   constructor({ node, clock }: HandlerContext) {
     this.#clock = clock;
-    this.#queue = new RequestQueue(node.slicer);
+    this.#slicer = node.slicer;
+    this.#normal = callQueue(new RequestQueue(node.slicer));
   }
 
   /** A streaming method calls `run` itself, once it has its first message. */
-  wrap(method: Method): Method {
-    if (method.requests === 'many') return method;
+  wrap(method: Method, priority: Priority): Method {
+    if (priority === 'urgent' || method.requests === 'many') return method;
+    const queue =
+      priority === 'normal' ? this.#normal : callQueue(new RequestQueue(this.#slicer, priority));
     return {
       requests: 'one',
-      begin: (call, request) => this.run(call, request, () => method.begin(call, request)),
+      begin: (call, request) => this.run(call, request, () => method.begin(call, request), queue),
     };
   }
 
   /** If the call is rejected, it gets `onCancel` instead of `begin`. */
-  run(call: Call, request: Buffer, begin: () => void): void {
-    if (this.#queue.tryStart()) return begin();
+  run(call: Call, request: Buffer, begin: () => void, queue: CallQueue = this.#normal): void {
+    if (queue.requests.tryStart()) return begin();
     const bytes = CALL_BYTES + request.length;
     const arrivedMs = this.#clock.now();
     const { deadlineMs = Number.POSITIVE_INFINITY } = call;
     const isFull = this.#waitingBytes + bytes > MAX_WAITING_BYTES;
-    const isTooSlow = this.#lastWaitMs > (deadlineMs - arrivedMs) * MAX_WAIT_FRACTION;
-    const isRejected = this.#queue.has(call.connection)
+    const isTooSlow = queue.lastWaitMs > (deadlineMs - arrivedMs) * MAX_WAIT_FRACTION;
+    const isRejected = queue.requests.has(call.connection)
       ? isFull || isTooSlow
       : isFull && request.length > CALL_BYTES;
     if (isRejected) return reject(call);
     this.#waitingBytes += bytes;
-    this.#queue.add(call.connection, () => {
+    queue.length++;
+    queue.requests.add(call.connection, () => {
       this.#waitingBytes -= bytes;
       const nowMs = this.#clock.now();
-      this.#lastWaitMs = this.#waitingBytes === 0 ? 0 : nowMs - arrivedMs;
+      queue.lastWaitMs = --queue.length === 0 ? 0 : nowMs - arrivedMs;
       if (deadlineMs - nowMs < Math.min(SERVICE_MS, nowMs - arrivedMs)) reject(call);
       if (call.hasEnded) return false;
       begin();

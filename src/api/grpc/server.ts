@@ -17,7 +17,7 @@ import { ACCESS_CONTROL_OFF, TLS_REQUIRED } from '../../shared/net/tls/rejection
 import { createTlsServer } from '../../shared/net/tls/secure-server.ts';
 import { OpenStreams } from '../handlers/open-streams.ts';
 import { wrongPortResponse } from '../listener/raw-response.ts';
-import { isUrgentRpc } from '../listener/request-queue.ts';
+import { priorityOf } from '../listener/request-queue.ts';
 import { withAuth } from './authenticate.ts';
 import { backupMethod } from './backup-service.ts';
 import type { HandlerContext } from './call.ts';
@@ -154,7 +154,7 @@ function allMethods(
   const methodsOf = (service: ServiceName, byName: Readonly<Record<string, Method>>) =>
     Object.entries(byName).map(([name, method]) => {
       const path = `/${service}/${name}`;
-      const admitted = isUrgentRpc(service, name) ? method : admission.wrap(method);
+      const admitted = admission.wrap(method, priorityOf(service, name));
       return [path, withAuth(context, path, admitted)] as const;
     });
   const methods: readonly (readonly [string, Method])[] = [

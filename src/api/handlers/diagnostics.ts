@@ -12,6 +12,6 @@ export async function diagnostics(
   caller: Caller,
 ): Promise<MessageOf<'DiagnosticsResponse'>> {
   checkOperator(principalOf(context, caller));
-  if (context.diagnostics !== undefined) return context.diagnostics();
+  if (context.diagnostics !== undefined) return context.diagnostics(caller);
   throw new RegistryError('unimplemented', 'this node provides no diagnostics');
 }

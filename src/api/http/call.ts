@@ -10,6 +10,7 @@ import type { CallContext, Caller } from '../auth/caller.ts';
 import type { IntegrationMetrics } from '../handlers/integration-metrics.ts';
 import { Credentials } from '../auth/credentials.ts';
 import { isExpected } from '../handlers/failure.ts';
+import type { Priority } from '../listener/request-queue.ts';
 import { SMALL_RESPONSE_BYTES } from '../listener/unread-responses.ts';
 import { ownerOf, resolvePrincipal } from '../auth/principal.ts';
 import { clientOriginOf } from '../auth/origin.ts';
@@ -72,8 +73,8 @@ export interface Route<Query = unknown, Body = unknown> {
   readonly streams?: true;
   /** Set if the route requires no authentication. */
   readonly isPublic?: true;
-  /** Set if requests must not wait for others, as heartbeats and probes. */
-  readonly isUrgent?: boolean;
+  /** Default: `normal`, or `administration` for a root route. */
+  readonly priority?: Priority;
   /** Resolves with undefined if the handler writes the response itself. */
   handle(this: void, call: Call<Query, Body>): Promise<RouteResponse | undefined>;
 }
@@ -126,9 +127,10 @@ export async function serve(
     const bytes = request.body as Buffer | undefined;
     const parsing = bytes && options.parseBody(bytes, request.raw);
     const isSliced = (bytes?.length ?? 0) > MAX_UNSLICED_BYTES;
+    const isUrgent = target.priority === 'urgent';
     const rawBody =
       parsing &&
-      (isSliced ? await options.context.node.slicer.run(parsing, target) : runSteps(parsing));
+      (isSliced ? await options.context.node.slicer.run(parsing, { isUrgent }) : runSteps(parsing));
     const call = readCall(options, { route: target, bareLists, rawBody }, request, reply.raw);
     const result = await target.handle(call);
     if (result === undefined) return;

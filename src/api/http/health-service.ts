@@ -1,14 +1,16 @@
 // Liveness and readiness probes for supervisors and load balancers.
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import { isServing, notCurrent } from '../handlers/health.ts';
+import type { Priority } from '../listener/request-queue.ts';
 import { type HandlerContext, type Route, route } from './call.ts';
 import { readFlag } from './parameters.ts';
 import { objectSchema } from './schema.ts';
 
-export const healthRoutes = (context: HandlerContext): readonly Route[] => [
+export const healthRoutes = (context: HandlerContext, priority: Priority): readonly Route[] => [
   route({
     method: 'GET',
     path: '/healthz',
+    priority,
     summary: 'Liveness probe: succeeds while the process is running.',
     query: objectSchema({}),
     responseType: {},
@@ -17,6 +19,7 @@ export const healthRoutes = (context: HandlerContext): readonly Route[] => [
   route({
     method: 'GET',
     path: '/readyz',
+    priority,
     summary:
       'Readiness probe: returns 503 until the node has caught up, while only other members are current, after its removal or the expiry of its certificate, and during shutdown.',
     query: objectSchema({

@@ -59,7 +59,7 @@ export const heartbeatRoutes = (context: HandlerContext): readonly Route[] => [
     method: 'PUT',
     path: '/heartbeat/:instance_id',
     operationId: 'heartbeat',
-    isUrgent: true,
+    priority: 'urgent',
     summary:
       'Sends a heartbeat for an instance. On 404, register it again. On 409, a newer registration has its id: stop sending heartbeats.',
     query: objectSchema({ ...NAMESPACE, ...GENERATION }),

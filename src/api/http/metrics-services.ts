@@ -1,5 +1,6 @@
 // Prometheus metrics of instance counts by service and status (docs/adr/0054). They are rendered in
 // time slices and without prom-client, which would render all series in one step.
+import type { Steps } from '../../shared/lib/time-slicing.ts';
 import { type ServiceCount, type ServiceCounts, STATUSES } from '../../core/registry/index.ts';
 import { isServing } from '../handlers/health.ts';
 import type { HandlerContext } from './call.ts';
@@ -7,21 +8,23 @@ import type { HandlerContext } from './call.ts';
 const SERVICES_PER_CHUNK = 250;
 
 /**
- * Yields lines of the Prometheus text format. A node that is catching up or has no leader yields
+ * Returns chunks of the Prometheus text format. A node that is catching up or has no leader returns
  * none, because its outdated counts could hide an outage that the other nodes report.
  */
-export async function* serviceMetrics({
+export function* serviceMetrics({
   node,
   limits: { metricsServices: limit },
-}: Pick<HandlerContext, 'node' | 'limits'>): AsyncGenerator<string, void, undefined> {
+}: Pick<HandlerContext, 'node' | 'limits'>): Steps<readonly Buffer[]> {
   const status = node.status();
-  if (limit === 0 || !isServing(status) || status.leaderId === '') return;
-  const counts = await node.slicer.run(node.registry.countServices(limit));
-  yield headerOf(counts);
+  if (limit === 0 || !isServing(status) || status.leaderId === '') return [];
+  const counts = yield* node.registry.countServices(limit);
+  const chunks = [Buffer.from(headerOf(counts))];
   for (let at = 0; at < counts.services.length; at += SERVICES_PER_CHUNK) {
-    const chunk = counts.services.slice(at, at + SERVICES_PER_CHUNK);
-    yield await node.slicer.call(() => chunk.map(linesOf).join(''));
+    yield SERVICES_PER_CHUNK;
+    const services = counts.services.slice(at, at + SERVICES_PER_CHUNK);
+    chunks.push(Buffer.from(services.map(linesOf).join('')));
   }
+  return chunks;
 }
 
 const headerOf = ({ omitted }: ServiceCounts): string => `

@@ -38,7 +38,7 @@ const SECURITY_SCHEMES = {
 
 /** The document is generated on the first request. */
 export function openApiRoute(routes: readonly Route[], version: string): Route {
-  let document: string | undefined;
+  let document: Buffer | undefined;
   return route({
     method: 'GET',
     path: '/openapi.json',
@@ -46,7 +46,7 @@ export function openApiRoute(routes: readonly Route[], version: string): Route {
     query: objectSchema({}),
     responseType: {},
     async handle() {
-      document ??= JSON.stringify(openApiDocument(routes, version));
+      document ??= Buffer.from(`${JSON.stringify(openApiDocument(routes, version))}\n`);
       return { body: document };
     },
   });

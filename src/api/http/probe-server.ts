@@ -39,7 +39,8 @@ export async function createProbeServer(
     tokenOf: () => '',
     timeoutMs: 10_000,
     routes: [],
-    rootRoutes: healthRoutes(options),
+    // Each request needs a new connection, so at most one arrives per event loop iteration.
+    rootRoutes: healthRoutes(options, 'urgent'),
     fallback() {
       throw new HttpError(
         404,

@@ -16,6 +16,7 @@ import { createMetrics } from './metrics.ts';
 import { serviceMetrics } from './metrics-services.ts';
 import { READ_OPTIONS, readInput } from './parameters.ts';
 import { objectSchema } from './schema.ts';
+import { shareRendering } from './shared-rendering.ts';
 import { runQuery } from '../handlers/run-query.ts';
 
 /** Matches the default timeout of Prometheus. */
@@ -64,28 +65,34 @@ export const prometheusRoutes = (context: HandlerContext): readonly Route[] => [
 ];
 
 export function metricsRoute(context: HandlerContext): Route {
+  const { slicer } = context.node;
   const metrics = createMetrics(context);
+  const render = shareRendering(
+    slicer,
+    async (): Promise<readonly Buffer[]> => [
+      Buffer.from(await metrics()),
+      // Only one rendering runs at a time, so it cannot crowd out other urgent work.
+      ...(await slicer.run(serviceMetrics(context), { isUrgent: true })),
+    ],
+  );
   return route({
     method: 'GET',
     path: '/metrics',
     summary: 'Metrics of this node in the Prometheus text format.',
     query: objectSchema({}),
     responseType: {},
-    async handle({ caller }) {
-      await authorizeStats(context, caller);
+    async handle(call) {
+      await authorizeStats(context, call.caller);
+      const chunks = await render(call.caller);
+      if (call.response.destroyed) return undefined;
+      const sizeBytes = chunks.reduce((sum, { length }) => sum + length, 0);
+      countUnread(context, call, chunks, sizeBytes);
       return {
-        body: Readable.from(prepend(await metrics(), serviceMetrics(context)), {
-          objectMode: false,
-        }),
+        body: Readable.from(chunks, { objectMode: false }),
         headers: { 'content-type': METRICS_CONTENT_TYPE },
       };
     },
   });
-}
-
-async function* prepend(first: string, others: AsyncIterable<string>): AsyncGenerator<string> {
-  yield first;
-  yield* others;
 }
 
 /** Yields targets page by page, all at one revision. Pages are read on demand (backpressure). */

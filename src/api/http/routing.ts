@@ -49,12 +49,37 @@ export interface RoutingOptions extends HttpApiOptions {
   readonly protectsFallback?: (request: IncomingMessage) => boolean;
 }
 
+/** The `normal` queue of a listener. */
+interface Admission {
+  readonly queue: RequestQueue;
+  /** Queues an error that precedes the handler: a client that gets it at once can retry at once. */
+  reject(this: void, request: FastifyRequest, reply: FastifyReply, error: unknown): void;
+}
+
+function createAdmission(options: HttpApiOptions): Admission {
+  const queue = new RequestQueue(options.context.node.slicer);
+  return {
+    queue,
+    reject: (request, reply, error) =>
+      enqueue(queue, request.raw, () => sendError(options, request, reply, error)),
+  };
+}
+
+const enqueue = (queue: RequestQueue, { socket }: IncomingMessage, respond: () => void): void =>
+  queue.admit(socket, () => {
+    respond();
+    return true;
+  });
+
 function noSchemas(): never {
   throw new Error('routes validate their own input and must not declare Fastify schemas');
 }
 
 export async function createRouting(options: RoutingOptions): Promise<RequestListener> {
   const { origins, hosts, ignoreContentType, errorResponse, fallback } = options;
+  const admission = createAdmission(options);
+  const { queue, reject } = admission;
+  const serveFallback = fallback && fallbackHandler(options, fallback, admission);
   // No logger: Fastify would then track every response to completion. sendError() logs failures.
   const app = fastify({
     bodyLimit: BODY_BYTES,
@@ -67,16 +92,15 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
       ignoreDuplicateSlashes: true,
       maxParamLength: MAX_SEGMENT_BYTES,
     },
-    frameworkErrors: (error, request, reply) =>
-      sendError(options, request, reply, routerError(error)),
+    frameworkErrors: (error, request, reply) => reject(request, reply, routerError(error)),
   });
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
   app.setErrorHandler<FastifyError | HttpError>((error, request, reply) =>
-    sendError(options, request, reply, preHandlerError(error, request)),
+    reject(request, reply, preHandlerError(error, request)),
   );
   app.setNotFoundHandler((request, reply) =>
-    sendError(options, request, reply, new HttpError(404, 'not_found', NO_ROUTE)),
+    reject(request, reply, new HttpError(404, 'not_found', NO_ROUTE)),
   );
   app.addHook('onRequest', (request, reply, done) => {
     const { headers } = request.raw;
@@ -88,38 +112,67 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
       // Set on the raw response, because streams bypass Fastify's reply.
       const cors = { ...CROSS_ORIGIN_HEADERS, 'access-control-allow-origin': origin };
       for (const [name, value] of Object.entries(cors)) reply.raw.setHeader(name, value);
-      if (request.method === 'OPTIONS') return void reply.code(204).send();
+      if (request.method === 'OPTIONS')
+        return enqueue(queue, request.raw, () => void reply.code(204).send());
     }
-    if (fallback === undefined) return done();
+    if (serveFallback === undefined) return done();
     if (!request.is404 && options.prefersFallback?.(request.raw) !== true) return done();
-    const serveFallback = (): void => {
-      if (!reply.raw.destroyed) fallback(request.raw, reply.raw);
-      reply.hijack();
-    };
-    if (options.protectsFallback?.(request.raw) !== true) return serveFallback();
-    authenticate(options, request.raw, reply.raw)
-      .then(serveFallback)
-      .catch((error: unknown) => sendError(options, request, reply, error));
+    serveFallback(request, reply);
   });
   const timer = new RequestTimer(options.context, options.api);
-  mount(app, options, timer);
+  mount(app, options, timer, admission);
   await app.ready();
   return (request, response) => {
     timer.start(response);
     const error = hosts && hostError(request.headers, hosts, origins);
     if (error === undefined) return app.routing(request, response);
     const { statusCode, headers, body } = errorResponse(error, request);
-    response.writeHead(statusCode, { 'content-type': 'application/json', ...headers }).end(body);
+    enqueue(queue, request, () =>
+      response.writeHead(statusCode, { 'content-type': 'application/json', ...headers }).end(body),
+    );
+  };
+}
+
+function fallbackHandler(
+  options: RoutingOptions,
+  fallback: RequestListener,
+  { reject }: Admission,
+): (request: FastifyRequest, reply: FastifyReply) => void {
+  // Forwarded requests include session renewals, which must not wait behind normal requests.
+  const queue = new RequestQueue(options.context.node.slicer, 'probe');
+  return (request, reply) => {
+    const start = (): void =>
+      enqueue(queue, request.raw, () => {
+        try {
+          if (!reply.raw.destroyed) fallback(request.raw, reply.raw);
+          reply.hijack();
+        } catch (error) {
+          sendError(options, request, reply, error);
+        }
+      });
+    if (options.protectsFallback?.(request.raw) !== true) return start();
+    authenticate(options, request.raw, reply.raw).then(start, (error: unknown) =>
+      reject(request, reply, error),
+    );
   };
 }
 
 const NO_ROUTE = 'not_found: no such path: see /openapi.json';
 
-function mount(app: FastifyInstance, options: RoutingOptions, timer: RequestTimer): void {
+function mount(
+  app: FastifyInstance,
+  options: RoutingOptions,
+  timer: RequestTimer,
+  { queue: normal, reject }: Admission,
+): void {
   const { prefixes, routes, rootRoutes } = options;
   const methods = new Map<string, string[]>();
-  const queue = new RequestQueue(options.context.node.slicer);
+  const queueOf = ({ priority = 'normal' }: Route): RequestQueue | undefined => {
+    if (priority === 'urgent') return undefined;
+    return priority === 'normal' ? normal : new RequestQueue(options.context.node.slicer, priority);
+  };
   const add = (url: string, route: Route, bareLists: boolean): void => {
+    const queue = queueOf(route);
     const hasHead = route.method === 'GET' && route.streams !== true;
     const allowed = hasHead ? ['GET', 'HEAD'] : [route.method];
     methods.set(url, [...(methods.get(url) ?? []), ...allowed]);
@@ -131,7 +184,7 @@ function mount(app: FastifyInstance, options: RoutingOptions, timer: RequestTime
       ...(route.bodyBytes === undefined ? {} : { bodyLimit: route.bodyBytes }),
       onRequest(request, reply, done) {
         timer.label(reply.raw, label);
-        checkBeforeBody(options, route, request, reply, done);
+        checkBeforeBody({ options, reject }, route, request, reply, done);
       },
       handler(request, reply) {
         const start = (): boolean => {
@@ -140,15 +193,16 @@ function mount(app: FastifyInstance, options: RoutingOptions, timer: RequestTime
           void serve(options, { route, bareLists }, request, reply);
           return true;
         };
-        if (route.isUrgent === true || queue.tryStart()) start();
-        else queue.add(request.raw.socket, start);
+        if (queue === undefined) start();
+        else queue.admit(request.raw.socket, start);
       },
     });
   };
   for (const route of routes) {
     for (const { path, bareLists } of prefixes) add(`${path}${route.path}`, route, bareLists);
   }
-  for (const page of rootRoutes) add(page.path, { ...page, isPublic: true, isUrgent: true }, false);
+  for (const page of rootRoutes)
+    add(page.path, { priority: 'administration', ...page, isPublic: true }, false);
   for (const url of methods.keys()) {
     // A URL can match both a parameter and a literal route: /tokens/:name and /tokens/history.
     const known = [...methods].flatMap(([path, allowed]) =>
@@ -160,14 +214,14 @@ function mount(app: FastifyInstance, options: RoutingOptions, timer: RequestTime
       url,
       method: others,
       handler: (request: FastifyRequest, reply: FastifyReply) =>
-        sendError(options, request, reply, wrongMethod(allow)),
+        reject(request, reply, wrongMethod(allow)),
     });
   }
 }
 
 /** Authenticates, then checks the declared size. Only then is the body read. */
 function checkBeforeBody(
-  options: HttpApiOptions,
+  { options, reject }: { readonly options: HttpApiOptions } & Pick<Admission, 'reject'>,
   { isPublic, bodyBytes = BODY_BYTES }: Route,
   { raw: request }: FastifyRequest,
   reply: FastifyReply,
@@ -187,7 +241,7 @@ function checkBeforeBody(
   authenticate(options, request, reply.raw).then(checkSize, (error: unknown) => {
     // The body is not read, so the connection cannot be reused.
     if (length > BODY_BYTES) reply.header('connection', 'close');
-    sendError(options, reply.request, reply, error);
+    reject(reply.request, reply, error);
   });
 }
 

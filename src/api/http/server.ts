@@ -58,7 +58,7 @@ export async function createHttpServer(options: HttpListenerOptions): Promise<Li
       ...consoleRoutes(options),
       openApiRoute(routes, options.version),
       metricsRoute(options),
-      ...healthRoutes(options),
+      ...healthRoutes(options, 'probe'),
     ],
   });
   return createListener(

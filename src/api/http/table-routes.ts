@@ -6,7 +6,7 @@ import { defined } from '../../shared/lib/assert.ts';
 import type { Steps } from '../../shared/lib/time-slicing.ts';
 import { publicSchema } from '../../shared/schema/protos.ts';
 import { type UnaryCall, unaryCalls } from '../call-table.ts';
-import { isUrgentRpc } from '../listener/request-queue.ts';
+import { priorityOf } from '../listener/request-queue.ts';
 import { accessBindings } from './access-bindings.ts';
 import { type Binding, bind, type Bindings, type Invoke } from './binding.ts';
 import type { HandlerContext, Route } from './call.ts';
@@ -39,13 +39,12 @@ export const tableRoutes = (context: HandlerContext): readonly Route[] =>
       const input = binding(createInvoker(context, call), context);
       const operationId =
         OPERATION_IDS[key] ?? call.rpc.replace(/^./, (first) => first.toLowerCase());
-      const isUrgent = isUrgentRpc(call.service, call.rpc);
       return {
         method,
         path,
         operationId,
         summary,
-        isUrgent,
+        priority: priorityOf(call.service, call.rpc),
         responseType: call.response,
         ...input,
       };
@@ -56,7 +55,7 @@ function createInvoker(context: HandlerContext, call: UnaryCall): Invoke<unknown
   const { slicer } = context.node;
   const convert = converterOf(call.request);
   const encode = jsonEncoderOf(call.response);
-  const isUrgent = isUrgentRpc(call.service, call.rpc);
+  const isUrgent = priorityOf(call.service, call.rpc) === 'urgent';
   /** Single-step work bypasses the slicer, so that it does not queue behind long requests. */
   function run<T>(steps: Steps<T>): T | Promise<T> {
     const first = steps.next();

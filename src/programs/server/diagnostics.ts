@@ -1,4 +1,6 @@
 // Provides the response of Cluster.Diagnostics.
+import type { Caller } from '../../api/auth/caller.ts';
+import { shareRendering } from '../../api/http/shared-rendering.ts';
 import type { ListenerContext } from './listener-table.ts';
 import type { ActiveSettings } from './reload.ts';
 
@@ -7,10 +9,10 @@ export function diagnosticsOf(
   context: ListenerContext,
   active: ActiveSettings,
 ): NonNullable<ListenerContext['diagnostics']> {
-  let metrics: Promise<() => Promise<string>> | undefined;
-  return async () => {
+  let metrics: Promise<(caller: Caller) => Promise<string>> | undefined;
+  return async (caller) => {
     metrics ??= import('../../api/http/metrics.ts').then(({ createMetrics }) =>
-      createMetrics(context),
+      shareRendering(context.node.slicer, createMetrics(context)),
     );
     return {
       settings: [...active.values()].map(({ name, text, source }) => ({
@@ -18,7 +20,7 @@ export function diagnosticsOf(
         value: text,
         source,
       })),
-      metrics: await (await metrics)(),
+      metrics: await (await metrics)(caller),
     };
   };
 }

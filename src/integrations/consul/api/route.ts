@@ -14,6 +14,7 @@ import {
   type Route,
   type RouteResponse,
 } from '../../../api/http/call.ts';
+import type { Priority } from '../../../api/listener/request-queue.ts';
 import { parseNamespace } from '../../../shared/model/values/text.ts';
 import { agentAddressReader } from './client.ts';
 import { badRequest, consulError } from './errors.ts';
@@ -55,7 +56,7 @@ export interface ConsulRoute {
   readonly hasBody?: true;
   /** The body size limit. Default: 64 KiB. */
   readonly bodyBytes?: number;
-  readonly isUrgent?: boolean;
+  readonly priority?: Priority;
   /** Resolves with undefined if the handler writes the response itself. */
   handle(this: void, call: ConsulCall): Promise<RouteResponse | undefined>;
 }
@@ -77,13 +78,13 @@ const JSON_BODY = z.string().optional().transform(parseJson);
 export function toHttpRoutes(context: ConsulContext, routes: readonly ConsulRoute[]): Route[] {
   const agentAddressOf = agentAddressReader(context.settings);
   const ignoresNamespaceHeader = context.settings.namespaceHeader === 'ignore';
-  return routes.flatMap(({ method, path, id, hasBody, bodyBytes, isUrgent = false, handle }) => {
+  return routes.flatMap(({ method, path, id, hasBody, bodyBytes, priority = 'normal', handle }) => {
     const idOf = idReader(path, id);
     const route: Omit<Route, 'path'> = {
       method,
       summary: '',
       responseType: '',
-      isUrgent,
+      priority,
       query: RAW_QUERY,
       body: hasBody ? JSON_BODY : IGNORED_BODY,
       ...(bodyBytes !== undefined && { bodyBytes }),

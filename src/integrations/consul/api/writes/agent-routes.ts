@@ -61,7 +61,7 @@ export function agentWriteRoutes(context: WriteContext): readonly ConsulRoute[] 
     handle: (call) => handler(context, call).then(() => EMPTY_RESPONSE),
   });
   const [service, check] = [{ id: 'service id' }, { id: 'check id' }];
-  const update = { ...check, isUrgent: true };
+  const update = { ...check, priority: 'urgent' } as const;
   return [
     put('service/register', registerService, { hasBody: true }),
     put('service/deregister', deregisterService, service),

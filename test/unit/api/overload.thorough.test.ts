@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/programs/server/system-clock.ts';
-import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
+import { Slicer, type Steps } from '../../../src/shared/lib/time-slicing.ts';
 import { rpc } from '../../support/grpc-client.ts';
 import { startConsulFixture } from '../integrations/consul/api/consul-fixture.ts';
 import { failure, instance, newestLevel, startFixture } from './grpc/server-fixture.ts';
@@ -111,4 +111,99 @@ test('HTTP heartbeats, Consul check updates and probes overtake registrations', 
   release();
   await registered;
   expect(has('p2')).toBe(true);
+});
+
+/** Whether the request is still waiting after some later heartbeats have been acknowledged. */
+async function isWaiting(
+  request: Promise<unknown>,
+  heartbeat: () => Promise<unknown>,
+): Promise<boolean> {
+  const heartbeats = async (): Promise<boolean> => {
+    for (let n = 0; n < 10; n++) await heartbeat();
+    return true;
+  };
+  const later = heartbeats();
+  const result = await Promise.race([request.then(() => false), later]);
+  await later;
+  return result;
+}
+
+test.each([
+  ['GET', '/healthz', 128, 200],
+  ['GET', '/', 16, 200],
+  ['GET', '/v1/definitions', 16, 200],
+  ['GET', '/no-such-path', 0, 404],
+  ['PATCH', '/metrics', 0, 405],
+])(
+  'a flood of %s %s waits, and heartbeats and status do not',
+  async (method, path, limit, code) => {
+    const { env, hold, release } = await startNode();
+    await using http = await startHttpFixture({ env });
+    const send = () => http.fetch(path, { method });
+    await hold();
+    for (let n = 0; n < limit; n++) await send();
+    const excess = send();
+    expect(await isWaiting(excess, () => http.send('PUT', '/v1/heartbeat/p1'))).toBe(true);
+    expect((await http.fetch('/v1/cluster')).status).toBe(200);
+    release();
+    expect((await excess).status).toBe(code);
+  },
+);
+
+test('a flood of unsupported Consul requests waits', async () => {
+  const { env, heartbeat, hold, release } = await startNode();
+  await using consul = await startConsulFixture({ env });
+  await hold();
+  for (let n = 0; n < 128; n++) await consul.fetch('/v1/agent/metrics');
+  const excess = consul.fetch('/v1/agent/metrics');
+  expect(await isWaiting(excess, heartbeat)).toBe(true);
+  release();
+  expect((await excess).status).toBe(501);
+});
+
+test('a flood of one administrative gRPC method delays no other', async () => {
+  const { env, heartbeat, hold, release } = await startNode();
+  const cluster = env.cluster();
+  const send = () => failure(rpc(cluster, 'Diagnostics', {}));
+  await hold();
+  for (let n = 0; n < 16; n++) await send();
+  const excess = send();
+  expect(await isWaiting(excess, heartbeat)).toBe(true);
+  expect((await rpc(cluster, 'Status', {})).leader_id).toBe('n1');
+  release();
+  expect((await excess).code).toBe(status.UNIMPLEMENTED);
+});
+
+test('scrapes wait for a slice and share a rendering', async () => {
+  const { env, hold, release } = await startNode();
+  await using http = await startHttpFixture({ env });
+  await hold();
+  const scrapes = [http.fetch('/metrics'), http.fetch('/metrics')];
+  expect(await isWaiting(Promise.race(scrapes), () => http.send('PUT', '/v1/heartbeat/p1'))).toBe(
+    true,
+  );
+  release();
+  const [first, second] = await Promise.all(scrapes);
+  expect(first?.text).toContain('rollcall_heartbeats_total 10\n');
+  expect(second?.text).toBe(first?.text);
+});
+
+/** Starts jobs that keep their places in a queue until the returned function is called. */
+function occupy(count: number, run: (steps: Steps<void>) => Promise<void>): () => void {
+  let isDone = false;
+  function* steps(): Steps<void> {
+    // oxlint-disable-next-line no-unmodified-loop-condition -- it changes between steps
+    while (!isDone) yield 1024;
+  }
+  const finish = (): void => void (isDone = true);
+  onTestFinished(finish);
+  for (let n = 0; n < count; n++) void run(steps());
+  return finish;
+}
+
+test('a scrape does not wait for long jobs', async () => {
+  const { env } = await startNode();
+  await using http = await startHttpFixture({ env });
+  occupy(8, (steps) => env.node.slicer.run(steps));
+  expect((await http.fetch('/metrics')).text).toContain('rollcall_service_instances{');
 });

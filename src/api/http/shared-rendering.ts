@@ -1,0 +1,37 @@
+// Shares one rendering of the metrics among the requests that wait together (docs/adr/0072).
+import type { Slicer } from '../../shared/lib/time-slicing.ts';
+import type { Requester } from '../handlers/run-query.ts';
+import { RequestQueue } from '../listener/request-queue.ts';
+
+/**
+ * Returns a function that resolves with the result of a rendering that began after its call. Only a
+ * few calls resolve per slice, because each then sends a large response. The next rendering begins
+ * once they all have.
+ */
+export function shareRendering<T>(
+  slicer: Slicer,
+  render: () => Promise<T>,
+): (requester: Requester) => Promise<T> {
+  const responses = new RequestQueue(slicer, 'largeResponse');
+  /** Resolves in a later slice, after all earlier turns. */
+  const turnOf = (requester: Requester): Promise<void> =>
+    new Promise((resolve) =>
+      responses.add({}, () => {
+        resolve();
+        return !requester.hasGivenUp();
+      }),
+    );
+  let lastCall: Promise<void> = Promise.resolve();
+  /** The rendering that has not begun yet. */
+  let next: Promise<T> | undefined;
+  return (requester) => {
+    next ??= lastCall.then(async () => {
+      await turnOf(requester);
+      next = undefined;
+      return render();
+    });
+    const result = next;
+    lastCall = Promise.allSettled([result]).then(() => turnOf(requester));
+    return lastCall.then(() => result);
+  };
+}
