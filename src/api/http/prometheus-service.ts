@@ -4,10 +4,10 @@ import { Readable } from 'node:stream';
 import { formatAddress } from '../../shared/lib/address.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
 import { jsonText } from '../../shared/lib/json-text.ts';
-import { mapInSteps } from '../../shared/lib/time-slicing.ts';
+import { mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
 import { decodeInstance, type InstanceRecord } from '../../core/registry/index.ts';
 import type { Caller } from '../auth/caller.ts';
-import { openInstanceList } from '../handlers/lists.ts';
+import { type AuthorizedList, openInstanceList, type Page } from '../handlers/lists.ts';
 import { authorizeStats } from '../handlers/node-status.ts';
 import { defaultSelector, type ReadInput } from '../validation/request-types.ts';
 import { readName } from '../../shared/model/values/fields.ts';
@@ -106,17 +106,20 @@ async function* targetChunks(
   do {
     const input = { selector, read, pageSize: 0, pageToken };
     const list = await openInstanceList(context, input, caller);
-    const page = await runQuery(context, caller, list.read());
-    // When listing all services, skip the copies that service definitions make: Prometheus would
-    // scrape the same instance twice.
-    const isNamed = selector.services.length > 0;
-    const records = page.items.filter(({ instanceId }) => isNamed || !isCopyId(instanceId));
-    const targets = (await runQuery(context, caller, mapInSteps(records, targetOf))).filter(
-      (one) => one !== '',
-    );
-    if (targets.length > 0) yield targets.join(',');
+    const page = await runQuery(context, caller, readTargets(list, selector.services.length > 0));
+    if (page.items.length > 0) yield page.items.join(',');
     pageToken = page.nextPageToken;
   } while (pageToken !== '');
+}
+
+/** Reads and encodes in one query, so that a page waits only once among the long reads. */
+function* readTargets(list: AuthorizedList<InstanceRecord>, isNamed: boolean): Steps<Page<string>> {
+  const page = yield* list.read();
+  // When listing all services, skip the copies that service definitions make: Prometheus would
+  // scrape the same instance twice.
+  const records = page.items.filter(({ instanceId }) => isNamed || !isCopyId(instanceId));
+  const targets = yield* mapInSteps(records, targetOf);
+  return { ...page, items: targets.filter((one) => one !== '') };
 }
 
 async function* jsonArray(first: string, others: AsyncIterable<string>): AsyncGenerator<string> {

@@ -207,3 +207,19 @@ test('a scrape does not wait for long jobs', async () => {
   occupy(8, (steps) => env.node.slicer.run(steps));
   expect((await http.fetch('/metrics')).text).toContain('rollcall_service_instances{');
 });
+
+test('a page of Prometheus targets waits only once among the long reads', async () => {
+  const { env, client } = await startNode();
+  await using http = await startHttpFixture({ env });
+  const instances = Array.from({ length: 900 }, (_, n) => instance({ instance_id: `i${n}` }));
+  await rpc(client, 'RegisterBatch', { instances });
+  const scan = (steps: Steps<void>) => env.node.slicer.runQuery(steps, () => undefined);
+  occupy(3, scan);
+  const freePlace = occupy(1, scan);
+  const targets = http.fetch('/v1/prometheus/sd?consistency=stale');
+  expect(await isWaiting(targets, () => http.send('PUT', '/v1/heartbeat/p1'))).toBe(true);
+  // These take the place as soon as the page gives it up.
+  occupy(2, scan);
+  freePlace();
+  expect((await targets).json).toHaveLength(901);
+});
