@@ -49,7 +49,7 @@ export class Slicer {
   readonly #clock: SliceClock;
   readonly #urgentJobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
   readonly #jobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
-  readonly #queries = { read: queryQueues(), watch: queryQueues() };
+  readonly #queries = { read: queryQueues(), watch: queryQueues(), check: queryQueues() };
   /** The queues that have jobs, in the order of their turns. */
   readonly #queues = new Set<JobQueue>();
   readonly #tasks = new Set<SlicedTask>();
@@ -83,7 +83,7 @@ export class Slicer {
   runQuery<T>(
     steps: Steps<T>,
     abortReason: () => Error | undefined,
-    kind: 'read' | 'watch' = 'read',
+    kind: 'read' | 'watch' | 'check' = 'read',
   ): Promise<T> {
     const { short, long } = this.#queries[kind];
     return new Promise((resolve, reject) => {

@@ -223,3 +223,16 @@ test('a page of Prometheus targets waits only once among the long reads', async 
   freePlace();
   expect((await targets).json).toHaveLength(901);
 });
+
+test('the lookup of an uncached Consul check id waits for no other kind of work', async () => {
+  const { env } = await startNode();
+  await using first = await startConsulFixture({ env });
+  await using second = await startConsulFixture({ env });
+  const service = { Name: 'web', Port: 80, Check: { CheckID: 'custom', TTL: '1h' } };
+  await first.send('PUT', '/v1/agent/service/register', service);
+  const { slicer } = env.node;
+  occupy(8, (steps) => slicer.run(steps));
+  occupy(8, (steps) => slicer.run(steps, { isUrgent: true }));
+  occupy(4, (steps) => slicer.runQuery(steps, () => undefined));
+  expect((await second.send('PUT', '/v1/agent/check/pass/custom')).status).toBe(200);
+});

@@ -81,7 +81,10 @@ export class CheckLocator {
       isVisible(principal, record) &&
       checkIn(record) !== undefined;
     const { registry, slicer } = this.#context.node;
-    const found = checkIn((await slicer.run(scanAgent(registry, owner, hasCheck, 1)))[0]);
+    const scan = scanAgent(registry, owner, hasCheck, 1);
+    // Not among the urgent jobs, where scans for unknown ids would delay large heartbeats. It is
+    // never aborted, because a client may send a report and leave without its response.
+    const found = checkIn((await slicer.runQuery(scan, () => undefined, 'check'))[0]);
     if (found !== undefined) this.remember(found.registration);
     return found;
   }
