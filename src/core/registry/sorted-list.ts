@@ -6,6 +6,8 @@ import { assert, defined } from '../../shared/lib/assert.ts';
 const MAX_CHUNK = 512;
 /** Bounds the merge work that the next read has to do. */
 const MAX_PENDING = 1024;
+/** Shorter lists are kept sorted, because one log entry may read thousands of them. */
+const MAX_UNBUFFERED = 32;
 /**
  * New items are inserted one by one, instead of merged, if the ratio of a chunk's size to their
  * number exceeds this.
@@ -39,7 +41,10 @@ export function sortedList<T>(keyOf: (item: T) => string): SortedList<T> {
 export function insert<T>(list: SortedList<T>, item: T): void {
   list.size += 1;
   if (list.pending.length === 0 && append(list, item)) return;
-  if (list.pending.push(item) >= MAX_PENDING) mergePending(list);
+  const [chunk] = list.chunks;
+  if (list.size <= MAX_UNBUFFERED && list.chunks.length === 1 && chunk !== undefined)
+    chunk.splice(positionIn(list, chunk, list.keyOf(item)), 0, item);
+  else if (list.pending.push(item) >= MAX_PENDING) mergePending(list);
 }
 
 /**

@@ -1,17 +1,21 @@
 // The instances that services can fail over to, collected once per command.
 import { roundRobin } from './round-robin.ts';
-import { findService, type InstanceEntry } from '../catalog.ts';
+import { isCopyId } from '../../../shared/model/copy-id.ts';
+import { entriesOf, findService, type InstanceEntry } from '../catalog.ts';
 import { instanceHash } from '../codec/journal-codec.ts';
+import { ownStatus } from '../health/status.ts';
 import type { RegistryState } from '../registry-state.ts';
+import { STATUSES } from '../selector.ts';
 import { findDefined } from './defined-services.ts';
 import { type Definition, fallbackShares, sharesOf, withoutRules } from './definition.ts';
-import { isServing, type Member, type MemberView, membersOf } from './members.ts';
+import { type Member, memberOf, type StatusView } from './members.ts';
 
 /** The instances that are registered under a service's name and get traffic there. */
 export interface Source {
-  readonly members: ReadonlyMap<InstanceEntry, Member>;
+  /** The subset of each. */
+  readonly members: ReadonlyMap<InstanceEntry, number>;
   /** The subsets that have such instances, largest share first. */
-  readonly subsets: readonly (readonly Member[])[];
+  readonly subsets: readonly (readonly InstanceEntry[])[];
   readonly shares: readonly number[];
 }
 
@@ -19,7 +23,7 @@ const UNDEFINED = withoutRules({ namespace: '', name: '' });
 
 export class FailoverSources {
   /** Applies to every member that is computed from these sources. */
-  readonly view: MemberView;
+  readonly view: StatusView;
   /** The number of instances that have been examined to collect sources. */
   examined = 0;
   readonly #state: RegistryState;
@@ -27,7 +31,7 @@ export class FailoverSources {
   readonly #sources = new Map<string, Source>();
 
   /** `proposed` replaces the stored definition of its service. */
-  constructor(state: RegistryState, view: MemberView = (member) => member, proposed?: Definition) {
+  constructor(state: RegistryState, view: StatusView = () => undefined, proposed?: Definition) {
     this.#proposed = proposed;
     this.view = view;
     this.#state = state;
@@ -46,36 +50,45 @@ export class FailoverSources {
     const definition = this.#proposed?.name === name ? this.#proposed : stored;
     const service = findService(catalog, namespace, name);
     this.examined += service?.total ?? 0;
-    const own = membersOf(this.#state, definition, service)
-      .filter(({ role }) => role === 'own')
-      .map(this.view);
     const stated = sharesOf(definition);
-    const shares = own.some((member) => isServing(member, stated))
+    const healthy = stated.map((): InstanceEntry[] => []);
+    for (const entry of entriesOf(service, STATUSES)) {
+      const { record } = entry;
+      if (service?.copies && isCopyId(record.instanceId)) continue;
+      if ((this.view(entry) ?? ownStatus(record)) !== 'healthy') continue;
+      // Hot path: without a split, the instance's encoding need not be read.
+      const subset = stated.length === 1 ? 0 : memberOf(this.#state, definition, entry).subset;
+      healthy[subset]?.push(entry);
+    }
+    const shares = healthy.some(({ length }, at) => length > 0 && stated[at] !== 0)
       ? stated
       : fallbackShares(stated);
-    const serving = own.filter((member) => isServing(member, shares));
-    const subsets = [...shares.entries()]
-      .toSorted(([, one], [, other]) => other - one)
-      .map(([at]) => serving.filter(({ subset }) => subset === at))
-      .filter(({ length }) => length > 0);
-    return {
-      members: new Map(serving.map((member) => [member.original, member])),
-      subsets,
-      shares,
-    };
+    const members = new Map<InstanceEntry, number>();
+    const subsets: InstanceEntry[][] = [];
+    for (const [at, share] of [...shares.entries()].toSorted(([, one], [, other]) => other - one)) {
+      const entries = healthy[at] ?? [];
+      if (share === 0 || entries.length === 0) continue;
+      subsets.push(entries);
+      for (const entry of entries) members.set(entry, at);
+    }
+    return { members, subsets, shares };
   }
 }
+
+/** The subset that a failover member has in its source. */
+export const subsetIn = ({ members }: Source, { original }: Member): number =>
+  members.get(original) ?? 0;
 
 /**
  * The order in which a service copies the source. Every subset comes early, and services start at
  * different instances, so that their first copies do not all load the same one.
  */
-export function copyOrder({ subsets }: Source, service: string): Iterable<Member> {
+export function copyOrder({ subsets }: Source, service: string): Iterable<InstanceEntry> {
   const start = instanceHash(service);
   return roundRobin(subsets.map((members) => rotated(members, start)));
 }
 
-function* rotated(members: readonly Member[], start: number): Generator<Member> {
+function* rotated(members: readonly InstanceEntry[], start: number): Generator<InstanceEntry> {
   for (let at = 0; at < members.length; at++) {
     const member = members[(start + at) % members.length];
     if (member !== undefined) yield member;

@@ -52,13 +52,13 @@ export interface Member {
   readonly remoteSubset: string;
   readonly zone: string;
   readonly registeredWeight: number;
-  /** The original's own status, regardless of any split, unless a `MemberView` has replaced it. */
+  /** The original's own status, regardless of any split, unless a `StatusView` has replaced it. */
   readonly status: Status;
   readonly hasPort: boolean;
 }
 
-/** Lets a membership be computed as if some members had another status. */
-export type MemberView = (member: Member) => Member;
+/** Lets a membership be computed as if some instances had another status. Undefined: their own. */
+export type StatusView = (original: InstanceEntry) => Status | undefined;
 
 /** `published` is the original itself, its copy, or undefined for an instance that may get one. */
 export function newMember(

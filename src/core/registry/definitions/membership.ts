@@ -5,15 +5,8 @@ import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { capacityOf, freeFanOut } from './capacity.ts';
 import { type Definition, fallbackShares, sharesOf } from './definition.ts';
-import { copyOrder, type FailoverSources, type Source } from './failover-sources.ts';
-import {
-  growthOf,
-  isServing,
-  type Member,
-  type MemberView,
-  membersOf,
-  newMember,
-} from './members.ts';
+import { copyOrder, type FailoverSources, type Source, subsetIn } from './failover-sources.ts';
+import { growthOf, isServing, type Member, membersOf, newMember } from './members.ts';
 
 interface MembershipInput {
   readonly stored: StoredDefinition;
@@ -40,7 +33,6 @@ export class Membership {
   isSuspended = false;
   readonly stored: StoredDefinition;
   readonly sources: FailoverSources;
-  readonly #view: MemberView;
   readonly #state: RegistryState;
   readonly #definition: Definition;
   #allowance: number;
@@ -62,7 +54,6 @@ export class Membership {
     const { definition } = stored;
     this.stored = stored;
     this.sources = sources;
-    this.#view = sources.view;
     this.#state = state;
     this.#definition = definition;
     this.#allowance = allowance;
@@ -71,7 +62,8 @@ export class Membership {
     this.#capacity = free;
     this.#reserve = reserve;
     this.shares = sharesOf(definition);
-    for (const member of membersOf(state, definition).map(this.#view)) {
+    for (const current of membersOf(state, definition)) {
+      const member = this.#view(current);
       if (member.role === 'failover' || !this.#mayGrow(member))
         this.obsolete.set(member.original, member);
       else this.members.push(member);
@@ -106,6 +98,11 @@ export class Membership {
     return this.#limits.has('instance') && !this.#limits.has('free') ? 'instance' : undefined;
   }
 
+  #view(member: Member): Member {
+    const status = this.sources.view(member.original);
+    return status === undefined ? member : { ...member, status };
+  }
+
   #select(candidates: readonly InstanceEntry[]): void {
     const healthy = new Counts();
     for (const member of this.members) if (member.status === 'healthy') healthy.add(kindOf(member));
@@ -137,31 +134,30 @@ export class Membership {
       isServing(member, this.shares) &&
       (member.hasPort || !needsPort);
     const healthy = new Counts();
-    const keyOf = (member: Member, { subset }: Member): number =>
-      kindOf(member) * source.shares.length + subset;
-    const count = (member: Member, inSource: Member): number => {
+    const keyOf = (member: Member): number =>
+      kindOf(member) * source.shares.length + subsetIn(source, member);
+    const count = (member: Member): number => {
       this.#count(member);
-      return healthy.add(keyOf(member, inSource));
+      return healthy.add(keyOf(member));
     };
     const copied = new Set<InstanceEntry>();
     for (const [original, member] of this.obsolete) {
-      const inSource = source.members.get(original);
-      if (inSource === undefined || !qualifies(member)) continue;
+      if (!source.members.has(original) || !qualifies(member)) continue;
       copied.add(original);
       if (!this.#mayGrow(member)) continue;
-      count(member, inSource);
+      count(member);
       this.obsolete.delete(original);
       this.members.push(member);
     }
     if (copied.size === source.members.size) return;
-    for (const inSource of copyOrder(source, name)) {
+    for (const original of copyOrder(source, name)) {
       this.isDeferred ||= this.#isBrief && this.isLimited && this.#callable >= minHealthy;
       if (this.isDeferred && this.#callable >= minHealthy) return;
-      if (copied.has(inSource.original)) continue;
+      if (copied.has(original)) continue;
       this.examined += 1;
-      const member = this.#view(newMember(this.#state, this.#definition, inSource.original));
-      if (qualifies(member) && this.#hasFanOut(member, !healthy.has(keyOf(member, inSource))))
-        this.#admit(member, count(member, inSource));
+      const member = this.#view(newMember(this.#state, this.#definition, original));
+      if (qualifies(member) && this.#hasFanOut(member, !healthy.has(keyOf(member))))
+        this.#admit(member, count(member));
     }
   }
 

@@ -2,7 +2,7 @@
 import { PORT_SHARES_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { groupBy } from '../../../shared/lib/group-by.ts';
 import { recordCost } from '../catalog.ts';
-import type { FailoverSources, Source } from './failover-sources.ts';
+import { type FailoverSources, type Source, subsetIn } from './failover-sources.ts';
 import {
   isListedAs,
   isServing,
@@ -120,7 +120,7 @@ function groupsOf({ members, percent }: Share, sources: FailoverSources): readon
         members: part,
       }));
     }
-    const parts = [...groupBy(copies, ({ original }) => source.members.get(original)?.subset ?? 0)];
+    const parts = [...groupBy(copies, (member) => subsetIn(source, member))];
     const unit = percentOf(copies) / sum(parts.map(([at]) => source.shares[at] ?? 0));
     return parts.map(([at, part]) => ({
       name: `${name}/${part[0].record.serviceName}/${at + 1}`,

@@ -15,7 +15,7 @@ import type { ApplyResult, EmptiedService } from '../command.ts';
 import { dependentsOf, findStored } from '../definitions/defined-services.ts';
 import type { Definition, Scan } from '../definitions/definition.ts';
 import { FailoverSources } from '../definitions/failover-sources.ts';
-import type { MemberView } from '../definitions/members.ts';
+import type { StatusView } from '../definitions/members.ts';
 import { Membership } from '../definitions/membership.ts';
 import { lacksCopy, selectedEntries } from '../definitions/selection.ts';
 import type { RegistryState } from '../registry-state.ts';
@@ -125,8 +125,7 @@ function emptinessTest(
     if (examined >= MAX_EXAMINED) return false;
     const sinceMs = activeLastResort(state, stored.definition)?.stored.sinceMs ?? Infinity;
     const withFailed = lastResortView(sinceMs);
-    const view: MemberView = (member) =>
-      leaving.has(member.original) ? { ...member, status: 'unhealthy' } : withFailed(member);
+    const view: StatusView = (entry) => (leaving.has(entry) ? 'unhealthy' : withFailed(entry));
     const sources = bySince.get(sinceMs) ?? new FailoverSources(state, view, proposed);
     bySince.set(sinceMs, sources);
     const collected = sources.examined;

@@ -3,7 +3,7 @@
 import { isLastResort } from '../catalog.ts';
 import type { StoredLastResort } from '../codec/protection-codec.ts';
 import type { DefinedService } from '../definitions/defined-services.ts';
-import { isServing, type Member, type MemberView } from '../definitions/members.ts';
+import { isServing, type Member, type StatusView } from '../definitions/members.ts';
 import type { Membership } from '../definitions/membership.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { Failure } from '../types.ts';
@@ -19,14 +19,12 @@ import {
 
 /** Shows the members that failed within their window before `sinceMs`, or later, as healthy. */
 export const lastResortView =
-  (sinceMs: number): MemberView =>
-  (member) => {
-    const failure = member.record.health?.failure;
-    if (failure === undefined || failure.kind === 'superseded') return member;
+  (sinceMs: number): StatusView =>
+  ({ record }) => {
+    const failure = record.health?.failure;
+    if (failure === undefined || failure.kind === 'superseded') return undefined;
     const isInIncident = failure.atMs + failure.windowMs >= sinceMs;
-    return isInIncident && isOutInvoluntarily(member.record)
-      ? { ...member, status: 'healthy' }
-      : member;
+    return isInIncident && isOutInvoluntarily(record) ? 'healthy' : undefined;
   };
 
 const failuresInUse = ({ members, shares }: Membership): readonly Failure[] =>
