@@ -55,6 +55,11 @@ export class FakeClock implements Clock {
     this.#unixOffsetMs += byMs;
   }
 
+  /** Lets time pass within synchronous work. Timers that become due run at the next `advance`. */
+  spend(ms: number): void {
+    this.#nowMs += ms;
+  }
+
   /** Jumps forward as for a suspended process: timers that became due run afterwards, late. */
   async jump(byMs: number): Promise<void> {
     this.#nowMs += byMs;

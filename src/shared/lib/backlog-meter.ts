@@ -10,14 +10,21 @@ const CAPACITY_MS = 5500;
 const MAX_WAIT_MS = 250;
 
 export class BacklogMeter {
+  readonly #weight: number;
   #levelMs = 0;
   #updatedMs = 0;
   #hasBacklog = false;
 
+  /** Each millisecond of backlog counts `weight` times. */
+  constructor(weight = 1) {
+    this.#weight = weight;
+  }
+
   /** `hasBacklog` applies until the next call. */
   record(nowMs: number, hasBacklog: boolean): void {
     const waitedMs = this.#hasBacklog ? Math.min(MAX_WAIT_MS, nowMs - this.#updatedMs) : 0;
-    this.#levelMs = Math.max(0, Math.min(CAPACITY_MS, this.#levelAt(nowMs) + waitedMs));
+    const levelMs = this.#levelAt(nowMs) + this.#weight * waitedMs;
+    this.#levelMs = Math.max(0, Math.min(CAPACITY_MS, levelMs));
     this.#updatedMs = nowMs;
     this.#hasBacklog = hasBacklog;
   }

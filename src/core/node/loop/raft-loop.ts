@@ -150,7 +150,7 @@ export class RaftLoop {
       this.#node;
     try {
       ticker.flushIdleTicks();
-      core.inputs.stepInto(raft, this.#node.slicer.isOverloaded);
+      core.inputs.stepInto(raft, this.#node.slicer.isOverloaded || this.#node.applier.isOverloaded);
       this.#stepRequests(raft);
       for (let readies = 0; readies < MAX_READIES && raft.hasReady(); readies++) {
         this.#runner?.run(raft.takeReady());

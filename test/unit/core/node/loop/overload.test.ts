@@ -11,15 +11,32 @@ function overload(cluster: MemoryCluster, id: string, forMs: number): void {
   node.slicer.schedule(() => clock.now() < endMs);
 }
 
-/** Returns the time to a new leader, after a fault that follows the backlog by `restMs`. */
-async function failoverMs(
-  fault: 'pause' | 'crash',
-  backlogMs: number,
-  restMs = 0,
-): Promise<number> {
+type Load = (cluster: MemoryCluster, leader: string, followers: readonly string[]) => Promise<void>;
+
+const backlog =
+  (forMs: number, restMs = 0): Load =>
+  (cluster, _leader, followers) => {
+    for (const id of followers) overload(cluster, id, forMs);
+    return cluster.clock.advance(forMs + restMs);
+  };
+
+/** Writes of which each takes a follower `applyMs` to apply, with pauses between them. */
+const writes =
+  (applyMs: number, pauseMs: number): Load =>
+  async (cluster, leader, followers) => {
+    const subscriber = { changed: () => cluster.clock.spend(applyMs), reset: () => undefined };
+    for (const id of followers)
+      cluster.running(id).node.watches.subscribe({ namespace: '*', services: [] }, subscriber);
+    for (let at = 0; at < 50; at++) {
+      await cluster.register(leader, `bulk-${at}`);
+      await cluster.clock.advance(pauseMs);
+    }
+  };
+
+/** Returns the time to a new leader, after a fault that follows the load. */
+async function failoverMs(fault: 'pause' | 'crash', load: Load): Promise<number> {
   const { cluster, leader, follower, other } = await electedCluster();
-  for (const id of [follower, other]) overload(cluster, id, backlogMs);
-  await cluster.clock.advance(backlogMs + restMs);
+  await load(cluster, leader, [follower, other]);
   await cluster.register(leader, 'ends-quiescence');
   const startMs = cluster.clock.now();
   if (fault === 'crash') await cluster.crash(leader);
@@ -33,18 +50,28 @@ async function failoverMs(
 }
 
 test('overloaded followers outwait a long garbage collection, but replace a frozen leader', async () => {
-  const ms = await failoverMs('pause', 5000);
+  const ms = await failoverMs('pause', backlog(5000));
   expect(ms).toBeGreaterThan(1100);
   expect(ms).toBeLessThan(2500);
 });
 
 test('they replace a leader whose process has exited at once', async () => {
-  expect(await failoverMs('crash', 5000)).toBeLessThan(150);
+  expect(await failoverMs('crash', backlog(5000))).toBeLessThan(150);
 });
 
 test('a short or past backlog does not delay the election', async () => {
-  expect(await failoverMs('pause', 800)).toBeLessThan(700);
-  expect(await failoverMs('pause', 15_000, 10_000)).toBeLessThan(700);
+  expect(await failoverMs('pause', backlog(800))).toBeLessThan(700);
+  expect(await failoverMs('pause', backlog(15_000, 10_000))).toBeLessThan(700);
+});
+
+test('followers that apply a bulk load wait as long, although they have no clients', async () => {
+  const ms = await failoverMs('pause', writes(100, 30));
+  expect(ms).toBeGreaterThan(1100);
+  expect(ms).toBeLessThan(2500);
+});
+
+test('occasional large entries do not delay the election', async () => {
+  expect(await failoverMs('pause', writes(30, 100))).toBeLessThan(700);
 });
 
 test('an overloaded leader outwaits a silent quorum, acknowledges nothing, and steps down (G15)', async () => {
