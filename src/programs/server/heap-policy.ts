@@ -1,0 +1,47 @@
+// Decides when V8 should favour memory over speed (docs/adr/0062).
+
+/** Compaction slows the node down, so an old generation up to this size is left alone. */
+const SMALL_OLD_BYTES = 80 << 20;
+/** The used fraction below which the old generation is fragmented, not just newly collected. */
+const MIN_USED = 0.78;
+/** The used fraction at which compaction ends. */
+const COMPACT_USED = 0.95;
+/** Only a burst grows the young generation beyond this. */
+const SMALL_YOUNG_BYTES = 40 << 20;
+/** A node whose event loop is this busy has no time for further collections. */
+const SATURATED = 0.99;
+/** A node whose event loop is less busy does not need a large young generation. */
+const IDLE = 0.1;
+
+export interface HeapSample {
+  /** Of the event loop, from 0 to 1, since the last sample. */
+  readonly utilization: number;
+  readonly oldBytes: number;
+  readonly oldUsedBytes: number;
+  readonly youngBytes: number;
+  /** An old generation up to this size follows the live data. Undefined until the node runs. */
+  readonly expectedBytes: number | undefined;
+}
+
+export interface HeapPolicy {
+  /** Full collections follow each other after little growth. */
+  readonly isBounded: boolean;
+  /** The old generation is fragmented. */
+  readonly isCompacting: boolean;
+  /** A burst has ended, and left a large young generation. */
+  readonly isShrinking: boolean;
+}
+
+export const V8_POLICY: HeapPolicy = { isBounded: false, isCompacting: false, isShrinking: false };
+
+export function nextHeapPolicy(previous: HeapPolicy, sample: HeapSample): HeapPolicy {
+  const { utilization, oldBytes, oldUsedBytes, youngBytes, expectedBytes } = sample;
+  const isBounded =
+    expectedBytes === undefined || (utilization < SATURATED && oldBytes > expectedBytes);
+  const minUsed = previous.isCompacting ? COMPACT_USED : MIN_USED;
+  return {
+    isBounded,
+    isCompacting: isBounded && oldBytes > SMALL_OLD_BYTES && oldUsedBytes < oldBytes * minUsed,
+    isShrinking: utilization < IDLE && youngBytes > SMALL_YOUNG_BYTES,
+  };
+}
