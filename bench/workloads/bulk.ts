@@ -32,6 +32,7 @@ export const bulk: Workload = {
     measured.add(target);
     if (isFirst) await delay(settleMs.empty);
     const before = isFirst ? [memory(target, 0)] : [];
+    const terms = await target.terms?.();
     const cpuBefore = cpuSeconds(target.pids());
     const from = performance.now();
     await send();
@@ -41,6 +42,7 @@ export const bulk: Workload = {
     const cpu = cpuSeconds(target.pids()) - cpuBefore;
     if (isFirst) await delay(settleMs.full);
     const after = isFirst ? [memory(target, instances)] : [];
+    const later = await target.terms?.();
     return {
       void: undefined,
       figures: [
@@ -48,6 +50,9 @@ export const bulk: Workload = {
         figure('server CPU for each', (cpu / instances) * 1e6, 'us', 'lower'),
         ...before,
         ...after,
+        ...(terms && later
+          ? [figure('elections', Math.max(...later) - Math.max(...terms), '', 'lower')]
+          : []),
       ],
     };
   },
