@@ -80,8 +80,8 @@ export const accessMutants: readonly Mutant[] = [
     'the HTTP API serves metrics without authorization',
     tenants,
     'api/http/prometheus-service.ts',
-    'await authorizeStats(context, caller);',
-    'await authorizeStats(context, caller).catch(() => undefined);',
+    'await authorizeStats(context, call.caller);',
+    'await authorizeStats(context, call.caller).catch(() => undefined);',
   ),
   access(
     'a backup-only grant is accepted by every call',
