@@ -9,6 +9,9 @@ const served: readonly UpDownRecord[] = [
   { instanceId: 'a', atMs: 20_000, up: false },
 ];
 const GONE = 'gone';
+/** A full state without the instance, and the first of several parts without it. */
+const OMITTED = 'omitted';
+const FIRST_PART = 'first part';
 
 /** Takes the statuses that the watcher received, with their times. */
 function check(
@@ -17,6 +20,8 @@ function check(
   records = served,
 ): readonly string[] {
   const messages = statuses.map(([atMs, status]) => {
+    if (status === OMITTED || status === FIRST_PART)
+      return { atMs, revision: atMs, reset: true, more: status === FIRST_PART, changes: [] };
     const put = {
       kind: 'put',
       instanceId: 'a',
@@ -76,4 +81,13 @@ test('a service that was up only during a fault counts as continuously down', ()
   expect(check(statuses, [...calm], [...served, ...recovered.slice(0, 1)])).toHaveLength(1);
   const longer = [{ instanceId: 'a', atMs: 23_000, up: true }, ...back.slice(1)];
   expect(check(statuses, calm, [...served, ...longer]).join(' ')).toContain('removed at 36000');
+});
+
+test('a full state without the instance reports its removal', () => {
+  const down = [...startup, [22_000, 'UNHEALTHY']] as const;
+  const back = [...served, { instanceId: 'a', atMs: 40_000, up: true }];
+  expect(check([...down, [36_000, OMITTED]], calm, back)).toEqual([]);
+  expect(check([...down, [30_000, OMITTED]])[0]).toContain('removed at 30000');
+  expect(check([[50, OMITTED], ...down])).toEqual([]);
+  expect(check([...down, [30_000, FIRST_PART], [30_001, 'UNHEALTHY']])).toEqual([]);
 });

@@ -109,11 +109,18 @@ function reportsOf(
   ids: ReadonlySet<string>,
 ): ReadonlyMap<string, readonly StatusReport[]> {
   const reports = new Map<string, StatusReport[]>([...ids].map((id) => [id, []]));
-  for (const { atMs, changes } of messages) {
+  // The known instances that the current full state has not listed yet.
+  const omitted = new Set<string>();
+  for (const { atMs, reset, more, changes } of messages) {
+    if (reset) for (const [id, own] of reports) if (own.length > 0) omitted.add(id);
     for (const { kind, instanceId, content } of changes) {
       const status = kind === 'remove' ? REMOVED : (content.split(' ', 2)[1] ?? '');
       reports.get(instanceId)?.push({ atMs, status });
+      omitted.delete(instanceId);
     }
+    if (more) continue;
+    for (const id of omitted) reports.get(id)?.push({ atMs, status: REMOVED });
+    omitted.clear();
   }
   return reports;
 }
