@@ -14,6 +14,7 @@ import type {
 } from '../../registry/index.ts';
 import type { StateHolder, StateHolders } from './holders.ts';
 import { AckTracker, UNKNOWN_STATE } from './ack-tracker.ts';
+import type { FanOutQuota } from './fan-out-quota.ts';
 import type { WatcherGroup } from './watcher-group.ts';
 import type { WatchCursor, WatchFormat, WatchSink, WatchUser } from '../../ports/watch-hub.ts';
 import type { WatchMessages } from './watch-messages.ts';
@@ -34,6 +35,7 @@ export interface WatchSource {
     pin(revision: Revision, scope: PinScope): PinnedRevision | undefined;
   };
   readonly ring: WatchRing;
+  readonly quota: FanOutQuota;
   readonly messages: WatchMessages;
   /** Size limit in bytes of any message. */
   readonly messageBytes: number;
@@ -86,8 +88,6 @@ export interface WatcherOptions {
 
 /** Limits one watcher's time slice, so that a long backlog does not block the event loop. */
 const MESSAGES_PER_SLICE = 32;
-/** Changes scanned per step when searching for matching ones. */
-const CHANGES_PER_STEP = 2048;
 /** Changes that one merged message covers. */
 const MERGED_CHANGES = 8192;
 
@@ -362,14 +362,14 @@ export class Watcher implements WatchCursor, StateHolder {
   }
 
   #sendChanges(from: Revision): boolean {
-    const { ring, messages, mergeBehind } = this.#source;
+    const { ring, quota, messages, mergeBehind } = this.#source;
     if (this.#wasBlocked && !this.#merging && from > this.#noMergeUntil) {
       if (!this.#countBacklog(from)) return true;
       this.#merging = this.#backlog.groups > mergeBehind;
     }
     if (this.#merging) return this.#sendMerged(from);
     let upTo = revision(Math.min(this.#watcherGroup.matches.next(from) - 1, ring.last));
-    for (const group of groupsFrom(ring, nextRevision(upTo))) {
+    for (const group of quota.readGroups(nextRevision(upTo))) {
       if (this.#resetIfOversized(group)) return true;
       upTo = group.revision;
       const message = messages.messageFor(this.#watcherGroup, this.#format, group);
@@ -392,11 +392,11 @@ export class Watcher implements WatchCursor, StateHolder {
   }
 
   #sendMerged(from: Revision): boolean {
-    const { ring, messages, partBytes } = this.#source;
+    const { ring, quota, messages, partBytes } = this.#source;
     const first = ring.at(from);
     if (first !== undefined && this.#resetIfOversized(first)) return true;
     const { selector } = this.#watcherGroup;
-    const merged = mergeGroups(selector, groupsFrom(ring, from, MERGED_CHANGES), partBytes);
+    const merged = mergeGroups(selector, quota.readGroups(from, MERGED_CHANGES), partBytes);
     if (merged === undefined) return false;
     const changes = merged.changes.flatMap((change) => projectChange(selector, change));
     const sentUpTo = this.#sentUpTo;
@@ -416,10 +416,10 @@ export class Watcher implements WatchCursor, StateHolder {
    * is complete or enough to decide on merging.
    */
   #countBacklog(from: Revision): boolean {
-    const { ring, messages, mergeBehind } = this.#source;
+    const { ring, quota, messages, mergeBehind } = this.#source;
     if (this.#backlog.upTo < from) this.#backlog = { upTo: revision(from - 1), groups: 0 };
     const backlog = this.#backlog;
-    for (const group of groupsFrom(ring, nextRevision(backlog.upTo))) {
+    for (const group of quota.readGroups(nextRevision(backlog.upTo))) {
       backlog.upTo = group.revision;
       if (messages.matches(this.#watcherGroup, group) && ++backlog.groups > mergeBehind)
         return true;
@@ -431,6 +431,7 @@ export class Watcher implements WatchCursor, StateHolder {
     this.#lastSentMs = this.#source.node.clock.now();
     if (this.#acks.isOutstanding)
       this.behindSinceMs = Math.min(this.behindSinceMs, this.#lastSentMs);
+    this.#source.quota.countMessage(message);
     this.#sentRevision = sentRevision;
     this.#isProgressDue = this.#arePoliciesDue;
     this.#guarded(() => {
@@ -446,19 +447,5 @@ export class Watcher implements WatchCursor, StateHolder {
       this.close('broken');
       this.#source.node.log.error({ event: 'watch_sink_failed', err: error });
     }
-  }
-}
-
-/** Yields the change groups from revision `from` on, until they contain `maxChanges` changes. */
-function* groupsFrom(
-  ring: WatchRing,
-  from: Revision,
-  maxChanges = CHANGES_PER_STEP,
-): Generator<RevisionChanges> {
-  for (let at = from, changes = 0; at <= ring.last && changes < maxChanges; at = nextRevision(at)) {
-    const group = ring.at(at);
-    if (group === undefined) continue;
-    changes += group.changes.length;
-    yield group;
   }
 }

@@ -9,6 +9,7 @@ import type { Revision } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { SlicedTask } from '../../../shared/lib/time-slicing.ts';
 import type { RevisionChanges, PinnedRevision, PinScope, Selector } from '../../registry/index.ts';
+import { FanOutQuota } from './fan-out-quota.ts';
 import { PinnedRevisions } from './pinned-revisions.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { type WatcherGroup, WatcherGroupIndex } from './watcher-group.ts';
@@ -120,6 +121,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
       node,
       hub: this,
       ring: this.#ring,
+      quota: new FanOutQuota(this.#ring),
       messages: this.#messages,
       messageBytes: limits.messageOutBytes ?? DEFAULT_MESSAGE_BYTES,
       partBytes: Math.min(limits.messageOutBytes ?? PART_BYTES, PART_BYTES),
@@ -328,10 +330,13 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     this.#watcherGroups.leave(watcher.watcherGroup, watcher);
   }
 
-  readonly #pumpReady: SlicedTask = (isOver) => {
+  readonly #pumpReady: SlicedTask = (shouldYield) => {
     const isUpToDate = this.#node.registry.revision === this.#ring.last;
     assert(isUpToDate, 'every applied change is published in the same event loop iteration');
     this.#messages.restamp();
+    const { quota } = this.#source;
+    quota.renew();
+    const isOver = (): boolean => quota.isSpent && shouldYield();
     let pumped = 0;
     for (const watcher of this.#ready) {
       if (pumped++ === WATCHERS_PER_SLICE) break;
