@@ -30,11 +30,12 @@ export function objectSchema<const M extends FieldSpecs>(
     return [name, value.meta({ ...read.schema, description }).optional()];
   });
   const readers = Object.fromEntries(Object.entries(specs).map(([name, [read]]) => [name, read]));
+  const names = Object.keys(specs).join(', ');
   const objectSpec = {
     readers,
     aliases,
     suggestions: {},
-    unknownHint: `valid fields: ${Object.keys(specs).join(', ')}`,
+    unknownHint: names === '' ? 'remove it' : `valid fields: ${names}`,
   };
   const resolveAliases = (raw: unknown): unknown => {
     const fields = matchFields(objectSpec, requireObject(raw), (key) => key);

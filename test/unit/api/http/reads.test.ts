@@ -100,3 +100,9 @@ test('Prometheus gets all instances in one response, regardless of the page size
   });
   expect((await small.fetch('/v1/prometheus/sd?service=orders')).json).toEqual([]);
 });
+
+test('a route without parameters names the fix for an unexpected one', async () => {
+  const { status, text } = await http.send('GET', '/metrics?x=1');
+  expect(status).toBe(400);
+  expect(text).toContain('x: no such field; remove it');
+});
