@@ -18,7 +18,6 @@ interface Sample {
   readonly requests: RequestMetrics['series'];
   /** The number of grants that expire soon. */
   readonly expiringGrants: number;
-  readonly isOverloaded: boolean;
 }
 type Row = MetricRow<Sample>;
 
@@ -34,7 +33,7 @@ const GAUGES: readonly Row[] = [
     'Number of problems that the node reports in its status',
     ({ status }) => status.problems.length,
   ],
-  ['overloaded', '1 if requests have lately had to wait', (sample) => Number(sample.isOverloaded)],
+  ['overloaded', '1 if the node is short of CPU', ({ metrics }) => Number(metrics.isOverloaded)],
   ['leader', '1 if the node is the leader', ({ status }) => Number(status.role === 'leader')],
   ['leader_known', '1 if the node knows a leader', ({ status }) => Number(status.leaderId !== '')],
   ['members', 'Number of cluster members known to the node', ({ status }) => status.members.length],
@@ -318,7 +317,6 @@ export function createMetrics(
   const takeSample = (): Sample => ({
     status: node.status(),
     metrics: node.metrics(),
-    isOverloaded: node.slicer.isOverloaded,
     requests: context.requests?.series ?? [],
     expiringGrants: node.registry.grants.all().filter((one) => expiresSoon(one, clock.unixNow()))
       .length,

@@ -95,6 +95,8 @@ export interface NodeMetrics {
   readonly logWrites: DurationHistogram;
   /** Event loop lag: how late timers fired. */
   readonly lateTimers: DurationHistogram;
+  /** Requests have lately had to wait, or applying entries has taken much of the time. */
+  readonly isOverloaded: boolean;
   /** Writes from this node's clients, by outcome. */
   readonly writes: ReadonlyMap<'applied' | ErrorCode, number>;
   /** Heartbeats from this node's clients. */

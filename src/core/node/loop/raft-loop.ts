@@ -31,6 +31,7 @@ import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Streams } from './streams.ts';
+import { isOverloaded } from '../runtime/overload.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { SnapshotInstaller } from '../snapshots/snapshot-install.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
@@ -150,7 +151,7 @@ export class RaftLoop {
       this.#node;
     try {
       ticker.flushIdleTicks();
-      core.inputs.stepInto(raft, this.#node.slicer.isOverloaded || this.#node.applier.isOverloaded);
+      core.inputs.stepInto(raft, isOverloaded(this.#node));
       this.#stepRequests(raft);
       for (let readies = 0; readies < MAX_READIES && raft.hasReady(); readies++) {
         this.#runner?.run(raft.takeReady());

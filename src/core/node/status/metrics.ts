@@ -10,10 +10,12 @@ import type { Applier } from '../state/applier.ts';
 import type { Writes } from '../loop/writes.ts';
 import type { ClockOffset } from '../members/clock-offset.ts';
 import type { Reachability } from '../members/reachability.ts';
+import { isOverloaded } from '../runtime/overload.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
-interface Context extends Pick<Environment, 'options' | 'clock' | 'counters' | 'registry'> {
+interface Context
+  extends Pick<Environment, 'options' | 'clock' | 'counters' | 'registry' | 'slicer'> {
   readonly core: RaftHandle;
   readonly checks: Checks;
   readonly writes: Writes;
@@ -34,6 +36,7 @@ export function nodeMetrics(node: Context): NodeMetrics {
     commits,
     logWrites,
     lateTimers,
+    isOverloaded: isOverloaded(node),
     writes: counters.writes,
     heartbeats,
     removals,

@@ -87,3 +87,15 @@ test('an overloaded leader outwaits a silent quorum, acknowledges nothing, and s
   expect(cluster.node(leader).status().role).not.toBe('leader');
   expect(await cluster.finish(write)).toBe('not acknowledged');
 });
+
+test.for([
+  { name: 'a backlog', load: backlog(5000) },
+  { name: 'a bulk load', load: writes(100, 30) },
+])('the metrics report overload from $name until it has passed', async ({ load }) => {
+  const { cluster, leader, follower } = await electedCluster();
+  const { node } = cluster.running(follower);
+  await load(cluster, leader, [follower]);
+  expect(node.metrics().isOverloaded).toBe(true);
+  await cluster.clock.advance(11_000);
+  expect(node.metrics().isOverloaded).toBe(false);
+});

@@ -1,0 +1,6 @@
+// Whether this node is overloaded, which lengthens its election timeout (docs/adr/0072).
+
+type Context = Readonly<Record<'slicer' | 'applier', { readonly isOverloaded: boolean }>>;
+
+export const isOverloaded = ({ slicer, applier }: Context): boolean =>
+  slicer.isOverloaded || applier.isOverloaded;
