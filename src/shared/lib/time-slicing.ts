@@ -32,6 +32,8 @@ const SHORT_QUERY_COST = 512;
 /** A slice is postponed for at most this many event loop iterations, and at most this long. */
 const MAX_POSTPONEMENTS = 64;
 const MAX_POSTPONED_MS = 4 * SLICE_MS;
+/** Input that has waited this long to be read puts short TTLs at risk. */
+const LATE_INPUT_MS = 500;
 /** Items that `mapInSteps` converts in one step. The largest instances take about 1 ms each. */
 const ITEMS_PER_STEP = 8;
 
@@ -58,6 +60,7 @@ export class Slicer {
   #spentCost = 0;
   #isScheduled = false;
   #hasInput = false;
+  #isInputLate = false;
   #postponements = 0;
   #postponedAtMs = 0;
 
@@ -122,8 +125,10 @@ export class Slicer {
   /**
    * Delays the next slice by one event loop iteration, because unread input may hold heartbeats. Call
    * it for each new connection too: Node accepts only one per iteration, and more may be waiting.
+   * `waitedMs` is the age of the oldest unread input, if it is known.
    */
-  postpone(): void {
+  postpone(waitedMs = 0): void {
+    this.#isInputLate ||= waitedMs >= LATE_INPUT_MS;
     this.#hasInput = true;
     this.#scheduleSlice();
   }
@@ -131,6 +136,11 @@ export class Slicer {
   /** Whether the next slice is waiting for further input. */
   get isPostponed(): boolean {
     return this.#postponements > 0;
+  }
+
+  /** Whether heartbeats may be overdue in the sockets, so that no task should prolong this slice. */
+  get isInputLate(): boolean {
+    return this.#isInputLate;
   }
 
   /** Whether work has lately been pending for most of the time. */
@@ -198,6 +208,7 @@ export class Slicer {
       if (task(() => clock.now() >= endMs)) this.schedule(task);
       this.#spentMs = clock.now() - startMs;
     }
+    this.#isInputLate = false;
     this.#backlog.record(startMs + this.#spentMs, this.#isScheduled);
   }
 

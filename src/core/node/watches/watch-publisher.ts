@@ -336,7 +336,8 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     this.#messages.restamp();
     const { quota } = this.#source;
     quota.renew();
-    const isOver = (): boolean => quota.isSpent && shouldYield();
+    const { isInputLate } = this.#node.slicer;
+    const isOver = (): boolean => (isInputLate || quota.isSpent) && shouldYield();
     let pumped = 0;
     for (const watcher of this.#ready) {
       if (pumped++ === WATCHERS_PER_SLICE) break;

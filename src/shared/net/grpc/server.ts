@@ -34,7 +34,7 @@ export class GrpcServer implements SocketServer {
     this.#slice = new ReadSlice(
       limits.sliceMs,
       () => clock.now(),
-      () => options.slicer.postpone(),
+      (waitedMs) => options.slicer.postpone(waitedMs),
     );
   }
 

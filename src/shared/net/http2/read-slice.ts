@@ -16,8 +16,9 @@ type Consume = (chunk: Buffer, isOver: () => boolean) => number;
 export class ReadSlice {
   readonly #lengthMs: number;
   readonly #now: () => number;
-  readonly #onBacklog: () => void;
-  readonly #waiting = new Set<Readable>();
+  readonly #onBacklog: (waitedMs: number) => void;
+  /** The sockets in the order of their turns, each with the time at which it began to wait. */
+  readonly #waiting = new Map<Readable, number>();
   /** The socket whose turn has begun, until its first chunk is handled. */
   #next: Readable | undefined;
   /** When the slice would have begun if its reads had followed each other without a gap. */
@@ -25,8 +26,8 @@ export class ReadSlice {
   #spentMs = 0;
   #isEndScheduled = false;
 
-  /** `onBacklog` is called after each slice that leaves several sockets waiting. */
-  constructor(lengthMs: number, now: () => number, onBacklog: () => void) {
+  /** `onBacklog` gets the longest wait, after each slice that leaves several sockets waiting. */
+  constructor(lengthMs: number, now: () => number, onBacklog: (waitedMs: number) => void) {
     this.#lengthMs = lengthMs;
     this.#now = now;
     this.#onBacklog = onBacklog;
@@ -44,7 +45,7 @@ export class ReadSlice {
     this.#spentMs = this.#now() - this.#startMs;
     if (this.#spentMs >= SHORT_FRACTION * this.#lengthMs) this.#scheduleEnd();
     if (used === chunk.length) return;
-    this.#waiting.add(socket.pause());
+    this.#waiting.set(socket.pause(), this.#startMs + this.#spentMs);
     socket.unshift(used === 0 ? chunk : chunk.subarray(used));
     socket.unshift(FILLER);
   }
@@ -62,7 +63,7 @@ export class ReadSlice {
     if (this.#waiting.size === 0) return;
     this.#scheduleEnd();
     this.#startMs = this.#now();
-    for (const socket of this.#waiting) {
+    for (const socket of this.#waiting.keys()) {
       socket.read(FILLER.length);
       this.#waiting.delete(socket);
       this.#next = socket;
@@ -70,6 +71,7 @@ export class ReadSlice {
       if (!this.#waiting.has(socket)) socket.resume();
       if (this.#isOver()) break;
     }
-    if (this.#waiting.size > 1) this.#onBacklog();
+    const [oldestMs = 0] = this.#waiting.values();
+    if (this.#waiting.size > 1) this.#onBacklog(this.#now() - oldestMs);
   };
 }

@@ -57,3 +57,22 @@ test.for([
   env.clock.step();
   expect(watcher.last?.revision).toBe(sent);
 });
+
+test.for([
+  { waitedMs: 100, sent: 20 },
+  { waitedMs: 1000, sent: 1 },
+])(
+  'input that has waited $waitedMs ms leaves time for $sent messages (G9)',
+  ({ waitedMs, sent }) => {
+    const env = new WatchFixture();
+    const watcher = starvedWatch(env);
+    env.clock.flush();
+    applyRevisions(env, 20);
+    env.slicer.postpone(waitedMs);
+    env.clock.step();
+    env.clock.step();
+    expect(watcher.last?.revision).toBe(sent);
+    env.clock.step();
+    expect(watcher.last?.revision).toBe(20);
+  },
+);

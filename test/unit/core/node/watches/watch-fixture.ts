@@ -151,6 +151,7 @@ export interface RegistryContent {
 
 export class WatchFixture {
   readonly clock = new SyncClock();
+  readonly slicer = new Slicer(this.clock);
   readonly catalogue: Catalogue;
   readonly holders: StateHolders;
   readonly hub: WatchHub & WatchPublisher;
@@ -167,7 +168,7 @@ export class WatchFixture {
       freshness: this.freshness,
       membership: { index: logIndex(1) },
       holders: this.holders,
-      slicer: new Slicer(this.clock),
+      slicer: this.slicer,
       log: pino({ enabled: false }),
     });
     this.hub = new NodeWatchHub(node, { ringChanges: 1000, maxWatches: 1000, ...limits });
