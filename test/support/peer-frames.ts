@@ -368,4 +368,5 @@ export const sampleFrames: readonly PeerFrame[] = [
   },
   { kind: 'pinnedReport', count: 2 },
   ...callerFrames,
+  { kind: 'overloadReport', waitMs: 2000 },
 ];

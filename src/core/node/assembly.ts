@@ -14,6 +14,7 @@ import { Health } from './runtime/health.ts';
 import { LastHour } from './history/last-hour.ts';
 import { HeartbeatRouter } from './leases/heartbeat-router.ts';
 import { Leases } from './leases/lease-table.ts';
+import { OverloadGrace } from './leases/overload-grace.ts';
 import { AddressAllocator } from './requests/allocations.ts';
 import {
   definitionWork,
@@ -187,6 +188,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     ...base,
     leases,
     router,
+    overloadGrace: new OverloadGrace(base),
     holders,
     hub,
     pendingWatchers,
@@ -259,15 +261,16 @@ function withLoop(base: ReturnType<typeof withRequests>, up: Upcalls) {
 
 /** Lists all components. Their tick and leadership hooks run in this order, `stop` in reverse. */
 function componentOrder(node: ReturnType<typeof withRequests>): readonly Component[] {
-  const { leases, flusher, lifecycle } = node;
+  const { leases, overloadGrace, flusher, lifecycle } = node;
   return [
     node.reads,
     node.writes,
+    overloadGrace,
     {
       needsRaft: true,
       // Leases get `accountedMs` instead of the current time, because the process may have been
       // paused between the timer firing and this iteration.
-      tick: (_nowMs, accountedMs) => leases.tick(accountedMs),
+      tick: (nowMs, accountedMs) => leases.tick(accountedMs, overloadGrace.graceMs(nowMs)),
       onStepDown: () => leases.stepDown(),
     },
     node.rounds,

@@ -19,7 +19,7 @@ import type { CallersPage, CallersQuery } from './callers.ts';
  */
 export const PROTOCOL_VERSION = 1;
 /** The highest frame type number in this protocol version (core/transport/frame-wire.ts). */
-export const NEWEST_FRAME = 34;
+export const NEWEST_FRAME = 35;
 
 /**
  * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
@@ -522,6 +522,12 @@ export type CallerFrame = { readonly id: number } & (
   | ({ readonly kind: 'callersResponse' } & CallersPage)
 );
 
+/** How long client connections wait to be read on the sender. Sent to a leader that supports it. */
+interface OverloadReport {
+  readonly kind: 'overloadReport';
+  readonly waitMs: number;
+}
+
 export type PeerFrame =
   | { readonly kind: 'raft'; readonly message: Message }
   | FormationFrame
@@ -548,6 +554,7 @@ export type PeerFrame =
   | CheckResults
   | ShutdownNotice
   | PinnedReport
+  | OverloadReport
   | CallerFrame
   | ProbeRequest
   | ProbeResponse

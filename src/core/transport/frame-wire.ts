@@ -172,4 +172,5 @@ export const { encode: frameToArray, decode: frameFromArray } = union<PeerFrame>
   blockersResponse: [32, { id, blockers: list(text) }],
   callersRequest: [33, { id, ...callersQuery, limit: uint }],
   callersResponse: [34, { id, rows: list(callerRow), observedMs: roundedMs, evicted: flag }],
+  overloadReport: [35, { waitMs: uint }],
 });

@@ -61,6 +61,7 @@ export class Slicer {
   #isScheduled = false;
   #hasInput = false;
   #isInputLate = false;
+  #longestInputWaitMs = 0;
   #postponements = 0;
   #postponedAtMs = 0;
 
@@ -129,8 +130,16 @@ export class Slicer {
    */
   postpone(waitedMs = 0): void {
     this.#isInputLate ||= waitedMs >= LATE_INPUT_MS;
+    this.#longestInputWaitMs = Math.max(this.#longestInputWaitMs, waitedMs);
     this.#hasInput = true;
     this.#scheduleSlice();
+  }
+
+  /** The longest wait that `postpone` was given since the last call. */
+  takeLongestInputWaitMs(): number {
+    const waitMs = this.#longestInputWaitMs;
+    this.#longestInputWaitMs = 0;
+    return waitMs;
   }
 
   /** Whether the next slice is waiting for further input. */

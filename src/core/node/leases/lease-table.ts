@@ -1,4 +1,4 @@
-// The lease table. Heartbeat times exist only in the leader's memory (rules 1 to 6 of
+// The lease table. Heartbeat times exist only in the leader's memory (rules 1 to 8 of
 // ARCHITECTURE.md, "Life of a heartbeat"). The log records only what happens to an instance whose
 // TTL has expired.
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
@@ -228,24 +228,25 @@ export class Leases {
    * Advances the timing wheel. Call within `idleMs`, after pending input has been read (rule 5).
    * `nowMs` is the monotonic time up to which all pauses have been reported. A later time would
    * advance the wheel across a pause, and nothing would expire until lease time caught up
-   * (guarantee G8).
+   * (guarantee G8). A lease or reported check expires once it is overdue by `graceMs` (rule 8).
    */
-  tick(nowMs: number): void {
+  tick(nowMs: number, graceMs = 0): void {
     const nowLeaseMs = this.#time.reportedUpTo(nowMs);
     if (this.#current === undefined) return;
     // Starts again, so that the leases that were granted meanwhile also get a full TTL.
     if (this.#awaitsListeners && this.#isListening) return this.onElected(nowMs);
     const { grace, wheel, rounds, expirer, brake, checkTimers } = this.#current;
     if (this.#isGranting) return rounds.tick(nowMs);
-    wheel.advance(nowLeaseMs, (slot) => {
+    const dueMs = nowLeaseMs - graceMs;
+    wheel.advance(dueMs, (slot) => {
       // Lazy re-arming: a heartbeat only updates the deadline, and the slot is moved when it comes
       // due.
       const deadlineMs = grace.deadline(slot, nowLeaseMs);
-      if (deadlineMs > nowLeaseMs) wheel.arm(slot, deadlineMs);
+      if (deadlineMs > dueMs) wheel.arm(slot, deadlineMs);
       else expirer.addOverdue(slot);
     });
     expirer.tick();
-    checkTimers.tick(nowLeaseMs);
+    checkTimers.tick(dueMs);
     rounds.tick(nowMs);
     brake.tick(nowMs);
   }

@@ -73,7 +73,7 @@ export class LeaseWheel {
 
   /**
    * Disarms and then visits every slot whose bucket has passed; `visit` may arm any slot again.
-   * `nowMs` must not decrease.
+   * An earlier time than before visits nothing.
    */
   advance(nowMs: number, visit: (slot: number) => void): void {
     const target = Math.floor(nowMs / this.#bucketMs);

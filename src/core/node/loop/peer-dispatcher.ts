@@ -48,6 +48,7 @@ import type { LogRetention } from '../snapshots/log-retention.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
 import type { GrantUseSearch } from '../watches/grant-uses.ts';
 import type { SnapshotSource } from '../snapshots/snapshot-source.ts';
+import type { OverloadGrace } from '../leases/overload-grace.ts';
 import type { CallerSearch } from '../callers/caller-search.ts';
 
 interface Context
@@ -61,6 +62,7 @@ interface Context
   readonly clockOffset: ClockOffset;
   readonly grantUses: GrantUseSearch;
   readonly callers: CallerSearch;
+  readonly overloadGrace: OverloadGrace;
   readonly pendingWatchers: PendingWatchers;
   readonly pinnedWatchers: { onReport(from: NodeId, count: number): void };
   readonly barrier: Barrier;
@@ -250,6 +252,7 @@ export class PeerDispatcher implements Component {
       case 'callersResponse':
       case 'shutdownNotice':
       case 'freshnessReport':
+      case 'overloadReport':
         return this.#onMemberFrame(from, frame);
       case 'snapshotRequest':
         if (!this.#isTrusted(from)) return;
@@ -280,11 +283,12 @@ export class PeerDispatcher implements Component {
       | GrantUseResponse
       | PinnedReport
       | CallerFrame
-      | Extract<PeerFrame, { kind: 'shutdownNotice' | 'freshnessReport' }>,
+      | Extract<PeerFrame, { kind: 'shutdownNotice' | 'freshnessReport' | 'overloadReport' }>,
   ): void {
     const { peers, clockOffset, grantUses, pinnedWatchers, callers } = this.#node;
     if (!peers.isFromMember(from)) return;
     if (frame.kind === 'freshnessReport') this.#node.freshness.onReport(from, frame);
+    else if (frame.kind === 'overloadReport') this.#node.overloadGrace.onReport(frame.waitMs);
     else if (frame.kind === 'shutdownNotice') this.#node.labels.stops.onShutdownNotice(from);
     else if (frame.kind === 'grantUseRequest') void grantUses.serve(frame, this.#reply(from));
     else if (frame.kind === 'grantUseResponse') grantUses.onResponse(frame);

@@ -104,6 +104,7 @@ function laneOf(frame: PeerFrame): Lane {
     case 'snapshotRequest':
     case 'logHold':
     case 'freshnessReport':
+    case 'overloadReport':
     case 'clockRequest':
     case 'clockResponse':
     case 'grantUseRequest':
@@ -149,6 +150,7 @@ export function frameBytes(frame: PeerFrame): number {
     case 'snapshotRequest':
     case 'logHold':
     case 'freshnessReport':
+    case 'overloadReport':
     case 'clockRequest':
     case 'clockResponse':
     case 'drainResponse':

@@ -4,6 +4,8 @@ import { getDefaultHighWaterMark, type Readable } from 'node:stream';
 
 /** Short reads add up to this fraction of a slice before a callback is scheduled to end it. */
 const SHORT_FRACTION = 0.2;
+/** Fewer sockets soon get their turns, so a long wait among them is a process pause. */
+const MIN_OVERLOAD_SOCKETS = 32;
 /**
  * A paused socket goes on reading until its buffer is full, with one system call for each small
  * frame. A waiting socket is therefore filled up with this, and its input collects in the kernel.
@@ -26,7 +28,10 @@ export class ReadSlice {
   #spentMs = 0;
   #isEndScheduled = false;
 
-  /** `onBacklog` gets the longest wait, after each slice that leaves several sockets waiting. */
+  /**
+   * `onBacklog` is called after each slice that leaves several sockets waiting. It gets their longest
+   * wait, or 0 if they are few.
+   */
   constructor(lengthMs: number, now: () => number, onBacklog: (waitedMs: number) => void) {
     this.#lengthMs = lengthMs;
     this.#now = now;
@@ -72,6 +77,7 @@ export class ReadSlice {
       if (this.#isOver()) break;
     }
     const [oldestMs = 0] = this.#waiting.values();
-    if (this.#waiting.size > 1) this.#onBacklog(this.#now() - oldestMs);
+    const { size } = this.#waiting;
+    if (size > 1) this.#onBacklog(size < MIN_OVERLOAD_SOCKETS ? 0 : this.#now() - oldestMs);
   };
 }

@@ -262,6 +262,7 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
   tagged('grantUseRequest', { id: count, name: fc.string(), mayRead: scopes, mayRegister: scopes }),
   tagged('grantUseResponse', { id: count, instances: grantUses, watches: grantUses }),
   tagged('pinnedReport', { count }),
+  tagged('overloadReport', { waitMs: count }),
   fc.constantFrom(...callerFrames),
   tagged('clockRequest', { sentMs: count }),
   tagged('clockResponse', { sentMs: count, unixMs: count }),

@@ -7,11 +7,11 @@ import { ReadSlice } from '../../../../../src/shared/net/http2/read-slice.ts';
 
 /** Each byte is a frame that takes half a millisecond, of a slice of five. */
 function startServer() {
-  const state = { nowMs: 0, frames: '', backlogs: 0 };
+  const state = { nowMs: 0, frames: '', waitsMs: [] as number[] };
   const slice = new ReadSlice(
     5,
     () => state.nowMs,
-    () => state.backlogs++,
+    (waitedMs) => state.waitsMs.push(waitedMs),
   );
   const consume = (chunk: Buffer, isOver: () => boolean): number => {
     let used = 0;
@@ -40,7 +40,7 @@ test('idle time does not count, but the short reads of all sockets add up to a s
     expect(state.frames).toHaveLength(frames);
     await nextIteration();
   }
-  expect(state.backlogs).toBe(1);
+  expect(state.waitsMs).toHaveLength(1);
 });
 
 test('sockets take turns, and lose nothing before their end', async () => {
@@ -64,3 +64,18 @@ test('a waiting socket signals backpressure at once', async () => {
   const [busy, late] = await Promise.all([connect(), connect()]);
   expect([busy.push('0123456789'), late.push('a')]).toEqual([true, false]);
 });
+
+test.for([
+  { sockets: 60, waitedMs: 2005 },
+  { sockets: 30, waitedMs: 0 },
+])(
+  'a backlog of $sockets sockets reports a wait of $waitedMs ms',
+  async ({ sockets, waitedMs }) => {
+    const { state, connect } = startServer();
+    for (const socket of await Promise.all(Array.from({ length: sockets }, connect)))
+      socket.push('a');
+    state.nowMs += 2000;
+    await nextIteration();
+    expect(state.waitsMs).toEqual([waitedMs]);
+  },
+);

@@ -1,0 +1,51 @@
+// Leases while heartbeats wait unread in the sockets of a member (lease rule 8).
+import { expect, test } from 'vitest';
+import { revision } from '../../../../../src/shared/lib/ids.ts';
+import { electedCluster } from '../../../../support/elected-cluster.ts';
+
+async function startFixture(role: 'leader' | 'follower') {
+  const elected = await electedCluster();
+  const { cluster, leader } = elected;
+  const node = cluster.node(elected[role]);
+  for (const id of ['running', 'stopped']) await cluster.register(leader, id, { ttlMs: 3000 });
+  return {
+    node,
+    has: (id: string) => cluster.node(leader).registry.get('default', id) !== undefined,
+    async run(forMs: number, waitMs: number): Promise<void> {
+      for (let elapsedMs = 0; elapsedMs < forMs; elapsedMs += 100) {
+        node.slicer.postpone(waitMs);
+        await cluster.clock.advance(100);
+      }
+    },
+  };
+}
+
+test.for(['leader', 'follower'] as const)(
+  'a heartbeat that a %s reads late keeps its instance, and a stopped one still expires (G9)',
+  async (role) => {
+    const { node, has, run } = await startFixture(role);
+    await run(8000, 2000);
+    const beat = { namespace: 'default', instanceId: 'running', generation: revision(0) };
+    const heartbeat = node.heartbeat([beat], {});
+    await run(4000, 2000);
+    expect(await heartbeat).toMatchObject({ failures: [] });
+    expect([has('running'), has('stopped')]).toEqual([true, false]);
+    // The grace period shrinks once the overload has ended.
+    await run(5000, 0);
+    expect(has('running')).toBe(false);
+  },
+);
+
+test('a short wait does not delay an expiry (G8)', async () => {
+  const { has, run } = await startFixture('follower');
+  await run(3500, 900);
+  expect(has('stopped')).toBe(false);
+});
+
+test('endless overload delays an expiry by at most two minutes', async () => {
+  const { has, run } = await startFixture('follower');
+  await run(120_000, 600_000);
+  expect(has('stopped')).toBe(true);
+  await run(4000, 600_000);
+  expect(has('stopped')).toBe(false);
+});
