@@ -200,7 +200,7 @@ export class PeerDispatcher implements Component {
   }
 
   #dispatch(from: NodeId, frame: PeerFrame): void {
-    const { writes, router, diskReports, snapshotSource, snapshotPull, core, peers } = this.#node;
+    const { writes, router, snapshotSource, snapshotPull, core, peers } = this.#node;
     const { members, streams, hashes, barrier, checks } = this.#node;
     switch (frame.kind) {
       case 'raft':
@@ -231,9 +231,6 @@ export class PeerDispatcher implements Component {
       case 'stateHash':
         if (!peers.isFromMember(from)) return;
         return hashes.onReport(from, frame.index, frame.hash);
-      case 'diskReport':
-        if (!peers.isFromMember(from)) return;
-        return diskReports.onReport(from, frame.lowOnSpace);
       case 'checkerStatus':
       case 'checkAssignment':
       case 'checkResults':
@@ -252,6 +249,7 @@ export class PeerDispatcher implements Component {
       case 'callersResponse':
       case 'shutdownNotice':
       case 'freshnessReport':
+      case 'diskReport':
       case 'overloadReport':
         return this.#onMemberFrame(from, frame);
       case 'snapshotRequest':
@@ -283,11 +281,13 @@ export class PeerDispatcher implements Component {
       | GrantUseResponse
       | PinnedReport
       | CallerFrame
-      | Extract<PeerFrame, { kind: 'shutdownNotice' | 'freshnessReport' | 'overloadReport' }>,
+      | Extract<PeerFrame, { kind: 'shutdownNotice' | 'freshnessReport' }>
+      | Extract<PeerFrame, { kind: 'diskReport' | 'overloadReport' }>,
   ): void {
     const { peers, clockOffset, grantUses, pinnedWatchers, callers } = this.#node;
     if (!peers.isFromMember(from)) return;
     if (frame.kind === 'freshnessReport') this.#node.freshness.onReport(from, frame);
+    else if (frame.kind === 'diskReport') this.#node.diskReports.onReport(from, frame.lowOnSpace);
     else if (frame.kind === 'overloadReport') this.#node.overloadGrace.onReport(frame.waitMs);
     else if (frame.kind === 'shutdownNotice') this.#node.labels.stops.onShutdownNotice(from);
     else if (frame.kind === 'grantUseRequest') void grantUses.serve(frame, this.#reply(from));

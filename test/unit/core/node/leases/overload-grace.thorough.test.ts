@@ -11,7 +11,7 @@ async function startFixture(role: 'leader' | 'follower') {
   return {
     node,
     has: (id: string) => cluster.node(leader).registry.get('default', id) !== undefined,
-    async run(forMs: number, waitMs: number): Promise<void> {
+    run: async (forMs: number, waitMs: number): Promise<void> => {
       for (let elapsedMs = 0; elapsedMs < forMs; elapsedMs += 100) {
         node.slicer.postpone(waitMs);
         await cluster.clock.advance(100);
