@@ -21,10 +21,13 @@ const MIN_WAIT_MS = 1000;
 const TURNS = 4;
 /** Instances that have stopped expire even if the overload never ends. */
 const MAX_GRACE_MS = 120_000;
+/** How long a report counts as overload. */
+const OVERLOAD_MS = 10_000;
 
 export class OverloadGrace implements Component {
   readonly #node: Context;
   #polledMs = Number.NEGATIVE_INFINITY;
+  #reportedMs = Number.NEGATIVE_INFINITY;
   /** By this time, the input that was reported as waiting should have been read. */
   #untilMs = Number.NEGATIVE_INFINITY;
 
@@ -37,9 +40,15 @@ export class OverloadGrace implements Component {
     return Math.max(0, this.#untilMs - nowMs);
   }
 
+  /** Whether input has lately waited on this node, or on a member that it leads. */
+  get isOverloaded(): boolean {
+    return this.#node.clock.now() < this.#reportedMs + OVERLOAD_MS;
+  }
+
   onReport(waitMs: number): void {
+    this.#reportedMs = this.#node.clock.now();
     const graceMs = Math.min(MAX_GRACE_MS, TURNS * waitMs);
-    this.#untilMs = Math.max(this.#untilMs, this.#node.clock.now() + graceMs);
+    this.#untilMs = Math.max(this.#untilMs, this.#reportedMs + graceMs);
   }
 
   tick(nowMs: number): void {
@@ -48,9 +57,10 @@ export class OverloadGrace implements Component {
     const { slicer, core, self, peers, outbox } = this.#node;
     const { leader } = core;
     const waitMs = Math.round(slicer.takeLongestInputWaitMs());
-    if (waitMs < MIN_WAIT_MS || leader === undefined) return;
-    if (leader === self.nodeId) this.onReport(waitMs);
-    else if (peers.supports(leader, OVERLOAD_REPORT_FRAME))
+    if (waitMs < MIN_WAIT_MS) return;
+    this.onReport(waitMs);
+    if (leader === undefined || leader === self.nodeId) return;
+    if (peers.supports(leader, OVERLOAD_REPORT_FRAME))
       outbox.add(leader, { kind: 'overloadReport', waitMs });
   }
 }

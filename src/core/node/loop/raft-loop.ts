@@ -18,6 +18,7 @@ import type { Components } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Freshness } from '../runtime/freshness.ts';
 import type { Leases } from '../leases/lease-table.ts';
+import type { OverloadGrace } from '../leases/overload-grace.ts';
 import type { Applier } from '../state/applier.ts';
 import type { IdleSleep } from './idle-sleep.ts';
 import type { LeadershipTracker } from './leadership-tracker.ts';
@@ -56,6 +57,7 @@ interface Context
   readonly writes: Writes;
   readonly hub: NodeWatchHub;
   readonly leases: Leases;
+  readonly overloadGrace: OverloadGrace;
   readonly checks: Checks;
   readonly snapshotPull: SnapshotPull;
   readonly snapshotInstaller: SnapshotInstaller;

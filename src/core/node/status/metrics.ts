@@ -6,6 +6,7 @@ import type { Checks } from '../checks/checks.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { HeartbeatRouter } from '../leases/heartbeat-router.ts';
 import type { Leases } from '../leases/lease-table.ts';
+import type { OverloadGrace } from '../leases/overload-grace.ts';
 import type { Applier } from '../state/applier.ts';
 import type { Writes } from '../loop/writes.ts';
 import type { ClockOffset } from '../members/clock-offset.ts';
@@ -21,6 +22,7 @@ interface Context
   readonly writes: Writes;
   readonly router: HeartbeatRouter;
   readonly leases: Leases;
+  readonly overloadGrace: OverloadGrace;
   readonly applier: Applier;
   readonly hub: NodeWatchHub;
   readonly reachability: Reachability;

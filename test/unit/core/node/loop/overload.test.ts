@@ -99,3 +99,21 @@ test.for([
   await cluster.clock.advance(11_000);
   expect(node.metrics().isOverloaded).toBe(false);
 });
+
+test('a leader outwaits a follower that is behind with its input, and both report overload', async () => {
+  const { cluster, leader, follower, other } = await electedCluster();
+  await cluster.crash(other);
+  await cluster.register(leader, 'ends-quiescence');
+  const { term } = cluster.node(leader).status();
+  const { node, clock } = cluster.running(follower);
+  const reported = () => [node, cluster.node(leader)].map((one) => one.metrics().isOverloaded);
+  node.slicer.postpone(2000);
+  await cluster.clock.advance(700);
+  clock.pause();
+  await cluster.clock.advance(1000);
+  expect(cluster.node(leader).status()).toMatchObject({ role: 'leader', term });
+  clock.resume();
+  expect(reported()).toEqual([true, true]);
+  await cluster.clock.advance(10_000);
+  expect(reported()).toEqual([false, false]);
+});
