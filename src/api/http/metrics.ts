@@ -33,7 +33,11 @@ const GAUGES: readonly Row[] = [
     'Number of problems that the node reports in its status',
     ({ status }) => status.problems.length,
   ],
-  ['overloaded', '1 if the node is short of CPU', ({ metrics }) => Number(metrics.isOverloaded)],
+  [
+    'overloaded',
+    '1 if the node, or a member that it leads, is overloaded',
+    ({ metrics }) => Number(metrics.isOverloaded),
+  ],
   ['leader', '1 if the node is the leader', ({ status }) => Number(status.role === 'leader')],
   ['leader_known', '1 if the node knows a leader', ({ status }) => Number(status.leaderId !== '')],
   ['members', 'Number of cluster members known to the node', ({ status }) => status.members.length],

@@ -95,7 +95,7 @@ export interface NodeMetrics {
   readonly logWrites: DurationHistogram;
   /** Event loop lag: how late timers fired. */
   readonly lateTimers: DurationHistogram;
-  /** Requests have lately had to wait, or applying entries has taken much of the time. */
+  /** This node is behind with requests or entries, or a member that it leads with its input. */
   readonly isOverloaded: boolean;
   /** Writes from this node's clients, by outcome. */
   readonly writes: ReadonlyMap<'applied' | ErrorCode, number>;
