@@ -71,7 +71,7 @@ function lines({ workload, results, targets }: WorkloadReport): readonly string[
     const comparisons = peers.flatMap(({ name, summaries }) => {
       const other = summaries.find((candidate) => candidate.figure.name === figure.name);
       if (other === undefined) return [];
-      const ratio = `ratio ${format(median / other.median)} (${figure.better} is better)`;
+      const ratio = `ratio ${format(median === other.median ? 1 : median / other.median)} (${figure.better} is better)`;
       return [
         `${name} ${format(other.median)} (${format(other.minimum)} to ${format(other.maximum)}), ${ratio}`,
       ];
