@@ -14,6 +14,7 @@ import {
 } from '../../shared/net/tls/acceptor.ts';
 import { wrongClusterProblem } from '../../shared/net/tls/subject.ts';
 import type { TlsFiles } from '../../shared/net/tls/tls-files.ts';
+import { monitorAcceptQueue } from './accept-queue.ts';
 import type { ConnectionLimit } from './connection-limit.ts';
 
 export interface Listener {
@@ -77,6 +78,7 @@ export function createListener(options: ListenerOptions, protocol: Protocol): Li
     if (tls) acceptors.push(createAcceptor(server, acceptorRules(tls, options, protocol), slicer));
     else server.on('connection', () => slicer.postpone());
     connections.add(server);
+    monitorAcceptQueue(server, slicer.inputWait);
     return server;
   };
   return {

@@ -1,6 +1,7 @@
 // Cooperative time slicing: long work runs as a generator of short steps, and the event loop runs
 // between slices of them, so that no request delays Raft heartbeats or other requests.
 import { BacklogMeter } from './backlog-meter.ts';
+import { InputWaitMeter } from './input-wait-meter.ts';
 import { type Job, JobQueue } from './job-queue.ts';
 
 /**
@@ -48,6 +49,7 @@ const queryQueues = (): Readonly<Record<'short' | 'long', JobQueue>> => ({
  * requests does not delay watches. Their queues take turns in that share.
  */
 export class Slicer {
+  readonly inputWait = new InputWaitMeter(() => this.#clock.now());
   readonly #clock: SliceClock;
   readonly #urgentJobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
   readonly #jobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
@@ -61,7 +63,6 @@ export class Slicer {
   #isScheduled = false;
   #hasInput = false;
   #isInputLate = false;
-  #longestInputWaitMs = 0;
   #postponements = 0;
   #postponedAtMs = 0;
 
@@ -130,16 +131,9 @@ export class Slicer {
    */
   postpone(waitedMs = 0): void {
     this.#isInputLate ||= waitedMs >= LATE_INPUT_MS;
-    this.#longestInputWaitMs = Math.max(this.#longestInputWaitMs, waitedMs);
+    this.inputWait.record(waitedMs);
     this.#hasInput = true;
     this.#scheduleSlice();
-  }
-
-  /** The longest wait that `postpone` was given since the last call. */
-  takeLongestInputWaitMs(): number {
-    const waitMs = this.#longestInputWaitMs;
-    this.#longestInputWaitMs = 0;
-    return waitMs;
   }
 
   /** Whether the next slice is waiting for further input. */

@@ -288,7 +288,7 @@ export class PeerDispatcher implements Component {
     if (!peers.isFromMember(from)) return;
     if (frame.kind === 'freshnessReport') this.#node.freshness.onReport(from, frame);
     else if (frame.kind === 'diskReport') this.#node.diskReports.onReport(from, frame.lowOnSpace);
-    else if (frame.kind === 'overloadReport') this.#node.overloadGrace.onReport(frame.waitMs);
+    else if (frame.kind === 'overloadReport') this.#node.overloadGrace.onReport(from, frame.waitMs);
     else if (frame.kind === 'shutdownNotice') this.#node.labels.stops.onShutdownNotice(from);
     else if (frame.kind === 'grantUseRequest') void grantUses.serve(frame, this.#reply(from));
     else if (frame.kind === 'grantUseResponse') grantUses.onResponse(frame);

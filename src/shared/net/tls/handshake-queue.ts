@@ -26,6 +26,7 @@ export class HandshakeQueue {
 
   close(): void {
     this.#starts.port2.close();
+    this.#slicer.inputWait.recordQueue(this, 0);
   }
 
   /** `hello` is all input so far. A socket reports its end only after its input has been read. */
@@ -52,6 +53,7 @@ export class HandshakeQueue {
 
   readonly #startNewest = (): void => {
     for (let count = 0; count < HANDSHAKES_PER_SLICE; count++) this.#waiting.pop()?.();
+    this.#slicer.inputWait.recordQueue(this, this.#waiting.length);
     if (this.#waiting.length > 0) this.#slicer.schedule(this.#requestStart);
   };
 }

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
+import { register, reportedCheck } from '../../registry/fixtures.ts';
 
 async function startFixture(role: 'leader' | 'follower') {
   const elected = await electedCluster();
@@ -9,6 +10,7 @@ async function startFixture(role: 'leader' | 'follower') {
   const node = cluster.node(elected[role]);
   for (const id of ['running', 'stopped']) await cluster.register(leader, id, { ttlMs: 3000 });
   return {
+    ...elected,
     node,
     has: (id: string) => cluster.node(leader).registry.get('default', id) !== undefined,
     run: async (forMs: number, waitMs: number): Promise<void> => {
@@ -35,6 +37,17 @@ test.for(['leader', 'follower'] as const)(
     expect(has('running')).toBe(false);
   },
 );
+
+test('a reported check gets the same grace period', async () => {
+  const { cluster, leader, node, run } = await startFixture('follower');
+  const checks = [reportedCheck('up', 3000, { initialStatus: 'healthy' })];
+  await cluster.finish(cluster.write(leader, register({ instanceId: 'job', ttlMs: 0, checks })));
+  const status = () => node.registry.get('default', 'job')?.status;
+  await run(10_000, 2000);
+  expect(status()).toBe('healthy');
+  await run(2000, 2000);
+  expect(status()).toBe('unhealthy');
+});
 
 test('a short wait does not delay an expiry (G8)', async () => {
   const { has, run } = await startFixture('follower');

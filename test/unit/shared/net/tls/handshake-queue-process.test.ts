@@ -26,14 +26,17 @@ async function listen(): Promise<{ port: number; started: readonly string[] }> {
   return { port: await accept(server), started };
 }
 
-function accept(server: Server): Promise<number> {
+function accept(
+  server: Server,
+  slicer = new Slicer({ now: () => 0, defer: setImmediate }),
+): Promise<number> {
   const rules: AcceptorRules = {
     onPlaintext: (socket) => socket.destroy(),
     verify: () => undefined,
     onRejected: () => undefined,
     timeoutMs: 60_000,
   };
-  const acceptor = createAcceptor(server, rules, new Slicer({ now: () => 0, defer: setImmediate }));
+  const acceptor = createAcceptor(server, rules, slicer);
   onTestFinished(async () => {
     acceptor.closeAll();
     await once(server.close(), 'close');
@@ -68,6 +71,18 @@ test('the newest clients of a burst go first, and all get their turn', async () 
   await until('all handshakes', () => started.length === names.length);
   expect(started.toSorted()).toEqual(names.toSorted());
   expect(started.indexOf('client39')).toBeLessThan(started.indexOf('client5'));
+});
+
+test('waiting handshakes count as unread input until the queue is empty (lease rule 8)', async () => {
+  const waits: number[] = [];
+  // Each handshake takes a millisecond.
+  const slicer = new Slicer({ now: () => waits.length, defer: setImmediate });
+  const server = createServer({ SNICallback: () => waits.push(slicer.inputWait.takeLongestMs()) });
+  const [port, hello] = await Promise.all([accept(server, slicer), clientHello('client')]);
+  for (let count = 0; count < 60; count++) send(port, hello);
+  await until('all handshakes', () => waits.length === 60);
+  expect(Math.max(...waits)).toBeGreaterThan(40);
+  expect(slicer.inputWait.takeLongestMs()).toBe(0);
 });
 
 test('a rejected client gets the alert, even if it responds before the listener polls again', async () => {

@@ -1,0 +1,34 @@
+// Connections that wait to be accepted count as unread input (lease rule 8).
+import { execFileSync } from 'node:child_process';
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { splitAddress } from '../../../src/shared/lib/address.ts';
+import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
+import { startFixture } from './grpc/server-fixture.ts';
+
+/** The measured wait in each event loop iteration after a burst. An iteration takes one millisecond. */
+async function waitsAfter(connections: number): Promise<readonly number[]> {
+  const waits: number[] = [];
+  const slicer = new Slicer({ now: () => waits.length, defer: setImmediate });
+  await using env = await startFixture({ slicer });
+  const burst = `for (let n = 0; n < ${connections}; n++) {
+    const socket = net.connect(${splitAddress(env.address).port}, '127.0.0.1', () => socket.destroy());
+  }`;
+  // The listener accepts nothing until the other process has exited.
+  execFileSync(process.execPath, ['-e', burst]);
+  while (waits.length < 2 * connections) {
+    await nextIteration();
+    waits.push(slicer.inputWait.takeLongestMs());
+  }
+  return waits;
+}
+
+test('the wait grows until the accept queue is empty, and then ends', async () => {
+  const waits = await waitsAfter(60);
+  expect(Math.max(...waits)).toBeGreaterThanOrEqual(58);
+  expect(waits.at(-1)).toBe(0);
+});
+
+test('a few connections are not overload', async () => {
+  expect(Math.max(...(await waitsAfter(20)))).toBe(0);
+});
