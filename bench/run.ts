@@ -22,7 +22,7 @@ import { cold } from './workloads/cold.ts';
 import { consul, consulGo, consulWaiting } from './workloads/consul.ts';
 import { definitions, definitionStalls } from './workloads/definitions.ts';
 import { fleet, smallServices } from './workloads/fleet.ts';
-import { overload } from './workloads/overload.ts';
+import { overload, overloadHttp } from './workloads/overload.ts';
 import { massFailover, rollingSplit } from './workloads/routing.ts';
 import { dns, flood } from './workloads/dns.ts';
 import { failover, handover, pausing } from './workloads/failover.ts';
@@ -86,6 +86,7 @@ const workloads: readonly Workload[] = [
   fleet,
   smallServices,
   overload,
+  overloadHttp,
   massFailover,
   rollingSplit,
   dns,

@@ -29,6 +29,10 @@ interface FleetOptions {
   readonly ttlSeconds?: number;
   /** Default: all nodes. */
   readonly endpoints?: readonly string[];
+  /** The calls that `offer 0` keeps open. */
+  readonly inFlight?: number;
+  /** Heartbeats and offered calls go to this URL, each on a new connection. */
+  readonly httpUrl?: string | undefined;
 }
 
 export interface Fleet extends Disposable {
@@ -42,7 +46,7 @@ const sum = (all: readonly Counts[], count: keyof Counts): number =>
 
 function startGenerator(target: Target, flags: Readonly<Record<string, string | number>>) {
   const child = spawn(
-    buildClient('fleet/main.go', 'fleet/clients.go', 'fleet/load.go'),
+    buildClient('fleet/main.go', 'fleet/clients.go', 'fleet/load.go', 'fleet/http.go'),
     Object.entries(flags).map(([name, value]) => `-${name}=${value}`),
     { env: credentialsOf(target), stdio: ['pipe', 'pipe', 'inherit'] },
   );
@@ -75,6 +79,8 @@ export function startFleet(target: Target, options: FleetOptions): Fleet {
     startGenerator(target, {
       system: target.name === 'etcd' ? 'etcd' : 'rollcall',
       endpoints: endpoints.join(),
+      http: options.httpUrl ?? '',
+      'in-flight': options.inFlight ?? 0,
       'service-size': serviceSize,
       ttl: `${ttlSeconds}s`,
       processes,

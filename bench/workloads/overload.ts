@@ -1,13 +1,16 @@
 // A leader with a quarter of a core, whose clients offer it twice the calls that it can serve.
 import { defined } from '../../src/shared/lib/assert.ts';
+import { listenerAddress } from '../../test/support/listener-address.ts';
 import { startFleet } from '../load/fleet.ts';
 import type { Target } from '../targets/target.ts';
-import { figure, type Workload } from './workload.ts';
+import { figure, type Round, type Workload } from './workload.ts';
 
 /** The period of a container's CPU limit. */
 const PERIOD_MS = 100;
 const CPU_SHARE = 0.25;
 const TTL_SECONDS = 10;
+/** Enough calls to saturate the node, and few enough to end within their timeout. */
+const PEAK_IN_FLIGHT = { grpc: 1000, http: 30 } as const;
 const PEAK_SECONDS = 10;
 const OVERLOAD_SECONDS = 3 * TTL_SECONDS;
 
@@ -27,6 +30,50 @@ function throttle(target: Target, position: number): Disposable {
   };
 }
 
+async function httpUrlOf(target: Target, position: number): Promise<string> {
+  const address = await listenerAddress(defined(target.logFile?.(position), 'a log'), 'http');
+  return `${target.security === undefined ? 'http' : 'https'}://${address}`;
+}
+
+async function measure(
+  target: Target,
+  processes: number,
+  protocol: 'grpc' | 'http',
+): Promise<Round> {
+  const leader = defined(await target.leader(), 'a leader');
+  const endpoints = target.addresses.slice(leader, leader + 1);
+  using fleet = startFleet(target, {
+    processes,
+    serviceSize: 10,
+    ttlSeconds: TTL_SECONDS,
+    endpoints,
+    inFlight: PEAK_IN_FLIGHT[protocol],
+    httpUrl: protocol === 'http' ? await httpUrlOf(target, leader) : undefined,
+  });
+  const served = async (perSecond: number, seconds: number): Promise<number> =>
+    (await fleet.run(`offer ${perSecond} ${seconds}s`)).served / seconds;
+  const term = async (): Promise<number> => Math.max(...defined(await target.terms?.(), 'terms'));
+  await fleet.run('prepare');
+  await fleet.run('start');
+  // A warm-up.
+  await served(0, PEAK_SECONDS / 2);
+  const firstTerm = await term();
+  using _ = throttle(target, leader);
+  const peak = await served(0, PEAK_SECONDS);
+  const overloaded = await served(Math.ceil(2 * peak), OVERLOAD_SECONDS);
+  await fleet.run('heartbeats');
+  return {
+    void: fleet.total('unfinished') > 0 ? 'some processes did not recover' : undefined,
+    figures: [
+      figure(`calls served, ${PEAK_IN_FLIGHT[protocol]} in flight`, peak, '/s', 'higher'),
+      figure('calls served in time, of twice as many', overloaded, '/s', 'higher'),
+      figure('failed heartbeats and watches', fleet.total('errors'), '', 'lower'),
+      figure('expired instances', fleet.total('expired'), '', 'lower'),
+      figure('elections', (await term()) - firstTerm, '', 'lower'),
+    ].map((one) => ({ ...one, name: `${processes} processes: ${one.name}` })),
+  };
+}
+
 export const overload: Workload = {
   name: 'overload',
   summary: 'a leader with a quarter of a core gets twice the calls that it can serve (needs Go)',
@@ -34,36 +81,14 @@ export const overload: Workload = {
   peers: [],
   secure: true,
   cold: true,
-  async run(target, { inFlight: processes }) {
-    const leader = defined(await target.leader(), 'a leader');
-    const endpoints = target.addresses.slice(leader, leader + 1);
-    using fleet = startFleet(target, {
-      processes,
-      serviceSize: 10,
-      ttlSeconds: TTL_SECONDS,
-      endpoints,
-    });
-    const served = async (perSecond: number, seconds: number): Promise<number> =>
-      (await fleet.run(`offer ${perSecond} ${seconds}s`)).served / seconds;
-    const term = async (): Promise<number> => Math.max(...defined(await target.terms?.(), 'terms'));
-    await fleet.run('prepare');
-    await fleet.run('start');
-    // A warm-up.
-    await served(0, PEAK_SECONDS / 2);
-    const firstTerm = await term();
-    using _ = throttle(target, leader);
-    const peak = await served(0, PEAK_SECONDS);
-    const overloaded = await served(Math.ceil(2 * peak), OVERLOAD_SECONDS);
-    await fleet.run('heartbeats');
-    return {
-      void: fleet.total('unfinished') > 0 ? 'some processes did not recover' : undefined,
-      figures: [
-        figure('calls served, 1000 in flight', peak, '/s', 'higher'),
-        figure('calls served in time, of twice as many', overloaded, '/s', 'higher'),
-        figure('failed heartbeats and watches', fleet.total('errors'), '', 'lower'),
-        figure('expired instances', fleet.total('expired'), '', 'lower'),
-        figure('elections', (await term()) - firstTerm, '', 'lower'),
-      ].map((one) => ({ ...one, name: `${processes} processes: ${one.name}` })),
-    };
-  },
+  run: (target, { inFlight }) => measure(target, inFlight, 'grpc'),
+};
+
+export const overloadHttp: Workload = {
+  ...overload,
+  name: 'overload-http',
+  inFlight: [100],
+  flags: ['--listen-http=127.0.0.1:0'],
+  summary: 'like overload, with a new HTTP connection for each heartbeat and list (needs Go)',
+  run: (target, { inFlight }) => measure(target, inFlight, 'http'),
 };

@@ -13,13 +13,14 @@ import (
 	pb "peer/rollcallv1"
 )
 
-const (
-	callTimeout = 2 * time.Second
-	inFlight    = 1000
-)
+const callTimeout = 2 * time.Second
 
-// call reports whether the call succeeded in time. It does not decode the response.
-func call(c rollcall) bool {
+type caller interface {
+	// call reports whether the call succeeded in time. It does not decode the response.
+	call() bool
+}
+
+func (c rollcall) call() bool {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if rand.N(10) == 0 {
@@ -40,12 +41,12 @@ func offer(perSecond int, period time.Duration) int64 {
 	var calls sync.WaitGroup
 	began := time.Now()
 	count := func(c client) {
-		if call(c.(rollcall)) && time.Since(began) < period {
+		if c.(caller).call() && time.Since(began) < period {
 			served.Add(1)
 		}
 	}
 	if perSecond == 0 {
-		for n := range inFlight {
+		for n := range *inFlight {
 			calls.Go(func() {
 				for time.Since(began) < period {
 					count(clients[n%len(clients)])

@@ -35,6 +35,8 @@ const (
 var (
 	system      = flag.String("system", "rollcall", "rollcall or etcd")
 	endpoints   = flag.String("endpoints", "", "client addresses, separated by commas")
+	httpURL     = flag.String("http", "", "URL of a node, to send heartbeats and lists over HTTP")
+	inFlight    = flag.Int("in-flight", 0, "number of calls that offer keeps open without a rate")
 	processes   = flag.Int("processes", 3000, "number of simulated processes in the whole fleet")
 	shards      = flag.Int("shards", 1, "number of generators that share the fleet")
 	shard       = flag.Int("shard", 0, "position of this generator; the first one makes the changes")
@@ -78,6 +80,9 @@ func connect() client {
 		grpc.WithDefaultCallOptions(grpc.WaitForReady(true))))
 	if *system == "etcd" {
 		return &etcd{ClientConn: connection}
+	}
+	if *httpURL != "" {
+		return overHTTP{rollcall{connection}}
 	}
 	return rollcall{connection}
 }
