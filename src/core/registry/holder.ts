@@ -15,7 +15,7 @@ export function holderOf(record: InstanceRecord): Holder {
 }
 
 /** `encoded` starts with a canonical body, so its fields are in field number order. */
-function hostAndPort(encoded: Uint8Array): Pick<Holder, 'host' | 'port'> {
+export function hostAndPort(encoded: Uint8Array): Pick<Holder, 'host' | 'port'> {
   const reader = protobuf.Reader.create(encoded);
   let host = '';
   let port = 0;

@@ -37,6 +37,7 @@ import {
   asUint,
 } from '../../../shared/lib/positional.ts';
 import type { ApplyResult, CommandKind } from '../command.ts';
+import { ONLY_UNVERIFIED } from '../health/health.ts';
 import { deriveStatus } from '../health/status.ts';
 import type { InstanceRecord } from '../types.ts';
 import { healthCodec } from './health-codec.ts';
@@ -47,6 +48,7 @@ import { hasRouting, readRouting, type RoutingFields, withRouting } from './rout
 import { readStoredInstance, type StoredInstance } from './stored-instance.ts';
 
 const FORMAT_VERSION = 1;
+const PACKED_UNVERIFIED = pack(healthCodec.encode(ONLY_UNVERIFIED));
 
 const recordFormat = <T>(name: string, layout: Layout<T>) =>
   versioned(name, layout, InvariantError);
@@ -144,7 +146,8 @@ export function storeInstance(
 ): { readonly after: InstanceRecord; readonly stored: Uint8Array } {
   const { namespace, serviceName, instanceId, lifecycle, maintenance, health } = record;
   const { status, ttlMs, generation, registeredAtMs, lastHeartbeatMs } = record;
-  const packedHealth = health && pack(healthCodec.encode(health));
+  const packedHealth =
+    health === ONLY_UNVERIFIED ? PACKED_UNVERIFIED : health && pack(healthCodec.encode(health));
   const content = routing === undefined ? body : withRouting(body, routing);
   const { stored, encodedFrom } = writeStoredInstance(content, record, packedHealth, {
     bodyLength: body.length,

@@ -6,11 +6,11 @@ import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { resourceOf } from '../access/access-rule.ts';
 import { entriesAt } from '../address-index.ts';
 import { compareBytewise } from '../byte-order.ts';
-import { decodeChecks, decodeEndpoint } from '../codec/instance-codec.ts';
+import { decodeChecks } from '../codec/instance-codec.ts';
 import type { CommandHeader, RegisterItem } from '../command.ts';
 import { allows } from '../access/grant.ts';
 import { ownStatus } from '../health/status.ts';
-import { holderOf } from '../holder.ts';
+import { holderOf, hostAndPort } from '../holder.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { CheckState, Failure, Health, InstanceRecord } from '../types.ts';
 import { isProtectedMember } from './protection-state.ts';
@@ -110,7 +110,7 @@ export function isUnverifiedClaim(
       ({ record }) => !allows(grant, 'register', record.namespace, resourceOf(record)),
     );
   if (!isForeign) return false;
-  const { host, port } = decodeEndpoint(body);
+  const { host, port } = hostAndPort(body);
   return port !== 0 && host !== header.from;
 }
 
