@@ -98,6 +98,8 @@ export function rejectNative(
 }
 
 const RECORDS_PER_STEP = 512;
+/** Most tests decode the record, so their cost follows its size. */
+const BYTES_PER_STEP = 64 << 10;
 
 /** The agent's instances that pass the test, up to `max`. */
 export function* scanAgent(
@@ -107,14 +109,17 @@ export function* scanAgent(
   max: number,
 ): Steps<readonly InstanceRecord[]> {
   const found: InstanceRecord[] = [];
-  for (let after: string | undefined; ; yield RECORDS_PER_STEP) {
-    let count = 0;
+  for (let after: string | undefined; ; ) {
+    let [count, bytes, isFull] = [0, 0, false];
     for (const record of registry.agents.instances(namespace, agent, after)) {
       if (test(record) && found.push(record) === max) return found;
       after = record.instanceId;
-      if (++count === RECORDS_PER_STEP) break;
+      bytes += record.encoded.length;
+      isFull = ++count === RECORDS_PER_STEP || bytes >= BYTES_PER_STEP;
+      if (isFull) break;
     }
-    if (count < RECORDS_PER_STEP) return found;
+    if (!isFull) return found;
+    yield count;
   }
 }
 

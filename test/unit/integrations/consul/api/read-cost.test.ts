@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { EntryIndex } from '../../../../../src/integrations/consul/api/entry-index.ts';
 import { joinedEntry } from '../../../../../src/integrations/consul/api/joined-entry.ts';
+import { scanAgent } from '../../../../../src/integrations/consul/api/writes/lookup.ts';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
 import { selectAll } from '../../../../../src/core/registry/index.ts';
@@ -90,4 +91,20 @@ test('the instances of a stored node share one decoded node', async () => {
   );
   expect(one?.Node.Node).toBe('big');
   expect(two?.Node).toBe(one?.Node);
+});
+
+test('a scan of an agent visits each large instance once, and only a few in one step', async () => {
+  const origin = { source: 'other', agent: 'scanned', details: 'd'.repeat(8000) };
+  const ids = Array.from({ length: 40 }, (_, at) => `scanned${10 + at}`);
+  await put(
+    consul,
+    ...ids.map((instanceId) => ({ instanceId, ttlMs: 0, permanent: true, origin })),
+  );
+  const visited: string[] = [];
+  const owner = { namespace: 'default', agent: origin.agent };
+  const scan = scanAgent(node.registry, owner, (one) => visited.push(one.instanceId) > 0, Infinity);
+  scan.next();
+  expect(visited.length).toBeLessThan(10);
+  expect(runSteps(scan)).toHaveLength(ids.length);
+  expect(visited).toEqual(ids);
 });
