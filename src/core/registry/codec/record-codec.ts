@@ -37,7 +37,7 @@ import {
   asUint,
 } from '../../../shared/lib/positional.ts';
 import type { ApplyResult, CommandKind } from '../command.ts';
-import { ONLY_UNVERIFIED } from '../health/health.ts';
+import { ONLY_UNVERIFIED } from '../health/unverified.ts';
 import { deriveStatus } from '../health/status.ts';
 import type { InstanceRecord } from '../types.ts';
 import { healthCodec } from './health-codec.ts';

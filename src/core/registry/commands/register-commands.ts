@@ -38,7 +38,8 @@ import type {
 } from '../command.ts';
 import type { ApplyOutcome } from '../contract.ts';
 import { findRecord, isUnchanged, staleGeneration } from '../dry-run.ts';
-import { afterHeartbeat, hasMissedTtl, unverified } from '../health/health.ts';
+import { afterHeartbeat, hasMissedTtl } from '../health/health.ts';
+import { unverified } from '../health/unverified.ts';
 import { findReplaced, holderOf } from '../holder.ts';
 import { inheritsMaintenance } from '../health/maintenance.ts';
 import { dropOverride, hasRetainedMaintenance } from '../health/overrides.ts';

@@ -2,7 +2,8 @@
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { findInstance } from '../catalog.ts';
 import type { CommandHeader } from '../command.ts';
-import { hasMissedTtl, unverified } from './health.ts';
+import { hasMissedTtl } from './health.ts';
+import { unverified } from './unverified.ts';
 import { withFailure } from '../protection/failures.ts';
 import { type Cause, putRecord, type RegistryState } from '../registry-state.ts';
 import { deriveStatus, ownStatus } from './status.ts';

@@ -7,13 +7,6 @@ import type { CheckState, Health, InstanceRecord, RecordedResult } from '../type
 
 const EMPTY_HEALTH: Health = { removeAtMs: undefined, checks: [], failingSinceMs: undefined };
 
-/** Shared, because every instance behind a common address may have this health. */
-export const ONLY_UNVERIFIED: Health = { ...EMPTY_HEALTH, isUnverified: true };
-
-/** Sets `Health.isUnverified`, which lasts as long as the registration. */
-export const unverified = (health: Health | undefined): Health =>
-  health === undefined ? ONLY_UNVERIFIED : { ...health, isUnverified: true };
-
 /** Restarts the removal timers of an instance with failing checks. */
 export function restartRemovalTimer(health: Health, registryTimeMs: number): Health {
   if (health.failingSinceMs === undefined) return health;
