@@ -9,7 +9,7 @@ export function monitorAcceptQueue(server: Server, meter: InputWaitMeter): void 
   const afterIteration = (acceptedBefore: number): void => {
     if (accepted === acceptedBefore) accepted = 0;
     else setImmediate(afterIteration, accepted);
-    meter.recordQueue(server, accepted);
+    meter.recordQueue(server, accepted > 0);
   };
   server.on('connection', () => {
     if (accepted++ === 0) setImmediate(afterIteration, 0);

@@ -522,7 +522,7 @@ export type CallerFrame = { readonly id: number } & (
   | ({ readonly kind: 'callersResponse' } & CallersPage)
 );
 
-/** How long client connections wait to be read on the sender. Sent to a leader that supports it. */
+/** How long client connections wait to be read on the sender. Sent to voters that support it. */
 interface OverloadReport {
   readonly kind: 'overloadReport';
   readonly waitMs: number;

@@ -1,16 +1,11 @@
 // Measures how long input from clients waits before a node reads it (ARCHITECTURE.md, lease rule 8).
 
-/** Fewer connections soon get their turns, so a long wait among them is a process pause. */
-export const MIN_OVERLOAD_CONNECTIONS = 32;
-
-interface BusyPeriod {
-  readonly startMs: number;
-  isOverload: boolean;
-}
+/** The rest of a longer event loop iteration is a process pause. */
+const MAX_ITERATION_MS = 400;
 
 export class InputWaitMeter {
   readonly #now: () => number;
-  readonly #busyQueues = new Map<object, BusyPeriod>();
+  readonly #backlogs = new WeakMap<object, { readonly atMs: number; readonly waitMs: number }>();
   #longestMs = 0;
 
   constructor(now: () => number) {
@@ -22,20 +17,20 @@ export class InputWaitMeter {
   }
 
   /**
-   * For a queue of new connections. A client that times out in it connects again, so its wait counts
-   * from when the queue was last empty.
+   * Call after each turn of a queue of new connections. A client that times out in it connects again,
+   * so the wait counts from when the queue was last empty.
    */
-  recordQueue(queue: object, connections: number): void {
-    if (connections === 0) return void this.#busyQueues.delete(queue);
-    const period = this.#busyQueues.get(queue) ?? { startMs: this.#now(), isOverload: false };
-    period.isOverload ||= connections >= MIN_OVERLOAD_CONNECTIONS;
-    this.#busyQueues.set(queue, period);
+  recordQueue(queue: object, hasBacklog: boolean): void {
+    if (!hasBacklog) return void this.#backlogs.delete(queue);
+    const atMs = this.#now();
+    const last = this.#backlogs.get(queue) ?? { atMs, waitMs: 0 };
+    const waitMs = last.waitMs + Math.min(MAX_ITERATION_MS, atMs - last.atMs);
+    this.#backlogs.set(queue, { atMs, waitMs });
+    this.record(waitMs);
   }
 
-  /** The longest wait that was recorded since the last call, or that continues in a queue. */
+  /** The longest wait since the last call. */
   takeLongestMs(): number {
-    for (const { startMs, isOverload } of this.#busyQueues.values())
-      if (isOverload) this.record(this.#now() - startMs);
     const waitMs = this.#longestMs;
     this.#longestMs = 0;
     return waitMs;

@@ -6,10 +6,13 @@ import { splitAddress } from '../../../src/shared/lib/address.ts';
 import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
 import { startFixture } from './grpc/server-fixture.ts';
 
-/** The measured wait in each event loop iteration after a burst. An iteration takes one millisecond. */
-async function waitsAfter(connections: number): Promise<readonly number[]> {
+/** The measured wait in each event loop iteration after a burst. */
+async function waitsAfter(
+  connections: number,
+  timeAt: (iteration: number) => number,
+): Promise<readonly number[]> {
   const waits: number[] = [];
-  const slicer = new Slicer({ now: () => waits.length, defer: setImmediate });
+  const slicer = new Slicer({ now: () => timeAt(waits.length), defer: setImmediate });
   await using env = await startFixture({ slicer });
   const burst = `for (let n = 0; n < ${connections}; n++) {
     const socket = net.connect(${splitAddress(env.address).port}, '127.0.0.1', () => socket.destroy());
@@ -23,12 +26,13 @@ async function waitsAfter(connections: number): Promise<readonly number[]> {
   return waits;
 }
 
-test('the wait grows until the accept queue is empty, and then ends', async () => {
-  const waits = await waitsAfter(60);
-  expect(Math.max(...waits)).toBeGreaterThanOrEqual(58);
+test('the wait grows from the first connections until the accept queue is empty', async () => {
+  const waits = await waitsAfter(10, (iteration) => 300 * iteration);
+  expect(Math.max(...waits)).toBeGreaterThanOrEqual(2400);
   expect(waits.at(-1)).toBe(0);
 });
 
-test('a few connections are not overload', async () => {
-  expect(Math.max(...(await waitsAfter(20)))).toBe(0);
+test('a process pause during a burst is not overload', async () => {
+  const waits = await waitsAfter(40, (iteration) => (iteration < 20 ? 0 : 60_000));
+  expect(Math.max(...waits)).toBe(400);
 });

@@ -33,6 +33,8 @@ export class OverloadGrace implements Component {
   #loggedMs = Number.NEGATIVE_INFINITY;
   /** By this time, the input that was reported as waiting should have been read. */
   #untilMs = Number.NEGATIVE_INFINITY;
+  /** The member whose report set that time. */
+  #member: NodeId | undefined;
 
   constructor(node: Context) {
     this.#node = node;
@@ -49,24 +51,33 @@ export class OverloadGrace implements Component {
   }
 
   onReport(member: NodeId, waitMs: number): void {
-    this.#reportedMs = this.#node.clock.now();
-    const graceMs = Math.min(MAX_GRACE_MS, TURNS * waitMs);
-    this.#untilMs = Math.max(this.#untilMs, this.#reportedMs + graceMs);
-    if (this.#reportedMs < this.#loggedMs + LOG_INTERVAL_MS) return;
-    this.#loggedMs = this.#reportedMs;
-    this.#node.log.warn({ event: 'expiry_delayed', member, waitMs, graceMs });
+    const { clock, core, self } = this.#node;
+    const nowMs = clock.now();
+    if (member === self.nodeId || core.leader === self.nodeId) this.#reportedMs = nowMs;
+    const untilMs = nowMs + Math.min(MAX_GRACE_MS, TURNS * waitMs);
+    if (untilMs <= this.#untilMs) return;
+    this.#untilMs = untilMs;
+    this.#member = member;
   }
 
   tick(nowMs: number): void {
     if (nowMs < this.#polledMs + REPORT_INTERVAL_MS) return;
     this.#polledMs = nowMs;
-    const { slicer, core, self, peers, outbox } = this.#node;
-    const { leader } = core;
-    const waitMs = Math.round(slicer.inputWait.takeLongestMs());
-    if (waitMs < MIN_WAIT_MS) return;
+    const waitMs = Math.round(this.#node.slicer.inputWait.takeLongestMs());
+    if (waitMs >= MIN_WAIT_MS) this.#report(waitMs);
+    const graceMs = Math.round(this.graceMs(nowMs));
+    if (graceMs === 0 || nowMs < this.#loggedMs + LOG_INTERVAL_MS) return;
+    this.#loggedMs = nowMs;
+    this.#node.log.warn({ event: 'expiry_delayed', member: this.#member, graceMs });
+  }
+
+  /** To all voters, because this node may be too slow to reach the next leader in time. */
+  #report(waitMs: number): void {
+    const { self, peers, outbox } = this.#node;
     this.onReport(self.nodeId, waitMs);
-    if (leader === undefined || leader === self.nodeId) return;
-    if (peers.supports(leader, OVERLOAD_REPORT_FRAME))
-      outbox.add(leader, { kind: 'overloadReport', waitMs });
+    for (const { nodeId, learner } of peers.members()) {
+      if (!learner && nodeId !== self.nodeId && peers.supports(nodeId, OVERLOAD_REPORT_FRAME))
+        outbox.add(nodeId, { kind: 'overloadReport', waitMs });
+    }
   }
 }

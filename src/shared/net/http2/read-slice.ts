@@ -1,10 +1,11 @@
 // Limits the time that a server's connections together spend on their input in one event loop
 // iteration. The rest stays in their sockets, which then take turns.
 import { getDefaultHighWaterMark, type Readable } from 'node:stream';
-import { MIN_OVERLOAD_CONNECTIONS } from '../../lib/input-wait-meter.ts';
 
 /** Short reads add up to this fraction of a slice before a callback is scheduled to end it. */
 const SHORT_FRACTION = 0.2;
+/** Fewer sockets soon get their turns, so a long wait among them is a process pause. */
+const MIN_OVERLOAD_SOCKETS = 32;
 /**
  * A paused socket goes on reading until its buffer is full, with one system call for each small
  * frame. A waiting socket is therefore filled up with this, and its input collects in the kernel.
@@ -77,6 +78,6 @@ export class ReadSlice {
     }
     const [oldestMs = 0] = this.#waiting.values();
     const { size } = this.#waiting;
-    if (size > 1) this.#onBacklog(size < MIN_OVERLOAD_CONNECTIONS ? 0 : this.#now() - oldestMs);
+    if (size > 1) this.#onBacklog(size < MIN_OVERLOAD_SOCKETS ? 0 : this.#now() - oldestMs);
   };
 }

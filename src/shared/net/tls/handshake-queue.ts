@@ -26,7 +26,6 @@ export class HandshakeQueue {
 
   close(): void {
     this.#starts.port2.close();
-    this.#slicer.inputWait.recordQueue(this, 0);
   }
 
   /** `hello` is all input so far. A socket reports its end only after its input has been read. */
@@ -53,7 +52,7 @@ export class HandshakeQueue {
 
   readonly #startNewest = (): void => {
     for (let count = 0; count < HANDSHAKES_PER_SLICE; count++) this.#waiting.pop()?.();
-    this.#slicer.inputWait.recordQueue(this, this.#waiting.length);
+    this.#slicer.inputWait.recordQueue(this, this.#waiting.length > 0);
     if (this.#waiting.length > 0) this.#slicer.schedule(this.#requestStart);
   };
 }

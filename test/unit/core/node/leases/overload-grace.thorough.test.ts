@@ -49,6 +49,19 @@ test('a reported check gets the same grace period', async () => {
   expect(status()).toBe('unhealthy');
 });
 
+test('a new leader continues the grace period without a further report', async () => {
+  const { cluster, leader, run } = await startFixture('leader');
+  await run(1000, 10_000);
+  const followers = cluster.followers().map((id) => cluster.node(id));
+  expect(followers.map((node) => node.metrics().isOverloaded)).toEqual([false, false]);
+  await cluster.crash(leader);
+  const counts = () => followers.map(({ registry }) => registry.instanceCount);
+  await cluster.clock.advance(15_000);
+  expect(counts()).toEqual([2, 2]);
+  await cluster.clock.advance(10_000);
+  expect(counts()).toEqual([0, 0]);
+});
+
 test('a short wait does not delay an expiry (G8)', async () => {
   const { has, run } = await startFixture('follower');
   await run(3500, 900);
