@@ -1,5 +1,5 @@
 // When each client last looked each service up on this node. Kept in memory only.
-import { type Claim, FairLimit } from '../../../shared/lib/fair-limit.ts';
+import { type Claim, FairLimit, type Owner } from '../../../shared/lib/fair-limit.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import { MAX_LABEL_BYTES } from '../../../shared/model/label.ts';
 import type { KeyedClient, LookupRecorder } from '../../ports/callers.ts';
@@ -9,10 +9,35 @@ import type { Environment } from '../runtime/environment.ts';
 
 type Context = Pick<Environment, 'clock' | 'registry' | 'slicer'>;
 
-interface Entry extends Claim, RuleScope {
+/** What the entries of one client share. */
+interface EntryOwner extends Owner {
   readonly client: KeyedClient;
+  readonly onEvicted: (entry: Entry) => void;
+  entries: number;
+}
+
+class Entry implements Claim, RuleScope {
+  readonly namespace: string;
+  readonly service: string;
+  readonly owner: EntryOwner;
   pool: Pool;
   seenMs: number;
+
+  constructor({ namespace, service }: RuleScope, owner: EntryOwner, pool: Pool, seenMs: number) {
+    this.namespace = namespace;
+    this.service = service;
+    this.owner = owner;
+    this.pool = pool;
+    this.seenMs = seenMs;
+  }
+
+  get client(): KeyedClient {
+    return this.owner.client;
+  }
+
+  evict(): void {
+    this.owner.onEvicted(this);
+  }
 }
 
 const RETENTION_MS = 24 * 3_600_000;
@@ -55,6 +80,7 @@ export class LookupTable implements LookupRecorder, Component {
   readonly #node: Context;
   /** By namespace, service and client. Nested, so that a lookup builds no key. */
   readonly #entries = new Map<string, Map<string, Map<string, Entry>>>();
+  readonly #clients = new Map<string, EntryOwner>();
   readonly #pools = { existing: new Pool(MAX_EXISTING), missing: new Pool(MAX_MISSING) };
   readonly #startedMs: number;
   /** The time of the last tick, which saves each lookup a clock read. */
@@ -70,7 +96,7 @@ export class LookupTable implements LookupRecorder, Component {
     const entry = this.#entries.get(namespace)?.get(service)?.get(client.key);
     if (entry !== undefined) entry.seenMs = this.#nowMs;
     else if (isName(namespace) && isName(service) && mayLookUp(view, { namespace, service }))
-      this.#add(client, detached(namespace), detached(service));
+      this.#add(client, namespace, service);
   }
 
   markEvicted(kind: 'existing' | 'missing'): void {
@@ -106,21 +132,26 @@ export class LookupTable implements LookupRecorder, Component {
   }
 
   #add(client: KeyedClient, namespace: string, service: string): void {
-    const entry: Entry = {
-      namespace,
-      service,
-      client,
-      // DNS clients are always anonymous, and must not lose their share for it.
-      owner: { name: client.principal || client.address, isAnonymous: false },
-      pool: this.#poolOf({ namespace, service }),
-      seenMs: this.#nowMs,
-      evict: () => void (this.#promote(entry) || this.#remove(entry)),
-    };
-    if (!entry.pool.admit(entry, this.#nowMs)) return;
     const services = this.#entries.get(namespace) ?? new Map<string, Map<string, Entry>>();
     const clients = services.get(service) ?? new Map<string, Entry>();
-    this.#entries.set(namespace, services.set(service, clients.set(client.key, entry)));
+    const [scope = { namespace: detached(namespace), service: detached(service) }] =
+      clients.values();
+    const owner = this.#clients.get(client.key) ?? {
+      name: client.principal || client.address,
+      // DNS clients are always anonymous, and must not lose their share for it.
+      isAnonymous: false,
+      client,
+      entries: 0,
+      onEvicted: this.#onEvicted,
+    };
+    const entry = new Entry(scope, owner, this.#poolOf(scope), this.#nowMs);
+    if (!entry.pool.admit(entry, this.#nowMs)) return;
+    const { key } = owner.client;
+    if (owner.entries++ === 0) this.#clients.set(key, owner);
+    this.#entries.set(scope.namespace, services.set(scope.service, clients.set(key, entry)));
   }
+
+  readonly #onEvicted = (entry: Entry): void => void (this.#promote(entry) || this.#remove(entry));
 
   /** Moves the entry to the other pool if its service has appeared. */
   #promote(entry: Entry): boolean {
@@ -137,6 +168,7 @@ export class LookupTable implements LookupRecorder, Component {
     const clients = services?.get(entry.service);
     entry.pool.limit.release(entry);
     clients?.delete(entry.client.key);
+    if (--entry.owner.entries === 0) this.#clients.delete(entry.client.key);
     if (clients?.size === 0) services?.delete(entry.service);
     if (services?.size === 0) this.#entries.delete(entry.namespace);
   }
