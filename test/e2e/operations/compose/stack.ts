@@ -100,8 +100,7 @@ async function joinNetwork(trial: Trial): Promise<void> {
   const { project } = trial.cluster;
   const name = `${project}-shop`;
   onTestFinished(onProcessExit(() => sweepProject(name)));
-  const network = commandsOf('stack', 'join').replace('rollcall', project);
-  const file = commandsOf('stack', 'include').replace(/^include:.*/, network);
+  const file = commandsOf('stack', 'join').replace('name: rollcall', `name: ${project}`);
   const shell = await startProject(trial, name, { 'compose.yaml': file });
   expect(await request(shell, 'payment')).toContain('nginx');
 }
