@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>local.rollcall</groupId>
   <artifactId>rollcall-parent</artifactId>
-  <version>0.5.0-SNAPSHOT</version>
+  <version>0.6.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <licenses>
     <license>
