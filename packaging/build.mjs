@@ -1,9 +1,16 @@
 // Builds dist/. It is plain JavaScript and needs no POSIX shell, so that `npm install` works on
-// every platform. With an argument, it runs as that npm lifecycle script.
+// every platform. With an argument, it runs as the npm script of that name.
 import { execSync } from 'node:child_process';
 import { chmodSync, existsSync, rmSync } from 'node:fs';
 
 const LAUNCHER = 'dist/cli/rollcall.cjs';
+const GENERATED = 'src/shared/schema/gen';
+/** Inputs of every step. The lock file stands for node_modules. */
+const TOOLCHAIN = ['package.json', 'package-lock.json', 'packaging'];
+const GENERATE_TYPES = `proto-loader-gen-types rollcall/v1/registry.proto rollcall/v1/cluster.proto
+  rollcall/v1/access.proto rollcall/v1/routing.proto grpc/health/v1/health.proto
+  --grpcLib=@grpc/grpc-js --keepCase --longs=String --enums=String --defaults --oneofs
+  --importFileExtension=.ts --outDir=${GENERATED} --includeDirs=proto`.replaceAll(/\s+/g, ' ');
 const hasTools = existsSync('node_modules/typescript');
 
 /** @param {string} command */
@@ -17,13 +24,47 @@ function run(command) {
   }
 }
 
+/**
+ * @param {string} name
+ * @param {Omit<import('./build-stamp.mjs').Step, 'stamp'>} files
+ * @param {() => void | Promise<void>} make
+ */
+async function step(name, files, make) {
+  // Imported late, because the package has only this file.
+  const { unlessUpToDate } = await import('./build-stamp.mjs');
+  const inputs = [...TOOLCHAIN, ...files.inputs];
+  await unlessUpToDate({ ...files, inputs, stamp: `build/stamps/${name}` }, make);
+}
+
+async function generate() {
+  await step('gen', { inputs: ['proto'], outputs: [GENERATED] }, () => {
+    rmSync(GENERATED, { recursive: true, force: true });
+    run(GENERATE_TYPES);
+  });
+}
+
 async function build() {
-  run('npm run --silent gen');
-  run('tsc -p tsconfig.build.json');
-  run('rolldown -c rolldown.config.ts');
-  // Imported late, because it needs a development dependency.
-  await (await import('./console-files.mjs')).assembleConsole('dist/console');
-  for (const program of ['dist/cli/main.js', LAUNCHER]) chmodSync(program, 0o755);
+  await generate();
+  const inputs = ['src', 'proto', 'tsconfig.json', 'tsconfig.build.json', 'rolldown.config.ts'];
+  await step('dist', { inputs, outputs: ['dist'] }, async () => {
+    run('tsc -p tsconfig.build.json');
+    run('rolldown -c rolldown.config.ts');
+    // Imported late, because it needs a development dependency.
+    await (await import('./console-files.mjs')).assembleConsole('dist/console');
+    for (const program of ['dist/cli/main.js', LAUNCHER]) chmodSync(program, 0o755);
+  });
+}
+
+/** Compiles the suites, benchmarks and packaging scripts to build/. */
+async function buildTools() {
+  await generate();
+  const folders = ['src', 'test', 'bench', 'cluster', 'packaging'];
+  const files = {
+    inputs: [...folders, 'tsconfig.json', 'tsconfig.tools.json'],
+    only: /\.(?:[cm]?ts|tsx|mjs|json)$/,
+    outputs: folders.map((folder) => `build/${folder}`),
+  };
+  await step('tools', files, () => run('tsc --project tsconfig.tools.json --noCheck'));
 }
 
 const [script] = process.argv.slice(2);
@@ -36,6 +77,10 @@ if (script === 'prepack') {
   // cluster has yet to load.
   const isNpx = process.env.npm_command === 'exec' && existsSync(LAUNCHER);
   if (hasTools && !isNpx) await build();
+} else if (script === 'gen') {
+  await generate();
+} else if (script === 'build:tools') {
+  await buildTools();
 } else {
   await build();
 }
