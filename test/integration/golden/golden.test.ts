@@ -88,6 +88,7 @@ test('golden files exist for the first version, the first release and the curren
       // Written by 0.3.0 with byte order marks and lone surrogates; that release cannot open it.
       'a6967ec-text',
       'c66c229',
+      'e4e68b3',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);

@@ -1,5 +1,5 @@
-// Backward compatibility: no public name of a release may be removed. The Go and Python APIs need
-// their compilers, so `npm run suite -- clients` checks those.
+// Backward compatibility: no public name of a release may be removed. The Go, Python and Java APIs
+// need their compilers, so `npm run suite -- clients` checks those.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,11 +7,12 @@ import { repositoryRoot } from '../../support/repository-root.ts';
 import { removedSinceReleases } from './release-records.ts';
 import { publicSurface } from './surface.ts';
 
-test('the protos, commands, settings, routes, metrics, chart values and exports of every release exist', async () => {
+test('the protos, commands, settings, routes, metrics, chart values, Compose names, labels, Spring properties and exports of every release exist', async () => {
   expect(removedSinceReleases('rollcall', await publicSurface())).toEqual({
     '3b0f2b9': [],
     a6967ec: [],
     c66c229: [],
+    e4e68b3: [],
   });
 });
 

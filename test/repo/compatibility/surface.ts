@@ -18,7 +18,10 @@ import { type HttpFixture, startHttpFixture } from '../../unit/api/http/http-fix
 import { FakeContext } from '../../support/cli-context.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { chartSurface } from './chart-surface.ts';
+import { composeSurface } from './compose-surface.ts';
+import { labelSurface } from './label-surface.ts';
 import { sdkSurface } from './sdk-surface.ts';
+import { springSurface } from './spring-surface.ts';
 
 const PREFIXES = ['/v1', '', '/registry'];
 /** Routes outside the OpenAPI document. */
@@ -132,6 +135,9 @@ export async function publicSurface(): Promise<readonly string[]> {
     ...(await httpSurface(http)),
     ...consulSurface(http),
     ...chartSurface(join(root, 'cluster/helm/rollcall')),
+    ...composeSurface(root),
+    ...labelSurface(),
+    ...springSurface(join(root, 'clients/java')),
     ...metricsIn((await http.fetch('/metrics')).text),
     ...(await proxyMetrics()),
     ...packageSurface(root),

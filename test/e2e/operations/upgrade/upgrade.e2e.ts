@@ -27,6 +27,7 @@ interface Earlier {
 }
 
 const earlierBuilds: readonly Earlier[] = [
+  { commit: 'e4e68b3', what: 'release 0.5.0', canRollBack: true, level: 20 },
   { commit: 'c66c229', what: 'release 0.4.0', canRollBack: true, level: 19 },
   { commit: 'a6967ec', what: 'release 0.3.0', canRollBack: true, level: 13 },
   {
