@@ -1,9 +1,11 @@
 // Defines the quick tests, which `npm test` runs, and the other projects, which `npm run check` adds.
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
+import { moduleLoading } from './test/support/module-loading.ts';
 import { skipReporter } from './test/support/skip-reporter.ts';
+import { slowFileReporter } from './test/support/slow-file-reporter.ts';
 
-/** Files that take more than 1.5 s on an idle machine, or that need a program other than Node. */
+/** Files that take more than 1 s of CPU, or that need a program other than Node. */
 const thorough = ['test/sim/**/*.test.ts', 'test/**/*.thorough.test.ts'];
 
 /** Files that start server processes, or that leave their own process unfit for other files. */
@@ -15,8 +17,17 @@ const campaigns = ['test/**/*.campaign.test.ts'];
 /** Files that show a bound on memory: their process ends if it needs a larger heap. */
 const smallHeap = ['test/**/*.small-heap.test.ts'];
 
-/** The API tests that reach a gRPC listener run a second time, with `--grpc-server grpc-js`. */
-const onGrpcJs = ['test/unit/api/grpc/*.test.ts', 'test/unit/api/tls-*.test.ts'];
+/** The tests of the gRPC transport run a second time, with `--grpc-server grpc-js`. */
+const grpcTransport = [
+  'grpc/backpressure',
+  'grpc/guards',
+  'grpc/idle-connections',
+  'grpc/large-messages',
+  'grpc/slow-readers',
+  'grpc/stopping',
+  'grpc/watches',
+  'tls-listeners',
+].map((name) => `test/unit/api/${name}{,.thorough}.test.ts`);
 
 /** Only catches hangs. Tests have their own deadlines, and simulations slow down on a busy host. */
 const HANGS_MS = 300_000;
@@ -42,11 +53,19 @@ const shared = {
   execArgv: EXPECTED_WARNINGS.map((code) => `--disable-warning=ROLLCALL_${code}`),
 };
 
+const onGrpcJs = {
+  env: { ROLLCALL_TEST_GRPC_SERVER: 'grpc-js' },
+  isolate: false,
+  // These tests mostly wait.
+  maxWorkers: availableParallelism() + 1,
+  sequence: { groupOrder: 2 },
+  ...shared,
+};
+
 export default defineConfig({
   test: {
-    // Caches modules by content in node_modules, because most are unchanged between runs.
-    experimental: { fsModuleCache: true },
-    reporters: ['minimal', skipReporter()],
+    experimental: moduleLoading,
+    reporters: ['minimal', skipReporter(), slowFileReporter()],
     coverage: {
       include: ['src/**/*.{ts,tsx}'],
       exclude: ['src/shared/schema/gen/**'],
@@ -77,16 +96,14 @@ export default defineConfig({
           ...shared,
         },
       },
+      { test: { name: 'grpc-js', include: grpcTransport, ...onGrpcJs } },
       {
         test: {
-          name: 'grpc-js',
-          include: onGrpcJs,
-          env: { ROLLCALL_TEST_GRPC_SERVER: 'grpc-js' },
-          isolate: false,
-          // These tests mostly wait.
-          maxWorkers: availableParallelism() + 1,
-          sequence: { groupOrder: 2 },
-          ...shared,
+          // The other gRPC tests. Only `.ci/extended` runs them on grpc-js.
+          name: 'grpc-js-campaign',
+          include: ['test/unit/api/grpc/*.test.ts'],
+          exclude: grpcTransport,
+          ...onGrpcJs,
         },
       },
       {

@@ -1,12 +1,14 @@
 // Tests that run in parallel must get distinct ports.
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { highestPort } from '../../src/programs/cli/dev/plan.ts';
 import { freeBasePort, freePorts } from '../support/free-ports.ts';
 
 /** Loads a separate copy of the module, as another test file would. */
 async function another(): Promise<typeof import('../support/free-ports.ts')> {
-  vi.resetModules();
-  return await import('../support/free-ports.ts');
+  const specifier = '../support/free-ports.ts?copy';
+  const copy: typeof import('../support/free-ports.ts') = await import(specifier);
+  expect(copy.freePorts).not.toBe(freePorts);
+  return copy;
 }
 
 test('two test files that allocate ports concurrently get different ones', async () => {

@@ -1,5 +1,7 @@
-// Runs before each test file: fixes the seed of all property tests, and the trusted CAs.
+// Runs before each test file: fixes the seed of all property tests and the trusted CAs, and
+// measures the file's CPU time.
 import * as fc from 'fast-check';
+import { beforeAll, TestRunner } from 'vitest';
 import { TEST_SEED } from './test-variables.ts';
 
 fc.configureGlobal({ seed: TEST_SEED });
@@ -7,3 +9,12 @@ fc.configureGlobal({ seed: TEST_SEED });
 // Tests trust only their own CAs. With this variable, every process that they start would first
 // parse the host's bundle, which takes three times as long as starting Node.
 delete process.env['NODE_EXTRA_CA_CERTS'];
+
+const { meta } = TestRunner.getCurrentSuite().file;
+beforeAll(() => {
+  const before = process.cpuUsage();
+  return () => {
+    const { user, system } = process.cpuUsage(before);
+    meta.cpuMs = (user + system) / 1000;
+  };
+});
