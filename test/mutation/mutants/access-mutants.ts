@@ -38,7 +38,7 @@ export const accessMutants: readonly Mutant[] = [
   ),
   access(
     'the journal ignores the visible scope',
-    tests('unit/core/node/history/history.test.ts'),
+    tests('unit/core/node/history/history.thorough.test.ts'),
     'core/node/history/history.ts',
     '    canSee(view, entry.namespace, service);\n  return',
     '    canSee(view && undefined, entry.namespace, service);\n  return',
@@ -85,7 +85,7 @@ export const accessMutants: readonly Mutant[] = [
   ),
   access(
     'a backup-only grant is accepted by every call',
-    tests('unit/api/backup-grant.test.ts'),
+    tests('unit/api/backup-grant.thorough.test.ts'),
     'api/auth/principal.ts',
     'if (!mayRead(grant) && caller.acceptsBackupOnly !== true) {',
     'if (!mayRead(grant) && caller.acceptsBackupOnly === false) {',

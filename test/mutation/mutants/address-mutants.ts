@@ -8,7 +8,7 @@ export const addressMutants: readonly Mutant[] = [
     'two services get the same address',
     [
       simulation,
-      tests('unit/core/registry/addresses/virtual-addresses.test.ts'),
+      tests('unit/core/registry/addresses/virtual-addresses.thorough.test.ts'),
       chaos(['killFollower']),
     ],
     'core/registry/addresses/virtual-addresses.ts',
@@ -17,7 +17,7 @@ export const addressMutants: readonly Mutant[] = [
   ),
   addresses(
     'an address moves with the range',
-    [simulation, tests('unit/core/registry/addresses/virtual-addresses.test.ts')],
+    [simulation, tests('unit/core/registry/addresses/virtual-addresses.thorough.test.ts')],
     'core/registry/addresses/virtual-addresses.ts',
     'if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, IN_USE);',
     'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.address;\n    updateAllocation(state, alloc, { ...IN_USE, address });\n  }',
@@ -26,7 +26,7 @@ export const addressMutants: readonly Mutant[] = [
     'an address is released with the last instance',
     [
       simulation,
-      tests('unit/core/registry/addresses/virtual-addresses.test.ts'),
+      tests('unit/core/registry/addresses/virtual-addresses.thorough.test.ts'),
       chaos(['killFollower']),
     ],
     'core/registry/addresses/virtual-addresses.ts',
@@ -35,14 +35,14 @@ export const addressMutants: readonly Mutant[] = [
   ),
   addresses(
     'the virtual port follows the latest registration',
-    [simulation, tests('unit/core/registry/addresses/virtual-addresses.test.ts')],
+    [simulation, tests('unit/core/registry/addresses/virtual-addresses.thorough.test.ts')],
     'core/registry/addresses/virtual-addresses.ts',
     'const all = mergePorts(ports, portsOf(record));',
     'updateAllocation(state, alloc, { port: portsOf(record).port });\n  const all = mergePorts(ports, portsOf(record));',
   ),
   addresses(
     'a restart forgets which services are empty',
-    tests('unit/core/registry/addresses/virtual-addresses.test.ts'),
+    tests('unit/core/registry/addresses/virtual-addresses.thorough.test.ts'),
     'core/registry/addresses/virtual-addresses.ts',
     'for (const alloc of emptied) addresses.vacant.add(alloc);',
     '',

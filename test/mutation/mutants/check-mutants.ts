@@ -27,14 +27,14 @@ export const checkMutants: readonly Mutant[] = [
   ),
   checks(
     'a report that races with the expiry of its check is lost',
-    tests('unit/core/node/leases/check-timers.test.ts'),
+    tests('unit/core/node/leases/check-timers.thorough.test.ts'),
     'core/node/leases/check-timers.ts',
     'isRenewed &&= !timer.isExpiring;',
     '',
   ),
   checks(
     'a new leader starts no timers for reported checks',
-    tests('unit/core/node/leases/check-timers.test.ts'),
+    tests('unit/core/node/leases/check-timers.thorough.test.ts'),
     'core/node/leases/lease-table.ts',
     'leadership.checkTimers.grant(record, fromMs);',
     '',

@@ -22,7 +22,7 @@ export const dnsMutants: readonly Mutant[] = [
   ),
   dns(
     'a response is not updated after a removal',
-    [tests('unit/integrations/dns/updates.test.ts'), campaign],
+    [tests('unit/integrations/dns/updates.thorough.test.ts'), campaign],
     'integrations/dns/service-feed.ts',
     'else removedIds.push(id);',
     '',
@@ -36,7 +36,7 @@ export const dnsMutants: readonly Mutant[] = [
   ),
   dns(
     'a change appears late',
-    tests('unit/integrations/dns/freshness.test.ts'),
+    tests('unit/integrations/dns/freshness.thorough.test.ts'),
     'integrations/dns/service-feed.ts',
     'const BATCH_MS = 10;',
     'const BATCH_MS = 120;',
@@ -58,7 +58,7 @@ export const dnsMutants: readonly Mutant[] = [
   dns(
     'the consul zone returns a hidden service',
     [
-      tests('unit/integrations/dns/consul-zone.test.ts'),
+      tests('unit/integrations/dns/consul-zone.thorough.test.ts'),
       tests('unit/api/tenants.thorough.test.ts'),
     ],
     'integrations/dns/consul-resolver.ts',

@@ -2,7 +2,7 @@
 import { chaos, inArea, type Mutant, tests } from '../mutant.ts';
 
 const drains = inArea('drains');
-const barrier = tests('unit/core/node/drains/barrier.test.ts');
+const barrier = tests('unit/core/node/drains/barrier.thorough.test.ts');
 
 export const drainMutants: readonly Mutant[] = [
   drains(

@@ -35,7 +35,7 @@ export const journalMutants: readonly Mutant[] = [
   ),
   journal(
     'a past state includes a newer instance that is removed while the journal is read',
-    [simulation, tests('unit/api/at-revision-slow-disk.test.ts')],
+    [simulation, tests('unit/api/at-revision-slow-disk.thorough.test.ts')],
     'core/node/history/history.ts',
     'if (before === undefined && after === undefined) overlay.addAbsent(entry);\n    else overlay',
     'overlay',

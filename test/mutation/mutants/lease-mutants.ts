@@ -9,7 +9,7 @@ export const leaseMutants: readonly Mutant[] = [
     'a heartbeat is acknowledged without a confirmed round',
     [
       scenario('a leader deposed while paused acknowledges no heartbeat'),
-      tests('unit/core/node/leases/lease-table.test.ts'),
+      tests('unit/core/node/leases/lease-table.thorough.test.ts'),
       chaos(['wakeCutOff'], 40),
     ],
     'core/node/leases/heartbeat-rounds.ts',
@@ -32,14 +32,14 @@ export const leaseMutants: readonly Mutant[] = [
   ),
   leases(
     'a pause of the leader is counted twice',
-    tests('unit/core/node/leases/lease-table.test.ts'),
+    tests('unit/core/node/leases/lease-table.thorough.test.ts'),
     'core/node/leases/lease-time.ts',
     'this.#pausedMs += lengthMs + sleptMs;',
     'this.#pausedMs += 2 * (lengthMs + sleptMs);',
   ),
   leases(
     'a lease expires without a confirmed round',
-    tests('unit/core/node/leases/lease-table.test.ts'),
+    tests('unit/core/node/leases/lease-table.thorough.test.ts'),
     'core/node/leases/lease-expirer.ts',
     'if (isConfirmed) {',
     'if (isConfirmed || unconfirmed.length > 0) {',

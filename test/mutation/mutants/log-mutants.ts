@@ -163,7 +163,7 @@ export const logMutants: readonly Mutant[] = [
   ),
   persistenceOrder(
     'the state on disk runs ahead of the log',
-    [simulation, tests('unit/core/node/state/state-flusher.test.ts')],
+    [simulation, tests('unit/core/node/state/state-flusher.thorough.test.ts')],
     'core/node/state/state-flusher.ts',
     'batch === undefined || batch.appliedIndex > this.#node.core.persistedIndex',
     'batch === undefined',

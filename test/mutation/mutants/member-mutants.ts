@@ -75,14 +75,14 @@ export const memberMutants: readonly Mutant[] = [
   ),
   bootstrapOrJoin(
     'an initial member joins instead of copying the bootstrap record',
-    tests('unit/core/node/members/bootstrap-or-join.test.ts'),
+    tests('unit/core/node/members/bootstrap-or-join.thorough.test.ts'),
     'core/node/lifecycle/bootstrap-or-join.ts',
     'nodeId === self.nodeId && learner',
     'nodeId === self.nodeId',
   ),
   bootstrapOrJoin(
     'a node that leaves the bootstrap keeps its outdated handshakes',
-    tests('unit/core/node/members/bootstrap-or-join.test.ts'),
+    tests('unit/core/node/members/bootstrap-or-join.thorough.test.ts'),
     'core/node/lifecycle/supervisor.ts',
     'streams.closeAll();',
     'void streams;',
@@ -131,7 +131,7 @@ export const memberMutants: readonly Mutant[] = [
   ),
   autopilot(
     'a pause of the leader counts towards the timeout',
-    tests('unit/core/node/members/autopilot.test.ts'),
+    tests('unit/core/node/members/autopilot.thorough.test.ts'),
     'core/node/members/autopilot.ts',
     'Math.min(MAX_GAP_MS, nowMs - this.#observedAtMs)',
     'nowMs - this.#observedAtMs',

@@ -23,7 +23,7 @@ export const protectionMutants: readonly Mutant[] = [
   ),
   protection(
     'a last resort overrides maintenance',
-    tests('unit/core/registry/protection/last-resort.test.ts'),
+    tests('unit/core/registry/protection/last-resort.thorough.test.ts'),
     'core/registry/protection/failures.ts',
     '  !maintenance &&\n',
     '',

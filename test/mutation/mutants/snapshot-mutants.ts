@@ -47,7 +47,7 @@ export const snapshotMutants: readonly Mutant[] = [
   ),
   snapshots(
     'a snapshot is awaited from a dead node despite a new leader',
-    tests('unit/core/node/snapshots/lost-source.test.ts'),
+    tests('unit/core/node/snapshots/lost-source.thorough.test.ts'),
     'core/node/snapshots/snapshot-pull.ts',
     'pull.isSourceDown || now',
     'now',

@@ -89,7 +89,7 @@ export const stateMutants: readonly Mutant[] = [
   ),
   hash(
     'a diverged replica keeps running',
-    tests('unit/core/node/state/state-hash.test.ts'),
+    tests('unit/core/node/state/state-hash.thorough.test.ts'),
     'core/node/state/hash-comparison.ts',
     'if (agreeing.length > voters.size / 2) return',
     'if (agreeing.length > voters.size) return',

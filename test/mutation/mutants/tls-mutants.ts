@@ -2,7 +2,7 @@
 import { inArea, type Mutant, tests } from '../mutant.ts';
 
 const tls = inArea('tls');
-const peers = tests('unit/core/transport/peer-certificates.test.ts');
+const peers = tests('unit/core/transport/peer-certificates.thorough.test.ts');
 const matrix = tests('unit/shared/net/tls/certificate-matrix.thorough.test.ts');
 
 export const tlsMutants: readonly Mutant[] = [

@@ -19,7 +19,7 @@ interface Evidence {
 
 /**
  * Detects lost updates, not slow ones: the DNS thread has a low scheduling priority, so the nodes
- * and clients of a test can starve it for over a second. dns/freshness.test.ts checks the
+ * and clients of a test can starve it for over a second. dns/freshness.thorough.test.ts checks the
  * documented propagation time on a virtual clock.
  */
 const MAX_STALE_MS = 5000;

@@ -56,7 +56,7 @@ export class NaiveAccess {
         return undefined;
       case 'reportCheck':
       case 'setAgentMaintenance':
-        throw new Error(`${body.kind} is modelled in reported-checks.test.ts`);
+        throw new Error(`${body.kind} is modelled in reported-checks.thorough.test.ts`);
       case 'retireService':
         throw new Error(`${body.kind} is modelled in service-counts.test.ts`);
       case 'setProtection':

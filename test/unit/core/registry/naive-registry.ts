@@ -145,7 +145,7 @@ export class NaiveRegistry {
   ): ApplyResult {
     const now = rev(this.revision);
     const next = rev(this.revision + 1);
-    // Virtual addresses are tested in virtual-addresses.test.ts.
+    // Virtual addresses are tested in virtual-addresses.thorough.test.ts.
     if (body.kind === 'makeGrant' || body.kind === 'changeGrant' || body.kind === 'revokeGrant')
       throw new Error('handled by naive-access.ts');
     if (
