@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { haveSameDependencies } from '../../test/support/locked-dependencies.ts';
+import { hasDependenciesOf } from '../../test/support/locked-dependencies.ts';
 import { repositoryRoot } from '../../test/support/repository-root.ts';
 
 const run = (directory: string, program: string, ...rest: readonly string[]): string =>
@@ -34,7 +34,7 @@ export function buildBaseline(commit: string): string {
 
 /** Returns false if the checkout needs different packages. */
 function sharePackages(root: string, checkout: string): boolean {
-  if (!haveSameDependencies(root, checkout)) return false;
+  if (!hasDependenciesOf(root, checkout)) return false;
   const packages = join(checkout, 'node_modules');
   rmSync(packages, { recursive: true, force: true });
   symlinkSync(join(root, 'node_modules'), packages);

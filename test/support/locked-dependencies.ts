@@ -2,12 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Omits the entry of the package itself, which has its version. */
-function lockOf(checkout: string): string {
+type Packages = Readonly<Record<string, { readonly version?: string }>>;
+
+function lockOf(checkout: string): Packages {
   const text = readFileSync(join(checkout, 'package-lock.json'), 'utf8');
-  const { packages } = JSON.parse(text) as { readonly packages: object };
-  return JSON.stringify({ ...packages, '': undefined });
+  return (JSON.parse(text) as { readonly packages: Packages }).packages;
 }
 
-export const haveSameDependencies = (one: string, other: string): boolean =>
-  lockOf(one) === lockOf(other);
+/** Whether `root` locks every dependency of `other`, at the same path and version. */
+export function hasDependenciesOf(root: string, other: string): boolean {
+  const available = lockOf(root);
+  // The empty path is the package itself.
+  return Object.entries(lockOf(other)).every(
+    ([path, { version }]) => path === '' || available[path]?.version === version,
+  );
+}

@@ -1,9 +1,9 @@
-// Builds earlier commits, each in its own temporary directory.
+// Builds earlier commits, each in its own temporary directory. Processes share none of them.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { haveSameDependencies } from '../../../support/locked-dependencies.ts';
+import { hasDependenciesOf } from '../../../support/locked-dependencies.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 
 const buildTimeoutMs = 300_000;
@@ -36,17 +36,17 @@ export class Builds {
     run('git', ['archive', '-o', `${directory}.tar`, commit], root);
     run('tar', ['-xf', `${directory}.tar`], directory);
     installAt(directory, root);
-    run('npm', ['run', '--silent', 'build'], directory);
+    compile(directory);
     return join(directory, 'dist/cli/main.js');
   }
 }
 
 /**
- * Reuses this checkout's dependencies if they are the same. Otherwise installs them, without the
+ * Reuses this checkout's dependencies if they include the commit's. Otherwise installs them, without the
  * script `prepare`, which would build a second time.
  */
 function installAt(directory: string, root: string): void {
-  if (haveSameDependencies(directory, root) && existsSync(join(root, 'node_modules'))) {
+  if (hasDependenciesOf(root, directory) && existsSync(join(root, 'node_modules'))) {
     symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
   } else
     run(
@@ -54,6 +54,16 @@ function installAt(directory: string, root: string): void {
       ['ci', '--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'],
       directory,
     );
+}
+
+/**
+ * Where tsc emits only declarations, the bundler alone builds the server, the CLI and the SDK, in a
+ * third of the time. Such a build lacks the console.
+ */
+function compile(directory: string): void {
+  if (readFileSync(join(directory, 'tsconfig.build.json'), 'utf8').includes('emitDeclarationOnly'))
+    run(join(directory, 'node_modules/.bin/rolldown'), ['-c', 'rolldown.config.ts'], directory);
+  else run('npm', ['run', '--silent', 'build'], directory);
 }
 
 /** A failure throws with the program's standard error. */

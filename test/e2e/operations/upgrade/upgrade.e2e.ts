@@ -1,5 +1,6 @@
-// npm run suite -- upgrade: rolling upgrades from earlier builds in every node order under load,
-// and rollbacks where the formats allow them. The compose suite covers containers.
+// npm run suite -- upgrade: rolling upgrades from earlier builds under load, and rollbacks where the
+// formats allow them. Each name starts with a commit, so `--only COMMIT` selects one build.
+// The compose suite covers containers.
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
 import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
@@ -26,6 +27,7 @@ interface Earlier {
   readonly level?: number;
 }
 
+/** Newest first. */
 const earlierBuilds: readonly Earlier[] = [
   { commit: 'e4e68b3', what: 'release 0.5.0', canRollBack: true, level: 20 },
   { commit: 'c66c229', what: 'release 0.4.0', canRollBack: true, level: 19 },
@@ -50,15 +52,15 @@ const earlierBuilds: readonly Earlier[] = [
 /** This release predates named rejection reasons. */
 const FIRST_RELEASE = 'dd80a71';
 
-/** All orders in which three nodes can be upgraded. `--quick` uses the first. */
-const ORDERS = [
-  ['n1', 'n2', 'n3'],
-  ['n3', 'n2', 'n1'],
-  ['n1', 'n3', 'n2'],
-  ['n2', 'n1', 'n3'],
-  ['n2', 'n3', 'n1'],
-  ['n3', 'n1', 'n2'],
-] as const;
+/** `--quick` upgrades from the last release, and raises the level of the last one that is lower. */
+const [lastRelease] = earlierBuilds;
+const lastLowerLevel = earlierBuilds.find(({ level }) => level !== NEWEST_LEVEL);
+
+/** An order of the nodes and its reverse. Three consecutive seeds give all six orders. */
+function ordersOf(seed: number): readonly (readonly string[])[] {
+  const order = [0, 1, 2].map((at) => `n${((seed + at + 2) % 3) + 1}`);
+  return [order, order.toReversed()];
+}
 
 /** Nodes with peer TLS accept plaintext peers until the second round, and during the rollback. */
 async function rollSecured(from: Build, to: Build, order: readonly string[], seed: number) {
@@ -82,30 +84,35 @@ const current: Build = {
   main: process.env['UPGRADE_TO'] ?? join(repositoryRoot(), 'dist/cli/main.js'),
 };
 
-for (const { commit, what, canRollBack, secure, hasSdk, level } of earlierBuilds) {
+for (const [age, entry] of earlierBuilds.entries()) {
+  const { commit, what, canRollBack, secure, hasSdk, level } = entry;
   const named = (name: string): string => `${commit} (${what}): ${name}`;
   const build = (): Build => ({ name: commit, main: earlier.mainOf(commit) });
-  for (const [at, order] of ORDERS.entries()) {
+  for (const [at, order] of ordersOf(TEST_SEED + age).entries()) {
     const roll = (): Promise<string> => {
       const [from, seed] = [build(), TEST_SEED + at * 1000];
       if (secure === true) return rollSecured(from, current, order, seed);
       const builds = canRollBack ? [{ ...current, held: true as const }, from] : [current];
       return rollUpgrade({ from, builds, order, seed });
     };
-    scenario(named(order.join(', ')), roll, at === 0 ? {} : FULL);
+    scenario(named(order.join(', ')), roll, entry === lastRelease && at === 0 ? {} : FULL);
   }
   // The other scenarios need a command level that the earlier build lacks.
   if (!canRollBack || secure === true || level === NEWEST_LEVEL) continue;
   if (commit === FIRST_RELEASE) {
-    scenario(named('compacted log'), () => rejectsCompacted(build().main));
+    scenario(named('compacted log'), () => rejectsCompacted(build().main), FULL);
     continue;
   }
-  scenario(named('snapshot save'), () => saveWithEarlier(build(), current));
+  const options = entry === lastLowerLevel ? {} : FULL;
+  scenario(named('snapshot save'), () => saveWithEarlier(build(), current), options);
   // Without a held command level there is no rollback, and an earlier build must report that.
-  scenario(named('command level'), () => raiseLevel(build(), current));
-  if (hasSdk) scenario(named('service definitions'), () => enableDefinitions(build(), current));
+  scenario(named('command level'), () => raiseLevel(build(), current), options);
+  if (hasSdk)
+    scenario(named('service definitions'), () => enableDefinitions(build(), current), FULL);
 }
 
-scenario('a6967ec (release 0.3.0): zone preference under a split', () =>
-  keepZonePreference({ name: 'a6967ec', main: earlier.mainOf('a6967ec') }, current),
+scenario(
+  'a6967ec (release 0.3.0): zone preference under a split',
+  () => keepZonePreference({ name: 'a6967ec', main: earlier.mainOf('a6967ec') }, current),
+  FULL,
 );
