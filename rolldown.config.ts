@@ -1,20 +1,53 @@
-// Bundles the server and the CLI into a few files. With one file for each of the 570 modules, a
-// server took 50 % longer to start and used 8 MB more memory.
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+// Bundles the server and the CLI as CommonJS, which loads faster than ES modules (ADR 0035, 0102).
+import { readdirSync, readFileSync } from 'node:fs';
+import { createRequire, isBuiltin } from 'node:module';
+import { basename, isAbsolute, join, relative } from 'node:path';
 import { defineConfig, type Plugin } from 'rolldown';
 import { sdkBundle } from './packaging/sdk-bundle.ts';
 
-/** Dependencies stay external, except those of which only a small part is used. */
-const outside = /^(?!\.|\/|\0|zod|undici)/;
+/**
+ * Dependencies stay external, except those of which only a small part is used, and those that
+ * `require` would load differently: msgpackr with its native addon, and the ES module string-width.
+ */
+const BUNDLED = /^(?:zod|undici|msgpackr|string-width)(?:\/|$)/;
 
-const withLicense: Plugin = {
-  name: 'license',
-  generateBundle() {
-    for (const name of ['zod', 'undici']) {
-      const source = readFileSync(`node_modules/${name}/LICENSE`, 'utf8');
-      this.emitFile({ type: 'asset', fileName: `parts/${name}.LICENSE`, source });
+/** The imports of a bundled package are bundled with it. */
+const isExternal = (id: string, importer = ''): boolean =>
+  isBuiltin(id) ||
+  !(/^[.\0]/.test(id) || isAbsolute(id) || BUNDLED.test(id) || isDependency(importer));
+
+const isDependency = (path: string): boolean => relative('.', path).includes('node_modules');
+
+/** Adds the package.json that sets the module format, and the license of each bundled package. */
+const packageFiles: Plugin = {
+  name: 'package-files',
+  generateBundle(_options, bundle) {
+    const emit = (fileName: string, source: string): void =>
+      void this.emitFile({ type: 'asset', fileName, source });
+    emit('package.json', '{ "type": "commonjs" }\n');
+    const folders = Object.values(bundle)
+      .flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []))
+      .flatMap((id) => /^.*node_modules[\\/][^\\/]+/.exec(id) ?? []);
+    for (const folder of new Set(folders)) {
+      const license = readdirSync(folder).find((name) => /^license/i.test(name)) ?? 'LICENSE';
+      emit(`parts/${basename(folder)}.LICENSE`, readFileSync(join(folder, license), 'utf8'));
     }
+  },
+};
+
+/** Node 22.12 warns when `require` loads an ES module, so this one is built as a part. */
+const stringWidthAsPart: Plugin = {
+  name: 'string-width-as-part',
+  buildStart() {
+    this.emitFile({ type: 'chunk', id: 'string-width', fileName: 'parts/string-width.js' });
+  },
+  transform: {
+    filter: { id: /output.table\.ts$/ },
+    // No line moves, so the source map stays valid.
+    handler: (code) => ({
+      code: code.replace(")('string-width')", ")('./string-width.js')"),
+      map: null,
+    }),
   },
 };
 
@@ -45,13 +78,20 @@ export default defineConfig([
       'server/dns-thread': 'src/programs/server/dns-thread.ts',
     },
     platform: 'node',
-    external: outside,
+    external: isExternal,
+    // An index.ts only re-exports, so a command loads just the modules that it uses from it.
+    treeshake: {
+      moduleSideEffects: [{ test: /src.(?:client|core.\w+).index\.ts$/, sideEffects: false }],
+    },
     transform: { target: 'es2023' },
-    plugins: [withLicense, wasmAsModule],
+    plugins: [packageFiles, stringWidthAsPart, wasmAsModule],
     logLevel: 'warn',
     output: {
       dir: 'dist/cli',
       cleanDir: true,
+      format: 'cjs',
+      strict: true,
+      exports: 'named',
       chunkFileNames: 'parts/[name].js',
       comments: false,
       sourcemap: true,
@@ -63,6 +103,11 @@ export default defineConfig([
     platform: 'node',
     plugins: [asBuilt],
     logLevel: 'warn',
-    output: { file: 'dist/cli/rollcall.cjs', format: 'cjs', comments: false },
+    output: {
+      file: 'dist/cli/rollcall.cjs',
+      format: 'cjs',
+      dynamicImportInCjs: false,
+      comments: false,
+    },
   },
 ]);

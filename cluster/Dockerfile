@@ -10,7 +10,8 @@ WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --no-audit --no-fund --ignore-scripts
 COPY tsconfig.json tsconfig.build.json rolldown.config.ts ./
-COPY packaging/build.mjs packaging/build-stamp.mjs packaging/console-files.mjs packaging/sdk-bundle.ts packaging/
+COPY packaging/build.mjs packaging/build-stamp.mjs packaging/console-files.mjs packaging/
+COPY packaging/descriptors.mjs packaging/sdk-bundle.ts packaging/
 COPY proto proto
 COPY src src
 RUN npm run --silent build

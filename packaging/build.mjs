@@ -7,10 +7,16 @@ const LAUNCHER = 'dist/cli/rollcall.cjs';
 const GENERATED = 'src/shared/schema/gen';
 /** Inputs of every step. The lock file stands for node_modules. */
 const TOOLCHAIN = ['package.json', 'package-lock.json', 'packaging'];
-const GENERATE_TYPES = `proto-loader-gen-types rollcall/v1/registry.proto rollcall/v1/cluster.proto
-  rollcall/v1/access.proto rollcall/v1/routing.proto grpc/health/v1/health.proto
-  --grpcLib=@grpc/grpc-js --keepCase --longs=String --enums=String --defaults --oneofs
-  --importFileExtension=.ts --outDir=${GENERATED} --includeDirs=proto`.replaceAll(/\s+/g, ' ');
+const PUBLIC_FILES = [
+  'rollcall/v1/registry.proto',
+  'rollcall/v1/cluster.proto',
+  'rollcall/v1/access.proto',
+  'rollcall/v1/routing.proto',
+  'grpc/health/v1/health.proto',
+];
+const TYPE_OPTIONS =
+  '--grpcLib=@grpc/grpc-js --keepCase --longs=String --enums=String --defaults --oneofs ' +
+  `--importFileExtension=.ts --outDir=${GENERATED} --includeDirs=proto`;
 const hasTools = existsSync('node_modules/typescript');
 
 /** @param {string} command */
@@ -37,9 +43,10 @@ async function step(name, files, make) {
 }
 
 async function generate() {
-  await step('gen', { inputs: ['proto'], outputs: [GENERATED] }, () => {
+  await step('gen', { inputs: ['proto'], outputs: [GENERATED] }, async () => {
     rmSync(GENERATED, { recursive: true, force: true });
-    run(GENERATE_TYPES);
+    run(`proto-loader-gen-types ${PUBLIC_FILES.join(' ')} ${TYPE_OPTIONS}`);
+    (await import('./descriptors.mjs')).writeDescriptors(PUBLIC_FILES, GENERATED);
   });
 }
 

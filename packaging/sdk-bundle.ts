@@ -3,25 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { posix, resolve } from 'node:path';
 import { minifySync } from 'oxc-minify';
-import protobuf from 'protobufjs';
 import type { Plugin, RolldownOptions } from 'rolldown';
-import { PROTO_OPTIONS, PUBLIC_FILES } from '../src/shared/schema/proto-options.ts';
-
-/** Replaces the module that loads the .proto files with one that contains their definitions. */
-const embedProtos: Plugin = {
-  name: 'embed-protos',
-  load(id) {
-    if (id !== resolve('src/shared/schema/protos.ts')) return undefined;
-    const schema = new protobuf.Root();
-    schema.resolvePath = (_origin, file) => resolve('proto', file);
-    schema.loadSync([...PUBLIC_FILES], PROTO_OPTIONS);
-    return `
-      import { fromJSON } from '@grpc/proto-loader';
-      import { PROTO_OPTIONS } from './proto-options.ts';
-      const SCHEMA = ${JSON.stringify(JSON.stringify(schema))};
-      export const publicProtos = () => fromJSON(JSON.parse(SCHEMA), PROTO_OPTIONS);`;
-  },
-};
 
 /**
  * Turns the import of the optional OpenTelemetry API into a guarded `require`. Bundlers put an
@@ -97,7 +79,7 @@ export const sdkBundle: RolldownOptions = {
   external: /^(?!\.|\/|\0|msgpackr|fastest-levenshtein)/,
   resolve: { alias: { 'msgpackr/pack': resolve('node_modules/msgpackr/index.js') } },
   transform: { target: 'es2023' },
-  plugins: [embedProtos, requireTracing, minifyMsgpackr, shortenTestRegistry, packageFiles],
+  plugins: [requireTracing, minifyMsgpackr, shortenTestRegistry, packageFiles],
   logLevel: 'warn',
   output: {
     dir: 'dist',

@@ -1,7 +1,7 @@
 // grpc-js service definitions that pass messages as raw bytes.
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import type { ServiceDefinition as LoadedService } from '@grpc/proto-loader';
-import { publicProtos } from '../../src/shared/schema/protos.ts';
+import { publicProtos } from './public-protos.ts';
 import type { ServiceName } from '../../src/shared/schema/service-names.ts';
 
 /** grpc-js demands Buffers; these are handed through untouched. */

@@ -1,7 +1,7 @@
 // Protobuf encoders that protobufjs generates from the .proto files.
 import protobuf from 'protobufjs';
 import type { MessageOf, Protos } from '../../shared/schema/messages.ts';
-import { parseProtos } from '../../shared/schema/protos.ts';
+import { DESCRIPTOR } from '../../shared/schema/gen/camel-case-descriptor.ts';
 
 /**
  * Adapts a schema to the `Message` type of shared/schema/messages.ts: enum names become lower case,
@@ -18,7 +18,8 @@ function adapt(node: protobuf.ReflectionObject): void {
   if (node instanceof protobuf.Namespace) node.nestedArray.forEach(adapt);
 }
 
-const schema = parseProtos({ keepCase: false });
+const { nested = {} } = JSON.parse(DESCRIPTOR) as protobuf.INamespace;
+const schema = new protobuf.Root().addJSON(nested);
 adapt(schema);
 schema.resolveAll();
 

@@ -13,8 +13,8 @@ for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => undefined)
 if (['server', 'proxy', 'agent', 'mirror'].includes(process.argv[2] ?? ''))
   process.on('SIGHUP', () => undefined);
 
-const { runProgram } = await import('./program.ts');
-void runProgram(process.argv.slice(2), processContext(), softwareVersion()).then((code) => {
+void import('./program.ts').then(async ({ runProgram }) => {
+  const code = await runProgram(process.argv.slice(2), processContext(), softwareVersion());
   // Flush stdout and exit without waiting for in-flight work, such as a closing stream.
   process.stdout.write('', () => process.exit(code));
 });

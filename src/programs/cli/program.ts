@@ -2,12 +2,12 @@
 import { Command, CommanderError } from 'commander';
 import { ConfigError } from '../../shared/config/config-error.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
-import { addServer } from './commands/server.ts';
+import type { AddCommands } from './commands/all.ts';
 import { type CliContext, CommandFailed } from './context.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
 import { shellGlobError } from './options/shell-glob.ts';
 import { ALIAS_HELP, resolveAliases } from './options/flag-aliases.ts';
-import { moveGlobalOptions } from './options/global-options.ts';
+import { commandName, moveGlobalOptions } from './options/global-options.ts';
 import { expandArgs } from './options/home-expansion.ts';
 import { applyDefaultNamespace } from './options/default-namespace.ts';
 import { separateProgramArguments } from './run/program-arguments.ts';
@@ -16,8 +16,6 @@ import { nearestWord } from '../../shared/lib/nearest-word.ts';
 import { printable } from '../../shared/lib/printable.ts';
 import { maskTokens } from '../../shared/model/token-text.ts';
 import { useLocalNode } from './options/local-node.ts';
-
-type AddCommands = (program: Command, context: CliContext) => void;
 
 function createProgram(context: CliContext, version: string, addCommands: AddCommands): Command {
   const program = new Command('rollcall');
@@ -87,13 +85,15 @@ export async function runProgram(
 }
 
 /**
- * For `rollcall server` and `agent`, loads no other command, so that the process does not keep
- * unused code in memory for its lifetime.
+ * Loads only the command that runs. `server` and `agent` also omit the hooks that they do not use,
+ * so that the process does not keep that code in memory for its lifetime.
  */
-async function commandsFor([first]: readonly string[]): Promise<AddCommands> {
-  if (first === 'server') return addServer;
+async function commandsFor(args: readonly string[]): Promise<AddCommands> {
+  const [first] = args;
+  if (args.length === 1 && (first === '--version' || first === '-V')) return () => undefined;
+  if (first === 'server') return (await import('./commands/server.ts')).addServer;
   if (first === 'agent') return (await import('./commands/agent.ts')).addOnlyAgent;
-  return (await import('./commands/all.ts')).addAllCommands;
+  return (await import('./commands/all.ts')).loadCommands(commandName(args));
 }
 
 function withAdvice(error: unknown, program: Command, args: readonly string[]): unknown {

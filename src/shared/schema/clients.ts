@@ -1,10 +1,10 @@
 // Typed gRPC client constructors for the public .proto files, used by the SDK and the CLI.
-import { loadPackageDefinition } from '@grpc/grpc-js';
+import { makeClientConstructor } from '@grpc/grpc-js';
 import type { ProtoGrpcType as AccessPackage } from './gen/access.ts';
 import type { ProtoGrpcType as ClusterPackage } from './gen/cluster.ts';
 import type { ProtoGrpcType as RegistryPackage } from './gen/registry.ts';
 import type { ProtoGrpcType as RoutingPackage } from './gen/routing.ts';
-import { publicProtos } from './protos.ts';
+import { serviceDefinition } from './service-definitions.ts';
 
 export interface ClientConstructors {
   readonly Registry: RegistryPackage['rollcall']['v1']['Registry'];
@@ -13,6 +13,8 @@ export interface ClientConstructors {
   readonly Definitions: RoutingPackage['rollcall']['v1']['Definitions'];
 }
 
+const SERVICES = ['Registry', 'Cluster', 'Access', 'Definitions'];
+
 let constructors: ClientConstructors | undefined;
 
 /**
@@ -20,12 +22,8 @@ let constructors: ClientConstructors | undefined;
  * as strings and enums as names.
  */
 export function clientConstructors(): ClientConstructors {
-  if (constructors === undefined) {
-    const loaded = loadPackageDefinition(publicProtos()) as unknown as RegistryPackage &
-      ClusterPackage &
-      AccessPackage &
-      RoutingPackage;
-    constructors = loaded.rollcall.v1;
-  }
+  constructors ??= Object.fromEntries(
+    SERVICES.map((name) => [name, makeClientConstructor(serviceDefinition(name), name)]),
+  ) as unknown as ClientConstructors;
   return constructors;
 }

@@ -1,4 +1,4 @@
-// The public .proto files and their proto-loader options. Also used by the build.
+// The public .proto files and their proto-loader options. packaging/build.mjs repeats them.
 
 /** The services that clients may call, in the order in which reflection lists them. */
 export const PUBLIC_FILES = [

@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import protobuf from 'protobufjs';
 import { BlockingQueries } from '../../../src/integrations/consul/api/blocking-queries.ts';
 import { consulRoutes } from '../../../src/integrations/consul/api/server.ts';
-import { addAllCommands } from '../../../src/programs/cli/commands/all.ts';
+import { loadCommands } from '../../../src/programs/cli/commands/all.ts';
 import { EXIT } from '../../../src/shared/lib/exit-codes.ts';
 import { fields } from '../../../src/shared/config/fields.ts';
 import { metricsServer } from '../../../src/programs/proxy/metrics.ts';
@@ -122,6 +122,7 @@ export async function publicSurface(): Promise<readonly string[]> {
   protos.resolvePath = (_origin, target) => join(root, 'proto', target);
   protos.loadSync([...PUBLIC_FILES], { keepCase: true });
   const program = new Command('rollcall');
+  const addAllCommands = await loadCommands();
   addAllCommands(program, new FakeContext());
   await using http = await startHttpFixture();
   return [

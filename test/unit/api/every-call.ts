@@ -2,7 +2,7 @@
 // that iterates over them also covers future ones.
 import { type Client, Metadata, type MethodDefinition } from '@grpc/grpc-js';
 import { type MessageSchema, messageSchemas } from '../../../src/shared/schema/message-schemas.ts';
-import { publicProtos } from '../../../src/shared/schema/protos.ts';
+import { publicProtos } from '../../support/public-protos.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,103 +1,92 @@
-// Registers all commands, in the order in which the help lists them.
+// The table of all commands, in the order in which the help lists them. A command's code is loaded
+// only if it is needed.
 import type { Command } from 'commander';
-import { addAgent } from './agent.ts';
-import { addCerts } from './certs.ts';
-import { addCheckData } from './check-data.ts';
-import { addCompletion } from './completion.ts';
-import { addDebug } from './debug.ts';
-import {
-  addDefine,
-  addDefinitions,
-  addFailover,
-  addPolicy,
-  addSplit,
-  addUndefine,
-} from './definitions.ts';
-import { addDeregister } from './deregister.ts';
-import { addDev } from './dev.ts';
-import { addExplain } from './explain.ts';
-import { addHeartbeat } from './heartbeat.ts';
-import { addHistory } from './history.ts';
-import { addInit } from './init.ts';
-import { addGet, addInstances, addServices } from './lists.ts';
-import { addMember, addMembers, addTransferLeader } from './members.ts';
-import { addMirror, addMirrors } from './mirror.ts';
-import { addNamespaces } from './namespaces.ts';
-import { addProtect } from './protect.ts';
-import { addProxy } from './proxy.ts';
-import { addRecover } from './recover.ts';
-import { addRegister } from './register.ts';
-import { addRetire } from './retire.ts';
-import { addRun } from './run.ts';
-import { addServer } from './server.ts';
-import { addSnapshot } from './snapshot.ts';
-import { addMaintenance, addReportCheck, addSetStatus } from './set-status.ts';
-import { addStatus } from './status.ts';
-import { addTop } from './top.ts';
-import { addToken } from './token.ts';
-import { addValidate } from './validate.ts';
-import { addVersion } from './version.ts';
-import { addWatch } from './watch.ts';
-import { addXds } from './xds.ts';
 import type { CliContext } from '../context.ts';
 import { addOutputOptions, withOutputFormat } from '../options/output-option.ts';
 import { splitQualifiedId } from '../options/qualified-id.ts';
-import { addCallers } from './callers.ts';
 
-export function addAllCommands(program: Command, plainContext: CliContext): void {
-  const context = withOutputFormat(program, plainContext);
-  program.hook('preAction', (_program, command) => splitQualifiedId(command));
-  program.commandsGroup('Cluster:');
-  addDev(program, context);
-  addInit(program, context);
-  addServer(program, context);
-  addStatus(program, context);
-  addMembers(program, context);
-  addMember(program, context);
-  addTransferLeader(program, context);
-  addValidate(program, context);
-  addDebug(program, context);
-  addCerts(program, context);
-  addToken(program, context);
-  program.commandsGroup('Data:');
-  addSnapshot(program, context);
-  addCheckData(program, context);
-  addRecover(program, context);
-  program.commandsGroup('Services:');
-  addRegister(program, context);
-  addDeregister(program, context);
-  addRetire(program, context);
-  addHeartbeat(program, context);
-  addSetStatus(program, context);
-  addReportCheck(program, context);
-  addMaintenance(program, context);
-  addRun(program, context);
-  addAgent(program, context);
-  program.commandsGroup('Traffic:');
-  addDefine(program, context);
-  addSplit(program, context);
-  addFailover(program, context);
-  addPolicy(program, context);
-  addProtect(program, context);
-  addDefinitions(program, context);
-  addUndefine(program, context);
-  program.commandsGroup('Lookup:');
-  addNamespaces(program, context);
-  addServices(program, context);
-  addInstances(program, context);
-  addGet(program, context);
-  addExplain(program, context);
-  addHistory(program, context);
-  addCallers(program, context);
-  addWatch(program, context);
-  addTop(program, context);
-  addProxy(program, context);
-  addXds(program, context);
-  program.commandsGroup('Datacenters:');
-  addMirror(program, context);
-  addMirrors(program, context);
-  program.commandsGroup('Shell:');
-  addVersion(program, context);
-  addCompletion(program, context);
-  addOutputOptions(program);
+export type AddCommands = (program: Command, context: CliContext) => void;
+
+/** By heading in the help, then by command name. */
+const COMMANDS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddCommands>>>>> = {
+  'Cluster:': {
+    dev: async () => (await import('./dev.ts')).addDev,
+    init: async () => (await import('./init.ts')).addInit,
+    server: async () => (await import('./server.ts')).addServer,
+    status: async () => (await import('./status.ts')).addStatus,
+    members: async () => (await import('./members.ts')).addMembers,
+    member: async () => (await import('./members.ts')).addMember,
+    'transfer-leader': async () => (await import('./members.ts')).addTransferLeader,
+    validate: async () => (await import('./validate.ts')).addValidate,
+    debug: async () => (await import('./debug.ts')).addDebug,
+    certs: async () => (await import('./certs.ts')).addCerts,
+    token: async () => (await import('./token.ts')).addToken,
+  },
+  'Data:': {
+    snapshot: async () => (await import('./snapshot.ts')).addSnapshot,
+    'check-data': async () => (await import('./check-data.ts')).addCheckData,
+    recover: async () => (await import('./recover.ts')).addRecover,
+  },
+  'Services:': {
+    register: async () => (await import('./register.ts')).addRegister,
+    deregister: async () => (await import('./deregister.ts')).addDeregister,
+    retire: async () => (await import('./retire.ts')).addRetire,
+    heartbeat: async () => (await import('./heartbeat.ts')).addHeartbeat,
+    'set-status': async () => (await import('./set-status.ts')).addSetStatus,
+    'report-check': async () => (await import('./set-status.ts')).addReportCheck,
+    maintenance: async () => (await import('./set-status.ts')).addMaintenance,
+    run: async () => (await import('./run.ts')).addRun,
+    agent: async () => (await import('./agent.ts')).addAgent,
+  },
+  'Traffic:': {
+    define: async () => (await import('./definitions.ts')).addDefine,
+    split: async () => (await import('./definitions.ts')).addSplit,
+    failover: async () => (await import('./definitions.ts')).addFailover,
+    policy: async () => (await import('./definitions.ts')).addPolicy,
+    protect: async () => (await import('./protect.ts')).addProtect,
+    definitions: async () => (await import('./definitions.ts')).addDefinitions,
+    undefine: async () => (await import('./definitions.ts')).addUndefine,
+  },
+  'Lookup:': {
+    namespaces: async () => (await import('./namespaces.ts')).addNamespaces,
+    services: async () => (await import('./lists.ts')).addServices,
+    instances: async () => (await import('./lists.ts')).addInstances,
+    get: async () => (await import('./lists.ts')).addGet,
+    explain: async () => (await import('./explain.ts')).addExplain,
+    history: async () => (await import('./history.ts')).addHistory,
+    callers: async () => (await import('./callers.ts')).addCallers,
+    watch: async () => (await import('./watch.ts')).addWatch,
+    top: async () => (await import('./top.ts')).addTop,
+    proxy: async () => (await import('./proxy.ts')).addProxy,
+    xds: async () => (await import('./xds.ts')).addXds,
+  },
+  'Datacenters:': {
+    mirror: async () => (await import('./mirror.ts')).addMirror,
+    mirrors: async () => (await import('./mirror.ts')).addMirrors,
+  },
+  'Shell:': {
+    version: async () => (await import('./version.ts')).addVersion,
+    completion: async () => (await import('./completion.ts')).addCompletion,
+  },
+};
+
+const ROWS = Object.entries(COMMANDS).flatMap(([heading, commands]) =>
+  Object.entries(commands).map(([name, load]) => ({ heading, name, load })),
+);
+
+/**
+ * Loads the command `name`. Without such a command it loads all of them, for the help and for
+ * suggestions, as it does for `completion`.
+ */
+export async function loadCommands(name?: string): Promise<AddCommands> {
+  const own = name === 'completion' ? undefined : ROWS.find((row) => row.name === name);
+  const loaded = await Promise.all(
+    (own ? [own] : ROWS).map(async ({ heading, load }) => ({ heading, add: await load() })),
+  );
+  return (program, plainContext) => {
+    const context = withOutputFormat(program, plainContext);
+    program.hook('preAction', (_program, command) => splitQualifiedId(command));
+    for (const { heading, add } of loaded) add(program.commandsGroup(heading), context);
+    addOutputOptions(program);
+  };
 }

@@ -20,7 +20,7 @@ import {
 } from '../options/client-options.ts';
 import { STATUSES } from '../../../core/registry/index.ts';
 import type { Status } from '../../../shared/schema/gen/rollcall/v1/Status.ts';
-import { metadataPair } from '../options/instance-input.ts';
+import { metadataPair } from '../options/metadata-option.ts';
 import { ID_HELP } from '../options/qualified-id.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';

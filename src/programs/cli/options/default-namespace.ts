@@ -7,6 +7,8 @@ import type { Command } from 'commander';
 import { unquote } from '../../../shared/lib/unquote.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { printable } from '../../../shared/lib/printable.ts';
+import { inputName } from '../../../shared/lib/input-name.ts';
+import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { CliContext } from '../context.ts';
 
 /** Returns '' if the variable is not set. Call it only if a namespace is missing, as it may warn. */
@@ -28,6 +30,25 @@ export function withDefaultNamespace<T extends { readonly namespace?: string }>(
 ): readonly T[] {
   const namespace = entries.every((one) => one.namespace) ? '' : defaultNamespace(context);
   return entries.map((one) => (one.namespace || namespace === '' ? one : { ...one, namespace }));
+}
+
+/**
+ * Applies --namespace to an instance that has none, and rejects a conflict. An empty value, as from
+ * an unset shell variable, is ignored.
+ */
+export function inNamespace<T extends Instance>(
+  path: string,
+  namespace: string | undefined,
+  instance: T,
+): T {
+  if (namespace === undefined || namespace === '') return instance;
+  const declared = instance.namespace ?? '';
+  if (declared === '') return { ...instance, namespace };
+  if (declared === namespace) return instance;
+  const name = instance.instance_id ?? instance.service_name;
+  throw new ConfigError(
+    `--namespace: ${namespace} conflicts with ${inputName(path)}, which sets namespace ${declared} for ${name}: remove one of them`,
+  );
 }
 
 function warnOfIgnoredNamespace(context: CliContext): void {

@@ -30,15 +30,14 @@ export function moveGlobalOptions(args: readonly string[], program: Command): re
   let at = 0;
   while (at < args.length && (command === program || command.commands.length > 0)) {
     const arg = args[at] ?? '';
-    const takesValue = GLOBAL_OPTIONS.get(flagOf(arg));
-    if (takesValue === undefined) {
+    const end = at + optionLength(arg);
+    if (end === at) {
       const next = command.commands.find((known) => known.name() === arg);
       if (next === undefined) break;
       command = next;
       path.push(arg);
       at += 1;
     } else {
-      const end = at + (takesValue && arg === flagOf(arg) ? 2 : 1);
       // Only the short form means the output format in every command.
       options.push([arg.replace(/^--output/, '-o'), ...args.slice(at + 1, end)]);
       at = end;
@@ -48,6 +47,20 @@ export function moveGlobalOptions(args: readonly string[], program: Command): re
   const isComplete = command !== program && command.commands.length === 0;
   const kept = isComplete ? options.filter((option) => appliesTo(command, option)) : [];
   return [...path, ...kept.flat(), ...args.slice(at)];
+}
+
+/** The first argument that is neither a global option nor its value. */
+export function commandName(args: readonly string[]): string | undefined {
+  let at = 0;
+  while (optionLength(args[at]) > 0) at += optionLength(args[at]);
+  return args[at];
+}
+
+/** The number of arguments of the global option that starts with `arg`, or 0 if it is none. */
+function optionLength(arg = ''): number {
+  const takesValue = GLOBAL_OPTIONS.get(flagOf(arg));
+  if (takesValue === undefined) return 0;
+  return takesValue && arg === flagOf(arg) ? 2 : 1;
 }
 
 /** The flag without an attached value, as in `--namespace=prod` or `-nprod`. */

@@ -19,7 +19,8 @@ import {
 import { parseWholeNumber } from '../../../shared/model/values/whole-number.ts';
 import { type CheckFlags, checksFromFlags } from './check-options.ts';
 import type { CliContext } from '../context.ts';
-import { withDefaultNamespace } from './default-namespace.ts';
+import { inNamespace, withDefaultNamespace } from './default-namespace.ts';
+import { metadataPair } from './metadata-option.ts';
 import { camelCase } from '../../../shared/lib/camel-case.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 import { DEFAULT_TTL_MS, defaultInstanceId } from '../../../shared/model/instance/defaults.ts';
@@ -101,12 +102,6 @@ export function instanceFromFlags(
   return { ...instance, instance_id: flags.id ?? idOf(instance) };
 }
 
-export function metadataPair(text: string): readonly [string, string] {
-  const equals = text.indexOf('=');
-  if (equals < 1) throw new ConfigError(`--meta: "${text}" is not key=value`);
-  return [text.slice(0, equals), text.slice(equals + 1)];
-}
-
 const HIGHEST_PORT = 65_535;
 
 function namedPort(text: string): readonly [string, number] {
@@ -181,25 +176,6 @@ export function parseFile<T>(path: string, context: CliContext, parse: (text: st
     }
     throw new ConfigError(`--file: ${inputName(path)}${error.field === '' ? '' : ':'} ${problem}`);
   }
-}
-
-/**
- * Applies --namespace to an instance that has none, and rejects a conflict. An empty value, as from
- * an unset shell variable, is ignored.
- */
-export function inNamespace<T extends Instance>(
-  path: string,
-  namespace: string | undefined,
-  instance: T,
-): T {
-  if (namespace === undefined || namespace === '') return instance;
-  const declared = instance.namespace ?? '';
-  if (declared === '') return { ...instance, namespace };
-  if (declared === namespace) return instance;
-  const name = instance.instance_id ?? instance.service_name;
-  throw new ConfigError(
-    `--namespace: ${namespace} conflicts with ${inputName(path)}, which sets namespace ${declared} for ${name}: remove one of them`,
-  );
 }
 
 /** True if the instance is permanent, or has checks and no TTL. */

@@ -7,7 +7,7 @@ import {
 } from '../../../shared/input/instance-references.ts';
 import type { ClientFlags } from './client-options.ts';
 import { takesService } from './flag-aliases.ts';
-import { inNamespace } from './instance-input.ts';
+import { inNamespace } from './default-namespace.ts';
 
 export const ID_HELP = 'instance id, or NAMESPACE/ID';
 

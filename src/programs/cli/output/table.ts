@@ -1,5 +1,5 @@
 // Plain-text tables without borders, so that they work with cut and grep.
-import stringWidth from 'string-width';
+import { createRequire } from 'node:module';
 import { printable } from '../../../shared/lib/printable.ts';
 
 const GAP = '  ';
@@ -44,6 +44,14 @@ export function formatColumns<Row>(rows: readonly Row[], columns: readonly Colum
     shown.map(([heading]) => heading),
     rows.map((row, position) => shown.map(([, cell]) => cell(row, position))),
   );
+}
+
+let library: typeof import('string-width') | undefined;
+
+/** Loads the library on first use, because its Unicode tables are slow to build. */
+function stringWidth(text: string): number {
+  library ??= createRequire(import.meta.url)('string-width') as typeof import('string-width');
+  return library.default(text);
 }
 
 /** Display width in terminal columns: CJK characters and emoji take two. ASCII has a fast path. */

@@ -25,7 +25,7 @@ import {
   STATUS_DETAILS_KEY,
 } from '../../../../src/shared/schema/status-details.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
-import { publicProtos } from '../../../../src/shared/schema/protos.ts';
+import { publicProtos } from '../../../support/public-protos.ts';
 import type { ClusterClient } from '../../../../src/shared/schema/gen/rollcall/v1/Cluster.ts';
 import type { RegistryClient } from '../../../../src/shared/schema/gen/rollcall/v1/Registry.ts';
 import { defaultLimits } from '../../../support/default-limits.ts';

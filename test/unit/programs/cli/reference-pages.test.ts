@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { addAllCommands } from '../../../../src/programs/cli/commands/all.ts';
+import { loadCommands } from '../../../../src/programs/cli/commands/all.ts';
 import { limitNames, limitSpecs } from '../../../../src/shared/config/limits.ts';
 import { fields } from '../../../../src/shared/config/fields.ts';
 import { snakeCase } from '../../../../src/shared/config/schema.ts';
@@ -143,6 +143,8 @@ function introduction(command: Command): readonly string[] {
     ...paragraphs(text === summary ? sentence : description),
   ];
 }
+
+const addAllCommands = await loadCommands();
 
 function cliReference(): string {
   const program = new Command('rollcall');

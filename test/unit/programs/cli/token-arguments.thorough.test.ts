@@ -1,7 +1,7 @@
 // A token on the command line is neither sent nor printed, whatever the command and the position.
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { addAllCommands } from '../../../../src/programs/cli/commands/all.ts';
+import { loadCommands } from '../../../../src/programs/cli/commands/all.ts';
 import { FakeContext } from '../../../support/cli-context.ts';
 import { runScripted, run } from '../../../support/cli-run.ts';
 
@@ -25,6 +25,7 @@ function commandLines(command: Command, path: readonly string[]): readonly (read
 
 test('every command rejects it as a usage error', async () => {
   const program = new Command();
+  const addAllCommands = await loadCommands();
   addAllCommands(program, new FakeContext());
   for (const line of commandLines(program, [])) {
     const { exitCode, out, err } = await run(line);

@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
-import { protoDirectory, publicProtos } from '../../../../src/shared/schema/protos.ts';
+import { protoDirectory } from '../../../../src/shared/schema/protos.ts';
+import { publicProtos } from '../../../support/public-protos.ts';
 import { serviceNames } from '../../../../src/shared/schema/service-names.ts';
 import { rawService } from '../../../support/raw-service.ts';
 
