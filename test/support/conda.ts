@@ -1,8 +1,14 @@
 // Installs pinned programs of other projects from conda-forge into .tmp.
 import { spawnSync } from 'node:child_process';
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { repositoryRoot } from './repository-root.ts';
+
+/** Takes the prefix and the packages. Another process may have installed them during the wait. */
+const INSTALL = `test -e "$0/.installed" && exit
+  rm -rf "$0"
+  micromamba create --quiet --yes --prefix "$0" --override-channels --channel conda-forge "$@"
+  touch "$0/.installed"`;
 
 /**
  * Installs the packages, given as NAME=VERSION, unless an earlier call has. Returns the directory of
@@ -10,16 +16,13 @@ import { repositoryRoot } from './repository-root.ts';
  */
 export function condaInstall(...packages: readonly string[]): string {
   const prefix = join(repositoryRoot(), '.tmp', packages.join('_').replaceAll('=', '-'));
-  const marker = join(prefix, '.installed');
-  if (!existsSync(marker)) {
-    rmSync(prefix, { recursive: true, force: true });
-    const channel = ['--override-channels', '--channel', 'conda-forge'];
-    const args = ['create', '--quiet', '--yes', '--prefix', prefix, ...channel, ...packages];
-    const { status, error, stderr } = spawnSync('micromamba', args, { encoding: 'utf8' });
+  if (!existsSync(join(prefix, '.installed'))) {
+    mkdirSync(dirname(prefix), { recursive: true });
+    const args = [join(dirname(prefix), 'conda.lock'), 'sh', '-ec', INSTALL, prefix, ...packages];
+    const { status, error, stderr } = spawnSync('flock', args, { encoding: 'utf8' });
     if (status !== 0) {
       throw new Error(`micromamba cannot install ${packages.join(' ')}: ${error ?? stderr.trim()}`);
     }
-    writeFileSync(marker, '');
   }
   return join(prefix, 'bin');
 }

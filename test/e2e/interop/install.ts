@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { messageOf } from '../../../src/shared/lib/errors.ts';
 import { condaInstall } from '../../support/conda.ts';
+import { withFileLock } from '../../support/file-lock.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { print } from '../../support/print.ts';
 
@@ -14,7 +15,7 @@ export const CACHE = join(repositoryRoot(), '.tmp', 'interop-clients');
 const INSTALL_MS = 20 * 60_000;
 const installations = new Map<string, Promise<string>>();
 
-/** Returns the directory `name` in the cache, which `install` fills unless it has done so before. */
+/** Returns the directory `name` in the cache, which `install` fills unless any process has. */
 export function cached(
   name: string,
   install: (directory: string) => Promise<void>,
@@ -30,7 +31,7 @@ export function cached(
     writeFileSync(marker, '');
     return directory;
   };
-  const installation = installations.get(name) ?? fill();
+  const installation = installations.get(name) ?? withFileLock(`${directory}.lock`, fill);
   installations.set(name, installation);
   return installation;
 }
