@@ -20,23 +20,13 @@ import { stateMutants } from './mutants/state-mutants.ts';
 import { tlsMutants } from './mutants/tls-mutants.ts';
 import { watchMutants } from './mutants/watch-mutants.ts';
 
-export const mutants: readonly Mutant[] = [
-  ...electionMutants,
-  ...logMutants,
-  ...memberMutants,
-  ...snapshotMutants,
-  ...corruptionMutants,
-  ...readMutants,
-  ...leaseMutants,
-  ...checkMutants,
-  ...stateMutants,
-  ...journalMutants,
-  ...addressMutants,
-  ...watchMutants,
-  ...drainMutants,
-  ...definitionMutants,
-  ...protectionMutants,
-  ...dnsMutants,
-  ...tlsMutants,
-  ...accessMutants,
-];
+/** Each group is one shard of `.ci/extended`. */
+export const groups: Readonly<Record<string, readonly Mutant[]>> = {
+  raft: [...electionMutants, ...logMutants],
+  storage: [...memberMutants, ...snapshotMutants, ...corruptionMutants],
+  reads: [...readMutants, ...leaseMutants, ...checkMutants],
+  state: [...stateMutants, ...journalMutants, ...addressMutants, ...watchMutants, ...drainMutants],
+  api: [...definitionMutants, ...protectionMutants, ...dnsMutants, ...tlsMutants, ...accessMutants],
+};
+
+export const mutants: readonly Mutant[] = Object.values(groups).flat();

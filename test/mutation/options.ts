@@ -2,10 +2,13 @@
 import { Command, Option } from 'commander';
 import { integerArg } from '../../src/programs/cli/options/client-options.ts';
 import { parseUsage } from '../support/usage.ts';
+import { groups } from './catalogue.ts';
 import { type Detector, detectorKinds } from './mutant.ts';
 
 export interface MutationOptions {
   readonly only?: readonly string[];
+  readonly group?: string;
+  readonly changed?: string;
   readonly detector?: readonly Detector['kind'][];
   readonly schedules: number;
   readonly seeds: number;
@@ -23,6 +26,8 @@ export function parseOptions(args: readonly string[]): MutationOptions {
   const command = new Command('npm run suite -- mutants')
     .description('applies each mutant to a copy of the sources and verifies that it is detected')
     .option('--only <texts...>', 'mutants whose name or area contains one of these')
+    .addOption(new Option('--group <name>', 'a group of areas').choices(Object.keys(groups)))
+    .option('--changed <commit>', 'mutants whose source file or detector has changed since then')
     .addOption(new Option('--detector <kinds...>', 'only these').choices([...detectorKinds]))
     .option('--schedules <n>', 'maximum Raft schedules per mutant', count, 6000)
     .option('--seeds <n>', 'maximum simulator seeds per mutant', count, 2000)

@@ -3,22 +3,10 @@
 import { repositoryRoot } from '../support/repository-root.ts';
 import { usageOrExit } from '../support/usage.ts';
 import type { Detector, Outcome, Mutant } from './mutant.ts';
-import { mutants } from './catalogue.ts';
 import { Controls, runMutant, type Row, timed } from './run-mutant.ts';
 import { parseOptions, type MutationOptions } from './options.ts';
+import { changedSince, selectMutants } from './selection.ts';
 import { closeWorkspace, openWorkspace, applyMutant, removeMutant } from './workspace.ts';
-
-/** The selected mutants, each with the selected suites. */
-function selectMutants({ only, detector: kinds }: MutationOptions): readonly Mutant[] {
-  const has = ({ name, area }: Mutant): boolean =>
-    only === undefined || only.some((text) => name.includes(text) || area.includes(text));
-  return mutants.filter(has).flatMap((mutant) => {
-    const detectors = mutant.detectors.filter(
-      ({ kind }) => kinds === undefined || kinds.includes(kind),
-    );
-    return detectors.length > 0 ? [{ ...mutant, detectors }] : [];
-  });
-}
 
 function triesOf({ schedules, seeds, runs }: MutationOptions, { kind }: Detector): number {
   const tries = { schedules, simulation: seeds, chaos: runs, tests: 1, scenario: 1 } as const;
@@ -48,9 +36,8 @@ function print(row: Row, json: boolean): void {
 
 const progress = (text: string): void => console.error(`     ${text}`);
 
-async function main(options: MutationOptions): Promise<number> {
+async function main(options: MutationOptions, selected: readonly Mutant[]): Promise<number> {
   const { seed, workers, json = false } = options;
-  const selected = selectMutants(options);
   const workspace = await openWorkspace(repositoryRoot());
   const controls = new Controls(workspace, progress);
   const rows: Row[] = [];
@@ -93,8 +80,12 @@ async function main(options: MutationOptions): Promise<number> {
 }
 
 const options = usageOrExit(parseOptions);
-if (options.list === true) {
-  for (const { area, name, detectors } of selectMutants(options)) {
+const { changed, list } = options;
+const selected = selectMutants(options, changed === undefined ? undefined : changedSince(changed));
+if (list === true) {
+  for (const { area, name, detectors } of selected) {
     console.log(`${area} | ${name}: ${detectors.map(({ kind }) => kind).join(', ')}`);
   }
-} else process.exitCode = await main(options);
+} else if (selected.length === 0 && selectMutants(options).length > 0) {
+  console.log(`No source file or detector of these mutants has changed since ${changed}.`);
+} else process.exitCode = await main(options, selected);
