@@ -1,88 +1,90 @@
 # shellcheck shell=bash
 # The stage runner of the scripts beside it. A script sets STAGES and LIMIT_MINUTES, defines a
-# function stage_NAME for each stage, and calls `main "$@"`. With `resume_from`, it skips the steps
-# that have passed before.
+# function stage_NAME for each stage, and calls `main "$@"`. An optional function tools_NAME installs
+# the stage's tools, in the background from the start.
 
 export PATH=$PATH:/usr/sbin:/sbin
 # A test whose tool is missing fails instead of being skipped, and tools have their pinned versions.
 export TEST_REQUIRE_TOOLS=1
 unset KUBERNETES_TOOLS UPGRADE_TO
-table=()
-skips=()
-failed=()
-progress=
+LANES=2
+queue=()
+in_background=
 
-# record RESULT SECONDS STEP: adds a row to the final table.
-record() {
-  table+=("$(printf '%-12s %-8s %7s  %s' "$stage" "$@")")
-  case $1 in
-    passed | earlier | skipped) ;;
-    *) [[ " ${failed[*]-} " == *" $stage "* ]] || failed+=("$stage") ;;
-  esac
-}
+# record RESULT SECONDS CPU STEP: adds a row to the final table. Lanes share it, so it is a file.
+record() { printf '%-12s %-8s %7s %7s  %s\n' "$stage" "$@" >>"$logs/table"; }
 
-# resume_from FILE: records each passed step there, one tab-separated line with its commit, seed,
-# stage, name, seconds and skipped tests. TEST_SEED defaults to this commit's last seed or a new one.
-resume_from() {
-  commit=$(git rev-parse HEAD)
-  if [[ -z $(git status --porcelain) ]]; then
-    progress=$1
-    mkdir -p "$(dirname "$progress")" && touch "$progress"
-    : "${TEST_SEED:=$(grep "^$commit" "$progress" | tail -n 1 | cut -f 2)}"
-  else
-    echo 'The checkout has uncommitted changes, so this run is neither resumed nor recorded.'
-    commit+=-dirty
-  fi
-  export TEST_SEED=${TEST_SEED:-$((RANDOM * 32768 + RANDOM))}
-  subject="commit $commit, TEST_SEED=$TEST_SEED"
-  echo "$subject"
-}
+# Runs its arguments, and writes their user and system time to the file $0. It outlives SIGTERM, so
+# that `timeout` waits for the command.
+TIMED='trap : TERM; TIMEFORMAT="%U %S"; { time "$@" 2>&1; } 2>"$0"'
 
-# step MINUTES COMMAND...: runs a check, unless it has passed with this commit and seed.
+# step MINUTES COMMAND...: fails if the command fails, or exceeds its own timeout or that of the run.
 step() {
-  [[ -n $progress ]] || { run_command "$@"; return; }
-  local name=${label:-${*:2}} began=$SECONDS skipped=${#skips[@]} key fields
-  printf -v key '%s\t' "$commit" "$TEST_SEED" "$stage" "$name"
-  if IFS=$'\t' read -ra fields < <(grep -F "$key" "$progress"); then
-    record earlier "${fields[4]}" "$name"
-    skips+=("${fields[@]:5}")
-  else
-    run_command "$@" || return
-    fields=($((SECONDS - began)) "${skips[@]:skipped}")
-    (IFS=$'\t' && echo "$key${fields[*]}") >>"$progress"
-  fi
-}
-
-# run_command MINUTES COMMAND...: fails if the command fails, or exceeds its own timeout or that of
-# the run. Installations call it directly, because a resumed run needs them too.
-run_command() {
-  local limit=$(($1 * 60)) left=$((LIMIT_MINUTES * 60 - SECONDS)) began=$SECONDS status=124 line
+  local limit=$(($1 * 60)) left=$((LIMIT_MINUTES * 60 - SECONDS)) began=$SECONDS status=124
   shift
-  local name=${label:-$*} log=$logs/${#table[@]}.log
-  printf '\n== %s: %s\n' "$stage" "$name"
-  : >"$log"
+  local name=${label:-$*} log running follower cpu result line
+  log=$(mktemp -p "$logs")
+  echo 0 >"$log.cpu"
+  printf '\n== %s: %s\n' "$stage" "$name" >"$log"
   if ((left > 0)); then
     # A file instead of a pipe, which a leaked child process could keep open past the timeout.
-    timeout --kill-after 20 $((limit < left ? limit : left)) "$@" >>"$log" 2>&1 </dev/null &
+    timeout --kill-after 20 $((limit < left ? limit : left)) \
+      bash -c "$TIMED" "$log.cpu" "$@" >>"$log" 2>&1 </dev/null &
     running=$!
-    tail --pid "$running" --sleep-interval 0.1 --lines +1 --follow "$log" &
+    if [[ -z $in_background ]]; then
+      tail --pid "$running" --sleep-interval 0.1 --lines +1 --follow "$log" &
+      follower=$!
+    fi
     wait "$running"
     status=$?
-    running=
-    wait
+    [[ -z ${follower-} ]] || wait "$follower"
   fi
-  while read -r line; do skips+=("$name: $line"); done < <(grep -ao 'skipped: .*' "$log" | sort -u)
+  [[ -z $in_background ]] || flock "$logs" cat "$log"
   case $status in
-    0) record passed $((SECONDS - began)) "$name" ;;
-    124) record TIMEOUT $((SECONDS - began)) "$name" ;;
-    *) record FAILED $((SECONDS - began)) "$name" ;;
+    0) result=passed ;;
+    124) result=TIMEOUT ;;
+    *) result=FAILED ;;
   esac
-  ((status == 0)) || { printf '\n== failed: %s\n' "$name" && tail -n 60 "$log"; } >>"$logs/failures"
+  cpu=$(awk '{ cpu = $1 + $2 } END { printf "%.0f", cpu }' "$log.cpu")
+  record "$result" $((SECONDS - began)) "$cpu" "$name"
+  grep -ao 'skipped: .*' "$log" | sort -u | while read -r line; do echo "$name: $line"; done >>"$logs/skips"
+  ((status == 0)) || printf '\n== failed: %s\n%s\n' "$name" "$(tail -n +3 "$log" | tail -n 60)" >>"$logs/failures"
   return "$status"
 }
 
+# is_selected SUITE: a script can redefine it to leave suites out.
+is_selected() { true; }
+
 # suite MINUTES NAME OPTIONS...: `npm run suite` without its rebuild.
-suite() { label="suite ${*:2}" step "$1" node --enable-source-maps build/test/suites.js "${@:2}"; }
+suite() {
+  is_selected "$2" || return 0
+  label="suite ${*:2}" step "$1" node --enable-source-maps build/test/suites.js "${@:2}"
+}
+
+# lane suite MINUTES NAME OPTIONS...: queues a suite that tolerates a second one beside it.
+lane() { queue+=("$2 $(printf '%q ' "stage=$stage" "$@")"); }
+
+# Ends the jobs of this shell. `timeout` has its own process group, which Ctrl-C does not reach.
+end_jobs() { jobs -pr | xargs -r kill; }
+
+# background COMMAND...: starts a job whose steps print their output when they end.
+background() { (trap 'end_jobs; exit 130' INT TERM && in_background=yes && "$@") & }
+
+# Runs the entries of the queue that no other lane has taken.
+take_from_queue() {
+  local position
+  for position in "${!queue[@]}"; do
+    if mkdir "$logs/taken-$position" 2>/dev/null; then eval "${queue[position]#* }"; fi
+  done
+}
+
+# Starts the suite with the longest timeout first, so that the lanes end together.
+run_lanes() {
+  ((${#queue[@]} > 0)) || return 0
+  mapfile -t queue < <(printf '%s\n' "${queue[@]}" | sort --stable --key 1,1nr)
+  for _ in $(seq "$LANES"); do background take_from_queue; done
+  wait
+}
 
 # debian PROGRAM:PACKAGE...: installs the packages of the programs that are missing.
 debian() {
@@ -92,7 +94,7 @@ debian() {
 }
 
 apt_install() {
-  label="install $*" DEBIAN_FRONTEND=noninteractive run_command 8 sh -c \
+  label="install $*" DEBIAN_FRONTEND=noninteractive step 8 sh -c \
     'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@"' sh "$@"
 }
 
@@ -103,41 +105,66 @@ python_venv() { python3 -c 'import ensurepip, venv' 2>/dev/null || apt_install p
 conda() {
   local prefix=$PWD/.tmp/$1-$2
   PATH=$prefix/bin:$PATH
-  [[ -x $prefix/bin/$1 ]] || label="install $1 $2" run_command 5 \
+  [[ -x $prefix/bin/$1 ]] || label="install $1 $2" step 5 \
     micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "${3:-$1}=$2"
 }
 
 # has_docker STEP: if the host lacks this capability, records the step as skipped.
 has_docker() {
   if ! timeout 20 docker info &>/dev/null; then
-    record skipped 0 "$1: this host has no Docker engine"
+    record skipped 0 0 "$1: this host has no Docker engine"
   elif ! docker compose version &>/dev/null && ! docker-compose version &>/dev/null; then
-    record skipped 0 "$1: this host has no Docker Compose"
+    record skipped 0 0 "$1: this host has no Docker Compose"
   else return 0; fi
   return 1
 }
 
-stage_setup() {
-  run_command 8 npm ci --no-audit --no-fund && run_command 5 npm run --silent build:tools
+install_packages() { step 8 npm ci --no-audit --no-fund && step 5 npm run --silent build:tools; }
+stage_setup() { install_packages; }
+
+install_tools() {
+  for stage; do
+    if declare -F "tools_$stage" >/dev/null; then "tools_$stage"; fi
+    touch "$logs/tools-$stage"
+  done
+}
+
+# await_tools [STAGE]: waits for the tools of that stage, or of all stages.
+await_tools() {
+  while [[ ! -e $logs/tools-${1-} ]] && kill -0 "$installer" 2>/dev/null; do sleep 0.1; done
+}
+
+is_stage() { [[ " ${STAGES[*]} " == *" $1 "* ]] && declare -F "stage_$1" >/dev/null; }
+
+# run_stages STAGE...: runs them, prints the table, and fails if a step did.
+run_stages() {
+  logs=$(mktemp -d)
+  touch "$logs/table" "$logs/skips" "$logs/failures"
+  trap 'end_jobs; rm -rf "$logs"' EXIT
+  trap 'exit 130' INT TERM
+  stage=setup
+  if stage_setup; then
+    background install_tools "$@"
+    installer=$!
+    for stage; do await_tools "$stage" && "stage_$stage"; done
+    run_lanes
+  fi
+  cut -c -400 "$logs/failures"
+  printf '\n%-12s %-8s %7s %7s  %s\n' STAGE RESULT SECONDS CPU STEP
+  cat "$logs/table" "$logs/skips"
+  local failed took
+  failed=$(awk '$2 != "passed" && $2 != "skipped" && !seen[$1]++ { printf " %s", $1 }' "$logs/table")
+  took="$SECONDS s, with $(awk '{ cpu += $4 } END { print cpu + 0 }' "$logs/table") s of CPU"
+  [[ -z $failed ]] || { echo "failed after $took:$failed"; return 1; }
+  echo "passed in $took: $*"
 }
 
 main() {
   (($# > 0)) || set -- "${STAGES[@]}"
   for stage; do
-    [[ " ${STAGES[*]} " == *" $stage "* ]] && declare -F "stage_$stage" >/dev/null && continue
-    echo "usage: $0 [STAGE...]; the stages are: ${STAGES[*]}" >&2
+    is_stage "$stage" && continue
+    echo "usage: $0 ${USAGE-[STAGE...]}; the stages are: ${STAGES[*]}" >&2
     exit 2
   done
-  logs=$(mktemp -d)
-  # `timeout` has its own process group, which Ctrl-C does not reach.
-  trap '[[ -z ${running-} ]] || kill "$running"; rm -rf "$logs"' EXIT
-  trap 'exit 130' INT TERM
-  stage=setup
-  if stage_setup; then for stage; do "stage_$stage"; done; fi
-  [[ ! -f $logs/failures ]] || cut -c -400 "$logs/failures"
-  [[ -z ${subject-} ]] || printf '\n%s\n' "$subject"
-  printf '\n%-12s %-8s %7s  %s\n' STAGE RESULT SECONDS STEP
-  printf '%s\n' "${table[@]}" "${skips[@]}"
-  ((${#failed[@]} == 0)) || { echo "failed after $SECONDS s: ${failed[*]}"; exit 1; }
-  echo "passed in $SECONDS s: $*"
+  run_stages "$@"
 }

@@ -1,9 +1,6 @@
 // The stage runner of the CI scripts, on stages of trivial commands.
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
-import { tempDir } from '../support/disposable.ts';
+import { expect, test } from 'vitest';
 import { repositoryRoot } from '../support/repository-root.ts';
 
 function run(stages: readonly string[], override = ''): SpawnSyncReturns<string> {
@@ -20,7 +17,7 @@ function run(stages: readonly string[], override = ''): SpawnSyncReturns<string>
 
 test('a failed step fails the run, and the later steps still run', () => {
   const { status, stdout } = run([]);
-  expect(stdout).toMatch(/bad +FAILED +\d+ +false\nbad +passed +\d+ +true\ngood +passed/);
+  expect(stdout).toMatch(/bad +FAILED +\d+ +\d+ +false\nbad +passed +\d+ +\d+ +true\ngood +passed/);
   expect(status).toBe(1);
 });
 
@@ -31,7 +28,7 @@ test('the output of a failed step is repeated after the last step', () => {
 
 test('a named stage runs alone, and the table lists what it skipped', () => {
   const { status, stdout } = run(['good']);
-  expect(stdout).toMatch(/STEP\ngood +passed +\d+ +probe\nprobe: skipped: needs root\n/);
+  expect(stdout).toMatch(/STEP\ngood +passed +\d+ +\d+ +probe\nprobe: skipped: needs root\n/);
   expect(status).toBe(0);
 });
 
@@ -45,57 +42,60 @@ test('an unknown stage is rejected before any step runs', () => {
   expect(run(['good', 'typo'])).toMatchObject({ status: 2, stdout: '' });
 });
 
-describe('a resumable run', () => {
-  const COMMIT = 'git -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m a';
+test('the table has the CPU time of a step and its children', () => {
+  const burn = `node -e 'while (process.cpuUsage().user < 1e6);'`;
+  const { stdout } = run(['good'], `stage_good() { label=burn step 1 sh -c "${burn}; true"; }`);
+  expect(stdout).toMatch(/good +passed +\d+ +[1-9]\d* +burn\n/);
+  expect(stdout).toMatch(/with [1-9]\d* s of CPU: good\n$/);
+});
 
-  /** Runs in a new repository. `prelude` runs there first. Returns the table's rows and skips. */
-  function resume(directory: string, prelude: string): readonly string[] {
-    const { stdout } = run(
-      ['good'],
-      `cd '${directory}'; unset TEST_SEED
-      [[ -d .git ]] || { git init -q; echo '.tmp' >.git/info/exclude; ${COMMIT}; }
-      second=true
-      ${prelude}
-      resume_from .tmp/progress
-      stage_good() {
-        label=install run_command 1 true
-        label=first step 1 true
-        label=second step 1 sh -c "$second"
-      }`,
-    );
-    const rows = [...stdout.matchAll(/^good +(\w+) +\d+ +(\w+)$/gm)];
-    const skips = stdout.match(/^\w+: skipped: .*/gm) ?? [];
-    return [...rows.map(([, result, name]) => `${name} ${result}`), ...skips];
-  }
+test('a stage starts after its own tools, and beside those of later stages', () => {
+  const { status, stdout } = run(
+    [],
+    `tools_bad() { step 1 mkfifo "$logs/pipe"; }
+    stage_bad() { label=writer step 1 sh -c 'test -p "$0" && echo >"$0"' "$logs/pipe"; }
+    tools_good() { label=reader step 1 cat "$logs/pipe"; }`,
+  );
+  expect(stdout).toMatch(/good +passed .* reader\n(.*\n)?good +passed .* probe\n/);
+  expect(status).toBe(0);
+});
 
-  test.for([
-    ['a failure', 'second=false'],
-    ['a kill', 'second="kill -9 $$"'],
-  ] as const)('continues with the same seed after %s, and installs again', ([, prelude]) => {
-    using temp = tempDir('resume');
-    resume(temp.path, `export TMPDIR='${temp.path}/.tmp'; ${prelude}`);
-    expect(resume(temp.path, '')).toEqual(['install passed', 'first earlier', 'second passed']);
-    expect(readFileSync(join(temp.path, '.tmp/progress'), 'utf8')).toMatch(
-      /^([\da-f]{40}\t\d+\tgood)\tfirst\t\d+\n\1\tsecond\t\d+\n$/,
-    );
-  });
+test('a failed installation fails the run', () => {
+  const { status, stdout } = run(['good'], 'tools_good() { step 1 false; }');
+  expect(stdout).toMatch(/good +FAILED .* false\n/);
+  expect(status).toBe(1);
+});
 
-  test('still lists the tests that an earlier step skipped', () => {
-    using temp = tempDir('resume');
-    resume(temp.path, 'second="echo skipped: needs root"');
-    expect(resume(temp.path, '').slice(2)).toEqual([
-      'second earlier',
-      'second: skipped: needs root',
-    ]);
-  });
+test('the two longest steps of the lanes run first and at once, each with its own log', () => {
+  const { status, stdout } = run(
+    ['good'],
+    `stage_good() {
+      mkfifo "$logs/pipe"
+      lane step 1 test -e "$logs/pipe.read"
+      lane step 2 sh -c 'echo w1; touch "$0.read"; echo >"$0"; echo w2' "$logs/pipe"
+      lane step 3 sh -c 'echo r1; read -r _ <"$0"; echo r2' "$logs/pipe"
+    }`,
+  );
+  expect(stdout).toContain('\nw1\nw2\n');
+  expect(stdout).toContain('\nr1\nr2\n');
+  expect(stdout.match(/^good +passed/gm)).toHaveLength(3);
+  expect(status).toBe(0);
+});
 
-  test.for([
-    ['another commit', COMMIT],
-    ['another seed', 'TEST_SEED=2'],
-    ['uncommitted changes', 'TEST_SEED=1; touch changed'],
-  ] as const)('repeats every step with %s', ([, prelude]) => {
-    using temp = tempDir('resume');
-    resume(temp.path, 'TEST_SEED=1');
-    expect(resume(temp.path, prelude)).toEqual(['install passed', 'first passed', 'second passed']);
-  });
+test('a failed step of a lane fails the run in the name of its stage', () => {
+  const { status, stdout } = run([], "stage_bad() { lane step 1 sh -c 'echo cause; false'; }");
+  expect(stdout).toContain('== failed: sh -c echo cause; false\ncause\n');
+  expect(stdout).toMatch(/\nfailed after .*: bad\n$/);
+  expect(status).toBe(1);
+});
+
+test('SIGTERM ends the steps of the lanes', () => {
+  // The step holds a pipe to the output open, so the run returns only once the step has ended.
+  const { status, stdout } = run(
+    ['good'],
+    `exec 3>&1
+    stage_good() { lane step 1 sh -c "kill $$; sleep 30; echo survived >&3"; }`,
+  );
+  expect(stdout).not.toMatch(/^survived/m);
+  expect(status).toBe(130);
 });

@@ -3,13 +3,14 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { groups } from '../mutation/catalogue.ts';
 import { suites } from '../suite-list.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
 const read = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
 const namesIn = (path: string, pattern: RegExp): readonly string[] =>
-  [...read(path).matchAll(pattern)].flatMap(([, names = '']) => names.split(' '));
-const stagesOf = (path: string): readonly string[] => namesIn(path, /^STAGES=\((.*)\)$/gm);
+  [...read(path).matchAll(pattern)].flatMap(([, names = '']) => names.trim().split(/\s+/));
+const stagesOf = (path: string): readonly string[] => namesIn(path, /^STAGES=\(([^)]*)\)$/gm);
 const SCRIPTS = ['.ci/run', '.ci/extended'];
 
 test('every suite is in a CI script, except the generator of golden files', () => {
@@ -27,7 +28,21 @@ test('every scenario file is a suite', () => {
 });
 
 test.each([...SCRIPTS, '.ci/benchmarks'])('%s runs every stage that it defines', (script) => {
-  expect(stagesOf(script)).toEqual(namesIn(script, /^stage_(\w+)\(\)/gm));
+  expect(stagesOf(script)).toEqual(namesIn(script, /^stage_(?!setup)([\w-]+)\(\)/gm));
+});
+
+test('every group of mutants is a shard', () => {
+  expect(namesIn('.ci/extended', /\{ mutants (\w+); \}/g)).toEqual(Object.keys(groups));
+});
+
+test('every recorded result belongs to a shard', () => {
+  const recorded = namesIn('.ci/shard-results.tsv', /^([^\t\n]+)/gm);
+  expect(stagesOf('.ci/extended')).toEqual(expect.arrayContaining([...recorded]));
+});
+
+test('the shards take the last release from the compatibility page', () => {
+  const [last] = namesIn('docs/reference/compatibility.md', /^\| [\d.]+ \| ([\da-f]{7}) \|$/gm);
+  expect(namesIn('.ci/extended', /^LAST_RELEASE=(\w+)$/gm)).toEqual([last]);
 });
 
 const workflow = (name: string): unknown => parse(read(`.github/workflows/${name}.yml`));

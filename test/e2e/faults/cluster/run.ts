@@ -7,7 +7,15 @@ await runSuite({
     'injects one fault at a time into a cluster of real processes under load, and checks the history against every guarantee',
   schedule: 'inTurn',
   quick: {
-    kinds: ['killLeader', 'pauseLeader', 'rollingRestart', 'leaveBehind', 'killMajority'],
+    kinds: [
+      'killLeader',
+      'pauseLeader',
+      'isolateLeader',
+      'powerCut',
+      'rollingRestart',
+      'leaveBehind',
+      'killMajority',
+    ],
     minutes: 1,
   },
 });
