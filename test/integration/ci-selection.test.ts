@@ -83,12 +83,12 @@ describe('shards', () => {
   });
 });
 
-describe('--changed', () => {
-  const select = (changes: string): readonly string[] =>
-    run(`${changes}; select_changed "$LAST_RELEASE"
+const select = (changes: string): readonly string[] =>
+  run(`${changes}; select_changed "$LAST_RELEASE"
       echo "tests: \${changed_tests[*]}"; echo "suites: \${changed_suites[*]}"
       echo "unlisted: \${unlisted[*]}."`);
 
+describe('--changed', () => {
   test('committed and new files select the rows of their folders', () => {
     expect(select('edit src/integrations/xds/a.ts; commit; edit src/shared/config/a.ts')).toEqual([
       'tests: test/unit/integrations/xds test/unit/shared/config',
