@@ -134,7 +134,8 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
       ? readConfigFile(configPath, sources.readFile)
       : new Map<string, Setting>();
   const settings = new Map([...withoutOverriddenJoin(inFile, overrides), ...overrides]);
-  const parsed = configSchema.safeParse(nestSettings(settings));
+  // Generating a parser takes longer than the one parse that it would speed up.
+  const parsed = configSchema.safeParse(nestSettings(settings), { jitless: true });
   if (!parsed.success) throw toConfigError(parsed.error, settings);
   const config = buildConfig(parsed.data, settings, sources.environment['HOME']);
   return { config, settings: effectiveSettings(parsed.data, settings), warnings };

@@ -19,8 +19,7 @@ export function integer(min: number, max: number, parseTime: typeof parseDuratio
   const range = `must be a whole number, ${min} to ${max}`;
   return z
     .union([z.number(), z.string()], { error: range })
-    .transform((value) => String(value))
-    .transform((text) => parseWholeNumber(text) ?? parseTime(text) ?? Number.NaN)
+    .transform((value) => parseWholeNumber(`${value}`) ?? parseTime(`${value}`) ?? Number.NaN)
     .refine((value) => value >= min && value <= max, { error: range });
 }
 
