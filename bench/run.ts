@@ -40,6 +40,7 @@ import { read } from './workloads/read.ts';
 import { register } from './workloads/register.ts';
 import { replicas } from './workloads/replicas.ts';
 import { stalls } from './workloads/stalls.ts';
+import { startup } from './workloads/startup.ts';
 import { crowded, watch, watchWithGo } from './workloads/watch.ts';
 import { watchTrace } from './workloads/watch-trace.ts';
 import type { Round, Workload } from './workloads/workload.ts';
@@ -68,6 +69,7 @@ const workloads: readonly Workload[] = [
   grpcChecks,
   read,
   cold,
+  startup,
   joining,
   mirror,
   kubernetes,
@@ -272,7 +274,7 @@ await new Command('npm run bench --')
   .option('--rounds <n>', 'alternating rounds per system; the median is reported', '3')
   .option(
     '--in-flight <list>',
-    'callers (watchers, kills, leases) instead of the defaults, as 1,16',
+    'callers (watchers, kills, leases, runs) instead of the defaults, as 1,16',
   )
   .option('--json', 'print JSON')
   .action(main)

@@ -12,12 +12,19 @@ export const cpuSeconds = (pids: readonly number[]): number =>
 export const threadSeconds = (pid: number): ReadonlyMap<string, number> =>
   new Map(readdirSync(`/proc/${pid}/task`).map((id) => [id, secondsOf(`${pid}/task/${id}`)]));
 
+/** The positions of user time in /proc/PID/stat, after the command name. System time follows. */
+const OWN_TIME = 11;
+const CHILDREN_TIME = 13;
+
+/** Total user and system seconds of this process's children that have exited. */
+export const exitedChildrenSeconds = (): number => secondsOf('self', CHILDREN_TIME);
+
 /** `path` is a path relative to /proc. */
-function secondsOf(path: string): number {
+function secondsOf(path: string, at = OWN_TIME): number {
   try {
     const stat = readFileSync(`/proc/${path}/stat`, 'utf8');
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
+    return (Number(fields[at]) + Number(fields[at + 1])) / ticksPerSecond;
   } catch {
     // The process has exited, so its time is unavailable.
     return 0;

@@ -268,6 +268,7 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
   return {
     name,
     version: (JSON.parse(manifest) as { version: string }).version,
+    main,
     security,
     addresses: cluster.endpoints,
     leader,

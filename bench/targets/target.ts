@@ -44,6 +44,8 @@ export type Security = 'mtls' | 'init';
 export interface Target {
   readonly name: string;
   readonly version: string;
+  /** The path of dist/cli/main.js. Only for Rollcall. */
+  readonly main?: string;
   readonly security?: Security | undefined;
   /** Client addresses, host:port. */
   readonly addresses: readonly string[];
