@@ -5,10 +5,11 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { assert, defined } from '../../../../src/shared/lib/assert.ts';
+import { tempDir } from '../../../support/disposable.ts';
 import { startFixture } from '../../../unit/api/grpc/server-fixture.ts';
 import { lintPackage, checkExports } from './exports.ts';
 import { emptyProject, installTimeoutMs } from './project.ts';
-import { checkToolchains } from './toolchains.ts';
+import { checkModuleSystems, checkToolchains } from './toolchains.ts';
 
 const run = promisify(execFile);
 const NAME = 'rollcall-client';
@@ -34,7 +35,7 @@ export async function checkClient(
     home,
     method === 'client' ? [] : [await commitToGit(folder), GRPC],
   );
-  if (method === 'client') await installAsDocumented(folder, project, home);
+  if (method === 'client') await lintPackage(await installAsDocumented(folder, project), home);
   const modules = join(project, 'node_modules');
   const all = await readdir(modules, { recursive: true });
   const native = all.filter((path) => /\.node$|binding\.gyp$/.test(path));
@@ -43,18 +44,30 @@ export async function checkClient(
   assert(bytes < MAX_BYTES, `the package is too large: ${bytes} bytes`);
   await using env = await startFixture();
   await checkExports(project, NAME, env.address);
-  if (method === 'client') await checkToolchains(project, env.address);
+  if (method === 'client') await checkModuleSystems(project, env.address);
   return `its exports work in an empty project, ${Math.round(bytes / 1000)} KB without native code`;
 }
 
-/** Runs the install line of docs/guides/client.md, which is the package's README. */
-async function installAsDocumented(folder: string, project: string, home: string): Promise<void> {
+export async function checkBundlers(folder: string): Promise<string> {
+  using home = tempDir('bundlers');
+  const project = await emptyProject(home.path, []);
+  await installAsDocumented(folder, project);
+  await using env = await startFixture();
+  await checkToolchains(project, env.address);
+  return 'esbuild, ncc, Jest and TypeScript 5 can use it';
+}
+
+/**
+ * Runs the install line of docs/guides/client.md, which is the package's README. Returns the path of
+ * the archive.
+ */
+async function installAsDocumented(folder: string, project: string): Promise<string> {
   const manual = await readFile(join(folder, 'README.md'), 'utf8');
   const line = defined(/^npm install .*$/m.exec(manual)?.[0], 'the manual has an install line');
   const command = line.replace('/path/to/rollcall/build/client-package', folder);
   await run('sh', ['-c', command], { cwd: project, timeout: installTimeoutMs });
   const archive = (await readdir(project)).find((name) => name.endsWith('.tgz'));
-  await lintPackage(join(project, defined(archive, 'the archive is in the project')), home);
+  return join(project, defined(archive, 'the archive is in the project'));
 }
 
 async function commitToGit(folder: string): Promise<string> {

@@ -8,8 +8,8 @@ import { promisify } from 'node:util';
 import { aroundAll } from 'vitest';
 import { assert, defined } from '../../../../src/shared/lib/assert.ts';
 import { tempDir } from '../../../support/disposable.ts';
-import { scenario } from '../../../support/scenario.ts';
-import { makeClient, checkClient } from './client.ts';
+import { FULL, scenario } from '../../../support/scenario.ts';
+import { makeClient, checkBundlers, checkClient } from './client.ts';
 import { checkLinkedFiles, checkNpxInCheckout } from './contents.ts';
 import { REGISTER_HINT, withCluster } from './dev-cluster.ts';
 import { lintPackage, checkExports } from './exports.ts';
@@ -96,10 +96,12 @@ aroundAll(async (runScenarios) => {
   await runScenarios();
 });
 
+const clientFolder = (): Promise<string> => (sharedClient ??= makeClient(sharedClone));
 const check = (method: InstallMethod): Promise<string> =>
-  checkPackage(method, sharedClone, () => (sharedClient ??= makeClient(sharedClone)));
+  checkPackage(method, sharedClone, clientFolder);
 
 scenario('npm pack', () => check('pack'));
 scenario('git URL', () => check('git'));
 scenario('npm pack of the client', () => check('client'));
+scenario('the client under bundlers', async () => checkBundlers(await clientFolder()), FULL);
 scenario('git URL of the client', () => check('client-git'));

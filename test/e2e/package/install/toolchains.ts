@@ -9,13 +9,8 @@ import { installTimeoutMs } from './project.ts';
 
 const run = promisify(execFile);
 const TIMEOUT_MS = 120_000;
-const TOOLS = [
-  'esbuild@0.28.2',
-  '@vercel/ncc@0.45.0',
-  'jest@29.7.0',
-  'typescript@5.9.3',
-  'undici@7.30.4',
-];
+const TOOLS = ['esbuild@0.28.2', '@vercel/ncc@0.45.0', 'jest@29.7.0', 'typescript@5.9.3'];
+const UNDICI = 'undici@7.30.4';
 
 /** Registers a server, calls it and deregisters it. Resolves with `ok 0`. */
 const ROUND_TRIP = `async function roundTrip(service) {
@@ -96,9 +91,18 @@ const BUNDLES: readonly Bundling[] = [
   { command: 'ncc build app.cjs --out ncc', output: 'ncc/index.cjs' },
 ];
 
+interface Shell {
+  readonly shell: (command: string) => Promise<unknown>;
+  readonly expectOutput: (command: string, expected: string, cwd?: string) => Promise<void>;
+}
+
 /** `project` has rollcall-client installed, and a registry listens at `endpoints`. */
-export async function checkToolchains(project: string, endpoints: string): Promise<void> {
-  const install = ['install', '--no-audit', '--no-fund', ...TOOLS];
+async function prepare(
+  project: string,
+  endpoints: string,
+  tools: readonly string[],
+): Promise<Shell> {
+  const install = ['install', '--no-audit', '--no-fund', ...tools];
   await run('npm', install, { cwd: project, timeout: installTimeoutMs });
   for (const [name, text] of Object.entries(FILES)) await writeFile(join(project, name), text);
   const path = `${join(project, 'node_modules/.bin')}:${process.env['PATH']}`;
@@ -109,6 +113,20 @@ export async function checkToolchains(project: string, endpoints: string): Promi
     const { stdout } = await shell(command, cwd);
     assert(stdout.trim() === expected, `${command} printed "${stdout}", not "${expected}"`);
   };
+  return { shell, expectOutput };
+}
+
+export async function checkModuleSystems(project: string, endpoints: string): Promise<void> {
+  const { expectOutput } = await prepare(project, endpoints, [UNDICI]);
+  await Promise.all([
+    expectOutput('node app.cjs commonjs', 'ok 0'),
+    expectOutput('node both.mjs', 'true'),
+    expectOutput('node dispatchers.mjs', 'instance 1 instance instance proxy instance'),
+  ]);
+}
+
+export async function checkToolchains(project: string, endpoints: string): Promise<void> {
+  const { shell, expectOutput } = await prepare(project, endpoints, TOOLS);
   const otherDir = await mkdtemp(join(tmpdir(), 'rollcall-bundles-'));
   const checkBundle = async ({ command, output }: Bundling, at: number): Promise<void> => {
     await shell(command);
@@ -120,9 +138,6 @@ export async function checkToolchains(project: string, endpoints: string): Promi
   try {
     await Promise.all([
       ...BUNDLES.map(checkBundle),
-      expectOutput('node app.cjs commonjs', 'ok 0'),
-      expectOutput('node both.mjs', 'true'),
-      expectOutput('node dispatchers.mjs', 'instance 1 instance instance proxy instance'),
       expectOutput(`${tsc} --module commonjs && node typed.js`, 'number object'),
       shell(`${tsc} --module node16 --noEmit`),
       shell(`jest --testMatch '**/app.test.cjs'`),
