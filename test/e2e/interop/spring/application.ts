@@ -19,6 +19,20 @@ export interface Release {
 /** A set of dependencies in programs/pom.xml. */
 export type Profile = 'rollcall' | 'consul' | 'web' | 'callers' | 'gateway' | 'retry';
 
+export const NEWEST: Release = { boot: '4.0.10', cloud: '2025.1.5' };
+
+/** The applications of `spring --quick`. */
+export const APPLICATIONS = {
+  caller: ['rollcall', 'web', 'callers'],
+  gateway: ['rollcall', 'gateway'],
+  provider: ['rollcall', 'web'],
+} as const;
+
+/** Builds those applications, or finds them in the cache. */
+export async function installApplications(release = NEWEST): Promise<void> {
+  for (const profiles of Object.values(APPLICATIONS)) await buildApplication(release, profiles);
+}
+
 /** Resolves with the command that starts the application. */
 export async function buildApplication(
   { boot, cloud }: Release,

@@ -4,7 +4,14 @@ import { freePorts } from '../../../support/free-ports.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import type { Cluster } from '../consul/cluster.ts';
 import { eventually, TIMEOUT_MS } from '../eventually.ts';
-import { Application, buildApplication, post, type Profile, type Release } from './application.ts';
+import {
+  Application,
+  APPLICATIONS,
+  buildApplication,
+  post,
+  type Profile,
+  type Release,
+} from './application.ts';
 
 const CLIENT_TYPES = ['RestTemplate', 'RestClient', 'WebClient', 'WebClientFilter', 'OpenFeign'];
 
@@ -46,12 +53,13 @@ export class Deployment {
 
   async provider(...properties: readonly string[]): Promise<Application> {
     const all = ['spring.application.name=Pay', ...properties];
-    return (await this.launch(['rollcall', 'web'], all)).started();
+    return (await this.launch(APPLICATIONS.provider, all)).started();
   }
 
+  /** Resolves once the process runs, before the application has started. */
   async addCaller(profiles: readonly Profile[], properties: readonly string[]): Promise<void> {
     const caller = await this.launch(profiles, properties);
-    this.callers.push(await caller.started());
+    this.callers.push(caller);
     if (profiles.includes('gateway')) this.routes.set('Gateway', `${caller.url}/static`);
     else
       for (const type of CLIENT_TYPES.slice(0, profiles.includes('callers') ? undefined : 2))

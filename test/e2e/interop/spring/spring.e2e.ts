@@ -3,14 +3,20 @@
 import { afterAll, afterEach, beforeAll, describe, type TestOptions } from 'vitest';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import { Cluster } from '../consul/cluster.ts';
-import { propertiesIn, type Release } from './application.ts';
+import {
+  APPLICATIONS,
+  installApplications,
+  NEWEST,
+  propertiesIn,
+  type Release,
+} from './application.ts';
 import * as callers from './callers.ts';
 import { Deployment, type Scenario } from './deployment.ts';
 import * as providers from './providers.ts';
 import * as traffic from './traffic.ts';
 
 const RELEASES = [
-  { boot: '4.0.10', cloud: '2025.1.5', options: {} },
+  { ...NEWEST, options: {} },
   { boot: '3.5.16', cloud: '2025.0.0', options: FULL },
 ];
 
@@ -33,6 +39,7 @@ function group(
     deployment = new Deployment(release, await Cluster.start());
     await deployment.preferLeader();
     await addCallers(deployment);
+    await Promise.all(deployment.callers.map((caller) => caller.started()));
   });
   afterEach(() => deployment.reset());
   afterAll(() => deployment.stop());
@@ -42,8 +49,10 @@ function group(
 for (const release of RELEASES) {
   describe(`Boot ${release.boot}, starter`, release.options, () => {
     const add = group(release, async (deployment) => {
-      await deployment.addCaller(['rollcall', 'web', 'callers'], [SHOP]);
-      await deployment.addCaller(['rollcall', 'gateway'], [SHOP, ...GATEWAY]);
+      await deployment.addCaller(APPLICATIONS.caller, [SHOP]);
+      await deployment.addCaller(APPLICATIONS.gateway, [SHOP, ...GATEWAY]);
+      // The provider is built while the callers start.
+      await installApplications(release);
     });
     add('a drain waits for a request until it ends, fails or is cancelled', callers.completions);
     add('replacements fail no request', traffic.replacements);
