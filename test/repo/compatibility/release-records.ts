@@ -8,7 +8,7 @@ import { repositoryRoot } from '../../support/repository-root.ts';
  * first records `surface` as that release. An existing record is never overwritten.
  */
 export function removedSinceReleases(
-  part: 'rollcall' | 'go' | 'python',
+  part: 'rollcall' | 'go' | 'python' | 'java',
   surface: readonly string[],
 ): Readonly<Record<string, readonly string[]>> {
   const folder = join(repositoryRoot(), 'test/repo/compatibility/releases', part);

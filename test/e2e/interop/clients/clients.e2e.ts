@@ -25,11 +25,11 @@ vi.setConfig({ maxConcurrency: 3 });
 const scratch = tempDir('clients');
 let setup: Installation;
 beforeAll(async () => {
-  [setup] = await Promise.all([install(scratch.path), python.installServers()]);
+  setup = await install(scratch.path);
 });
 afterAll(() => scratch[Symbol.dispose]());
 
-describe.concurrent('static checks', () => {
+describe.concurrent('checks without a cluster', () => {
   test('gofmt and go vet pass', () =>
     shell(
       join(CLIENTS, 'go'),
@@ -53,7 +53,7 @@ describe.concurrent('static checks', () => {
     const file = join(scratch.path, `${language}.txt`);
     await shell(scratch.path, `${program} >"${file}"`, setup.python.newest);
     const surface = readFileSync(file, 'utf8').trimEnd().split('\n');
-    expect(removedSinceReleases(language, surface)).toEqual({ c66c229: [] });
+    expect(removedSinceReleases(language, surface)).toEqual({ c66c229: [], e4e68b3: [] });
   });
 
   test('the generated code matches clients/wire.proto', async () => {
@@ -63,6 +63,8 @@ describe.concurrent('static checks', () => {
       expect(read(CLIENTS), `${path}: run npm run gen:clients`).toBe(read(fresh.path));
     }
   });
+
+  test('the application test of the Go guide passes', () => go.guideTest(setup));
 });
 
 const ANY_RELEASE = Object.entries({
@@ -98,28 +100,31 @@ const THIS_RELEASE = Object.entries({
   ...python.SCENARIOS,
 });
 
-describe('Go', () => {
-  test('go test passes with the oldest grpc-go', () => go.ownTests(setup));
-  test('go test passes with the newest grpc-go', FULL, () => go.newestGrpc(setup));
-  test('go test passes with the oldest Go', FULL, () => go.oldestGo(setup));
-  test('the application test of the guide passes', () => go.guideTest(setup));
-});
-
-describe('this release', () => {
-  for (const [name, run] of [...ANY_RELEASE, ...THIS_RELEASE])
-    test.concurrent(name, () => run(setup));
-});
-
-describe.runIf(process.env['CLIENTS']?.includes('java') ?? true)('Java', () => {
-  test('the jar has no class or service that an application could also have', java.isolation);
-  test('the programs of the guide call each other, and deregister', () => java.guide(setup));
-});
-
-describe('support table', () => {
-  test('has one row for each feature', () =>
-    expect([...supportTable().keys()]).toEqual(Object.keys(FEATURES)));
+// One group, because vitest finishes a group before it starts the next.
+describe.concurrent('this release', () => {
+  test('Go: go test passes with the oldest grpc-go', () => go.ownTests(setup));
   for (const feature of Object.keys(FEATURES))
-    test.concurrent(feature, () => verifyRow(feature, setup));
+    test(`support table: ${feature}`, () => verifyRow(feature, setup));
+  test('support table: has one row for each feature', () =>
+    expect([...supportTable().keys()]).toEqual(Object.keys(FEATURES)));
+  for (const [name, run] of [...ANY_RELEASE, ...THIS_RELEASE]) test(name, () => run(setup));
+
+  const javaTest = test.runIf(process.env['CLIENTS']?.includes('java') ?? true);
+  javaTest('Java: the programs of the guide call each other, and deregister', () =>
+    java.guide(setup),
+  );
+  javaTest(
+    'Java: the jar has no class or service that an application could also have',
+    java.isolation,
+  );
+  javaTest('Java: the API of every release exists', async () =>
+    expect(removedSinceReleases('java', await java.surface())).toEqual({ e4e68b3: [] }),
+  );
+});
+
+describe('other Go versions', FULL, () => {
+  test('go test passes with the newest grpc-go', () => go.newestGrpc(setup));
+  test('go test passes with the oldest Go', () => go.oldestGo(setup));
 });
 
 describe('release 0.3.0', FULL, () => {
@@ -129,7 +134,11 @@ describe('release 0.3.0', FULL, () => {
     test.concurrent(name, () => run({ ...setup, main: builds.mainOf('a6967ec') }));
 });
 
-describe('other Python servers', FULL, () => {
-  for (const [name, run] of Object.entries(python.FULL_SCENARIOS))
-    test.concurrent(name, () => run(setup));
+describe('Python servers', FULL, () => {
+  let servers: Installation;
+  beforeAll(async () => {
+    servers = await python.withServers(setup);
+  });
+  for (const [name, run] of Object.entries(python.SERVER_SCENARIOS))
+    test.concurrent(name, () => run(servers));
 });

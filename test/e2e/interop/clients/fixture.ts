@@ -27,11 +27,11 @@ export class Fixture implements AsyncDisposable {
   readonly first: ProcessNode;
   readonly admin: ReturnType<typeof clientFor>;
   readonly env: NodeJS.ProcessEnv;
-  readonly #setup: Setup;
+  readonly setup: Setup;
 
   private constructor(setup: Setup, cluster: ProcessCluster, first: ProcessNode) {
     const endpoints = [...new Set([first.clientAddress, ...cluster.endpoints])];
-    this.#setup = setup;
+    this.setup = setup;
     this.cluster = cluster;
     this.first = first;
     this.admin = clientFor(endpoints.toReversed(), { timeoutMs: TIMEOUT_MS });
@@ -60,7 +60,7 @@ export class Fixture implements AsyncDisposable {
   }
 
   drivers(env: NodeJS.ProcessEnv = {}): Drivers {
-    return new Drivers(this.#setup.drivers, { ...this.env, ...env });
+    return new Drivers(this.setup.drivers, { ...this.env, ...env });
   }
 
   /** Starts the stopped first node, and waits until it knows a leader. */

@@ -1,11 +1,12 @@
 // Installs the clients outside the checkout, with the commands of their guides.
-import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { condaInstall } from '../../../support/conda.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
+import { cached, digestOf } from '../install.ts';
 import { codeBlock } from './code-block.ts';
-import { buildJavaDriver } from './java.ts';
-import { shell, toolchain } from './toolchain.ts';
+import { buildJavaDriver, installGson, installJava } from './java.ts';
+import { CLIENTS, protocPlugins, shell, toolchain } from './toolchain.ts';
 
 const HERE = 'test/e2e/interop/clients';
 export const PROGRAMS = join(repositoryRoot(), HERE, 'programs');
@@ -40,23 +41,47 @@ export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Pr
   return shell(goModule, `go mod init example.com/app\n${goEdit}go build -o driver`);
 }
 
+/** Resolves with the programs of a virtual environment that has the client's current sources. */
+async function installPython(name: 'oldest' | 'newest'): Promise<string> {
+  const interpreter = name === 'oldest' ? toolchain() : condaInstall('python=3.14.8');
+  const [pipInstall] = codeBlock('guides/python.md', 'pip install').split('\n');
+  const pins = `${HERE}/requirements-${name}.txt`;
+  const client = readdirSync(join(CLIENTS, 'python/src'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => /\.(pyi?|typed)$/.test(path))
+    .map((path) => `clients/python/src/${path}`);
+  const inputs = [
+    pins,
+    'docs/guides/python.md',
+    'clients/python/pyproject.toml',
+    ...client.toSorted(),
+  ];
+  const venv = await cached(`python-${name}-${digestOf(repositoryRoot(), ...inputs)}`, (cwd) => {
+    const options = `-q --no-compile -r "${join(repositoryRoot(), pins)}"`;
+    return shell(cwd, `python -m venv .; bin/${pipInstall} ${options}`, interpreter);
+  });
+  return join(venv, 'bin');
+}
+
+/** Fills the caches that `clients --quick` reads, so that it can run ahead of the suite. */
+export async function installClientTools(): Promise<void> {
+  await Promise.all([
+    shell(join(CLIENTS, 'go'), 'go build ./...').then(protocPlugins),
+    installPython('oldest').then(() => installPython('newest')),
+    installJava().then(installGson),
+  ]);
+}
+
 export async function install(directory: string): Promise<Installation> {
   const goModule = join(directory, 'go');
-  const [pipInstall] = codeBlock('guides/python.md', 'pip install').split('\n');
-  const venv = async (name: string, interpreter: string): Promise<string> => {
-    const pins = join(repositoryRoot(), HERE, `requirements-${name}.txt`);
-    const script = `python -m venv ${name}; ${name}/bin/${pipInstall} -q --no-compile -r "${pins}"`;
-    await shell(directory, script, interpreter);
-    return join(directory, name, 'bin');
-  };
-  const [, oldest, newest] = await Promise.all([
-    buildGoDriver(goModule),
-    venv('oldest', toolchain()),
-    venv('newest', condaInstall('python=3.14.8')),
-  ]);
   const needsJava = SELECTED?.includes('java') ?? true;
+  const [java, , oldest, newest] = await Promise.all([
+    needsJava ? buildJavaDriver(join(directory, 'java'), PROGRAMS) : [],
+    buildGoDriver(goModule),
+    installPython('oldest'),
+    installPython('newest'),
+  ]);
   const drivers = {
-    java: needsJava ? await buildJavaDriver(join(directory, 'java'), PROGRAMS) : [],
+    java,
     node: [process.execPath, join(repositoryRoot(), 'build', HERE, 'programs/driver.js')],
     go: [join(goModule, 'driver')],
     python: [join(oldest, 'python'), join(PROGRAMS, 'driver.py')],

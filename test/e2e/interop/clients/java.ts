@@ -10,17 +10,17 @@ import { CLIENTS } from './toolchain.ts';
 const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData'];
 export const JAVA = ['java', ...JVM_FLAGS, '-Xmx256m'];
 
-let lastRun: Promise<unknown> = Promise.resolve();
-
-/** Runs one command at a time, because Maven does not lock its local repository. */
+/** Runs one command at a time in all processes, because Maven does not lock its repository. */
 export function maven(cwd: string, command: string): Promise<void> {
   const options = ['--batch-mode', `-Dmaven.repo.local=${join(CACHE, 'maven-java')}`];
   // Checkstyle reports its findings as warnings, which --quiet would hide.
   const script = `${command.trim()} "$@" >maven.log || { grep -E 'WARN|ERROR' maven.log; exit 1; }`;
   const env = { MAVEN_OPTS: [process.env['MAVEN_OPTS'], ...JVM_FLAGS].join(' ') };
-  const run = lastRun.then(() => build(cwd, ['sh', '-c', script, 'sh', ...options], env));
-  lastRun = run.catch(() => undefined);
-  return run;
+  return build(
+    cwd,
+    ['flock', join(CACHE, 'maven-java.lock'), 'sh', '-c', script, 'sh', ...options],
+    env,
+  );
 }
 
 export function digestOfSources(directory: string): string {
@@ -46,15 +46,18 @@ export async function installJava(): Promise<{ client: string; starter: string }
   return { client: jarOf('client'), starter: jarOf('starter') };
 }
 
-/** Compiles the driver and the programs of the guide in `cwd`. Returns the driver's command. */
-export async function buildJavaDriver(cwd: string, programs: string): Promise<readonly string[]> {
-  const { client } = await installJava();
-  const gson = await cached('gson-2.15.0', (directory) =>
+export const installGson = (): Promise<string> =>
+  cached('gson-2.15.0', (directory) =>
     maven(
       directory,
       'mvn org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy -Dartifact=com.google.code.gson:gson:2.15.0 -DoutputDirectory=.',
     ),
   );
+
+/** Compiles the driver and the programs of the guide in `cwd`. Returns the driver's command. */
+export async function buildJavaDriver(cwd: string, programs: string): Promise<readonly string[]> {
+  const { client } = await installJava();
+  const gson = await installGson();
   cpSync(join(programs, 'Driver.java'), join(cwd, 'Driver.java'));
   for (const name of ['Payment', 'Shop'])
     writeFileSync(join(cwd, `${name}.java`), codeBlock('guides/java.md', `class ${name}`));

@@ -14,7 +14,7 @@ import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { bodyOf, SpawnedProgram } from '../../../support/spawned-program.ts';
 import { cached, digestOf } from '../install.ts';
 import { Driver } from './driver.ts';
-import { Fixture, type Scenario } from './fixture.ts';
+import { Fixture, type Scenario, type Setup } from './fixture.ts';
 import { codeBlock, PROGRAMS } from './installation.ts';
 import { CLIENTS, shell } from './toolchain.ts';
 
@@ -26,29 +26,30 @@ const GUNICORN = 'gunicorn flask_app:app --bind 127.0.0.1:$PORT --workers 2 --co
 const UWSGI =
   'pyuwsgi --module flask_app:app --http-socket 127.0.0.1:$PORT --master --processes 2 --die-on-term --disable-logging';
 
-/** The first call blocks the event loop, and with it the relays of any scenario that is running. */
-export const installServers = (): Promise<string> =>
-  cached(`python-${VERSION}-${digestOf(SERVERS, 'requirements.txt')}`, (cwd) =>
+/**
+ * Replaces the newest Python with a third one, which has every server. The first call blocks the
+ * event loop, and with it the relays of any scenario that is running.
+ */
+export async function withServers(setup: Setup): Promise<Setup> {
+  const venv = await cached(`python-${VERSION}-${digestOf(SERVERS, 'requirements.txt')}`, (cwd) =>
     shell(
       cwd,
       `python -m venv .; bin/pip install -q --no-compile -r "${SERVERS}/requirements.txt"`,
       condaInstall(`python=${VERSION}`),
     ),
   );
+  return { ...setup, python: { ...setup.python, newest: join(venv, 'bin') } };
+}
 
-async function start(
-  fixture: Fixture,
-  command: string,
-  env: NodeJS.ProcessEnv = {},
-): Promise<SpawnedProgram> {
-  const venv = await installServers();
+function start(fixture: Fixture, command: string, env: NodeJS.ProcessEnv = {}): SpawnedProgram {
+  const programs = fixture.setup.python.newest;
   const cwd = fixture.cluster.directory;
   const paths = {
     HOME: cwd,
     PYTHONPATH: `${SERVERS}:${CLIENTS}/python/src`,
-    PYTHONPYCACHEPREFIX: join(venv, 'bytecode'),
+    PYTHONPYCACHEPREFIX: join(programs, '../bytecode'),
   };
-  return new SpawnedProgram(['sh', '-c', `exec "${venv}"/bin/${command}`], {
+  return new SpawnedProgram(['sh', '-c', `exec "${programs}"/${command}`], {
     cwd,
     env: { ...fixture.env, ...paths, ...env },
   });
@@ -117,7 +118,7 @@ const workersFollow =
     await using fixture = await Fixture.start(setup);
     await using old = await payment(fixture, 'old');
     const port = await saveGuide(fixture, 'when_ready', prefix);
-    using server = await start(fixture, command, {
+    using server = start(fixture, command, {
       PORT: String(port),
       REGISTERS: registers ? '1' : '',
     });
@@ -141,7 +142,7 @@ const servesDuringDrain =
     await using fixture = await Fixture.start(setup);
     await using _ = await payment(fixture, 'ok');
     const port = await saveGuide(fixture, text);
-    using server = await start(fixture, command, { PORT: String(port) });
+    using server = start(fixture, command, { PORT: String(port) });
     const driver = [join(setup.python.oldest, 'python'), join(PROGRAMS, 'driver.py')];
     using watcher = new Driver('python', driver, fixture.env);
     await watcher.send('watch', { service: 'shop' });
@@ -160,7 +161,7 @@ const servesDuringDrain =
 const celery: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
   await using _ = await payment(fixture, 'paid');
-  using worker = await start(fixture, 'celery -A celery_app worker -c 2 --max-tasks-per-child 2');
+  using worker = start(fixture, 'celery -A celery_app worker -c 2 --max-tasks-per-child 2');
   await worker.prints(' paid', 8);
   assert.ok(new Set(worker.output.match(/charged: \d+/g)).size >= 4, worker.output);
   await fixture.hasStatuses('shop', ['HEALTHY']);
@@ -171,11 +172,11 @@ const celery: Scenario = async (setup) => {
 
 const django: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
-  using _ = await start(fixture, 'python -m django_app');
+  using _ = start(fixture, 'python -m django_app');
   await fixture.hasStatuses('payment', ['HEALTHY']);
   for (const text of ['import Session', 'import Transport']) {
     await saveGuide(fixture, text);
-    using caller = await start(fixture, 'python guide.py');
+    using caller = start(fixture, 'python guide.py');
     await exitsCleanly(caller);
     assert.match(caller.output, /paid at payment/);
   }
@@ -190,8 +191,12 @@ const forks: Scenario = async (setup) => {
     for (const service of ['forking', 'child'])
       assert.deepEqual(await fixture.instances(service), []);
   }
+};
+
+const forkInOutage: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
   await using _ = await payment(fixture, 'paid');
-  using parent = await start(fixture, 'python -m fork_in_outage');
+  using parent = start(fixture, 'python -m fork_in_outage');
   await parent.prints('ready');
   await fixture.first.kill();
   parent.stdin.end();
@@ -201,7 +206,7 @@ const forks: Scenario = async (setup) => {
 const mainReturns: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
   await using relay = await startSocketRelay(fixture.first.clientAddress);
-  using program = await start(fixture, 'python -m main_returns', {
+  using program = start(fixture, 'python -m main_returns', {
     ROLLCALL_ENDPOINTS: relay.address,
   });
   for (const id of ['a', 'b']) {
@@ -218,7 +223,7 @@ const mainReturns: Scenario = async (setup) => {
 const checks: Scenario = async (setup) => {
   using certificates = new Certificates();
   await using fixture = await Fixture.start(setup);
-  using program = await start(fixture, `python -m checks "${certificates.path('ca.crt')}"`);
+  using program = start(fixture, `python -m checks "${certificates.path('ca.crt')}"`);
   for (const [report, status] of Object.entries({ critical: 'UNHEALTHY', passing: 'HEALTHY' })) {
     program.stdin.write(`${report}\n`);
     await fixture.hasStatuses('worker', [status]);
@@ -242,7 +247,7 @@ const checks: Scenario = async (setup) => {
 
 const oldCluster: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup, { flags: ['--hold-command-level', 'true'] });
-  using program = await start(fixture, 'python -m checks /dev/null');
+  using program = start(fixture, 'python -m checks /dev/null');
   await program.prints('check.address: not supported at command level');
 };
 
@@ -258,23 +263,31 @@ const unitTests: Scenario = async ({ python }) => {
     );
 };
 
+/** These run on the newest Python, and on the third. */
+const ON_BOTH = {
+  'Python: a child that is forked in an outage calls a service': forkInOutage,
+  'Python: every check field arrives, and a report survives a lost registration': checks,
+  'Python: preloaded gunicorn workers follow changes': workersFollow(`${GUNICORN} --preload`),
+  'Python: gevent workers follow changes': workersFollow(`${GUNICORN} -k gevent`),
+};
+
 export const SCENARIOS = {
   'Python: the tests of the adapters, the fake and invalid input pass': unitTests,
   'Python: forked children connect, and leave the parent alone': forks,
+  ...ON_BOTH,
+};
+
+/** These need the setup of `withServers`. */
+export const SERVER_SCENARIOS = {
+  ...ON_BOTH,
   'Python: a watch outlives the main thread': mainReturns,
-  'Python: every check field arrives, and a report survives a lost registration': checks,
   'Python: Flask serves during its drain': servesDuringDrain('app.run(', 'python guide.py'),
   'Python: Django gets its name from checks, requests and httpx': django,
   'Python: replaced Celery children call a service': celery,
-  'Python: preloaded gunicorn workers follow changes': workersFollow(`${GUNICORN} --preload`),
-  'Python: gevent workers follow changes': workersFollow(`${GUNICORN} -k gevent`),
   'Python: uWSGI workers follow changes': workersFollow(UWSGI),
   'Python: uWSGI registers at import': workersFollow(`${UWSGI} --py-call-uwsgi-fork-hooks`, {
     registers: true,
   }),
-};
-
-export const FULL_SCENARIOS = {
   'Python: a check field that the cluster lacks is named': oldCluster,
   'Python: gunicorn serves during its drain': servesDuringDrain('when_ready', GUNICORN),
   'Python: sync gunicorn workers follow changes': workersFollow(GUNICORN),
