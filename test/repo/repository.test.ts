@@ -6,6 +6,7 @@ import { minVersion, satisfies } from 'semver';
 import { describe, expect, test } from 'vitest';
 import { checkStyle, STYLE_RULE_PREFIXES } from './style-rules.ts';
 import { checkImports, FOLDERS, IMPORT_RULE_PREFIXES, LAYERS } from './import-rules.ts';
+import { logEvents, OTHER_WRITERS, RESERVED_KEYS } from './log-keys.ts';
 import { checkPurity, PURE_FOLDERS } from './purity.ts';
 import { describeFinding, readSourceTree, unmatchedPrefixes } from './source-tree.ts';
 
@@ -65,6 +66,13 @@ describe('this repository', () => {
 
   test('files follow the style rules: size, names, opening comment, language features', () => {
     expect(checkStyle(files).map(describeFinding)).toEqual([]);
+  });
+
+  test('no log event repeats a key that the logger writes', () => {
+    expect(unmatchedPrefixes(files, OTHER_WRITERS)).toEqual([]);
+    const events = logEvents(files);
+    expect(events.length).toBeGreaterThan(80);
+    expect(events.filter(({ keys }) => keys.some((key) => RESERVED_KEYS.has(key)))).toEqual([]);
   });
 
   test('all dependencies support the minimum of each Node line', () => {

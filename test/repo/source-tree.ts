@@ -46,9 +46,8 @@ const CODE_FOLDERS = ['src', 'test', 'bench', 'cluster'];
 const GENERATED = ['src/shared/schema/gen/', 'node_modules/'];
 
 /** Parses every .ts and .tsx file of the tree, sorted by path. Throws when one does not parse. */
-export function readSourceTree(root: string, folders = CODE_FOLDERS): readonly SourceFile[] {
-  return folders
-    .flatMap((folder) => listFiles(join(root, folder)))
+export function readSourceTree(root: string): readonly SourceFile[] {
+  return CODE_FOLDERS.flatMap((folder) => listFiles(join(root, folder)))
     .map((path) => relative(root, path).split(sep).join('/'))
     .filter((path) => /\.tsx?$/.test(path) && !GENERATED.some((prefix) => path.startsWith(prefix)))
     .toSorted()

@@ -1,23 +1,19 @@
-// pino does not merge keys: a field named like one of its own appears twice in the JSON line, and
-// log collectors keep only one of them.
-import { expect, test } from 'vitest';
-import { repositoryRoot } from '../support/repository-root.ts';
-import {
-  readSourceTree,
-  type SourceFile,
-  type SyntaxNode,
-  unmatchedPrefixes,
-  walk,
-} from './source-tree.ts';
+// Finds the fields of log events. pino does not merge keys: a field named like one of its own
+// appears twice in the JSON line, and log collectors keep only one of them.
+import { type SourceFile, type SyntaxNode, walk } from './source-tree.ts';
 
 /**
  * Includes the binding of componentLogger. `pid` and `hostname` are allowed: the logger has no
  * base.
  */
-const RESERVED = new Set(['level', 'time', 'msg', 'component']);
+export const RESERVED_KEYS = new Set(['level', 'time', 'msg', 'component']);
 const LOG_CALL = /\b(?:trace|debug|info|warn|error|fatal|child)$/;
 /** These files use their own log format or define the reserved keys. */
-const OTHER_WRITERS = ['src/client/', 'src/programs/cli/proxy/', 'src/shared/telemetry/logger.ts'];
+export const OTHER_WRITERS = [
+  'src/client/',
+  'src/programs/cli/proxy/',
+  'src/shared/telemetry/logger.ts',
+];
 
 const childrenOf = (node: SyntaxNode, field: string): readonly SyntaxNode[] =>
   [node[field] ?? []].flat() as SyntaxNode[];
@@ -50,12 +46,8 @@ function eventsIn(file: SourceFile): readonly { where: string; keys: readonly st
   return events;
 }
 
-test('no log event repeats a key that the logger writes', () => {
-  const files = readSourceTree(repositoryRoot(), ['src']);
-  expect(unmatchedPrefixes(files, OTHER_WRITERS)).toEqual([]);
-  const events = files
+export const logEvents = (files: readonly SourceFile[]): ReturnType<typeof eventsIn> =>
+  files
+    .filter(({ path }) => path.startsWith('src/'))
     .filter(({ path }) => !OTHER_WRITERS.some((prefix) => path.startsWith(prefix)))
     .flatMap(eventsIn);
-  expect(events.length).toBeGreaterThan(80);
-  expect(events.filter(({ keys }) => keys.some((key) => RESERVED.has(key)))).toEqual([]);
-});
