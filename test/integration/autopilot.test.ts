@@ -10,6 +10,7 @@ import { commandsOf, localize, nodeOf, runCommands } from '../support/harness/ru
 import { pollUntil } from '../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../support/process-cluster.ts';
 import { clientWith } from '../support/secure-calls.ts';
+import { runAt } from '../unit/programs/cli/live-cli.ts';
 
 const TIMES = { ROLLCALL_AUTOPILOT_STABLE_MS: '1s', ROLLCALL_AUTOPILOT_DEAD_MS: '3s' };
 
@@ -25,7 +26,8 @@ test('starting a new node replaces a dead one, under a new name or the same', as
     ROLLCALL_TLS_KEY: certificates.path('caller.key'),
     ROLLCALL_TOKEN: '',
   };
-  const run = (commands: string) => runCommands(commands, [n1.clientAddress], { environment });
+  const cli = async (line: string): Promise<string> =>
+    (await runAt(n1.clientAddress, line, { environment })).out;
   const start = (id: string, at: Pick<ProcessNode, 'clientAddress' | 'peerAddress'>): void => {
     const dataDir = join(cluster.directory, `new-${id}`);
     const { clientAddress, peerAddress } = at;
@@ -53,9 +55,7 @@ test('starting a new node replaces a dead one, under a new name or the same', as
   const votersAre = (expected: string, gone: string): Promise<void> =>
     pollUntil(
       async () => {
-        const { members } = JSON.parse(
-          await run('rollcall members --json'),
-        ) as MembersResponse__Output;
+        const { members } = JSON.parse(await cli('members --json')) as MembersResponse__Output;
         const isSettled = members.every(
           ({ learner, incarnation }) => !learner && incarnation !== gone,
         );
@@ -70,8 +70,7 @@ test('starting a new node replaces a dead one, under a new name or the same', as
     );
   try {
     await pollUntil(
-      async () =>
-        (environment.ROLLCALL_TOKEN = (await run('rollcall token bootstrap')).trim()) !== '',
+      async () => (environment.ROLLCALL_TOKEN = (await cli('token bootstrap')).trim()) !== '',
       { what: 'the first token', timeoutMs: 30_000 },
     );
     const [client = 0, peer = 0] = await freePorts(2);

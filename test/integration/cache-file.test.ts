@@ -99,7 +99,8 @@ test('a corrupt file is ignored with a warning, and the client waits for the reg
 
 test('a reachable registry takes precedence, and replaces what the file has supplied', async () => {
   await register('b');
-  await runCommands('rollcall deregister a', cluster.endpoints);
+  using admin = clientFor(cluster.endpoints, { timeoutMs: 60_000 });
+  await admin.deregister({ instance_id: 'a', request_id: 'remove-a' });
   copyFileSync(fileOf('sdk'), fileOf('copy'));
   await using direct = sdk('copy');
   await direct.service('pay').ready();
@@ -117,7 +118,8 @@ test('a reachable registry takes precedence, and replaces what the file has supp
 });
 
 test('a denial removes the instances from the client and from the file', async () => {
-  await runCommands('rollcall token bootstrap', cluster.endpoints);
+  using admin = clientFor(cluster.endpoints, { timeoutMs: 60_000 });
+  await admin.access.bootstrap({ request_id: 'bootstrap' });
   await using relay = await startSocketRelay(node.clientAddress);
   relay.partition();
   const client = sdk('sdk', [relay.address]);

@@ -10,6 +10,7 @@ import {
 import { rollcall } from '../../src/client/sdk.ts';
 import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { clientFor } from '../support/client-for.ts';
+import { disposeAfterAll } from '../support/hooks.ts';
 import { until } from '../support/poll.ts';
 import {
   allocateAddresses,
@@ -59,23 +60,24 @@ async function join(cluster: ProcessCluster, id: string, flags: readonly string[
   return node;
 }
 
+const shared = disposeAfterAll(await ProcessCluster.start());
+
 test('SDK clients spread over the nodes, unless they keep the listed order', async () => {
-  await using cluster = await ProcessCluster.start();
-  const { endpoints } = cluster;
+  const { endpoints } = shared;
   const clients = [
     ...Array.from({ length: 9 }, () => rollcall({ endpoints, logger })),
     ...Array.from({ length: 2 }, () => rollcall({ endpoints, logger, endpointOrder: 'listed' })),
   ];
   try {
     for (const client of clients) client.service('pay');
-    await watchesOn(cluster).toEqual([5, 3, 3]);
+    await watchesOn(shared).toEqual([5, 3, 3]);
   } finally {
     await Promise.all(clients.map((client) => client.close()));
   }
 });
 
 test('G5: after a rolling restart, watches return to their nodes and miss nothing', async () => {
-  await using cluster = await ProcessCluster.start();
+  const cluster = shared;
   using writer = clientFor(cluster.endpoints, { timeoutMs: DEADLINE_MS });
   const lists = Array.from({ length: 6 }, (): string[] => []);
   const clients = lists.map((_, spread) => clientFor(cluster.endpoints, { spread, runtime }));

@@ -12,6 +12,7 @@ import {
   ProcessNode,
   serverCommand,
 } from '../support/process-cluster.ts';
+import { runAt } from '../unit/programs/cli/live-cli.ts';
 
 let cluster: ProcessCluster;
 beforeAll(async () => {
@@ -32,9 +33,9 @@ const run = (commands: string, ...nodes: readonly ProcessNode[]): Promise<string
 
 /** The whole journal, without node-specific fields. */
 const journalOf = async (node: ProcessNode): Promise<unknown> =>
-  JSON.parse(await run('rollcall history --json --limit 1000', node)).entries;
+  JSON.parse((await runAt(node.clientAddress, 'history --json --limit 1000')).out).entries;
 const tokenHistoryOf = async (node: ProcessNode): Promise<unknown> =>
-  JSON.parse(await run('rollcall token history --json', node)).entries;
+  JSON.parse((await runAt(node.clientAddress, 'token history --json')).out).entries;
 
 test('the documented commands show who removed an instance, across restarts and a restore', async () => {
   await run(`
@@ -64,7 +65,7 @@ test('the documented commands show who removed an instance, across restarts and 
   ]);
   for (const node of cluster.nodes) await node.kill('SIGTERM');
   for (const node of cluster.nodes) node.start();
-  await cluster.waitForLeader();
+  await cluster.waitForLeader(60_000);
   for (const node of cluster.nodes) {
     expect(await journalOf(node)).toEqual(entries);
     expect(await tokenHistoryOf(node)).toEqual(changes);

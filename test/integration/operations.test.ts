@@ -1,10 +1,12 @@
 // Runs the runbooks that need neither load nor a second cluster verbatim on real processes: first
 // start, restart, state rebuild, temporary and permanent quorum loss, and service registration. The
 // cluster, recovery and compose suites run the others.
+import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { defined } from '../../src/shared/lib/assert.ts';
+import { clientFor } from '../support/client-for.ts';
 import {
   commandsOf,
   localize,
@@ -14,7 +16,7 @@ import {
 } from '../support/harness/runbook.ts';
 import { finalList } from '../support/harness/final-list.ts';
 import { untilEqualHashes } from '../support/equal-hashes.ts';
-import { tempDirForEach } from '../support/hooks.ts';
+import { tempDirForAll } from '../support/hooks.ts';
 import { pollUntil, until } from '../support/poll.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { type ProcessNode } from '../support/process-cluster.ts';
@@ -44,8 +46,8 @@ const asFirst = (position: number, runbook: string, part: string): Promise<strin
   return runCommands(localize(commandsOf(runbook, part), roles, host), [host.clientAddress]);
 };
 
-const directory = tempDirForEach('operations');
-beforeEach(async () => {
+const directory = tempDirForAll('operations');
+beforeAll(async () => {
   const ports = await freePorts(6);
   hosts = ['n1', 'n2', 'n3'].map((id, position) => ({
     documented: id,
@@ -64,18 +66,74 @@ beforeEach(async () => {
   await onHost(0, 'setup', 'wait until ready');
 });
 
-afterEach(() => Promise.all(nodes.map((node) => node.kill('SIGKILL'))));
+afterAll(() => Promise.all(nodes.map((node) => node.kill('SIGKILL'))));
 
-const register = (id: string): Promise<string> =>
-  runCommands(
-    `rollcall register --service payment --host h --port 1 --id ${id} --ttl-ms 3600000`,
+const connect = () =>
+  clientFor(
     hosts.map(({ clientAddress }) => clientAddress),
+    { timeoutMs: 60_000 },
   );
+
+// Each test finds three current nodes and no instances.
+afterEach(async () => {
+  for (const node of nodes) node.start();
+  using client = connect();
+  for (const { instance_id } of (await client.listInstances({})).instances)
+    await client.deregister({ instance_id, request_id: randomUUID() });
+  for (const node of nodes)
+    await until(`${node.id} to be current`, async () => (await listedBy(node)).length === 0);
+});
+
+async function register(id: string): Promise<void> {
+  using client = connect();
+  const instance = { service_name: 'payment', instance_id: id, host: 'h', port: 1 };
+  await client.register({ instance: { ...instance, ttl_ms: 3_600_000 }, request_id: randomUUID() });
+}
 
 const listedBy = async (node: ProcessNode): Promise<readonly string[]> =>
   [...(await finalList(node.id, node.clientAddress)).instances.keys()].toSorted();
 
 describe('the documented runbooks', () => {
+  // These come first, because a drain waits longer after a node has been killed.
+  test('services: a program is registered as long as it runs', async () => {
+    const endpoints = hosts.map(({ clientAddress }) => clientAddress);
+    const [port = 0] = await freePorts(1);
+    const server = join(directory, 'server.cjs');
+    writeFileSync(server, `require('http').createServer(() => process.exit()).listen(${port})`);
+    const commands = commandsOf('services', 'run a program')
+      .replace('8080', String(port))
+      .replace('server.js', server);
+    const running = runCommands(commands, endpoints);
+    const listed = (): Promise<string> => runCommands('rollcall instances payment', endpoints);
+    const isListed = async (): Promise<boolean> => (await listed()).includes(`127.0.0.1:${port}`);
+    await until('payment-1 to be registered', async () =>
+      (await listedBy(at(nodes, 0))).includes('payment-1'),
+    );
+    expect(await isListed()).toBe(true);
+    await expect(fetch(`http://127.0.0.1:${port}`)).rejects.toThrow('fetch failed');
+    await running;
+    expect(await isListed()).toBe(false);
+  });
+
+  test('services: an instance is kept registered, taken out of rotation and deregistered', async () => {
+    const endpoints = hosts.map(({ clientAddress }) => clientAddress);
+    const ending = new AbortController();
+    const kept = runCommands(commandsOf('services', 'register with --keep'), endpoints, ending);
+    try {
+      await pollUntil(async () => (await listedBy(at(nodes, 0))).includes('payment-1'), {
+        what: 'payment-1 to be registered',
+      });
+      await runCommands(commandsOf('services', 'enable maintenance'), endpoints);
+      const output = await runCommands('rollcall instances payment', endpoints);
+      expect(output).toMatch(/payment-1 +10\.0\.0\.9:8080 +unhealthy \(maintenance\)/);
+      const left = await runCommands(commandsOf('services', 'drain an instance'), endpoints);
+      expect(left).toMatch(/^deregistered payment-1, .*; all watchers have stopped using it$/m);
+    } finally {
+      ending.abort();
+      await expect(kept).rejects.toThrow('aborted');
+    }
+  });
+
   test('first, restart: three servers form a cluster; after each restart the command waits until the node has caught up (G1)', async () => {
     const formed = await onHost(0, 'setup', 'wait until ready');
     expect(formed.match(/^n[123] .*(?:leader|follower)/gm)).toHaveLength(3);
@@ -100,7 +158,6 @@ describe('the documented runbooks', () => {
     node.start();
     await pollUntil(async () => (await listedBy(node)).includes('one'), {
       what: 'n2 to have its instance again',
-      timeoutMs: 20_000,
     });
     await untilEqualHashes(nodes, 20_000, () => '');
   });
@@ -112,7 +169,11 @@ describe('the documented runbooks', () => {
     await Promise.all([at(nodes, 1).kill('SIGKILL'), at(nodes, 2).kill('SIGKILL')]);
     const output = await onHost(0, 'quorum', "on the survivor's host");
     expect(output).toMatch(/payment +one /);
-    await expect(register('two')).rejects.toThrow(/no_quorum|refused/);
+    const write = runCommands(
+      'rollcall register --service payment --host h --port 1 --id two --ttl-ms 3600000',
+      hosts.map(({ clientAddress }) => clientAddress),
+    );
+    await expect(write).rejects.toThrow(/no_quorum|refused/);
     at(nodes, 2).start();
     await onHost(0, 'setup', 'wait until ready');
     await register('two');
@@ -130,42 +191,5 @@ describe('the documented runbooks', () => {
     await onHost(0, 'setup', 'wait until ready');
     expect(await listedBy(at(nodes, 0))).toEqual([]);
     await register('two');
-  });
-
-  test('services: an instance is kept registered, taken out of rotation and deregistered', async () => {
-    const endpoints = hosts.map(({ clientAddress }) => clientAddress);
-    const ending = new AbortController();
-    const kept = runCommands(commandsOf('services', 'register with --keep'), endpoints, ending);
-    try {
-      await pollUntil(async () => (await listedBy(at(nodes, 0))).includes('payment-1'), {
-        what: 'payment-1 to be registered',
-        timeoutMs: 20_000,
-      });
-      await runCommands(commandsOf('services', 'enable maintenance'), endpoints);
-      const output = await runCommands('rollcall instances payment', endpoints);
-      expect(output).toMatch(/payment-1 +10\.0\.0\.9:8080 +unhealthy \(maintenance\)/);
-      const left = await runCommands(commandsOf('services', 'drain an instance'), endpoints);
-      expect(left).toMatch(/^deregistered payment-1, .*; all watchers have stopped using it$/m);
-    } finally {
-      ending.abort();
-      await expect(kept).rejects.toThrow('aborted');
-    }
-  });
-
-  test('services: a program is registered as long as it runs', async () => {
-    const endpoints = hosts.map(({ clientAddress }) => clientAddress);
-    const [port = 0] = await freePorts(1);
-    const server = join(directory, 'server.cjs');
-    writeFileSync(server, `require('http').createServer(() => process.exit()).listen(${port})`);
-    const commands = commandsOf('services', 'run a program')
-      .replace('8080', String(port))
-      .replace('server.js', server);
-    const running = runCommands(commands, endpoints);
-    const listed = (): Promise<string> => runCommands('rollcall instances payment', endpoints);
-    const isListed = async (): Promise<boolean> => (await listed()).includes(`127.0.0.1:${port}`);
-    await until('payment-1 to be registered', isListed, 20_000);
-    await expect(fetch(`http://127.0.0.1:${port}`)).rejects.toThrow('fetch failed');
-    await running;
-    expect(await isListed()).toBe(false);
   });
 });

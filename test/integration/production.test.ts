@@ -7,8 +7,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { tempDir } from '../support/disposable.ts';
 import { commandsOf, runCommands } from '../support/harness/runbook.ts';
-import { until } from '../support/poll.ts';
+import { pollUntil } from '../support/poll.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
+import { runAt } from '../unit/programs/cli/live-cli.ts';
 
 const STAND_INS = {
   rollcall: `exec '${process.execPath}' '${repositoryRoot()}/dist/cli/rollcall.cjs' "$@"`,
@@ -33,6 +34,9 @@ vi.setConfig({ testTimeout: 600_000 });
 /** Runs a command as if that many days ago. The systemd suite moves the nodes' clocks instead. */
 const daysAgo = (days: number): string =>
   `NODE_OPTIONS='--import=data:text/javascript,Date.now=(now=>()=>now()-${days}*864e5)(Date.now)'`;
+
+const until = (what: string, condition: () => Promise<boolean>): Promise<void> =>
+  pollUntil(condition, { what, everyMs: 250 });
 
 test('the setup leads to a secure cluster, which survives expiry, a replacement and a restore', async () => {
   const temp = tempDir('production');
@@ -100,7 +104,13 @@ test('the setup leads to a secure cluster, which survives expiry, a replacement 
   await asOperator(commandsOf('production', 'restart a node'));
   await asOperator(commandsOf('restart', 'wait for the node'));
 
-  const memberRow = async (pattern: RegExp) => pattern.test(await asOperator('rollcall members'));
+  /** Runs the CLI in this process, with the operator's current variables. */
+  async function members(): Promise<string> {
+    const variables = (await asOperator('env')).matchAll(/^(ROLLCALL_\w+)=(.*)$/gm);
+    const own = Object.fromEntries([...variables].map((match) => match.slice(1)));
+    return (await runAt('', 'members', { environment: own })).out;
+  }
+  const memberRow = async (pattern: RegExp) => pattern.test(await members());
   kill(3);
   await run('rm -r 10.0.0.3/var/lib/rollcall; ssh root@10.0.0.3 systemctl start rollcall');
   await until('the empty n3 to respond', () => memberRow(/^n3 .* has not joined$/m));
@@ -120,10 +130,7 @@ test('the setup leads to a secure cluster, which survives expiry, a replacement 
   // No initial member has the cluster now.
   await onHost(4, 'restore on one host');
   for (const host of [1, 2]) await onHost(host, 'join the restored node');
-  await until(
-    'three voters',
-    async () => (await asOperator('rollcall members')).match(/ yes /g)?.length === 3,
-  );
+  await until('three voters', async () => (await members()).match(/ yes /g)?.length === 3);
   expect(await asOperator('rollcall token list')).toContain('payment');
 
   // A backup that predates the tokens must not open the registry.

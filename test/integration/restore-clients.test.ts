@@ -44,7 +44,8 @@ beforeAll(async () => {
   await cli(`snapshot save ${file}`);
   newPort = await listenLocally(backend);
   await register('new', newPort);
-  await cli('deregister old');
+  using client = clientFor(cluster.endpoints, { timeoutMs: 60_000 });
+  await client.deregister({ instance_id: 'old', request_id: 'remove-old' });
   indexBeforeRestore = (await health()).headers.get('x-consul-index');
   sdk = rollcall({ endpoints: cluster.endpoints });
   await sdk.service('pay').ready();

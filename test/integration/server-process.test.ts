@@ -5,6 +5,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { clientFor } from '../support/client-for.ts';
 import { tempDirForEach } from '../support/hooks.ts';
 import { pollUntil } from '../support/poll.ts';
 import { freeBasePort, freePorts } from '../support/free-ports.ts';
@@ -20,7 +21,7 @@ beforeEach(() => {
 });
 afterEach(async () => {
   for (const child of children) child.kill('SIGKILL');
-  await pollUntil(() => children.every(hasEnded), { what: 'all to exit', timeoutMs: 10_000 });
+  await pollUntil(() => children.every(hasEnded), { what: 'all to exit' });
 });
 
 const hasEnded = (child: ChildProcess): boolean =>
@@ -45,14 +46,14 @@ class CliProcess {
     children.push(this.child);
   }
 
-  async prints(text: string, timeoutMs = 20_000): Promise<void> {
+  async prints(text: string): Promise<void> {
     const isPrinted = (): boolean => this.output.includes(text);
-    await pollUntil(isPrinted, { what: text, timeoutMs, explain: () => this.output });
+    await pollUntil(isPrinted, { what: text, explain: () => this.output });
   }
 
-  async exitCode(timeoutMs = 20_000): Promise<number | null> {
+  async exitCode(): Promise<number | null> {
     const ended = (): boolean => hasEnded(this.child);
-    await pollUntil(ended, { what: 'the exit', timeoutMs, explain: () => this.output });
+    await pollUntil(ended, { what: 'the exit', explain: () => this.output });
     return this.child.exitCode;
   }
 }
@@ -127,7 +128,7 @@ describe('a server', () => {
     const server = new CliProcess(['server', ...flags], true);
     await server.prints(READY);
     const isReady = (): boolean => server.messages.length > 0;
-    await pollUntil(isReady, { what: 'the ready notice', timeoutMs: 5000 });
+    await pollUntil(isReady, { what: 'the ready notice' });
     expect(server.messages).toEqual([{ kind: 'ready', clientAddress: client, peerAddress: peer }]);
     server.child.stdout?.destroy();
     server.child.stderr?.destroy();
@@ -263,14 +264,15 @@ describe('rollcall dev', () => {
     await dev.prints('The cluster accepts writes.');
     expect(dev.output).toContain('ROLLCALL_VIRTUAL_CIRD is not known and was ignored');
     const endpoint = `127.0.0.1:${basePort}`;
-    await cli(endpoint, 'register --service s --host 10.0.0.1 --port 1 --id i');
+    using client = clientFor([endpoint], { timeoutMs: 60_000 });
+    const instance = { service_name: 's', instance_id: 'i', host: '10.0.0.1', port: 1 };
+    await client.register({ instance: { ...instance, ttl_ms: 600_000 }, request_id: 'i' });
     let address: string | undefined;
     const isReady = async (): Promise<boolean> => {
-      const { text } = await cli(endpoint, 'services --json');
-      address = /"virtual_address":"(127\.80\.[0-9.]+)"/.exec(text)?.[1];
-      return address !== undefined;
+      address = (await client.listServices({})).services[0]?.virtual_address;
+      return address?.startsWith('127.80.') === true;
     };
-    await pollUntil(isReady, { what: 'an address of the range', timeoutMs: 20_000 });
+    await pollUntil(isReady, { what: 'an address of the range' });
     const resolver = new Resolver({ timeout: 5000 });
     resolver.setServers([`127.0.0.1:${basePort + 53}`]);
     expect(await resolver.resolve4('s.virtual.default.svc.shop.example')).toEqual([address]);

@@ -1,5 +1,6 @@
 // What each kind of client gets from a node that is not current, on server processes
 // (docs/adr/0057).
+import { randomUUID } from 'node:crypto';
 import { encode } from 'dns-packet';
 import { expect, test } from 'vitest';
 import { watch } from '../../src/client/index.ts';
@@ -11,6 +12,7 @@ import { clientFor } from '../support/client-for.ts';
 import { queryOf, queryOverUdp } from '../support/dns-client.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { startFullListener } from '../support/full-listener.ts';
+import { disposeAfterAll } from '../support/hooks.ts';
 import { until } from '../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../support/process-cluster.ts';
 import { startSocketRelay } from '../support/socket-relay.ts';
@@ -32,7 +34,8 @@ async function start(whenOutdated: 'serve' | 'fail' = 'fail') {
   const majority = clientFor([second.clientAddress], { timeoutMs: DEADLINE_MS });
   const register = async (id: string, port = 1): Promise<void> => {
     const instance = { service_name: 'pay', instance_id: id, host: '127.0.0.1', port };
-    await majority.register({ instance: { ...instance, ttl_ms: 600_000 }, request_id: id });
+    const request_id = randomUUID();
+    await majority.register({ instance: { ...instance, ttl_ms: 600_000 }, request_id });
   };
   await register('a');
   await until('n1 to have the instance', async () => (await first.status()).instances === '1');
@@ -64,8 +67,28 @@ async function start(whenOutdated: 'serve' | 'fail' = 'fail') {
 
 const eventually = <T>(read: () => T | Promise<T>) => expect.poll(read, { timeout: DEADLINE_MS });
 
+const shared = disposeAfterAll(await start());
+
+/** The shared cluster. Disposal ends the test's faults and removes its instances. */
+const borrow = () => ({
+  ...shared,
+  async [Symbol.asyncDispose]() {
+    const { cluster, first, majority } = shared;
+    first.signal('SIGCONT');
+    cluster.relayTo(first).heal();
+    for (const node of cluster.nodes) node.start();
+    for (const instance_id of ['b', 'c'])
+      await majority.deregister({ instance_id, request_id: randomUUID() });
+    for (const node of cluster.nodes) {
+      using client = clientFor([node.clientAddress], { timeoutMs: DEADLINE_MS });
+      expect((await client.listInstances({})).instances).toHaveLength(1);
+      await eventually(() => node.status()).toMatchObject({ current: true, instances: '1' });
+    }
+  },
+});
+
 test('G24: clients leave an isolated node, and its probes fail until it has caught up', async () => {
-  await using env = await start();
+  await using env = borrow();
   const { cluster, first } = env;
   const lines: string[] = [];
   const logger = { ...quiet, warn: (line: string) => void lines.push(line) };
@@ -137,7 +160,7 @@ test('G19: an outdated node serves DNS, but not from the state that it had befor
 });
 
 test('G24: a gRPC xDS client that returns to its first address is sent on to the next', async () => {
-  await using env = await start();
+  await using env = borrow();
   const target = `ipv4:${env.cluster.endpoints.join(',')}`;
   using before = new AdsClient(target);
   before.subscribe('eds', ['pay']);
@@ -151,7 +174,7 @@ test('G24: a gRPC xDS client that returns to its first address is sent on to the
 });
 
 test('G24: a watch leaves a frozen node without a gap or a duplicate', async () => {
-  await using env = await start();
+  await using env = borrow();
   using client = clientFor(env.cluster.endpoints, { timeoutMs: DEADLINE_MS });
   const ids: string[] = [];
   const [stop, reconnects] = [new AbortController(), [] as string[]];
@@ -189,7 +212,7 @@ test('G24: advertised addresses that drop packets do not keep a client from movi
 });
 
 test('G24: a client behind a load balancer reconnects until it reaches a current node', async () => {
-  await using env = await start();
+  await using env = borrow();
   const targets = [env.first.clientAddress, env.first.clientAddress];
   await using balancer = await startSocketRelay(() => targets.shift() ?? env.second.clientAddress);
   // With a proxy setting, the client dials no member directly.
@@ -209,7 +232,7 @@ test('G24: a client behind a load balancer reconnects until it reaches a current
 });
 
 test('G25: without a quorum, the last node stays ready and clients know the age of their lists', async () => {
-  await using env = await start();
+  await using env = borrow();
   const options = { endpoints: env.cluster.endpoints, logger: quiet };
   await using sdk = rollcall(options);
   const service = sdk.service('pay');
