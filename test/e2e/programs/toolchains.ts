@@ -6,13 +6,13 @@ import { installConsul } from '../../support/consul-agent.ts';
 import { installKubernetes } from '../../support/kubernetes.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { installCallers } from '../faults/chaos/traffic/incidents/installation.ts';
-import { installJava } from '../interop/clients/java.ts';
-import { protocPlugins } from '../interop/clients/toolchain.ts';
+import { installClientTools } from '../interop/clients/installation.ts';
+import { installApplications } from '../interop/spring/application.ts';
 
 const INSTALLERS: Readonly<Record<string, () => unknown>> = {
   traffic: () => installCallers(join(repositoryRoot(), 'dist/cli/main.js')),
-  clients: () => Promise.all([protocPlugins(), installJava()]),
-  spring: installJava,
+  clients: installClientTools,
+  spring: installApplications,
   'consul-clients': installConsul,
   'consul-differential': installConsul,
   'consul-migration': installConsul,
