@@ -65,7 +65,7 @@ test('the documented commands show who removed an instance, across restarts and 
   ]);
   for (const node of cluster.nodes) await node.kill('SIGTERM');
   for (const node of cluster.nodes) node.start();
-  await cluster.waitForLeader(60_000);
+  await cluster.waitForLeader();
   for (const node of cluster.nodes) {
     expect(await journalOf(node)).toEqual(entries);
     expect(await tokenHistoryOf(node)).toEqual(changes);

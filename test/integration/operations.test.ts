@@ -106,9 +106,9 @@ describe('the documented runbooks', () => {
     const running = runCommands(commands, endpoints);
     const listed = (): Promise<string> => runCommands('rollcall instances payment', endpoints);
     const isListed = async (): Promise<boolean> => (await listed()).includes(`127.0.0.1:${port}`);
-    await until('payment-1 to be registered', async () =>
-      (await listedBy(at(nodes, 0))).includes('payment-1'),
-    );
+    const isRegistered = async (): Promise<boolean> =>
+      (await listedBy(at(nodes, 0))).includes('payment-1');
+    await until('payment-1 to be registered', isRegistered, 20_000);
     expect(await isListed()).toBe(true);
     await expect(fetch(`http://127.0.0.1:${port}`)).rejects.toThrow('fetch failed');
     await running;
@@ -122,6 +122,7 @@ describe('the documented runbooks', () => {
     try {
       await pollUntil(async () => (await listedBy(at(nodes, 0))).includes('payment-1'), {
         what: 'payment-1 to be registered',
+        timeoutMs: 20_000,
       });
       await runCommands(commandsOf('services', 'enable maintenance'), endpoints);
       const output = await runCommands('rollcall instances payment', endpoints);

@@ -21,7 +21,7 @@ beforeEach(() => {
 });
 afterEach(async () => {
   for (const child of children) child.kill('SIGKILL');
-  await pollUntil(() => children.every(hasEnded), { what: 'all to exit' });
+  await pollUntil(() => children.every(hasEnded), { what: 'all to exit', timeoutMs: 10_000 });
 });
 
 const hasEnded = (child: ChildProcess): boolean =>
@@ -46,14 +46,14 @@ class CliProcess {
     children.push(this.child);
   }
 
-  async prints(text: string): Promise<void> {
+  async prints(text: string, timeoutMs = 20_000): Promise<void> {
     const isPrinted = (): boolean => this.output.includes(text);
-    await pollUntil(isPrinted, { what: text, explain: () => this.output });
+    await pollUntil(isPrinted, { what: text, timeoutMs, explain: () => this.output });
   }
 
-  async exitCode(): Promise<number | null> {
+  async exitCode(timeoutMs = 20_000): Promise<number | null> {
     const ended = (): boolean => hasEnded(this.child);
-    await pollUntil(ended, { what: 'the exit', explain: () => this.output });
+    await pollUntil(ended, { what: 'the exit', timeoutMs, explain: () => this.output });
     return this.child.exitCode;
   }
 }
@@ -128,7 +128,7 @@ describe('a server', () => {
     const server = new CliProcess(['server', ...flags], true);
     await server.prints(READY);
     const isReady = (): boolean => server.messages.length > 0;
-    await pollUntil(isReady, { what: 'the ready notice' });
+    await pollUntil(isReady, { what: 'the ready notice', timeoutMs: 5000 });
     expect(server.messages).toEqual([{ kind: 'ready', clientAddress: client, peerAddress: peer }]);
     server.child.stdout?.destroy();
     server.child.stderr?.destroy();
@@ -272,7 +272,7 @@ describe('rollcall dev', () => {
       address = (await client.listServices({})).services[0]?.virtual_address;
       return address?.startsWith('127.80.') === true;
     };
-    await pollUntil(isReady, { what: 'an address of the range' });
+    await pollUntil(isReady, { what: 'an address of the range', timeoutMs: 20_000 });
     const resolver = new Resolver({ timeout: 5000 });
     resolver.setServers([`127.0.0.1:${basePort + 53}`]);
     expect(await resolver.resolve4('s.virtual.default.svc.shop.example')).toEqual([address]);

@@ -158,7 +158,7 @@ test('a large Consul list is served behind 20 unread ones of the same client', a
   await Promise.all(unread.map(({ socket }) => once(socket, 'data').then(() => socket.pause())));
   expect((await consul.fetch('/v1/health/service/app')).json).toHaveLength(400);
   expect(unread.flatMap((one) => one.statuses())).toEqual(times(20, () => 200));
-});
+}, 60_000);
 
 test('unread responses yield to another grant at once, and to their own once stalled', async () => {
   const clock = new FakeClock();

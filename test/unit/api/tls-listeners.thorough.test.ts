@@ -176,8 +176,8 @@ test('a TLS client learns that a node does not use TLS', async () => {
 test('with optional TLS, both listeners serve TLS and plaintext clients, and stop in time', async () => {
   const both = await startHttpFixture({ tls: ours.node('n1', { optional: true }) });
   const { address } = both.env;
-  expect(await callGrpc(ours.files('me'), address, 60_000)).toBe('in');
-  expect(await callGrpc(undefined, address, 60_000)).toBe('in');
+  expect(await callGrpc(ours.files('me'), address)).toBe('in');
+  expect(await callGrpc(undefined, address)).toBe('in');
   expect(await getHttps(ours.files('me'), both.port)).toBe('200');
   // This connection stays open, as a browser's does.
   expect((await both.fetch('/v1/services')).status).toBe(200);
