@@ -13,8 +13,16 @@ for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => undefined)
 if (['server', 'proxy', 'agent', 'mirror'].includes(process.argv[2] ?? ''))
   process.on('SIGHUP', () => undefined);
 
-void import('./program.ts').then(async ({ runProgram }) => {
-  const code = await runProgram(process.argv.slice(2), processContext(), softwareVersion());
+const args = process.argv.slice(2);
+const context = processContext();
+
+async function run(): Promise<void> {
+  const { runProgram } = await import('./program.ts');
+  const code = await runProgram(args, context, softwareVersion());
   // Flush stdout and exit without waiting for in-flight work, such as a closing stream.
   process.stdout.write('', () => process.exit(code));
-});
+}
+
+// The version needs no command parser.
+if (['--version', '-V'].includes(args.join(' '))) context.print(softwareVersion());
+else void run();

@@ -90,7 +90,6 @@ export async function runProgram(
  */
 async function commandsFor(args: readonly string[]): Promise<AddCommands> {
   const [first] = args;
-  if (args.length === 1 && (first === '--version' || first === '-V')) return () => undefined;
   if (first === 'server') return (await import('./commands/server.ts')).addServer;
   if (first === 'agent') return (await import('./commands/agent.ts')).addOnlyAgent;
   return (await import('./commands/all.ts')).loadCommands(commandName(args));

@@ -42,10 +42,10 @@ function run(entry: string, ...args: readonly string[]): Loaded & { readonly std
 const commandsOf = ({ sources }: Loaded): readonly string[] =>
   sources.flatMap((path) => /^programs\/cli\/commands\/(.*)\.ts/.exec(path)?.[1] ?? []).toSorted();
 
-test.for(['main.js', 'rollcall.cjs'])('%s --version loads no command', (entry) => {
+test.for(['main.js', 'rollcall.cjs'])('%s --version loads no command and no package', (entry) => {
   const loaded = run(entry, '--version');
   expect(loaded.stdout).toMatch(/^\d+\.\d+\.\d+/);
-  expect(loaded.packages).toEqual(['commander', 'fastest-levenshtein', 'lossless-json']);
+  expect(loaded.packages).toEqual([]);
   expect(commandsOf(loaded)).toEqual([]);
 });
 
