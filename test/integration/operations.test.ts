@@ -77,6 +77,10 @@ const connect = () =>
 // Each test finds three current nodes and no instances.
 afterEach(async () => {
   for (const node of nodes) node.start();
+  await until(
+    'the nodes to serve',
+    async () => (await Promise.all(nodes.map(listedBy))).length > 0,
+  );
   using client = connect();
   for (const { instance_id } of (await client.listInstances({})).instances)
     await client.deregister({ instance_id, request_id: randomUUID() });

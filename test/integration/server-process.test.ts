@@ -10,6 +10,7 @@ import { tempDirForEach } from '../support/hooks.ts';
 import { pollUntil } from '../support/poll.ts';
 import { freeBasePort, freePorts } from '../support/free-ports.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
+import { killTree } from '../support/spawned-program.ts';
 
 const main = join(repositoryRoot(), 'dist', 'cli', 'main.js');
 const READY = '"event":"ready"';
@@ -20,7 +21,9 @@ beforeEach(() => {
   children = [];
 });
 afterEach(async () => {
-  for (const child of children) child.kill('SIGKILL');
+  // A node that outlived `dev` could create its deleted directory again.
+  for (const child of children)
+    if (!hasEnded(child) && child.pid !== undefined) killTree(child.pid);
   await pollUntil(() => children.every(hasEnded), { what: 'all to exit', timeoutMs: 10_000 });
 });
 
