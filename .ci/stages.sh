@@ -61,7 +61,7 @@ suite() {
   label="suite ${*:2}" step "$1" node --enable-source-maps build/test/suites.js "${@:2}"
 }
 
-# lane suite MINUTES NAME OPTIONS...: queues a suite that tolerates a second one beside it.
+# lane step|suite MINUTES ...: queues a step that tolerates a second one beside it.
 lane() { queue+=("$2 $(printf '%q ' "stage=$stage" "$@")"); }
 
 # Ends the jobs of this shell. `timeout` has its own process group, which Ctrl-C does not reach.
