@@ -2,7 +2,7 @@
 # Selects tests and suites by the changed files, from the table of folders in CONTRIBUTING.md.
 
 # select_changed BASE: sets changed_tests and changed_suites. Sets unlisted to the changed files that
-# are neither in a folder of the table, nor tests, nor documentation.
+# are neither in a folder of the table, nor tests of the gate, nor documentation.
 select_changed() {
   local files file rows folder tests suites is_listed
   files=$(git diff --name-only --no-renames "$1" -- && git ls-files --others --exclude-standard) || return
@@ -17,6 +17,7 @@ select_changed() {
       is_listed=yes changed_tests+=($tests) changed_suites+=($suites)
     done <<<"$rows"
     case $file in
+      *.campaign.test.ts) unlisted+=("$file") ;;
       *.test.ts) [[ ! -e $file ]] || changed_tests+=("$file") ;;
       '' | *.md | docs/*) ;;
       *) [[ -n $is_listed ]] || unlisted+=("$file") ;;
@@ -31,7 +32,7 @@ select_changed() {
 report_unchecked() {
   local name
   for name in "${unlisted[@]}"; do
-    record skipped 0 0 "$name: it has no row in CONTRIBUTING.md; run the stages that use it"
+    record skipped 0 0 "$name: it has no row in CONTRIBUTING.md; run the stages or shards that use it"
   done
   for name in "${changed_suites[@]}"; do
     grep -qE "suite [0-9]+ $name( |$)" "$1" || record skipped 0 0 "suite $name: it is in .ci/extended"

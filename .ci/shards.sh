@@ -64,10 +64,12 @@ run_shard() {
   read_result "$1"
   if ! run_stages "$1"; then
     result=failed
-  elif awk '$2 == "skipped" { found = 1 } END { exit !found }' "$logs/table"; then
+  elif [[ -s $logs/skips ]] || grep -qE '^\S+ +skipped ' "$logs/table"; then
     result=partial
   fi
-  if [[ -z $was_changed ]]; then
+  if [[ -n $was_changed || $(git rev-parse --short=8 HEAD) != "$commit" ]] || has_changes; then
+    echo 'This run is not recorded, because it did not test one unchanged commit.'
+  else
     { grep -v "^$1"$'\t' "$RESULTS"; printf '%s\t%s\t%s\t%s\t%s\n' "$1" "$commit" "$TEST_SEED" $result $SECONDS; } |
       LC_ALL=C sort --output "$RESULTS"
     echo "Commit this line of $RESULTS: $(grep "^$1"$'\t' "$RESULTS")"

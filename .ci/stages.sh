@@ -9,7 +9,10 @@ export TEST_REQUIRE_TOOLS=1
 unset KUBERNETES_TOOLS UPGRADE_TO
 LANES=2
 queue=()
+background_jobs=()
 in_background=
+# The verdict does not depend on the table, whose file may be lost.
+has_failed=
 
 # record RESULT SECONDS CPU STEP: adds a row to the final table. Lanes share it, so it is a file.
 record() { printf '%-12s %-8s %7s %7s  %s\n' "$stage" "$@" >>"$logs/table"; }
@@ -48,7 +51,9 @@ step() {
   cpu=$(awk '{ cpu = $1 + $2 } END { printf "%.0f", cpu }' "$log.cpu")
   record "$result" $((SECONDS - began)) "$cpu" "$name"
   grep -ao 'skipped: .*' "$log" | sort -u | while read -r line; do echo "$name: $line"; done >>"$logs/skips"
-  ((status == 0)) || printf '\n== failed: %s\n%s\n' "$name" "$(tail -n +3 "$log" | tail -n 60)" >>"$logs/failures"
+  ((status == 0)) && return
+  has_failed=yes
+  printf '\n== failed: %s\n%s\n' "$name" "$(tail -n +3 "$log" | tail -n 60)" >>"$logs/failures"
   return "$status"
 }
 
@@ -68,22 +73,39 @@ lane() { queue+=("$2 $(printf '%q ' "stage=$stage" "$@")"); }
 end_jobs() { jobs -pr | xargs -r kill; }
 
 # background COMMAND...: starts a job whose steps print their output when they end.
-background() { (trap 'end_jobs; exit 130' INT TERM && in_background=yes && "$@") & }
+background() {
+  (
+    trap 'end_jobs; exit 130' INT TERM
+    in_background=yes
+    "$@"
+    [[ -z $has_failed ]]
+  ) &
+  background_jobs+=($!)
+}
+
+# A job that fails or is killed fails the run.
+await_background() {
+  local job
+  for job in "${background_jobs[@]}"; do wait "$job" || has_failed=yes; done
+}
 
 # Runs the entries of the queue that no other lane has taken.
 take_from_queue() {
   local position
   for position in "${!queue[@]}"; do
-    if mkdir "$logs/taken-$position" 2>/dev/null; then eval "${queue[position]#* }"; fi
+    if mkdir "$logs/taken-$position" 2>/dev/null; then
+      eval "${queue[position]#* }" || has_failed=yes
+    elif [[ ! -d $logs/taken-$position ]]; then
+      has_failed=yes
+    fi
   done
 }
 
 # Starts the suite with the longest timeout first, so that the lanes end together.
-run_lanes() {
+start_lanes() {
   ((${#queue[@]} > 0)) || return 0
   mapfile -t queue < <(printf '%s\n' "${queue[@]}" | sort --stable --key 1,1nr)
   for _ in $(seq "$LANES"); do background take_from_queue; done
-  wait
 }
 
 # debian PROGRAM:PACKAGE...: installs the packages of the programs that are missing.
@@ -147,7 +169,9 @@ run_stages() {
     background install_tools "$@"
     installer=$!
     for stage; do await_tools "$stage" && "stage_$stage"; done
-    run_lanes
+    await_tools
+    start_lanes
+    await_background
   fi
   cut -c -400 "$logs/failures"
   printf '\n%-12s %-8s %7s %7s  %s\n' STAGE RESULT SECONDS CPU STEP
@@ -155,7 +179,7 @@ run_stages() {
   local failed took
   failed=$(awk '$2 != "passed" && $2 != "skipped" && !seen[$1]++ { printf " %s", $1 }' "$logs/table")
   took="$SECONDS s, with $(awk '{ cpu += $4 } END { print cpu + 0 }' "$logs/table") s of CPU"
-  [[ -z $failed ]] || { echo "failed after $took:$failed"; return 1; }
+  [[ -z $has_failed ]] || { echo "failed after $took:$failed"; return 1; }
   echo "passed in $took: $*"
 }
 

@@ -53,6 +53,7 @@ describe('shards', () => {
   test.for([
     ['a failure', 'stage_one() { step 1 false; }; shard one', 'one 0 failed due'],
     ['a skipped step', 'stage_one() { record skipped 0 0 a; }; shard one', 'one 0 partial due'],
+    ['a skipped test', 'stage_one() { step 1 echo skipped: a; }; shard one', 'one 0 partial due'],
     ['a release', 'LAST_RELEASE=HEAD', 'one 0 passed due'],
     ['a reset', 'git reset -q --soft HEAD~', 'one - passed due'],
   ] as const)('a shard that has passed is due again after %s', ([, event, row]) => {
@@ -78,9 +79,12 @@ describe('shards', () => {
     expect(run(script)).toEqual(['1', '2']);
   });
 
-  test('a run with uncommitted changes is not recorded', () => {
-    expect(run('commit; edit a; shard one; status')[0]).toBe('one - - due');
-  });
+  test.for(['edit a', 'stage_one() { edit a; }', 'stage_one() { commit; }'])(
+    'a run of anything but one commit is not recorded: %s',
+    (change) => {
+      expect(run(`commit; ${change}; shard one; status`)[0]).toBe('one - - due');
+    },
+  );
 });
 
 const select = (changes: string): readonly string[] =>

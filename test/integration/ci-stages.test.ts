@@ -89,6 +89,16 @@ test('a failed step of a lane fails the run in the name of its stage', () => {
   expect(status).toBe(1);
 });
 
+test.for([
+  ['the table is lost', 'stage_good() { step 1 false; rm "$logs/table"; }'],
+  ['the queue is lost', 'stage_good() { await_tools; lane step 1 true; rm -r "$logs"; }'],
+  ['a lane is killed', 'die() { kill -9 $BASHPID; }; stage_good() { lane die 1; }'],
+  ['the installer is killed', 'tools_good() { kill -9 $BASHPID; }'],
+  ['an entry of a lane is misspelt', 'stage_good() { lane stepp 1 true; }'],
+] as const)('the run fails if %s', ([, override]) => {
+  expect(run(['good'], override).status).toBe(1);
+});
+
 test('SIGTERM ends the steps of the lanes', () => {
   // The step holds a pipe to the output open, so the run returns only once the step has ended.
   const { status, stdout } = run(
