@@ -31,7 +31,7 @@ step() {
   printf '\n== %s: %s\n' "$stage" "$name" >"$log"
   if ((left > 0)); then
     # A file instead of a pipe, which a leaked child process could keep open past the timeout.
-    timeout --kill-after 20 $((limit < left ? limit : left)) \
+    env -u label timeout --kill-after 20 $((limit < left ? limit : left)) \
       bash -c "$TIMED" "$log.cpu" "$@" >>"$log" 2>&1 </dev/null &
     running=$!
     if [[ -z $in_background ]]; then

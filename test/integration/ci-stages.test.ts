@@ -60,6 +60,11 @@ test('a stage starts after its own tools, and beside those of later stages', () 
   expect(status).toBe(0);
 });
 
+test("a step's label does not reach its command, which may be another run", () => {
+  const override = `stage_good() { label=outer step 1 sh -c 'test -z "$label"'; }`;
+  expect(run(['good'], override).status).toBe(0);
+});
+
 test('a failed installation fails the run', () => {
   const { status, stdout } = run(['good'], 'tools_good() { step 1 false; }');
   expect(stdout).toMatch(/good +FAILED .* false\n/);
