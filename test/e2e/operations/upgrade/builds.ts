@@ -43,10 +43,12 @@ export class Builds {
 
 /**
  * Reuses this checkout's dependencies if they include the commit's. Otherwise installs them, without the
- * script `prepare`, which would build a second time.
+ * script `prepare`, which would build a second time. The build script of 0.2.0 cannot use a link,
+ * because it finds its sources relative to node_modules.
  */
 function installAt(directory: string, root: string): void {
-  if (hasDependenciesOf(root, directory) && existsSync(join(root, 'node_modules'))) {
+  const isReusable = hasDependenciesOf(root, directory) && existsSync(join(root, 'node_modules'));
+  if (isReusable && needsOnlyBundler(directory)) {
     symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
   } else
     run(
@@ -61,10 +63,13 @@ function installAt(directory: string, root: string): void {
  * third of the time. Such a build lacks the console.
  */
 function compile(directory: string): void {
-  if (readFileSync(join(directory, 'tsconfig.build.json'), 'utf8').includes('emitDeclarationOnly'))
+  if (needsOnlyBundler(directory))
     run(join(directory, 'node_modules/.bin/rolldown'), ['-c', 'rolldown.config.ts'], directory);
   else run('npm', ['run', '--silent', 'build'], directory);
 }
+
+const needsOnlyBundler = (directory: string): boolean =>
+  readFileSync(join(directory, 'tsconfig.build.json'), 'utf8').includes('emitDeclarationOnly');
 
 /** A failure throws with the program's standard error. */
 function run(program: string, args: readonly string[], cwd: string): void {
