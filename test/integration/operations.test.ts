@@ -97,6 +97,9 @@ async function register(id: string): Promise<void> {
 const listedBy = async (node: ProcessNode): Promise<readonly string[]> =>
   [...(await finalList(node.id, node.clientAddress)).instances.keys()].toSorted();
 
+const isRegistered = async (): Promise<boolean> =>
+  (await listedBy(at(nodes, 0))).includes('payment-1');
+
 describe('the documented runbooks', () => {
   // These come first, because a drain waits longer after a node has been killed.
   test('services: a program is registered as long as it runs', async () => {
@@ -110,8 +113,6 @@ describe('the documented runbooks', () => {
     const running = runCommands(commands, endpoints);
     const listed = (): Promise<string> => runCommands('rollcall instances payment', endpoints);
     const isListed = async (): Promise<boolean> => (await listed()).includes(`127.0.0.1:${port}`);
-    const isRegistered = async (): Promise<boolean> =>
-      (await listedBy(at(nodes, 0))).includes('payment-1');
     await until('payment-1 to be registered', isRegistered, 20_000);
     expect(await isListed()).toBe(true);
     await expect(fetch(`http://127.0.0.1:${port}`)).rejects.toThrow('fetch failed');
