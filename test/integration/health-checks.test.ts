@@ -137,7 +137,7 @@ test('the checks of a killed node move to the others and return when it restarts
     const theirs = assignedTo(dead.id);
     await pollUntil(() => assignedTo(dead.id).length === 0, shared);
     for (const id of theirs) expect((await statusOf(id)).status).toBe('HEALTHY');
-    dead.start();
+    await cluster.startStopped();
   }
 });
 

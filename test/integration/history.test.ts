@@ -64,8 +64,7 @@ test('the documented commands show who removed an instance, across restarts and 
     { what: 'created, allows read:*' },
   ]);
   for (const node of cluster.nodes) await node.kill('SIGTERM');
-  for (const node of cluster.nodes) node.start();
-  await cluster.waitForLeader();
+  await cluster.startStopped();
   for (const node of cluster.nodes) {
     expect(await journalOf(node)).toEqual(entries);
     expect(await tokenHistoryOf(node)).toEqual(changes);

@@ -76,8 +76,7 @@ const borrow = () => ({
     const { cluster, first, majority } = shared;
     first.signal('SIGCONT');
     cluster.relayTo(first).heal();
-    for (const node of cluster.nodes) node.start();
-    await cluster.waitForLeader(DEADLINE_MS);
+    await cluster.startStopped();
     for (const instance_id of ['b', 'c'])
       await majority.deregister({ instance_id, request_id: randomUUID() });
     for (const node of cluster.nodes) {

@@ -129,8 +129,7 @@ export async function expectNoDataLoss(cluster: ProcessCluster): Promise<void> {
     const event = /[^\n]*(state_set_aside|state_discarded|state_missing)[^\n]*/.exec(log)?.[0];
     if (event !== undefined) throw new Error(`${node.id} marked its state as suspect: ${event}`);
   }
-  for (const node of cluster.nodes) node.start();
-  await cluster.waitForLeader(TIMEOUT_MS);
+  await cluster.startStopped();
   for (const node of cluster.nodes) {
     await pollUntil(async () => Number((await node.status()).instances) === INSTANCES, {
       what: `${node.id} to have ${INSTANCES} instances`,

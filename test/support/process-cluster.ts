@@ -234,6 +234,19 @@ export class ProcessCluster {
     await this.waitForLeader(timeoutMs);
   }
 
+  /**
+   * Starts the nodes that do not run, and waits until each is current. A leader proves less, because
+   * it needs only a majority, and a client stops retrying a closed port after 2 s.
+   */
+  async startStopped(): Promise<void> {
+    for (const node of this.nodes) node.start();
+    const explain = (): string => this.logTails();
+    for (const node of this.nodes) {
+      const isCurrent = async (): Promise<boolean> => (await node.status()).current;
+      await pollUntil(isCurrent, { what: `${node.id} to serve`, timeoutMs: START_MS, explain });
+    }
+  }
+
   get nodes(): readonly ProcessNode[] {
     return this.#nodes;
   }
