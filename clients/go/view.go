@@ -118,9 +118,10 @@ func (v *view) applyChange(change *wire.Change, wasHealthy *endpoint) {
 	}
 }
 
-// isFailure is false for an instance that was taken out of rotation deliberately.
+// isFailure is false for an instance that was taken out of rotation deliberately, or whose address
+// another instance has.
 func isFailure(change *wire.Change) bool {
-	if record := change.Instance; change.Kind == wire.Change_PUT {
+	if record := change.Instance; change.Kind == wire.Change_PUT && change.Reason != "address_reused" {
 		return record.Status == wire.Status_UNHEALTHY && !record.Maintenance && record.Condition != "maintenance"
 	}
 	return change.Reason == "ttl_expired" || change.Reason == "silent" || change.Reason == "checks_failed"

@@ -232,7 +232,7 @@ export class WatchedService {
     const hasFailed = !isLastResort && categoryOf(record) === 'failing';
     if (!isUnchanged && hasFailed && !missedHeartbeats && record.checks.length > 0)
       void this.#loadCheckOutput(instance, record);
-    if (!hasFailed) this.#probations.delete(id);
+    if (!hasFailed || reason === 'address_reused') this.#probations.delete(id);
     else if (wasHealthy(before)) this.#startProbation(before.instance);
   }
 

@@ -181,7 +181,8 @@ class View:
             return Update(None, change.reason in _FAILURE_REASONS)
         if record.status != wire.HEALTHY or not port:
             is_deliberate = record.maintenance or record.condition == "maintenance"
-            return Update(None, record.status == wire.UNHEALTHY and not is_deliberate)
+            has_failed = record.status == wire.UNHEALTHY and change.reason != "address_reused"
+            return Update(None, has_failed and not is_deliberate)
         instance = Instance(
             service=record.service_name,
             id=record.instance_id,

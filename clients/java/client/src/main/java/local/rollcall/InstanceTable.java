@@ -90,7 +90,7 @@ final class InstanceTable {
     String id = record.getInstanceId();
     Entry before = entries.remove(id);
     boolean isPut = change.getKind() == Wire.Change.Kind.PUT;
-    boolean hasFailed = isPut ? isFailing(record) : FAILURE_REASONS.contains(change.getReason());
+    boolean hasFailed = isPut ? isFailing(change) : FAILURE_REASONS.contains(change.getReason());
     if (isPut && record.getStatus() == Wire.Status.HEALTHY) {
       Instance instance = Instance.of(record, port);
       State state = record.getCondition().equals("last_resort") ? State.LAST_RESORT : State.HEALTHY;
@@ -104,8 +104,10 @@ final class InstanceTable {
     listed = null;
   }
 
-  private static boolean isFailing(Wire.Instance record) {
+  private static boolean isFailing(Wire.Change change) {
+    Wire.Instance record = change.getInstance();
     return record.getStatus() == Wire.Status.UNHEALTHY
+        && !change.getReason().equals("address_reused")
         && !record.getMaintenance()
         && !record.getCondition().equals("maintenance");
   }
