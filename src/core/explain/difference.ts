@@ -12,6 +12,7 @@ import {
   type RecordedResult,
 } from '../registry/index.ts';
 import { checkLabel, checkLabels, outputText, quotedLabel } from './check-labels.ts';
+import { evidenceChanges } from './state-note.ts';
 
 const MAX_VALUE_LENGTH = 60;
 const MAX_DIFF_LENGTH = 500;
@@ -30,6 +31,7 @@ export function describeDiff(
       ? fieldChanges(old, current)
       : fieldChanges(asRegistered(old), asRegistered(current))),
     ...checkChanges(before, after),
+    ...evidenceChanges(before, after),
   ];
   const isInUse = isLastResort(after);
   if (after.status !== before.status || isInUse !== isLastResort(before))

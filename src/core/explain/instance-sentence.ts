@@ -20,10 +20,13 @@ import {
   decodeInstance,
   type InstanceRecord,
   hasMissedTtl,
+  isFailingAtSource,
   type PastChange,
+  stateOf,
 } from '../registry/index.ts';
 import { checkLabel, checkSubject, outputText } from './check-labels.ts';
 import { attributionText } from './change-text.ts';
+import { stateNote } from './state-note.ts';
 import { durationText, timeAgo } from '../../shared/lib/time-text.ts';
 
 const conditionOf = ({ status, encoded }: InstanceRecord, original: InstanceRecord): Condition =>
@@ -83,7 +86,7 @@ export function describeInstance(
   if (first === undefined)
     return `${instanceId} ${effect}: ${healthyText(record, context)}${originText(record)}`;
   const more = others.map(({ why, remedy }) => ` Also, ${why}. ${remedy}`);
-  return `${instanceId} ${isLastResort ? effect : 'gets no traffic'}: ${first.why}. ${first.remedy}${more.join('')}${originText(record)}`;
+  return `${instanceId} ${isLastResort ? effect : 'gets no traffic'}: ${first.why}. ${first.remedy}${more.join('')}${stateNote(record)}${originText(record)}`;
 }
 
 /**
@@ -111,16 +114,15 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
   if (hasMissedTtl(record)) {
     const hasSent = heartbeatMs !== undefined && heartbeatMs > record.registeredAtMs;
     const last = hasSent ? `, last heartbeat ${timeAgo(heartbeatMs, nowMs)}` : '';
-    const failure = record.health?.failure;
     const why =
-      failure?.kind === 'restored'
+      stateOf(record).kind === 'restored'
         ? 'it was restored from a backup, and has sent no heartbeat since'
         : `it sent no heartbeat within its TTL of ${durationText(ttlMs)}${last}`;
-    const note =
-      failure === undefined
-        ? 'Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.'
-        : 'Its service is protected, so it stays registered for one more TTL, or as long as it is a last resort.';
-    causes.push({ why, remedy: `A heartbeat restores traffic. ${note}` });
+    causes.push({ why, remedy: 'A heartbeat restores traffic.' });
+  }
+  if (isFailingAtSource(record)) {
+    const why = 'it has failed in its source cluster, which uses it as a last resort';
+    causes.push({ why, remedy: 'Run rollcall explain there for the cause.' });
   }
   if (lifecycle === 'starting') {
     const why = `it is starting${attributionText(changes, 'lifecycle', nowMs)}`;

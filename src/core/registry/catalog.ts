@@ -3,10 +3,11 @@
 import { defined } from '../../shared/lib/assert.ts';
 import { isCopyId, parseCopyId } from '../../shared/model/copy-id.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
-import { type AddressIndex, indexAddress, unindexAddress } from './address-index.ts';
+import { type AddressIndex, indexAddress } from './address-index.ts';
 import { tagsOf } from './codec/body-scan.ts';
 import { agentOf } from './codec/origin-codec.ts';
 import { readCondition } from './codec/routing-fields.ts';
+import { candidateUntilMs, failureOf } from './health/instance-state.ts';
 import { maintenanceKey } from './holder.ts';
 import type { RecordHash } from './record-tracker.ts';
 import { cursorFrom, insert, remove, type SortedList, sortedList } from './sorted-list.ts';
@@ -32,6 +33,10 @@ export interface ServiceEntry {
   copyCost: number;
   /** How many of the healthy ones are a last resort. */
   lastResorts: number;
+  /** How many of the healthy ones are neither a copy nor a last resort. */
+  ownHealthy: number;
+  /** How many have a `Failure`. */
+  failures: number;
   /** Revision of the last change that touched the service. */
   revision: Revision;
   /**
@@ -75,6 +80,10 @@ export interface Catalog {
   readonly byAddress: AddressIndex<InstanceEntry>;
   /** The number of instances with a `Failure`. */
   failures: number;
+  /** Those of them whose failure is contested. The order differs between nodes. */
+  readonly contested: Set<InstanceEntry>;
+  /** No instance is a candidate after this registry time. A hint that is not replicated. */
+  candidatesUntilMs: number;
   /** The number of registered instances, excluding copies made by service definitions. */
   instanceCount: number;
   /** The `recordCost` of all copies. */
@@ -91,8 +100,10 @@ export function emptyCatalog(): Catalog {
     namespaces: new Map(),
     sortedNamespaces: sortedList<NamespaceEntry>(nameOf),
     inMaintenance: new Map(),
-    byAddress: new Map(),
+    byAddress: { main: new Map(), named: new Map() },
     failures: 0,
+    contested: new Set(),
+    candidatesUntilMs: -1,
     instanceCount: 0,
     copyCost: 0,
     releases: 0,
@@ -122,7 +133,7 @@ export function countByStatus(service: ServiceEntry, status: Status): number {
 /** Whether the record, which may be a copy, is listed as healthy although its instance has failed. */
 export const isLastResort = (record: InstanceRecord): boolean =>
   record.status === 'healthy' &&
-  (record.health?.failure !== undefined ||
+  (failureOf(record) !== undefined ||
     (isCopyId(record.instanceId) && readCondition(record) === 'last_resort'));
 
 /** Adds an entry, creating its namespace and service if needed. Returns the service. */
@@ -190,10 +201,11 @@ export function replaceInstance(
   if (isCopyId(record.instanceId)) {
     addCopyCost(catalog, namespace, record, recordCost(record) - recordCost(entry.record));
   } else if (record.generation !== entry.record.generation) {
-    unindexAddress(catalog.byAddress, entry, entry.record);
-    indexAddress(catalog.byAddress, entry, record);
+    indexAddress(catalog.byAddress, entry, entry.record, -1);
+    indexAddress(catalog.byAddress, entry, record, 1);
   }
-  catalog.failures += failuresOf(record) - failuresOf(entry.record);
+  indexFailure(catalog, entry, entry.record, -1);
+  indexFailure(catalog, entry, record, 1);
   moveToAgent(namespace, entry, agentOf(entry.record), agentOf(record));
   const service = namespace.services.get(record.serviceName);
   if (record.serviceName !== entry.record.serviceName || service === undefined) {
@@ -213,12 +225,23 @@ export function replaceInstance(
   return service;
 }
 
-const failuresOf = ({ health }: InstanceRecord): number => (health?.failure ? 1 : 0);
+function indexFailure(
+  catalog: Catalog,
+  entry: InstanceEntry,
+  record: InstanceRecord,
+  difference: 1 | -1,
+): void {
+  const failure = failureOf(record);
+  if (failure === undefined) return;
+  catalog.failures += difference;
+  catalog.candidatesUntilMs = Math.max(catalog.candidatesUntilMs, candidateUntilMs(failure));
+  if (failure.isContested) catalog.contested[difference > 0 ? 'add' : 'delete'](entry);
+}
 
 function indexOriginal(catalog: Catalog, entry: InstanceEntry, difference: 1 | -1): void {
   catalog.instanceCount += difference;
-  catalog.failures += difference * failuresOf(entry.record);
-  (difference > 0 ? indexAddress : unindexAddress)(catalog.byAddress, entry, entry.record);
+  indexFailure(catalog, entry, entry.record, difference);
+  indexAddress(catalog.byAddress, entry, entry.record, difference);
 }
 
 /** What a record counts towards the limits of service definitions: 1 per KiB. */
@@ -306,6 +329,8 @@ function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceE
       copies: 0,
       copyCost: 0,
       lastResorts: 0,
+      ownHealthy: 0,
+      failures: 0,
       revision: revision(0),
       lastRemoval: undefined,
       tags: undefined,
@@ -354,6 +379,9 @@ function removeFromList(service: ServiceEntry, entry: InstanceEntry): void {
 
 function countRecord(service: ServiceEntry, record: InstanceRecord, difference: 1 | -1): void {
   if (isLastResort(record)) service.lastResorts += difference;
+  else if (record.status === 'healthy' && !isCopyId(record.instanceId))
+    service.ownHealthy += difference;
+  if (failureOf(record) !== undefined) service.failures += difference;
   const { tags } = service;
   if (tags === undefined || record.instanceId > tags.lastId) return;
   addTags(tags.counts, record, difference);

@@ -170,8 +170,16 @@ export interface RecordChecks {
   readonly kind: 'recordChecks';
   readonly items: readonly CheckResultItem[];
 }
-export interface CheckResultItem extends RegistrationRef, RecordedResult {
-  /** Name of the check. */
+/** An item that can report a failure. */
+export interface FailureRef extends RegistrationRef {
+  /**
+   * Unix time of the last heartbeat or passing check that the sender knows of. Default: one TTL or
+   * check cycle before the command. Since level 21.
+   */
+  readonly aliveAtMs?: number | undefined;
+}
+export interface CheckResultItem extends FailureRef, RecordedResult {
+  /** Name of the check, or CANDIDATE_PROBE since level 21. */
   readonly check: string;
 }
 /**
@@ -182,7 +190,7 @@ export interface MarkMissedTtl {
   readonly kind: 'markMissedTtl';
   readonly items: readonly MissedTtlItem[];
 }
-export interface MissedTtlItem extends RegistrationRef {
+export interface MissedTtlItem extends FailureRef {
   /** Registry time (never 0) at which to remove the instance; undefined if heartbeats resumed. */
   readonly removeAtMs: number | undefined;
 }

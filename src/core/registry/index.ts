@@ -53,7 +53,18 @@ export { MAX_MEMBERS_PER_DEFINITION } from './definitions/legacy/members.ts';
 export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
 export { isLastResort } from './catalog.ts';
 export { ownStatus, recordCondition } from './health/status.ts';
-export { findReportedCheck, hasMissedTtl } from './health/health.ts';
+export { findReportedCheck } from './health/health.ts';
+export {
+  candidateOf,
+  failureOf,
+  hasMissedTtl,
+  isFailingAtSource,
+  type RemovalTimeout,
+  removalTimeOf,
+  removalTimeoutOf,
+  stateOf,
+} from './health/instance-state.ts';
+export { CANDIDATE_PROBE } from './protection/evidence.ts';
 export { heartbeatInterval, sharedInterval } from './heartbeat-interval.ts';
 export {
   type DecodedInstance,

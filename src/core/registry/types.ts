@@ -67,17 +67,31 @@ export interface Health {
   readonly isUnverified?: true | undefined;
 }
 
-/** The moment at which an instance left rotation involuntarily (protection/failures.ts). */
+/** The result of a TCP connection to a candidate. `unknown`: a timeout, or a denied address. */
+export type Finding = 'accepts' | 'unknown' | 'refuses';
+
+/**
+ * The moment at which an instance left rotation involuntarily (health/failures.ts), and the evidence
+ * since. The optional fields and the last two kinds require command level 21.
+ */
 export interface Failure {
   /**
-   * `restored`: it has sent no heartbeat since a restore. `superseded`: another service has
-   * registered its address, so it is never a last resort.
+   * `restored`: it has sent no heartbeat since a restore. `superseded`: a later registration has its
+   * address. `stopped`: it has refused connections. `mirrored`: it is a last resort in its source.
    */
-  readonly kind: 'failed' | 'restored' | 'superseded';
+  readonly kind: 'failed' | 'restored' | 'superseded' | 'stopped' | 'mirrored';
   /** Registry time. */
   readonly atMs: number;
   /** How long the detection takes: its TTL, or one cycle of its check. */
   readonly windowMs: number;
+  /** Undefined until the first probe. */
+  readonly finding?: Finding | undefined;
+  /** Its address has accepted a check or a probe from a node. */
+  readonly wasReached?: true | undefined;
+  /** It stays a candidate for this long after `atMs`, beyond its window. */
+  readonly extendedMs?: number | undefined;
+  /** A later registration has its address, but is unverified. */
+  readonly isContested?: true | undefined;
 }
 
 /** A registered instance in the catalogue. Immutable: a change creates a new record. */

@@ -7,6 +7,7 @@ import { recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
 import {
   DATACENTER_KEY,
+  LAST_RESORT_KEY,
   MIRROR_KEY,
   MIRROR_SERVICE,
   SUBSET_KEY,
@@ -136,7 +137,11 @@ export class RollcallSource implements MirrorSource {
     }
     instance.service_name += `-${name}`;
     instance.metadata[DATACENTER_KEY] = name;
-    const record = { namespace, id, lifecycle: lifecycleOf(instance), fields: instance };
+    // Without its mark, a last resort would outrank healthy instances.
+    const isRanked =
+      instance.condition !== 'last_resort' || mark(instance, LAST_RESORT_KEY, 'true');
+    const lifecycle = isRanked ? lifecycleOf(instance) : 'STARTING';
+    const record = { namespace, id, lifecycle, fields: instance };
     const registeredWeight = instance.registered_weight || instance.weight;
     const hasNoShare = instance.condition === 'zero_share';
     if (instance.registered_weight === 0 && !hasNoShare) {
@@ -145,7 +150,7 @@ export class RollcallSource implements MirrorSource {
     }
     // Older sources name no subset, but scale all its weights by one factor.
     const subset = instance.subset || `x${instance.weight / registeredWeight}`;
-    markSubset(instance);
+    mark(instance, SUBSET_KEY, instance.subset || 'unnamed');
     const isAvailable = hasNoShare || instance.status === 'HEALTHY';
     this.#weights.put({ record, registeredWeight, subset, isAvailable });
   }
@@ -161,10 +166,12 @@ export class RollcallSource implements MirrorSource {
   }
 }
 
-/** Adds no key that would get the record rejected. The writer adds one pair, for MIRROR_KEY. */
-function markSubset({ metadata, subset }: Instance__Output): void {
-  const pairs = Object.keys(metadata).filter((key) => key !== MIRROR_KEY).length + 1;
-  if (pairs < recordLimitSpecs.metadataPairs.max) metadata[SUBSET_KEY] = subset || 'unnamed';
+/** Returns false if the key would get the record rejected. The writer adds one, MIRROR_KEY. */
+function mark({ metadata }: Instance__Output, key: string, value: string): boolean {
+  const pairs = Object.keys(metadata).filter((one) => one !== MIRROR_KEY).length + 1;
+  if (pairs >= recordLimitSpecs.metadataPairs.max) return false;
+  metadata[key] = value;
+  return true;
 }
 
 /** UNHEALTHY cannot be registered, so it becomes STARTING. */

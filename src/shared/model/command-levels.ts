@@ -94,5 +94,10 @@ export const RETIREMENT_LEVEL = 20;
 /** The result of a check can have the start of the failing response. */
 export const FAILURE_BODY_LEVEL = 20;
 
+// 0.6.0
+
+/** A last resort follows probes and any later claim to its address, and mirrors keep its rank. */
+export const EVIDENCE_LEVEL = 21;
+
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 20;
+export const NEWEST_LEVEL = 21;

@@ -8,6 +8,8 @@ export const MIRROR_KEY = 'rollcall.mirror';
 export const DATACENTER_KEY = 'rollcall.datacenter';
 /** The metadata key that names a mirrored record's subset, if a split in its source weights it. */
 export const SUBSET_KEY = 'rollcall.subset';
+/** The metadata key of a mirrored record that is a last resort in its source. */
+export const LAST_RESORT_KEY = 'rollcall.last-resort';
 /** The service, in the default namespace, that has one instance for each active mirror. */
 export const MIRROR_SERVICE = 'rollcall-mirror';
 

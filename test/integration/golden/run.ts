@@ -229,7 +229,7 @@ async function startLastResort({ endpoints }: ProcessCluster): Promise<void> {
   const definition = { name: 'protected', protect: 'ON', last_resort_ms: 300_000 } as const;
   await rpc(client, 'putDefinition', { definition, force: true }, TIMEOUT_MS);
   const names = { service_name: 'protected', instance_id: 'protected-1' };
-  const instance = { ...names, host: '10.0.0.9', port: 7000, ttl_ms: 2000 };
+  const instance = { ...names, host: '127.0.0.1', port: 1, ttl_ms: 2000 };
   await rpc(registry, 'register', { instance }, TIMEOUT_MS);
   await pollUntil(async () => (await rpc(client, 'getProtection', {})).last_resorts.length > 0, {
     what: 'a last resort',

@@ -4,6 +4,10 @@ import { inArea, type Mutant, tests } from '../mutant.ts';
 const protection = inArea('protection');
 const recomputed = tests('unit/core/registry/protection/random-incidents.thorough.test.ts');
 const onNodes = tests('unit/core/node/leases/protection.thorough.test.ts');
+const cases = tests('unit/core/registry/protection/evidence.test.ts');
+const probed = tests('unit/core/node/checks/candidate-probes.thorough.test.ts');
+const EVIDENCE = 'core/registry/protection/evidence.ts';
+const ADDRESS_REUSE = 'core/registry/protection/address-reuse.ts';
 const LAST_RESORT = 'core/registry/protection/last-resort.ts';
 
 export const protectionMutants: readonly Mutant[] = [
@@ -11,20 +15,20 @@ export const protectionMutants: readonly Mutant[] = [
     'an instance that failed long ago becomes a last resort',
     recomputed,
     LAST_RESORT,
-    'failure.atMs + failure.windowMs >= sinceMs',
-    'sinceMs < Infinity',
+    'candidateUntilMs(failure) < sinceMs',
+    'sinceMs === Infinity',
   ),
   protection(
     'only the instance that failed last stays in use',
     recomputed,
     LAST_RESORT,
-    'failure.atMs + failure.windowMs >= sinceMs',
-    'failure.atMs >= sinceMs',
+    'candidateUntilMs(failure) < sinceMs',
+    'failure.atMs < sinceMs',
   ),
   protection(
     'a last resort overrides maintenance',
     tests('unit/core/registry/protection/last-resort.thorough.test.ts'),
-    'core/registry/protection/failures.ts',
+    'core/registry/health/failures.ts',
     '  !maintenance &&\n',
     '',
   ),
@@ -32,8 +36,8 @@ export const protectionMutants: readonly Mutant[] = [
     'a last resort outlasts its time limit',
     recomputed,
     LAST_RESORT,
-    'stored.definition.protection?.lastResortMs || protection.settings.lastResortMs;',
-    '2 * (stored.definition.protection?.lastResortMs || protection.settings.lastResortMs);',
+    'const untilMs = sinceMs + limitMsOf',
+    'const untilMs = sinceMs + 2 * limitMsOf',
   ),
   protection(
     'the guard ignores the copies of an instance',
@@ -55,5 +59,103 @@ export const protectionMutants: readonly Mutant[] = [
     'core/registry/definitions/follow-up.ts',
     '|| isClockDue ',
     '',
+  ),
+  protection(
+    'a candidate that accepts is not preferred',
+    recomputed,
+    LAST_RESORT,
+    '? best : all',
+    '? all : all',
+  ),
+  protection(
+    'a candidate that refuses stays for a recovery',
+    recomputed,
+    LAST_RESORT,
+    "[] : ['refuses']",
+    '[] : []',
+  ),
+  protection(
+    'an address is used again after a refusal',
+    recomputed,
+    EVIDENCE,
+    "return failure.finding === 'refuses';",
+    'return false;',
+  ),
+  protection(
+    'the refusal of a firewall ends a last resort',
+    recomputed,
+    EVIDENCE,
+    ' && failure.wasReached === true',
+    '',
+  ),
+  protection(
+    'an instance that has stopped stays a candidate',
+    recomputed,
+    EVIDENCE,
+    'failure.wasReached === true',
+    'false',
+  ),
+  protection(
+    'running candidates are forgotten after one TTL',
+    recomputed,
+    EVIDENCE,
+    'return isMost &&',
+    'return false &&',
+  ),
+  protection(
+    'a single failure stays a candidate',
+    recomputed,
+    EVIDENCE,
+    'failed > Math.max(1, healthy)',
+    'failed > 0',
+  ),
+  protection(
+    'a failure of an earlier incident starts a recovery',
+    recomputed,
+    'core/registry/protection/follow-failures.ts',
+    'if (isEarlier &&',
+    'if (false &&',
+  ),
+  protection(
+    'a delayed expiry hides a reused address',
+    recomputed,
+    'core/registry/health/failures.ts',
+    'aliveAtMs ?? ',
+    '',
+  ),
+  protection(
+    'a registration in the same service supersedes nothing',
+    recomputed,
+    ADDRESS_REUSE,
+    ": 'instanceId'",
+    ": 'serviceName'",
+  ),
+  protection(
+    'a named port supersedes nothing',
+    recomputed,
+    ADDRESS_REUSE,
+    ': allPortsOf(body)',
+    ': [mainPortOf(body)]',
+  ),
+  protection(
+    'an expired lease holds its id',
+    cases,
+    'core/registry/commands/register-commands.ts',
+    ' && holdsId(state, record)',
+    '',
+  ),
+  protection(
+    'a mirrored last resort counts as healthy',
+    cases,
+    'core/registry/health/failures.ts',
+    'hasMetadataKey(after, LAST_RESORT_KEY)',
+    'false',
+  ),
+  protection(
+    'the leader removes a running candidate',
+    probed,
+    'core/registry/protection/protection-table.ts',
+    'return isExtended ?',
+    'return false ?',
   ),
 ];

@@ -1,11 +1,11 @@
 // Checks G27: recomputes from scratch which instances each service must use, and compares that with
 // what clients see. Follows docs/guides/protection.md and shares no code with the registry. Covers
-// one namespace whose instances fail by missing heartbeats, each at an address of its own.
+// one namespace whose instances fail by missing heartbeats.
+import { isRuledOut, type ModelCandidate } from './candidate-model.ts';
 import { type DefinedState, type ModelInstance, resolveAll } from './definition-checker.ts';
 
 /** What the checker has observed of an instance that misses its heartbeats. */
-interface ModelFailure {
-  readonly atMs: number;
+interface ModelFailure extends ModelCandidate {
   /** Nothing else, such as maintenance, keeps it out of rotation. */
   readonly isOnlyCause: boolean;
 }
@@ -16,7 +16,7 @@ export interface ProtectedState extends DefinedState {
   readonly resolved: readonly ModelInstance[];
   readonly failures: ReadonlyMap<string, ModelFailure>;
   /** The failed instances that have sent a heartbeat in this command. */
-  readonly recovered: readonly string[];
+  readonly recovered: readonly ModelCandidate[];
 }
 
 interface Incident {
@@ -33,10 +33,13 @@ const idsOf = (instances: readonly ModelInstance[]): string =>
     .join(' ');
 const originalOf = ({ copyOf, instanceId }: ModelInstance): string => copyOf || instanceId;
 
+const hasRefused = ({ probes }: ModelCandidate): boolean => probes.includes('refuses');
+const accepts = (one: ModelCandidate | undefined): boolean => one?.probes.at(-1) === 'accepts';
+
 /** Follows one protected service. Call `check` after every command and its follow-up entries. */
 export class ProtectionChecker {
   /** How often each situation was seen, so that a test can show that it was reached. */
-  readonly seen = { lastResort: 0, recovery: 0, timeLimit: 0 };
+  readonly seen = { lastResort: 0, recovery: 0, timeLimit: 0, outranked: 0, extended: 0 };
   readonly #name: string;
   readonly #ttlMs: number;
   readonly #limitMs: number;
@@ -86,26 +89,45 @@ export class ProtectionChecker {
     actual: readonly ModelInstance[],
   ): readonly ModelInstance[] {
     const incident = this.#incident;
-    if (incident !== undefined && state.recovered.length > 0) incident.recoveredMs ??= state.nowMs;
+    if (incident && state.recovered.some((one) => this.#isCandidate(one, incident.sinceMs)))
+      incident.recoveredMs ??= state.nowMs;
     const { sinceMs = 0, recoveredMs = Number.NEGATIVE_INFINITY } = incident ?? {};
     const isOverLimit = incident !== undefined && state.nowMs >= sinceMs + this.#limitMs;
     if (isOverLimit) this.#endedMs = state.nowMs;
     const mayRecover = state.nowMs < recoveredMs + this.#ttlMs && !isOverLimit;
     if (mayRecover && idsOf(actual) !== idsOf(healthy)) {
       this.seen.recovery++;
-      return this.#withFailed(state, sinceMs);
+      return this.#withFailed(state, sinceMs, (one) => !hasRefused(one));
     }
     this.#incident = undefined;
     return healthy;
   }
 
-  #withFailed(state: ProtectedState, sinceMs: number): readonly ModelInstance[] {
+  #isCandidate(failure: ModelCandidate, sinceMs: number): boolean {
+    const forMs = failure.isExtended ? this.#limitMs : this.#ttlMs;
+    return !isRuledOut(failure) && failure.atMs + forMs >= sinceMs;
+  }
+
+  #withFailed(
+    state: ProtectedState,
+    sinceMs: number,
+    isAllowed: (failure: ModelCandidate) => boolean = () => true,
+  ): readonly ModelInstance[] {
     if (state.failures.size === 0) return serving(state.resolved, this.#name);
-    const registered = state.registered.map((one) => {
-      const failure = state.failures.get(one.instanceId);
-      const isCandidate = failure?.isOnlyCause === true && failure.atMs + this.#ttlMs >= sinceMs;
-      return isCandidate ? { ...one, status: 'healthy' } : one;
-    });
-    return serving(resolveAll(state.definitions, registered), this.#name);
+    const using = (isUsed: typeof isAllowed): readonly ModelInstance[] => {
+      const registered = state.registered.map((one) => {
+        const failure = state.failures.get(one.instanceId);
+        const isCandidate = failure?.isOnlyCause === true && this.#isCandidate(failure, sinceMs);
+        return isCandidate && isUsed(failure) ? { ...one, status: 'healthy' } : one;
+      });
+      return serving(resolveAll(state.definitions, registered), this.#name);
+    };
+    const all = using(isAllowed);
+    const best = using((one) => accepts(one) || one.probes.length === 0);
+    const inUse = best.flatMap((one) => state.failures.get(originalOf(one)) ?? []);
+    if (!inUse.some(accepts)) return all;
+    if (idsOf(best) !== idsOf(all)) this.seen.outranked++;
+    if (inUse.some(({ atMs }) => atMs + this.#ttlMs < sinceMs)) this.seen.extended++;
+    return best;
   }
 }

@@ -3,8 +3,9 @@
 // assignment. Lost results are not resent, because a check is probed at least once a second while
 // its status differs from the recorded one.
 import type { NodeId } from '../../../shared/lib/ids.ts';
+import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { CheckResults } from '../../ports/peer-protocol.ts';
-import type { CheckResultItem } from '../../registry/index.ts';
+import { CANDIDATE_PROBE, type CheckResultItem } from '../../registry/index.ts';
 import { recordedResult } from './check-task.ts';
 import type { CheckResult } from './probing.ts';
 import { instanceHash } from './assignment.ts';
@@ -85,10 +86,12 @@ export class CheckResultQueue {
   }
 
   #item({ task, status, output, body }: CheckResult): CheckResultItem {
-    const { self, clock } = this.#node;
+    const { self, clock, registry } = this.#node;
     const { namespace, instanceId, generation } = task.instance.record;
     const checkedAtMs = clock.unixNow();
     const known = recordedResult(task);
+    const isFailure =
+      known !== undefined && status === 'unhealthy' && registry.level >= EVIDENCE_LEVEL;
     return {
       namespace,
       instanceId,
@@ -100,6 +103,9 @@ export class CheckResultQueue {
       checkedAtMs,
       nodeId: self.nodeId,
       ...(body !== undefined && { body }),
+      ...(isFailure && {
+        aliveAtMs: Math.floor(Math.max(task.passedAtMs ?? 0, known.checkedAtMs)),
+      }),
     };
   }
 
@@ -108,9 +114,12 @@ export class CheckResultQueue {
    * has not applied the recorded result yet, so a change of its output alone is ignored.
    */
   #isNewResult({ namespace, instanceId, generation, check, ...result }: CheckResultItem): boolean {
-    const record = this.#node.registry.get(namespace, instanceId);
-    const known = record?.health?.checks.find(({ name }) => name === check);
-    if (record?.generation !== generation || known === undefined) return false;
+    const { registry } = this.#node;
+    const record = registry.get(namespace, instanceId);
+    if (record?.generation !== generation) return false;
+    if (check === CANDIDATE_PROBE) return registry.protection.isNewFinding(record, result.status);
+    const known = record.health?.checks.find(({ name }) => name === check);
+    if (known === undefined) return false;
     const { result: recorded } = known;
     if (recorded?.status !== result.status) return true;
     const isChanged = recorded.output !== result.output || recorded.body !== result.body;

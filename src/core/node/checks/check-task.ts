@@ -48,6 +48,8 @@ export interface CheckTask {
   /** Whether the last success had a warning. */
   isWarning: boolean;
   readonly reason: FailureReason;
+  /** The latest Unix time at which this node knows that the check passed. */
+  passedAtMs?: number;
 }
 
 /** The failure output as seen by this node. */
@@ -66,6 +68,21 @@ export const emptyReason = (): FailureReason => ({
   repeats: 0,
   reported: '',
   refilledAtMs: Number.NEGATIVE_INFINITY,
+});
+
+export const newTask = (
+  instance: CheckedInstance,
+  check: ActiveCheck,
+  schedule: Pick<CheckTask, 'slot' | 'jitterHash' | 'dueMs'>,
+): CheckTask => ({
+  instance,
+  check,
+  ...schedule,
+  inFlight: false,
+  successes: 0,
+  failures: 0,
+  isWarning: false,
+  reason: emptyReason(),
 });
 
 /** The host that the check probes. */

@@ -14,6 +14,8 @@ import type {
 } from '../../ports/peer-protocol.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import {
+  CANDIDATE_PROBE,
+  candidateOf,
   type Change,
   decodeWithoutMetadata,
   type HealthCheck,
@@ -23,17 +25,18 @@ import {
   type ActiveCheck,
   type CheckedInstance,
   type CheckTask,
-  emptyReason,
   hostOf,
   isActive,
+  newTask,
   recoveryTimeMs,
 } from './check-task.ts';
+import { CandidateProbes } from './candidate-probes.ts';
 import { Confirmation } from './confirmation.ts';
 import { Connectivity } from './connectivity.ts';
 import { CheckResultQueue } from './check-results.ts';
 import { areOnLoopback } from './loopback.ts';
 import { PeerProbes } from './peer-probes.ts';
-import { type CheckCounts, ProbeRunner } from './probing.ts';
+import { type CheckCounts, ProbeRunner, type ProbeRunnerParts } from './probing.ts';
 import { Removals } from './removals.ts';
 import { hashKey, instanceHash, type Assignment } from './assignment.ts';
 import { REPORT_INTERVAL_MS, AssignmentDispatcher } from './assignment-dispatcher.ts';
@@ -83,6 +86,7 @@ export class Checks implements Component {
   readonly #peerProbes: PeerProbes;
   readonly #confirmation: Confirmation;
   readonly #runner: ProbeRunner;
+  readonly #candidates: CandidateProbes;
   readonly #results: CheckResultQueue;
   readonly #removals: Removals;
   /** The instances that have checks, by `namespace/id`. */
@@ -112,7 +116,7 @@ export class Checks implements Component {
       connectivity: this.#connectivity,
     });
     this.#removals = new Removals(node, (instance) => this.#confirmRemoval(instance));
-    this.#runner = new ProbeRunner(node, {
+    const parts: ProbeRunnerParts = {
       schedule,
       lease: this.#dispatcher.lease,
       connectivity: this.#connectivity,
@@ -121,7 +125,9 @@ export class Checks implements Component {
         this.#results.add(result);
         node.core.wake();
       },
-    });
+    };
+    this.#runner = new ProbeRunner(node, parts);
+    this.#candidates = new CandidateProbes(node, parts);
   }
 
   get counts(): CheckCounts {
@@ -167,6 +173,7 @@ export class Checks implements Component {
   /** Drops everything tracked and rescans, after the registry's state has been replaced. */
   reset(): void {
     for (const key of this.#entries.keys()) this.#untrack(key);
+    this.#candidates.clear();
     this.#scan = undefined;
     this.#isScanned = false;
   }
@@ -175,6 +182,8 @@ export class Checks implements Component {
   applied({ before, after }: Change): void {
     // The scan has not started yet, and will see this change.
     if (this.#scan === undefined) return;
+    const candidate = before && candidateOf(before) ? before : after;
+    if (candidate && candidateOf(candidate)) this.#candidates.update(keyOf(candidate), after);
     if (after !== undefined && needsTracking(after)) this.#track(after);
     else if (before !== undefined && needsTracking(before)) this.#untrack(keyOf(before));
   }
@@ -191,8 +200,9 @@ export class Checks implements Component {
   /** The time until the next check may be due on this node, capped at `maxMs`. */
   idleMs(nowMs: number, maxMs: number): number {
     if (!this.#isScanned || this.#results.busy || this.#runner.backlog(nowMs).count > 0) return 0;
+    if (this.#candidates.isInRound) return 0;
     // A node that runs checks must report again before its check assignment expires.
-    const capMs = this.#entries.size > 0 ? Math.min(maxMs, REPORT_INTERVAL_MS) : maxMs;
+    const capMs = this.#hasTargets ? Math.min(maxMs, REPORT_INTERVAL_MS) : maxMs;
     return this.#schedule.idleMs(nowMs, capMs);
   }
 
@@ -202,7 +212,7 @@ export class Checks implements Component {
     this.#scanStep();
     // A follower that is behind would leave the newer instances among its share unchecked.
     const hasRecentState = health.current || core.isReadyLeader;
-    const runsChecks = options.prober !== undefined && this.#entries.size > 0 && hasRecentState;
+    const runsChecks = options.prober !== undefined && this.#hasTargets && hasRecentState;
     this.#dispatcher.tick(
       nowMs,
       runsChecks ? !this.#connectivity.isPartitioned && !health.stopping : undefined,
@@ -210,6 +220,7 @@ export class Checks implements Component {
     this.#connectivity.tick(nowMs);
     this.#peerProbes.tick(nowMs);
     this.#runner.tick(nowMs);
+    this.#candidates.tick(nowMs);
     this.#results.tick(nowMs);
     // Pause removals if no member reaches any instance, because the instances may be healthy.
     this.#removals.tick(nowMs, this.#dispatcher.lease.at(nowMs)?.spec.allPartitioned === false);
@@ -234,11 +245,19 @@ export class Checks implements Component {
     }
   }
 
+  get #hasTargets(): boolean {
+    return this.#entries.size > 0 || this.#candidates.hasWork;
+  }
+
   #requestedTask(request: ProbeRequest): CheckTask | undefined {
-    const entry = this.#entries.get(keyOf(request));
     if (this.#node.options.prober === undefined) return undefined;
-    if (entry?.instance.record.generation !== request.generation) return undefined;
-    return entry.tasks.find(({ check }) => check.name === request.check);
+    const task =
+      request.check === CANDIDATE_PROBE
+        ? this.#candidates.taskOf(keyOf(request))
+        : this.#entries
+            .get(keyOf(request))
+            ?.tasks.find(({ check }) => check.name === request.check);
+    return task?.instance.record.generation === request.generation ? task : undefined;
   }
 
   async #confirmRemoval(instance: CheckedInstance): Promise<boolean> {
@@ -258,6 +277,7 @@ export class Checks implements Component {
         this.#isScanned = true;
         return;
       }
+      if (candidateOf(value)) this.#candidates.update(keyOf(value), value);
       if (!needsTracking(value)) continue;
       this.#track(value);
       decoded++;
@@ -289,18 +309,11 @@ export class Checks implements Component {
   }
 
   #addTask(instance: CheckedInstance, check: ActiveCheck): CheckTask {
-    const task = this.#schedule.add((slot) => ({
-      instance,
-      check,
-      jitterHash: hashKey(`${keyOf(instance.record)}/${check.name}`),
-      slot,
-      dueMs: this.#node.clock.now(),
-      inFlight: false,
-      successes: 0,
-      failures: 0,
-      isWarning: false,
-      reason: emptyReason(),
-    }));
+    const jitterHash = hashKey(`${keyOf(instance.record)}/${check.name}`);
+    const dueMs = this.#node.clock.now();
+    const task = this.#schedule.add((slot) =>
+      newTask(instance, check, { slot, jitterHash, dueMs }),
+    );
     this.#runner.addTask(task);
     return task;
   }
@@ -349,9 +362,10 @@ const ALL_PARTITIONED =
 
 /** Reported checks need no probes, so they matter here only if they may cause a removal. */
 const needsTracking = ({ health }: InstanceRecord): boolean =>
-  health !== undefined &&
-  (health.failingSinceMs !== undefined ||
-    health.checks.some(({ ttlMs, removal }) => ttlMs === undefined || removal !== undefined));
+  health?.checks.some(
+    ({ ttlMs, removal, result }) =>
+      ttlMs === undefined || removal !== undefined || result?.status === 'unhealthy',
+  ) === true;
 
 const keyOf = ({
   namespace,

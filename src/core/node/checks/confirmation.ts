@@ -88,7 +88,7 @@ export class Confirmation {
       .filter(({ result, removal }) =>
         deregisterAfterMs > 0
           ? result === undefined || result.status === 'unhealthy'
-          : removal?.failingSinceMs !== undefined,
+          : removal !== undefined && result?.status === 'unhealthy',
       )
       .map(({ name }) => tasks.find(({ check }) => check.name === name));
     const active = failing.filter((task) => task !== undefined);

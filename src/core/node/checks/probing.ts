@@ -130,7 +130,12 @@ export class ProbeRunner {
       return;
     }
     this.#skipped.push(task);
-    if (owner !== undefined) resetCounts(task);
+    if (owner === undefined) return;
+    resetCounts(task);
+    // The owner would have reported an earlier failure by now.
+    const { failuresToUnhealthy, timeoutMs } = task.check;
+    const cycleMs = (failuresToUnhealthy + 1) * Math.max(intervalMs, timeoutMs);
+    task.passedAtMs = this.#node.clock.unixNow() - cycleMs;
   }
 
   /**
@@ -196,6 +201,7 @@ export class ProbeRunner {
     countResult(task, result, output);
     this.#arm(task);
     const { clock } = this.#node;
+    if (result !== 'failed') task.passedAtMs = clock.unixNow();
     const status =
       nextStatus(task) ??
       (hasNewReason(task, clock.now()) || hasNewBody(task, outcome, clock.unixNow())

@@ -2,6 +2,7 @@
 // runs the countdown, so that a leader change does not reset it. Time during which no node could
 // probe does not count.
 import type { Revision } from '../../../shared/lib/ids.ts';
+import { type RemovalTimeout, removalTimeoutOf } from '../../registry/index.ts';
 import type { CheckedInstance } from './check-task.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Proposals } from '../requests/proposals.ts';
@@ -35,11 +36,7 @@ const MAX_ITEMS = 1000;
 const MASS_FAILURE_MIN = 10;
 const MASS_FAILURE_DELAY_MS = 120_000;
 
-interface FailurePeriod {
-  /** When the instance began to fail according to the log, in registry time. */
-  readonly sinceMs: number;
-  /** How long it may fail. */
-  readonly afterMs: number;
+interface FailurePeriod extends RemovalTimeout {
   /** When the countdown started, on the `#activeMs` clock. */
   readonly fromMs: number;
   /** When an unchanged registration last restarted the countdowns, on the same clock. */
@@ -78,7 +75,7 @@ export class Removals {
 
   /** Called when the instance's record changes. */
   track(instance: CheckedInstance): void {
-    const timeout = earliestTimeout(instance);
+    const timeout = removalTimeoutOf(instance.record, instance.deregisterAfterMs);
     if (hasTimeout(instance)) this.#timed.add(instance);
     else this.#timed.delete(instance);
     if (timeout === undefined) return void this.#failing.delete(instance);
@@ -186,19 +183,3 @@ export class Removals {
 const hasTimeout = ({ record, deregisterAfterMs }: CheckedInstance): boolean =>
   deregisterAfterMs > 0 ||
   record.health?.checks.some(({ removal }) => removal !== undefined) === true;
-
-type Timeout = Pick<FailurePeriod, 'sinceMs' | 'afterMs'>;
-
-/** The running removal timeout that ends first: the instance's own, or that of one of its checks. */
-function earliestTimeout({ record, deregisterAfterMs }: CheckedInstance): Timeout | undefined {
-  const { checks = [], failingSinceMs } = record.health ?? {};
-  if (failingSinceMs === undefined) return undefined;
-  if (deregisterAfterMs > 0) return { sinceMs: failingSinceMs, afterMs: deregisterAfterMs };
-  return checks
-    .flatMap(({ removal }): Timeout[] =>
-      removal?.failingSinceMs === undefined
-        ? []
-        : [{ sinceMs: removal.failingSinceMs, afterMs: removal.afterMs }],
-    )
-    .toSorted((one, other) => one.sinceMs + one.afterMs - (other.sinceMs + other.afterMs))[0];
-}

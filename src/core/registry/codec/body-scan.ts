@@ -56,7 +56,7 @@ export function tagsOf(record: InstanceRecord): readonly string[] {
   return tags;
 }
 
-type Body = Pick<InstanceRecord, 'encoded' | 'bodyLength'>;
+export type Body = Pick<InstanceRecord, 'encoded' | 'bodyLength'>;
 
 /**
  * The bytes of a metadata entry after its key. `key` must be ASCII and shorter than 128 bytes, so
@@ -134,7 +134,7 @@ export const mainPortOf = (record: Body): number => peekField(record, PORT) ?? 0
 /** The weight in the client's body, regardless of any split. */
 export const registeredWeightOf = (record: Body): number => peekField(record, WEIGHT) ?? 0;
 
-export function portsOf({ encoded, bodyLength }: InstanceRecord): Ports {
+export function portsOf({ encoded, bodyLength }: Body): Ports {
   const reader = protobuf.Reader.create(encoded.subarray(0, bodyLength));
   const ports = new Map<string, number>();
   let port = 0;
@@ -146,6 +146,12 @@ export function portsOf({ encoded, bodyLength }: InstanceRecord): Ports {
     else reader.skipType(key & 7);
   }
   return { port, ports };
+}
+
+/** The main port, which may be 0, and then the named ones. */
+export function allPortsOf(record: Body): readonly number[] {
+  const { port, ports } = portsOf(record);
+  return [port, ...ports.values()];
 }
 
 /** UTF-8 bytes of a string, as encodeBody writes them. */

@@ -18,7 +18,14 @@ import {
 } from '../../../shared/lib/codec.ts';
 import { asList, asText } from '../../../shared/lib/positional.ts';
 import type { RegistrationRef } from '../command.ts';
-import type { CheckState, CheckStatus, Failure, Health, RecordedResult } from '../types.ts';
+import type {
+  CheckState,
+  CheckStatus,
+  Failure,
+  Finding,
+  Health,
+  RecordedResult,
+} from '../types.ts';
 
 /** `warning` requires command level 12. */
 export const checkStatusField = enumeration<CheckStatus>({ healthy: 1, unhealthy: 2, warning: 3 });
@@ -77,9 +84,13 @@ export const healthCodec = struct<Health>('health', {
   failingSinceMs: added(uint, undefined),
   failure: independent(
     struct<Failure>('failure', {
-      kind: indexed(['failed', 'restored', 'superseded']),
+      kind: indexed(['failed', 'restored', 'superseded', 'stopped', 'mirrored']),
       atMs: uint,
       windowMs: uint,
+      finding: independent(indexed<Finding>(['accepts', 'unknown', 'refuses'])),
+      wasReached: independent(literal(true)),
+      extendedMs: independent(uint),
+      isContested: independent(literal(true)),
     }),
   ),
   isUnverified: independent(literal(true)),

@@ -43,7 +43,7 @@ export interface StoredLastResort {
    * another last resort.
    */
   readonly forgetAtMs: number | undefined;
-  /** The longest `Failure.windowMs` of its members. */
+  /** The longest time for which one of its members is a candidate. */
   readonly windowMs: number;
 }
 

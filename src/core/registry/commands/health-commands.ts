@@ -3,6 +3,7 @@
 import {
   AGENT_EXPIRY_LEVEL,
   CHECK_RESULTS_LEVEL,
+  EVIDENCE_LEVEL,
   FAILURE_BODY_LEVEL,
   PROTECTION_LEVEL,
   REPORTED_CHECKS_LEVEL,
@@ -14,12 +15,14 @@ import { assert } from '../../../shared/lib/assert.ts';
 import {
   type Codec,
   convert,
+  independent,
   list,
   literal,
   maybe,
   optional,
   struct,
   text,
+  uint,
 } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { deniedResult, denyChange, isHidden } from '../access/authorize.ts';
@@ -36,8 +39,10 @@ import {
 import type {
   CheckResultItem,
   CommandHeader,
+  FailureRef,
   FollowNode,
   MarkMissedTtl,
+  MissedTtlItem,
   RecordChecks,
   ReportCheck,
   SetAgentMaintenance,
@@ -50,22 +55,30 @@ import {
   findReportedCheck,
   type HealthChanges,
   missedTtlChanges,
+  resolveRef,
 } from '../health/health.ts';
+import { failureOf } from '../health/instance-state.ts';
+import { CANDIDATE_PROBE } from '../protection/evidence.ts';
 import { guardRemoval } from '../protection/guard.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { followNodes } from '../agents/stored-nodes.ts';
 import { type CommandSpec, commitWrite, updated } from './command-spec.ts';
 
+const hasAliveAt = ({ aliveAtMs }: FailureRef): boolean => aliveAtMs !== undefined;
+
 function commitHealth(
   state: RegistryState,
   header: CommandHeader,
   healths: HealthChanges,
-  at: Revision,
+  { at, items = [] }: { readonly at: Revision; readonly items?: readonly FailureRef[] },
 ): ApplyOutcome {
   // The flag of an agent without instances notifies no watcher.
   if (healths.size === 0) return { result: updated(state, 0), group: undefined };
+  const aliveAt = new Map(
+    items.filter(hasAliveAt).map((one) => [resolveRef(state, one), one.aliveAtMs]),
+  );
   const changes = Array.from(healths, ([before, health]) =>
-    setHealth(state, header, { before, health, at }),
+    setHealth(state, header, { before, health, at, aliveAtMs: aliveAt.get(before) }),
   );
   const group = commitWrite(state, header, changes, at);
   return { result: updated(state, changes.length), group };
@@ -79,13 +92,15 @@ const healthBatch = <Body extends RecordChecks | MarkMissedTtl>(
   needsDiskSpace: false,
   authorize: 'internal',
   dryRun: (state, body) => (changesOf(state, body).size > 0 ? undefined : updated(state, 0)),
-  apply: (state, header, body, at) => commitHealth(state, header, changesOf(state, body), at),
+  apply: (state, header, body, at) =>
+    commitHealth(state, header, changesOf(state, body), { at, items: body.items }),
 });
 
 const checkResult = struct<CheckResultItem>('check result', {
   ...refLayout,
   check: text,
   ...checkResultLayout,
+  aliveAtMs: independent(uint),
 });
 
 export const recordChecks: CommandSpec<RecordChecks> = {
@@ -93,6 +108,8 @@ export const recordChecks: CommandSpec<RecordChecks> = {
   codec: [6, { items: list(checkResult) }],
   sizeBytes: ({ items }) => items.reduce((sum, { body }) => sum + (body ? 1024 : 512), 0),
   level({ items }) {
+    if (items.some((one) => one.check === CANDIDATE_PROBE || hasAliveAt(one)))
+      return EVIDENCE_LEVEL;
     if (items.some((one) => one.body !== undefined)) return FAILURE_BODY_LEVEL;
     return items.some((one) => one.status === 'warning')
       ? REPORTED_CHECKS_LEVEL
@@ -100,10 +117,16 @@ export const recordChecks: CommandSpec<RecordChecks> = {
   },
 };
 
+const missedTtl = struct<MissedTtlItem>('missed TTL', {
+  ...refLayout,
+  removeAtMs: removalTimeField,
+  aliveAtMs: optional(uint),
+});
+
 export const markMissedTtl: CommandSpec<MarkMissedTtl> = {
   ...healthBatch<MarkMissedTtl>(missedTtlChanges),
-  codec: [7, { items: list(struct('missed TTL', { ...refLayout, removeAtMs: removalTimeField })) }],
-  level: () => SILENCE_LEVEL,
+  codec: [7, { items: list(missedTtl) }],
+  level: ({ items }) => (items.some(hasAliveAt) ? EVIDENCE_LEVEL : SILENCE_LEVEL),
 };
 
 export const reportCheck: CommandSpec<ReportCheck> = {
@@ -133,7 +156,7 @@ export const reportCheck: CommandSpec<ReportCheck> = {
     const check = record && findReportedCheck(record, body.check);
     if (check === undefined) return { kind: 'notFound', revision: state.revision };
     // An instance that reports a failure itself must not stay a last resort.
-    const replacesTimer = record?.health?.failure && check.result?.output === TTL_EXPIRED;
+    const replacesTimer = failureOf(record) && check.result?.output === TTL_EXPIRED;
     const same =
       check.result?.status === body.status &&
       (!(body.updatesOutput ?? replacesTimer) || check.result.output === body.output);
@@ -145,7 +168,7 @@ export const reportCheck: CommandSpec<ReportCheck> = {
     const { unixTimeMs } = header;
     const result = { status, output, sinceMs: unixTimeMs, checkedAtMs: unixTimeMs, nodeId: '' };
     const health = applyCheckResult(before.health, check, result, state.registryTimeMs);
-    const { group } = commitHealth(state, header, new Map([[before, health]]), at);
+    const { group } = commitHealth(state, header, new Map([[before, health]]), { at });
     return { result: { kind: 'statusSet', revision: at }, group };
   },
 };
@@ -191,7 +214,7 @@ export const setAgentMaintenance: CommandSpec<SetAgentMaintenance> = {
     return guardRemoval(state, instancesOfAgent(state.catalog, body.namespace, body.agent));
   },
   apply: (state, header, body, at) =>
-    commitHealth(state, header, setAgentFlag(state, body, header.unixTimeMs), at),
+    commitHealth(state, header, setAgentFlag(state, body, header.unixTimeMs), { at }),
 };
 
 export const followNode: CommandSpec<FollowNode> = {
@@ -201,5 +224,5 @@ export const followNode: CommandSpec<FollowNode> = {
   needsDiskSpace: false,
   authorize: 'internal',
   apply: (state, header, body, at) =>
-    commitHealth(state, header, followNodes(state, [body], header.unixTimeMs, at), at),
+    commitHealth(state, header, followNodes(state, [body], header.unixTimeMs, at), { at }),
 };

@@ -2,6 +2,7 @@
 import {
   CHECK_OPTIONS_LEVEL,
   CHECK_RESULTS_LEVEL,
+  EVIDENCE_LEVEL,
   FIRST_LEVEL,
   NEWEST_LEVEL,
   REPORTED_CHECKS_LEVEL,
@@ -38,16 +39,19 @@ import type {
 } from '../command.ts';
 import type { ApplyOutcome } from '../contract.ts';
 import { findRecord, isUnchanged, staleGeneration } from '../dry-run.ts';
-import { afterHeartbeat, hasMissedTtl } from '../health/health.ts';
+import { withRegisteredFailure } from '../health/failures.ts';
+import { afterHeartbeat } from '../health/health.ts';
+import { hasMissedTtl, removalTimeOf, stateOf } from '../health/instance-state.ts';
 import { unverified } from '../health/unverified.ts';
 import { findReplaced, holderOf } from '../holder.ts';
 import { inheritsMaintenance } from '../health/maintenance.ts';
 import { dropOverride, hasRetainedMaintenance } from '../health/overrides.ts';
 import { healthOfRegistration } from '../health/registered-health.ts';
-import { isUnverifiedClaim, withFailure } from '../protection/failures.ts';
+import { isUnverifiedClaim } from '../protection/address-reuse.ts';
+import { isProtectedMember } from '../protection/protection-state.ts';
 import { putRecord, type RegistryState } from '../registry-state.ts';
 import { deriveStatus } from '../health/status.ts';
-import type { Change } from '../types.ts';
+import type { Change, InstanceRecord } from '../types.ts';
 import { type CommandSpec, commitWrite } from './command-spec.ts';
 
 /**
@@ -174,10 +178,19 @@ function checkRegister(
     if (hasMissedTtl(record)) return undefined;
     return { kind: 'registered', revision: state.revision, generations: [record.generation] };
   }
-  if (body.ifAbsent === true && record !== undefined) {
+  if (body.ifAbsent === true && record !== undefined && holdsId(state, record)) {
     return { kind: 'taken', revision: state.revision, holder: holderOf(record) };
   }
   return checkCapacity(state, record === undefined ? 1 : 0, limits);
+}
+
+/** Protection keeps the record of an expired lease for its callers, not for its holder. */
+function holdsId(state: RegistryState, record: InstanceRecord): boolean {
+  const removalMs = removalTimeOf(record);
+  if (removalMs === undefined || state.level < EVIDENCE_LEVEL) return true;
+  // A restore marks its instances before their TTL has passed.
+  if (stateOf(record).kind === 'restored') return state.registryTimeMs < removalMs;
+  return !isProtectedMember(state, record);
 }
 
 function checkBatch(
@@ -272,9 +285,7 @@ function createRegistration(
   const { lifecycle } = item;
   let health = healthOfRegistration(state, before, item, header.unixTimeMs);
   if (isUnverifiedClaim(state, header, item)) health = unverified(health);
-  // An update keeps the results of its checks, and so stays a candidate for a last resort.
-  if (before?.health?.failure && before.serviceName === item.serviceName)
-    health = withFailure(state, before, health, header.unixTimeMs);
+  health = withRegisteredFailure(state, before, item, health);
   const record = {
     // Reuse the catalogue's strings, so that each record does not retain its own copy.
     namespace: namespace?.name ?? item.namespace,

@@ -31,7 +31,9 @@ export function needsFollowUp(state: RegistryState, memberLimit: number, nowMs: 
   for (const { stored, standIn } of lastResorts.values()) {
     if (nowMs >= dueMs(stored)) queue.add(resolvable(state, standIn.stored.definition));
   }
-  const hasTimeLimit = lastResorts.size > 0 || settings.restore !== undefined;
+  const { failures, candidatesUntilMs } = state.catalog;
+  const hasCandidates = failures > 0 && state.registryTimeMs <= candidatesUntilMs;
+  const hasTimeLimit = lastResorts.size > 0 || settings.restore !== undefined || hasCandidates;
   const isClockDue = hasTimeLimit && nowMs >= state.registryTimeMs + CLOCK_INTERVAL_MS;
   return !queue.isEmpty || isClockDue || isRestoreDue(state, nowMs);
 }

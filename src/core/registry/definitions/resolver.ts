@@ -4,6 +4,7 @@ import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { countByStatus, findService, type InstanceEntry, recordCost } from '../catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import {
+  type Candidates,
   decideLastResort,
   forgetLastResort,
   lastResortReason,
@@ -46,8 +47,8 @@ export class Resolver {
   readonly #state: RegistryState;
   readonly #writer: RecordWriter;
   readonly #sources: FailoverSources;
-  /** The same with failed instances, by the start of a last resort. */
-  readonly #lastResortSources = new Map<number, FailoverSources>();
+  /** The same with failed instances, by their `Candidates` as JSON. */
+  readonly #lastResortSources = new Map<string, FailoverSources>();
   readonly #search: Search;
   readonly #urgent: WorkBudget;
   #budget = ENTRY_BUDGET;
@@ -111,8 +112,8 @@ export class Resolver {
       entries = this.#search.find(service);
       healthy = membershipWith(entries);
     }
-    const membership = decideLastResort(state, service, healthy, (sinceMs) =>
-      membershipWith(entries, this.#sourcesSince(sinceMs)),
+    const membership = decideLastResort(state, service, healthy, (candidates) =>
+      membershipWith(entries, this.#sourcesWith(candidates)),
     );
     const { writes, scale, isDeferred } = planWrites(membership, allowance);
     this.#budget -= 1 + membership.examined / MEMBERS_PER_WRITE;
@@ -155,11 +156,12 @@ export class Resolver {
     return membership;
   }
 
-  #sourcesSince(sinceMs: number): FailoverSources {
+  #sourcesWith(candidates: Candidates): FailoverSources {
+    const key = JSON.stringify(candidates);
     const sources =
-      this.#lastResortSources.get(sinceMs) ??
-      new FailoverSources(this.#state, lastResortView(sinceMs));
-    this.#lastResortSources.set(sinceMs, sources);
+      this.#lastResortSources.get(key) ??
+      new FailoverSources(this.#state, lastResortView(candidates));
+    this.#lastResortSources.set(key, sources);
     return sources;
   }
 

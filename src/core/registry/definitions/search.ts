@@ -3,6 +3,7 @@
 import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { revision } from '../../../shared/lib/ids.ts';
 import { entriesOf, type InstanceEntry } from '../catalog.ts';
+import { failureOf } from '../health/instance-state.ts';
 import { ownStatus } from '../health/status.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
@@ -28,7 +29,7 @@ const MAX_SEARCHES = 4;
 /** Whether a further copy of the instance could get traffic, if only as a last resort. */
 export function mayRescue(state: RegistryState, record: InstanceRecord): boolean {
   if (state.level < PROTECTION_LEVEL) return true;
-  const mayServe = ownStatus(record) === 'healthy' || record.health?.failure !== undefined;
+  const mayServe = ownStatus(record) === 'healthy' || failureOf(record) !== undefined;
   return mayServe && freeFanOut(state, record, true) > 0;
 }
 

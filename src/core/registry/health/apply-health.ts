@@ -1,10 +1,11 @@
 // Writes the changes to an instance's health: check results, reports and missed TTLs.
 import type { Revision } from '../../../shared/lib/ids.ts';
+import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { findInstance } from '../catalog.ts';
 import type { CommandHeader } from '../command.ts';
-import { hasMissedTtl } from './health.ts';
+import { failureOf, hasMissedTtl, stateOf } from './instance-state.ts';
 import { unverified } from './unverified.ts';
-import { withFailure } from '../protection/failures.ts';
+import { withFailure } from './failures.ts';
 import { type Cause, putRecord, type RegistryState } from '../registry-state.ts';
 import { deriveStatus, ownStatus } from './status.ts';
 import type { Change, Health, InstanceRecord } from '../types.ts';
@@ -17,19 +18,24 @@ export function setHealth(
     before,
     health: observed,
     at,
+    aliveAtMs,
   }: {
     readonly before: InstanceRecord;
     readonly health: Health | undefined;
     readonly at: Revision;
+    readonly aliveAtMs?: number | undefined;
   },
 ): Change {
   const kept = before.health?.isUnverified ? unverified(observed) : observed;
-  const health = withFailure(state, before, kept, header.unixTimeMs);
+  const health = withFailure(state, before, kept, { unixTimeMs: header.unixTimeMs, aliveAtMs });
   const status = deriveStatus(before.lifecycle, before.maintenance, health);
   const resumed = hasMissedTtl(before) && health?.removeAtMs === undefined;
   const lastHeartbeatMs = resumed ? header.unixTimeMs : before.lastHeartbeatMs;
   const changed = { ...before, health, status, revision: at, lastHeartbeatMs };
-  const reason = changeReason(before, changed);
+  // Clients keep a failed instance on probation, and recognize it by the reason.
+  const isReused =
+    state.level >= EVIDENCE_LEVEL && !failureOf(before) && stateOf(changed).kind === 'superseded';
+  const reason = isReused ? 'address_reused' : changeReason(before, changed);
   return updateRecord(state, changed, { reason, actor: header.actor });
 }
 

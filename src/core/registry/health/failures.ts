@@ -2,21 +2,18 @@
 // candidate for a last resort. These functions do not modify the state. Changing a rule or a
 // constant here requires a new command level.
 import { LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
-import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import { resourceOf } from '../access/access-rule.ts';
-import { entriesAt } from '../address-index.ts';
-import { compareBytewise } from '../byte-order.ts';
+import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { LAST_RESORT_KEY } from '../../../shared/model/mirror-status.ts';
+import { hasMetadataKey } from '../codec/body-scan.ts';
 import { decodeChecks } from '../codec/instance-codec.ts';
-import type { CommandHeader, RegisterItem } from '../command.ts';
-import { allows } from '../access/grant.ts';
-import { ownStatus } from '../health/status.ts';
-import { holderOf, hostAndPort } from '../holder.ts';
+import type { RegisterItem } from '../command.ts';
+import { afterClaims, isSameEndpoint, othersAtAddress } from '../protection/address-reuse.ts';
+import { isProtectedMember, limitMsOf } from '../protection/protection-state.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { CheckState, Failure, Health, InstanceRecord } from '../types.ts';
-import { isProtectedMember } from './protection-state.ts';
+import { hasMissedTtl } from './instance-state.ts';
+import { ownStatus } from './status.ts';
 
-/** An address with more instances than this is that of a shared proxy, and identifies no process. */
-const MAX_AT_ADDRESS = 16;
 /** For checks that an agent runs, whose interval the registry does not know. */
 const AGENT_CYCLE_MS = 30_000;
 
@@ -39,96 +36,119 @@ export const isOutInvoluntarily = ({ lifecycle, maintenance, health }: InstanceR
     isFailing(check) ? failedInvoluntarily(check, health) : check.result !== undefined,
   );
 
+/** Unix times. See `FailureRef` for `aliveAtMs`. */
+interface Times {
+  readonly unixTimeMs: number;
+  readonly aliveAtMs?: number | undefined;
+}
+
 /** Returns the new health of an instance, with the failure that it has from now on, if any. */
 export function withFailure(
   state: RegistryState,
   before: InstanceRecord,
   health: Health | undefined,
-  unixTimeMs: number,
+  times: Times,
 ): Health | undefined {
   if (health === undefined) return undefined;
-  const failure = failureOf(state, before, health, unixTimeMs);
+  const failure = nextFailure(state, before, health, times);
   if (failure === health.failure) return health;
   const { failure: _, ...rest } = health;
   return failure === undefined ? rest : { ...rest, failure };
 }
 
-function failureOf(
+/** The same for a new registration, which replaces `before` if the id was in use. */
+export function withRegisteredFailure(
+  state: RegistryState,
+  before: InstanceRecord | undefined,
+  { namespace, serviceName, instanceId, ttlMs, body }: RegisterItem,
+  health: Health | undefined,
+): Health | undefined {
+  const known = before?.serviceName === serviceName ? before.health?.failure : undefined;
+  // Hot path: only the id of a mirrored record needs a colon.
+  if (known === undefined && !instanceId.includes(':')) return health;
+  const after = { serviceName, encoded: body, bodyLength: body.length };
+  const isSame = before !== undefined && isSameEndpoint(state, before, after);
+  const kept = known && (isSame ? known : withoutFindings(known));
+  if (state.level >= EVIDENCE_LEVEL && hasMetadataKey(after, LAST_RESORT_KEY)) {
+    const atMs = state.registryTimeMs;
+    const extendedMs = limitMsOf(state, { namespace, name: serviceName });
+    const failure: Failure =
+      kept?.extendedMs !== undefined && kept.kind !== 'failed'
+        ? kept
+        : { kind: 'mirrored', atMs, windowMs: ttlMs, extendedMs };
+    return { removeAtMs: undefined, checks: [], ...health, failingSinceMs: atMs, failure };
+  }
+  // An update keeps the results of its checks, and so stays a candidate.
+  return kept && health?.failingSinceMs !== undefined ? { ...health, failure: kept } : health;
+}
+
+/** What the probes found is outdated by a heartbeat, or by another address. */
+function withoutFindings(failure: Failure): Failure {
+  const { kind, finding: _, wasReached: __, ...rest } = failure;
+  return { ...rest, kind: kind === 'stopped' ? 'failed' : kind };
+}
+
+function nextFailure(
   state: RegistryState,
   before: InstanceRecord,
   health: Health,
-  unixTimeMs: number,
+  { unixTimeMs, aliveAtMs }: Times,
 ): Failure | undefined {
-  const { removeAtMs, failingSinceMs } = health;
+  const { removeAtMs, failingSinceMs, failure: known = before.health?.failure } = health;
   if (removeAtMs === undefined && failingSinceMs === undefined) return undefined;
-  if (before.health?.failure !== undefined) {
+  if (known !== undefined) {
+    if (!hasMissedTtl(before)) return known;
+    if (removeAtMs === undefined) return withoutFindings(known);
     // A second removal time comes from the expiry brake, which takes over when protection is done.
-    const isHeld = (before.health.removeAtMs ?? removeAtMs) !== removeAtMs;
-    return isHeld && removeAtMs !== undefined ? undefined : before.health.failure;
+    return removeAtMs === before.health?.removeAtMs ? known : undefined;
   }
   if (ownStatus(before) !== 'healthy' || !isProtectedMember(state, before)) return undefined;
   if (!isOutInvoluntarily({ ...before, health })) return undefined;
   const atMs = state.registryTimeMs;
-  const windowMs = removeAtMs === undefined ? checkCycleMs(before, health) : before.ttlMs;
+  const windowMs = removeAtMs === undefined ? checkCycleMs(state, before, health) : before.ttlMs;
   if (atMs === state.protection.settings.restore?.sinceMs)
     return { kind: 'restored', atMs, windowMs };
-  const isSuperseded = othersAtAddress(state, before).some(
-    (other) =>
-      other.generation > before.generation &&
-      other.registeredAtMs > unixTimeMs - windowMs &&
-      !other.health?.isUnverified,
+  const sinceMs = aliveAtMs ?? unixTimeMs - windowMs;
+  const claims = othersAtAddress(
+    state,
+    before,
+    (other) => other.generation > before.generation && other.registeredAtMs > sinceMs,
   );
-  return { kind: isSuperseded ? 'superseded' : 'failed', atMs, windowMs };
+  const wasReached = state.level >= EVIDENCE_LEVEL && passesAtOwnAddress(before);
+  const failure: Failure = { kind: 'failed', atMs, windowMs, ...(wasReached && { wasReached }) };
+  return afterClaims(state, failure, claims);
 }
 
-/** The longest time that one of the failing checks can take to detect a failure. */
-function checkCycleMs({ encoded, bodyLength }: InstanceRecord, health: Health): number {
-  const failing = new Set(health.checks.filter(isFailing).map(({ name }) => name));
-  const cycles = decodeChecks(encoded.subarray(0, bodyLength))
-    .checks.filter(({ check }) => failing.has(check.name))
-    .map(({ check: { target, intervalMs, timeoutMs, failuresToUnhealthy } }) =>
-      target.kind === 'reported'
-        ? target.ttlMs || AGENT_CYCLE_MS
-        : failuresToUnhealthy * intervalMs + 2 * timeoutMs,
-    );
+const checksOf = ({ encoded, bodyLength }: InstanceRecord): ReturnType<typeof decodeChecks> =>
+  decodeChecks(encoded.subarray(0, bodyLength));
+
+/** Whether a node has run a check of this healthy instance against its host and main port. */
+function passesAtOwnAddress(record: InstanceRecord): boolean {
+  const probed = record.health?.checks.filter(({ result }) => result?.nodeId) ?? [];
+  if (probed.length === 0) return false;
+  const { host, port, checks } = checksOf(record);
+  return checks.some(
+    ({ check: { name, target, address = host } }) =>
+      target.kind !== 'reported' &&
+      (target.port || port) === port &&
+      address === host &&
+      probed.some((one) => one.name === name),
+  );
+}
+
+/** The longest time that one of the failing checks can take to detect this failure. */
+function checkCycleMs({ level }: RegistryState, record: InstanceRecord, health: Health): number {
+  const outputs = new Map(
+    health.checks.filter(isFailing).map((one) => [one.name, one.result?.output]),
+  );
+  const cycles = checksOf(record)
+    .checks.filter(({ check }) => outputs.has(check.name))
+    .map(({ check: { name, target, intervalMs, timeoutMs, failuresToUnhealthy } }) => {
+      if (target.kind === 'reported') return target.ttlMs || AGENT_CYCLE_MS;
+      // Consul's default timeout of 10 s would otherwise merge consecutive incidents.
+      const hasWaited = level < EVIDENCE_LEVEL || outputs.get(name)?.includes('timed out');
+      const probeMs = hasWaited ? timeoutMs : Math.min(timeoutMs, intervalMs);
+      return failuresToUnhealthy * intervalMs + 2 * probeMs;
+    });
   return Math.max(0, ...cycles);
-}
-
-/** Whether the registration needs `Health.isUnverified`. Any tenant can state any address. */
-export function isUnverifiedClaim(
-  { grants, catalog, level }: RegistryState,
-  header: CommandHeader,
-  { body }: RegisterItem,
-): boolean {
-  if (grants.access === undefined || level < PROTECTION_LEVEL) return false;
-  const entries = entriesAt(catalog.byAddress, { encoded: body, bodyLength: body.length });
-  const grant = header.grant === undefined ? undefined : grants.byNumber.get(header.grant);
-  if (entries.size === 0 || grant === undefined) return false;
-  const isForeign =
-    entries.size > MAX_AT_ADDRESS ||
-    [...entries].some(
-      ({ record }) => !allows(grant, 'register', record.namespace, resourceOf(record)),
-    );
-  if (!isForeign) return false;
-  const { host, port } = hostAndPort(body);
-  return port !== 0 && host !== header.from;
-}
-
-const keyOf = ({ namespace, instanceId }: InstanceRecord): string => `${namespace}/${instanceId}`;
-
-/** The instances of other services at the record's host and port, sorted by namespace and id. */
-export function othersAtAddress(
-  { catalog }: RegistryState,
-  record: InstanceRecord,
-): readonly InstanceRecord[] {
-  const entries = entriesAt(catalog.byAddress, record);
-  if (entries.size < 2 || entries.size > MAX_AT_ADDRESS) return [];
-  const own = holderOf(record);
-  return Array.from(entries, (entry) => entry.record)
-    .filter((one) => {
-      const { namespace, serviceName, host, port } = holderOf(one);
-      const isOther = namespace !== own.namespace || serviceName !== own.serviceName;
-      return isOther && host === own.host && port === own.port && port !== 0;
-    })
-    .toSorted((one, other) => compareBytewise(keyOf(one), keyOf(other)));
 }

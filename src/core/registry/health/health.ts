@@ -2,8 +2,10 @@
 // modify the state.
 import { findInstance } from '../catalog.ts';
 import type { RegistrationRef, MarkMissedTtl, RecordChecks } from '../command.ts';
+import { afterProbe, CANDIDATE_PROBE } from '../protection/evidence.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { CheckState, Health, InstanceRecord, RecordedResult } from '../types.ts';
+import { isFailingAtSource } from './instance-state.ts';
 
 const EMPTY_HEALTH: Health = { removeAtMs: undefined, checks: [], failingSinceMs: undefined };
 
@@ -52,13 +54,10 @@ export function isRemovable({ health, maintenance }: InstanceRecord): boolean {
 export const findReportedCheck = (record: InstanceRecord, name: string): CheckState | undefined =>
   record.health?.checks.find((check) => check.name === name && check.ttlMs !== undefined);
 
-/** Whether the instance has missed its TTL but has not been removed yet. */
-export const hasMissedTtl = ({ health }: InstanceRecord): boolean =>
-  health?.removeAtMs !== undefined;
-
 /** Returns the health after a heartbeat. */
 export function afterHeartbeat(health: Health | undefined): Health | undefined {
-  if (health === undefined || health.checks.length === 0) return undefined;
+  if (health === undefined) return undefined;
+  if (health.checks.length === 0 && !isFailingAtSource({ health })) return undefined;
   return { ...health, removeAtMs: undefined };
 }
 
@@ -95,7 +94,10 @@ export function checkResultChanges(state: RegistryState, { items }: RecordChecks
     const record = resolveRef(state, item);
     const health = record && (changes.get(record) ?? record.health);
     if (record === undefined || health === undefined) continue;
-    const next = applyCheckResult(health, item.check, item, state.registryTimeMs);
+    const failure = item.check === CANDIDATE_PROBE && afterProbe(state, record, item.status);
+    const next = failure
+      ? { ...health, failure }
+      : applyCheckResult(health, item.check, item, state.registryTimeMs);
     if (next !== health) changes.set(record, next);
   }
   return changes;

@@ -1,4 +1,4 @@
-// Marks a registration whose claim to an address is unverified (protection/failures.ts).
+// Marks a registration whose claim to an address is unverified (protection/address-reuse.ts).
 import type { Health } from '../types.ts';
 
 /** Shared, because every instance behind a common address may have this health. */

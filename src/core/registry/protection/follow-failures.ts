@@ -1,13 +1,14 @@
 // The effects of a command's changes on the last resorts of protected services.
 import type { Revision } from '../../../shared/lib/ids.ts';
+import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { countByStatus, findService } from '../catalog.ts';
 import type { DefinedService } from '../definitions/defined-services.ts';
 import { updateRecord } from '../health/apply-health.ts';
+import { candidateOf, candidateUntilMs, failureOf, stateOf } from '../health/instance-state.ts';
 import { ownStatus } from '../health/status.ts';
-import { holderOf } from '../holder.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { Change, InstanceRecord } from '../types.ts';
-import { othersAtAddress } from './failures.ts';
+import { afterClaims, isSameEndpoint, othersAtAddress } from './address-reuse.ts';
 import {
   activeLastResort,
   isProtected,
@@ -16,7 +17,10 @@ import {
   servicesOf,
 } from './protection-state.ts';
 
-/** Adds the changes of the failed instances whose addresses the command has given to other services. */
+/** Without an actor, which would reveal the other tenant. */
+const CONTESTED = { reason: '', actor: '' };
+
+/** Adds the changes of the failed instances whose addresses the command has registered again. */
 export function withSuperseded(
   state: RegistryState,
   changes: readonly Change[],
@@ -24,29 +28,24 @@ export function withSuperseded(
 ): readonly Change[] {
   if (state.catalog.failures === 0) return changes;
   const added: Change[] = [];
+  // An instance changes at most once in a revision.
+  const isCandidate = (one: InstanceRecord): boolean =>
+    one.revision !== at && candidateOf(one) !== undefined;
   for (const { before, after, actor } of changes) {
-    if (after?.generation !== at || (before !== undefined && isSameEndpoint(before, after)))
+    if (after?.generation !== at || (before !== undefined && isSameEndpoint(state, before, after)))
       continue;
-    if (after.health?.isUnverified) continue;
-    for (const other of othersAtAddress(state, after)) {
-      const { health, revision } = other;
-      // An instance changes at most once in a revision.
-      if (health?.failure === undefined || health.failure.kind === 'superseded' || revision === at)
-        continue;
-      const failure = { ...health.failure, kind: 'superseded' } as const;
+    if (stateOf(after).kind === 'mirrored') continue;
+    for (const other of othersAtAddress(state, after, isCandidate)) {
+      const [{ health }, known] = [other, failureOf(other)];
+      const failure = known && afterClaims(state, known, [after]);
+      if (health === undefined || failure === known) continue;
       const record = { ...other, health: { ...health, failure }, status: ownStatus(other) };
-      const cause = { reason: 'address_reused', actor };
+      const cause =
+        failure?.kind === 'superseded' ? { reason: 'address_reused', actor } : CONTESTED;
       added.push(updateRecord(state, { ...record, revision: at }, cause));
     }
   }
   return added.length === 0 ? changes : changes.concat(added);
-}
-
-function isSameEndpoint(before: InstanceRecord, after: InstanceRecord): boolean {
-  const [one, other] = [holderOf(before), holderOf(after)];
-  return (
-    one.serviceName === other.serviceName && one.host === other.host && one.port === other.port
-  );
 }
 
 /**
@@ -66,7 +65,7 @@ export function followFailures(
       const service = { namespace: record.namespace, name: record.serviceName };
       const key = `${service.namespace}/${service.name}`;
       if (services.has(key)) continue;
-      const mayStart = record.status === 'healthy' || record.health?.failure !== undefined;
+      const mayStart = record.status === 'healthy' || failureOf(record) !== undefined;
       if (activeLastResort(state, service) || (mayStart && needsLastResort(state, record)))
         services.set(key, resolvable(state, service));
     }
@@ -83,7 +82,8 @@ function needsLastResort(
     service !== undefined &&
     countByStatus(service, 'healthy') === service.lastResorts &&
     countByStatus(service, 'unhealthy') > 0 &&
-    isProtected(state, namespace, serviceName)
+    (isProtected(state, namespace, serviceName) ||
+      (state.level >= EVIDENCE_LEVEL && service.failures > 0))
   );
 }
 
@@ -92,11 +92,15 @@ function needsLastResort(
  * After a restore they do not, because the backup may list instances that have long been replaced.
  */
 function noteRecovery(state: RegistryState, { before, after }: Change): void {
-  const failure = before?.health?.failure;
-  if (failure?.kind !== 'failed' || after === undefined || ownStatus(after) !== 'healthy') return;
+  const failure = before && candidateOf(before);
+  if (failure === undefined || failure.kind === 'restored') return;
+  if (after === undefined || ownStatus(after) !== 'healthy') return;
   for (const name of servicesOf(state, after)) {
     const active = activeLastResort(state, { namespace: after.namespace, name });
     if (active === undefined || active.stored.recoveryEndMs !== undefined) continue;
+    // A standby that takes over has failed in an earlier incident.
+    const isEarlier = candidateUntilMs(failure) < active.stored.sinceMs;
+    if (isEarlier && state.level >= EVIDENCE_LEVEL) continue;
     const recoveryEndMs = state.registryTimeMs + failure.windowMs;
     saveLastResort(state, active.standIn, { ...active.stored, recoveryEndMs });
   }

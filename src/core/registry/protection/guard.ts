@@ -124,7 +124,7 @@ function emptinessTest(
   return (stored, candidates = []) => {
     if (examined >= MAX_EXAMINED) return false;
     const sinceMs = activeLastResort(state, stored.definition)?.stored.sinceMs ?? Infinity;
-    const withFailed = lastResortView(sinceMs);
+    const withFailed = lastResortView({ sinceMs });
     const view: StatusView = (entry) => (leaving.has(entry) ? 'unhealthy' : withFailed(entry));
     const sources = bySince.get(sinceMs) ?? new FailoverSources(state, view, proposed);
     bySince.set(sinceMs, sources);

@@ -1,95 +1,139 @@
 // Starts and ends the last resort of a protected service: while no member is healthy, those that
 // failed in the same incident are listed as healthy. The resolver calls this for every service.
+import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { isLastResort } from '../catalog.ts';
 import type { StoredLastResort } from '../codec/protection-codec.ts';
 import type { DefinedService } from '../definitions/defined-services.ts';
+import type { Definition } from '../definitions/definition.ts';
 import { isServing, type Member, type StatusView } from '../definitions/members.ts';
 import type { Membership } from '../definitions/membership.ts';
+import { isOutInvoluntarily } from '../health/failures.ts';
+import {
+  candidateOf,
+  candidateUntilMs,
+  failureOf,
+  hasMissedTtl,
+} from '../health/instance-state.ts';
 import type { RegistryState } from '../registry-state.ts';
-import type { Failure } from '../types.ts';
-import { isOutInvoluntarily } from './failures.ts';
+import type { Failure, Finding } from '../types.ts';
 import {
   activeLastResort,
   dropLastResort,
   findLastResort,
   isProtected,
   type LastResort,
+  limitMsOf,
   saveLastResort,
 } from './protection-state.ts';
 
-/** Shows the members that failed within their window before `sinceMs`, or later, as healthy. */
+/** Selects the candidates that a last resort may use. */
+export interface Candidates {
+  /** The start of the last resort. */
+  readonly sinceMs: number;
+  /** A candidate without a finding always counts, so that the first probe does not get all traffic. */
+  readonly without?: readonly Finding[];
+  /** An unprotected service uses only the last resorts that a running mirror has copied. */
+  readonly isUnprotected?: boolean;
+}
+
+/** Shows the candidates as healthy. */
 export const lastResortView =
-  (sinceMs: number): StatusView =>
+  ({ sinceMs, without = [], isUnprotected = false }: Candidates): StatusView =>
   ({ record }) => {
-    const failure = record.health?.failure;
-    if (failure === undefined || failure.kind === 'superseded') return undefined;
-    const isInIncident = failure.atMs + failure.windowMs >= sinceMs;
-    return isInIncident && isOutInvoluntarily(record) ? 'healthy' : undefined;
+    const failure = candidateOf(record);
+    if (failure === undefined || candidateUntilMs(failure) < sinceMs) return undefined;
+    if (failure.finding !== undefined && without.includes(failure.finding)) return undefined;
+    if (isUnprotected && (failure.kind !== 'mirrored' || hasMissedTtl(record))) return undefined;
+    return isOutInvoluntarily(record) ? 'healthy' : undefined;
   };
 
 const failuresInUse = ({ members, shares }: Membership): readonly Failure[] =>
-  members.flatMap((member) => (isServing(member, shares) && member.record.health?.failure) || []);
+  members.flatMap((member) => (isServing(member, shares) && failureOf(member.record)) || []);
+
+type WithView = (candidates: Candidates) => Membership;
+
+/** If a candidate accepts connections, those that do not are left out. */
+function withBest(withView: WithView, candidates: Candidates): Membership {
+  const all = withView(candidates);
+  if (failuresInUse(all).every(({ finding = 'accepts' }) => finding === 'accepts')) return all;
+  const best = withView({ ...candidates, without: ['refuses', 'unknown'] });
+  return failuresInUse(best).some(({ finding }) => finding === 'accepts') ? best : all;
+}
 
 /**
  * Returns the membership to publish, and stores the state of the last resort. `healthy` is the
- * membership without one, and `withView` computes that for the `lastResortView` of a time.
+ * membership without one, and `withView` computes that for a `lastResortView`.
  */
 export function decideLastResort(
   state: RegistryState,
   service: DefinedService,
   healthy: Membership,
-  withView: (sinceMs: number) => Membership,
+  withView: WithView,
 ): Membership {
   const { definition } = service.stored;
   const active = activeLastResort(state, definition);
   if (active === undefined && (!healthy.isEmpty || state.catalog.failures === 0)) return healthy;
-  const isOn = isProtected(state, definition.namespace, definition.name);
-  if (active === undefined) return (isOn && start(state, service, withView)) || healthy;
+  const isUnprotected = !isProtected(state, definition.namespace, definition.name);
+  const isOff = isUnprotected && state.level < EVIDENCE_LEVEL;
+  const sinceMs = active?.stored.sinceMs ?? state.registryTimeMs;
+  const withCandidates = (): Membership =>
+    withBest(withView, { sinceMs, isUnprotected, without: healthy.isEmpty ? [] : ['refuses'] });
+  if (active === undefined) return (!isOff && start(state, service, withCandidates())) || healthy;
+  const update = (fields: Partial<StoredLastResort>): void =>
+    saveLastResort(state, service, { ...active.stored, ...fields });
   // An operator may change the limit during the incident.
-  const untilMs = active.stored.sinceMs + limitMsOf(state, service);
-  if (untilMs !== active.stored.untilMs)
-    saveLastResort(state, service, { ...active.stored, untilMs });
-  const { stored } = active;
-  if (!isOn || state.registryTimeMs >= stored.untilMs) {
+  const untilMs = sinceMs + limitMsOf(state, definition);
+  if (untilMs !== active.stored.untilMs) update({ untilMs });
+  if (isOff || state.registryTimeMs >= untilMs) {
     endLastResort(state, active);
     return healthy;
   }
+  const { recoveryEndMs, windowMs } = active.stored;
   const isRecovering =
-    state.registryTimeMs < (stored.recoveryEndMs ?? 0) &&
+    state.registryTimeMs < (recoveryEndMs ?? 0) &&
     !healthy.members.some(({ role }: Member) => role === 'failover');
-  const membership = healthy.isEmpty || isRecovering ? withView(stored.sinceMs) : undefined;
+  const membership = healthy.isEmpty || isRecovering ? withCandidates() : healthy;
+  const failures = failuresInUse(membership);
   // During a recovery, failed members must not take the traffic of a fallback that works.
-  const displaces = !healthy.isEmpty && String(membership?.shares) !== String(healthy.shares);
-  if (membership === undefined || displaces || failuresInUse(membership).length === 0) {
+  const displaces = !healthy.isEmpty && String(membership.shares) !== String(healthy.shares);
+  if (displaces || failures.length === 0) {
     endLastResort(state, active, 0);
     return healthy;
   }
-  if (healthy.isEmpty && stored.recoveryEndMs !== undefined)
-    saveLastResort(state, service, { ...stored, recoveryEndMs: undefined });
+  if (healthy.isEmpty && recoveryEndMs !== undefined) update({ recoveryEndMs: undefined });
+  const longestMs = longestWindowMs(failures);
+  if (longestMs > windowMs && state.level >= EVIDENCE_LEVEL) update({ windowMs: longestMs });
   return membership;
 }
 
-const limitMsOf = ({ protection }: RegistryState, { stored }: DefinedService): number =>
-  stored.definition.protection?.lastResortMs || protection.settings.lastResortMs;
+const longestWindowMs = (failures: readonly Failure[]): number =>
+  failures.reduce((max, one) => Math.max(max, candidateUntilMs(one) - one.atMs), 0);
+
+/** Whether an operator or the time limit has ended the last resort for this failure. */
+export function hasEndedFor(
+  state: RegistryState,
+  service: Pick<Definition, 'namespace' | 'name'>,
+  { atMs }: Failure,
+): boolean {
+  const { untilMs = 0, forgetAtMs = 0 } = findLastResort(state, service)?.stored ?? {};
+  return state.registryTimeMs < forgetAtMs && atMs <= untilMs;
+}
 
 function start(
   state: RegistryState,
   service: DefinedService,
-  withView: (sinceMs: number) => Membership,
+  membership: Membership,
 ): Membership | undefined {
   const { definition } = service.stored;
   const sinceMs = state.registryTimeMs;
-  const membership = withView(sinceMs);
   const failures = failuresInUse(membership);
-  const previous = findLastResort(state, definition)?.stored;
-  const endedMs = previous && sinceMs < (previous.forgetAtMs ?? 0) ? previous.untilMs : -1;
-  if (!failures.some(({ atMs }) => atMs > endedMs)) return undefined;
+  if (failures.every((failure) => hasEndedFor(state, definition, failure))) return undefined;
   saveLastResort(state, service, {
     sinceMs,
-    untilMs: sinceMs + limitMsOf(state, service),
+    untilMs: sinceMs + limitMsOf(state, definition),
     recoveryEndMs: undefined,
     forgetAtMs: undefined,
-    windowMs: failures.reduce((max, { windowMs }) => Math.max(max, windowMs), 0),
+    windowMs: longestWindowMs(failures),
   });
   return membership;
 }
@@ -117,7 +161,7 @@ export const dueMs = ({ untilMs, recoveryEndMs, forgetAtMs }: StoredLastResort):
 
 /** The reason for listing a member with this status, if that starts or ends its last resort. */
 export function lastResortReason(member: Member, status: string | undefined): string | undefined {
-  if (member.record.health?.failure === undefined) return undefined;
+  if (failureOf(member.record) === undefined) return undefined;
   const wasInUse = member.published !== undefined && isLastResort(member.published.record);
   if (wasInUse === (status === 'healthy')) return undefined;
   return wasInUse ? 'last_resort_ended' : 'last_resort';

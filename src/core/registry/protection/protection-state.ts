@@ -75,6 +75,11 @@ export function isProtected(state: State, namespace: string, name: string): bool
   return own ?? state.protection.settings.isOn === true;
 }
 
+/** The time limit of the service's last resort. */
+export const limitMsOf = (state: State, { namespace, name }: Name): number =>
+  findStored(state.definitions, namespace, name)?.definition.protection?.lastResortMs ||
+  state.protection.settings.lastResortMs;
+
 /** The instance's service, and those that have a copy of it. The order differs between nodes. */
 export const servicesOf = ({ catalog }: State, record: InstanceRecord): readonly string[] => [
   record.serviceName,

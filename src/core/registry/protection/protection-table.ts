@@ -1,13 +1,23 @@
 // Read access to protected services, for the node and the APIs.
+import { instanceAddress } from '../../../shared/lib/address.ts';
+import { compareBytewise } from '../byte-order.ts';
 import { copiesOf, findService, isLastResort } from '../catalog.ts';
 import type { EmptiedService } from '../command.ts';
 import { definedServices } from '../definitions/defined-services.ts';
-import { hasMissedTtl } from '../health/health.ts';
+import {
+  candidateOf,
+  candidateUntilMs,
+  failureOf,
+  hasMissedTtl,
+} from '../health/instance-state.ts';
 import { ownStatus } from '../health/status.ts';
+import { hostAndPort } from '../holder.ts';
 import type { RegistryState } from '../registry-state.ts';
-import type { InstanceRecord } from '../types.ts';
+import type { CheckStatus, InstanceRecord } from '../types.ts';
+import { afterProbe, isMostOf } from './evidence.ts';
 import { emptiedWithout } from './guard.ts';
-import { isProtected, isProtectedMember } from './protection-state.ts';
+import { hasEndedFor } from './last-resort.ts';
+import { activeLastResort, isProtected, isProtectedMember } from './protection-state.ts';
 import { awaitsRestore, isUnknown } from './restore.ts';
 
 interface ServiceName {
@@ -24,6 +34,16 @@ export interface LastResortStatus extends ServiceName {
   readonly isRecovering: boolean;
 }
 
+interface DegradedService extends ServiceName {
+  readonly failed: number;
+  readonly healthy: number;
+}
+
+interface AddressConflict extends ServiceName {
+  readonly instanceId: string;
+  readonly address: string;
+}
+
 /** Consistent with the catalogue within one event loop iteration. */
 export interface ProtectionTable {
   /** The cluster's default. Undefined if it has never been set, which means off. */
@@ -36,14 +56,22 @@ export interface ProtectionTable {
   isProtected(namespace: string, name: string): boolean;
   /** Whether the instance must stay registered for one more TTL when it misses its own. */
   retains(record: InstanceRecord): boolean;
-  /** Whether the instance is a last resort of its own service or of another. */
+  /** Whether the instance must not be removed: it is a last resort, or a candidate that runs. */
   isInUse(record: InstanceRecord): boolean;
+  /** Whether the instance is a last resort of any service, or can become one. */
+  isCandidate(record: InstanceRecord): boolean;
+  /** Whether a result of CANDIDATE_PROBE would change the record. */
+  isNewFinding(record: InstanceRecord, status: CheckStatus): boolean;
   /** Whether the service's instances are not known yet after a restore. */
   isUnknown(namespace: string, name: string): boolean;
   /** The number of the service's healthy instances that are a last resort. */
   lastResortsIn(namespace: string, name: string): number;
-  /** Sorted by namespace and name, as are the next two. */
+  /** Sorted by namespace and name, as are the following lists. */
   lastResorts(): readonly LastResortStatus[];
+  /** The protected services that have lost most of their instances, but not all. */
+  degraded(): readonly DegradedService[];
+  /** The last resorts whose address another tenant has registered without proof. */
+  addressConflicts(): readonly AddressConflict[];
   /** The services whose restored split is suspended. */
   suspended(): readonly ServiceName[];
   /** The services whose traffic goes only to these instances, protected or not. */
@@ -70,20 +98,25 @@ export const protectionTable = (
   isProtected: (namespace, name) => isProtected(state, namespace, name),
   retains: (record) =>
     !hasMissedTtl(record) &&
-    (record.health?.failure !== undefined || ownStatus(record) === 'healthy') &&
+    (failureOf(record) !== undefined || ownStatus(record) === 'healthy') &&
     isProtectedMember(state, record),
-  isInUse: (record) =>
-    record.health?.failure !== undefined &&
-    (isLastResort(record) ||
-      [...copiesOf(state.catalog, record.namespace, record.instanceId)].some((copy) =>
-        isLastResort(copy.record),
-      )),
+  isInUse(record) {
+    const failure = candidateOf(record);
+    if (failure === undefined) return false;
+    const service = { namespace: record.namespace, name: record.serviceName };
+    const isExtended = failure.extendedMs !== undefined && !hasEndedFor(state, service, failure);
+    return isExtended ? isCandidate(state, record) : getsTraffic(state, record);
+  },
+  isCandidate: (record) => isCandidate(state, record),
+  isNewFinding: (record, status) => afterProbe(state, record, status) !== undefined,
   isUnknown(namespace, name) {
     if (!this.awaitsRestore) return isUnknown(state, namespace, name);
     return findService(state.catalog, namespace, name) === undefined;
   },
   lastResortsIn: (namespace, name) => findService(state.catalog, namespace, name)?.lastResorts ?? 0,
   lastResorts: () => lastResorts(state),
+  degraded: () => degraded(state),
+  addressConflicts: () => addressConflicts(state),
   suspended: () =>
     [...definedServices(state.definitions)]
       .filter(({ stored }) => stored.restore === 'suspended')
@@ -113,4 +146,52 @@ function lastResorts(state: RegistryState): readonly LastResortStatus[] {
         isRecovering: recoveryEndMs !== undefined,
       };
     });
+}
+
+const getsTraffic = ({ catalog }: RegistryState, record: InstanceRecord): boolean =>
+  isLastResort(record) ||
+  [...copiesOf(catalog, record.namespace, record.instanceId)].some((copy) =>
+    isLastResort(copy.record),
+  );
+
+function isCandidate(state: RegistryState, record: InstanceRecord): boolean {
+  const failure = candidateOf(record);
+  if (failure === undefined) return false;
+  if (getsTraffic(state, record)) return true;
+  // One that is outranked in a last resort returns if the others stop.
+  const active = activeLastResort(state, { namespace: record.namespace, name: record.serviceName });
+  const sinceMs = active?.stored.sinceMs ?? state.registryTimeMs;
+  return sinceMs <= candidateUntilMs(failure) && isProtectedMember(state, record);
+}
+
+const byName = (one: ServiceName, other: ServiceName): number =>
+  compareBytewise(one.namespace, other.namespace) || compareBytewise(one.name, other.name);
+
+function degraded(state: RegistryState): readonly DegradedService[] {
+  if (state.catalog.failures === 0) return [];
+  return [...state.catalog.namespaces.values()]
+    .flatMap(({ registeredServices }) => [...registeredServices])
+    .filter((one) => one.ownHealthy > 0 && isMostOf(one.failures, one.ownHealthy))
+    .filter((one) => one.lastResorts === 0 && isProtected(state, one.namespace, one.name))
+    .map(({ namespace, name, failures, ownHealthy }) => ({
+      namespace,
+      name,
+      failed: failures,
+      healthy: ownHealthy,
+    }))
+    .toSorted(byName);
+}
+
+function addressConflicts(state: RegistryState): readonly AddressConflict[] {
+  return Array.from(state.catalog.contested, ({ record }) => record)
+    .filter((record) => getsTraffic(state, record))
+    .map(({ namespace, serviceName: name, instanceId, encoded }) => ({
+      namespace,
+      name,
+      instanceId,
+      address: instanceAddress(hostAndPort(encoded)),
+    }))
+    .toSorted(
+      (one, other) => byName(one, other) || compareBytewise(one.instanceId, other.instanceId),
+    );
 }

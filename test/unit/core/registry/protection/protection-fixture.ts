@@ -2,8 +2,10 @@
 import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
 import {
   type ApplyResult,
+  CANDIDATE_PROBE,
   type CommandBody,
   type Definition,
+  type Finding,
   isLastResort,
   type Registry,
 } from '../../../../../src/core/registry/index.ts';
@@ -19,6 +21,8 @@ import {
 } from '../fixtures.ts';
 
 export const TTL_MS = 30_000;
+
+const STATUS_OF = { accepts: 'healthy', unknown: 'warning', refuses: 'unhealthy' } as const;
 
 export class Protected {
   readonly session: Session;
@@ -66,7 +70,7 @@ export class Protected {
   }
 
   /** The command with which the leader records missed or resumed heartbeats. */
-  missedTtl(ids: readonly string[], hasMissed = true): CommandBody {
+  missedTtl(ids: readonly string[], hasMissed = true, aliveAtMs?: number): CommandBody {
     const removeAtMs = hasMissed ? this.nowMs + TTL_MS : undefined;
     const records = ids.flatMap((id) => this.registry.get('default', id) ?? []);
     const items = records.map(({ namespace, instanceId, generation }) => ({
@@ -74,6 +78,7 @@ export class Protected {
       instanceId,
       generation,
       removeAtMs,
+      ...(aliveAtMs !== undefined && { aliveAtMs }),
     }));
     return { kind: 'markMissedTtl', items };
   }
@@ -88,6 +93,20 @@ export class Protected {
 
   probe(id: string, status: 'healthy' | 'unhealthy'): void {
     this.apply(verdicts(verdict(id, this.registry.get('default', id)?.generation ?? 0, status)));
+  }
+
+  /** The command that records the result of a TCP probe of these candidates. */
+  findings(ids: readonly string[], finding: Finding): CommandBody {
+    const records = ids.flatMap((id) => this.registry.get('default', id) ?? []);
+    return verdicts(
+      ...records.map(({ instanceId, generation }) =>
+        verdict(instanceId, generation, STATUS_OF[finding], { check: CANDIDATE_PROBE }),
+      ),
+    );
+  }
+
+  find(ids: string, finding: Finding): void {
+    this.apply(this.findings(ids.split(' '), finding));
   }
 
   /** The instances that get the service's traffic. A last resort has an asterisk. */

@@ -2,6 +2,6 @@
 import { test } from 'vitest';
 import { simulateSeeds } from './random-incidents.ts';
 
-test.for([9, 29, 49, 69, 89])('G27 holds for 20 seeds from %i', (first) =>
+test.for([13, 33, 53, 73, 93])('G27 holds for 20 seeds from %i', (first) =>
   simulateSeeds(first, 20),
 );

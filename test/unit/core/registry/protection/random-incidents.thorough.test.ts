@@ -2,4 +2,4 @@
 import { test } from 'vitest';
 import { simulateSeeds } from './random-incidents.ts';
 
-test('G27: protected services use the instances that the rules give', () => simulateSeeds(1, 8));
+test('G27: protected services use the instances that the rules give', () => simulateSeeds(1, 12));

@@ -1,17 +1,24 @@
-// Random failures, recoveries, definitions and operator commands, compared with a recomputing
-// checker (G27), and with a replica that restarts (G12).
+// Random failures, probes, recoveries, definitions and operator commands, compared with a
+// recomputing checker (G27), and with a replica that restarts (G12).
 import { expect } from 'vitest';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { type Random, seededRandom } from '../../../../../src/shared/lib/random.ts';
 import {
   type CommandBody,
   createRegistry,
   decodeCommand,
+  decodeInstance,
   encodeCommand,
   hasMissedTtl,
+  type InstanceRecord,
   ownStatus,
   registryDefaults,
 } from '../../../../../src/core/registry/index.ts';
 import { definedState } from '../../../../sim/ledgers/definitions.ts';
+import {
+  CandidateModel,
+  type ModelCandidate,
+} from '../../../../support/checkers/candidate-model.ts';
 import { resolveAll } from '../../../../support/checkers/definition-checker.ts';
 import { ProtectionChecker } from '../../../../support/checkers/protection-checker.ts';
 import {
@@ -28,9 +35,17 @@ const SERVICES = [...SOURCES, 'd', 'e'];
 const IDS = Array.from({ length: 8 }, (_, at) => `i${at}`);
 const LIMIT_MS = 3 * TTL_MS;
 const STEPS = 200;
+const FINDINGS = { healthy: 'accepts', warning: 'unknown', unhealthy: 'refuses' } as const;
 
-/** Returns the command, and whether it is an operator's that must not empty a service. */
-function draw(random: Random, world: Protected): readonly [CommandBody, boolean] {
+/**
+ * Returns the command, and whether it is an operator's that must not empty a service. An
+ * outage has one large service, and mostly failures and probes.
+ */
+function draw(
+  random: Random,
+  world: Protected,
+  isOutage: boolean,
+): readonly [CommandBody, boolean] {
   const pick = <T>(choices: readonly T[]): T => choices[random.integer(0, choices.length)] as T;
   const [instanceId, name] = [pick(IDS), pick(SERVICES)];
   const some = IDS.filter(() => random.next() < 0.4);
@@ -48,18 +63,29 @@ function draw(random: Random, world: Protected): readonly [CommandBody, boolean]
   const add = register({
     ...attributes,
     instanceId,
-    serviceName: pick(SOURCES),
+    serviceName: isOutage ? 'a' : pick(SOURCES),
     port: 1 + IDS.indexOf(instanceId),
     metadata: new Map(Object.entries(metadata)),
-    ports: new Map([[pick(['p0', 'p1']), 9]]),
+    // Now and then, this is a port of another instance.
+    ports: new Map([[pick(['p0', 'p1']), random.integer(1, 50)]]),
   });
   const isFree = world.registry.get('default', instanceId) === undefined;
-  const miss = world.missedTtl(some.filter((id) => !hasMissed(id)));
+  const aliveAtMs = Math.max(0, world.nowMs - random.integer(TTL_MS, 10 * TTL_MS));
+  const miss = world.missedTtl(
+    some.filter((id) => !hasMissed(id)),
+    true,
+    aliveAtMs,
+  );
+  const probe = world.findings(some, pick(['accepts', 'accepts', 'unknown', 'refuses']));
+  const beat = world.missedTtl([instanceId], false);
+  if (isOutage && random.next() < 0.8)
+    return [isFree ? add : pick([miss, miss, probe, probe, beat]), false];
   return pick<readonly [CommandBody, boolean]>([
     [isFree ? add : miss, false],
-    [isFree ? add : world.missedTtl([instanceId], false), false],
+    [isFree ? add : beat, false],
     [isFree ? add : world.missedTtl(some, false), false],
     [miss, false],
+    [probe, false],
     [define, true],
     [{ ...define, force: true }, false],
     [undefine(name), true],
@@ -91,18 +117,50 @@ function replicated(random: Random): Protected {
   return world;
 }
 
+/** Updates the model after a command. Returns the failures that have ended in a recovery. */
+function observe(
+  model: CandidateModel,
+  world: Protected,
+  command: CommandBody,
+  before: readonly InstanceRecord[],
+): readonly ModelCandidate[] {
+  const { registry, nowMs } = world;
+  if (command.kind === 'register') {
+    const { instanceId, serviceName: service } = command.item;
+    const { port, ports } = decodeInstance(
+      defined(registry.get('default', instanceId), 'a record').encoded,
+    );
+    model.register(instanceId, { service, ports: [port, ...ports.values()], atMs: nowMs });
+  }
+  const statuses = new Map(before.map(({ instanceId, status }) => [instanceId, status]));
+  for (const { instanceId, status } of command.kind === 'recordChecks' ? command.items : [])
+    model.probe(instanceId, FINDINGS[status], statuses);
+  const aliveAtMs = (command.kind === 'markMissedTtl' && command.items[0]?.aliveAtMs) || 0;
+  return before.flatMap((old) => {
+    const { instanceId: id } = old;
+    const [now, failure] = [registry.get('default', id), model.failures.get(id)];
+    if (now === undefined) model.remove(id);
+    else if (!hasMissedTtl(now)) model.failures.delete(id);
+    else if (ownStatus(old) === 'healthy') model.fail(id, nowMs, aliveAtMs);
+    return failure && now && ownStatus(now) === 'healthy' ? failure : [];
+  });
+}
+
 /** Returns how often each situation was reached. */
 function simulate(seed: number): readonly Readonly<Record<string, number>>[] {
   const random = seededRandom(seed);
   const world = replicated(random);
   const checkers = SERVICES.map((name) => new ProtectionChecker(name, TTL_MS, LIMIT_MS));
-  const failedAt = new Map<string, number>();
+  const model = new CandidateModel(TTL_MS);
   let rejection = 0;
-  const check = (recovered: readonly string[] = []): void => {
+  const check = (recovered: readonly ModelCandidate[] = []): void => {
     const failures = new Map(
-      Array.from(failedAt, ([id, atMs]) => {
+      Array.from(model.failures, ([id, failure]) => {
         const record = world.registry.get('default', id);
-        return [id, { atMs, isOnlyCause: record?.lifecycle === 'serving' && !record.maintenance }];
+        return [
+          id,
+          { ...failure, isOnlyCause: record?.lifecycle === 'serving' && !record.maintenance },
+        ];
       }),
     );
     const now = definedState('', world.registry);
@@ -116,22 +174,13 @@ function simulate(seed: number): readonly Readonly<Record<string, number>>[] {
   for (let step = 0; step < STEPS; step++) {
     world.advance(1 + random.integer(0, TTL_MS / 2));
     check();
-    const [command, isGuarded] = draw(random, world);
+    const [command, isGuarded] = draw(random, world, seed % 3 === 0);
     const before = [...world.registry.records()];
     const served = SERVICES.filter((name) => world.serving(name) !== '');
     if (world.apply(command).kind === 'wouldEmpty') rejection++;
     const emptied = served.filter((name) => isGuarded && world.serving(name) === '');
     expect(emptied, `seed ${seed}: emptied by ${command.kind}`).toEqual([]);
-    const recovered: string[] = [];
-    for (const old of before) {
-      const now = world.registry.get('default', old.instanceId);
-      if (now !== undefined && hasMissedTtl(now)) {
-        if (ownStatus(old) === 'healthy') failedAt.set(old.instanceId, world.nowMs);
-      } else if (failedAt.delete(old.instanceId) && now?.lifecycle === 'serving') {
-        recovered.push(old.instanceId);
-      }
-    }
-    check(recovered);
+    check(observe(model, world, command, before));
   }
   return [...checkers.map(({ seen }) => seen), { rejection }];
 }
@@ -139,7 +188,14 @@ function simulate(seed: number): readonly Readonly<Record<string, number>>[] {
 /** Runs the seeds, and fails unless they reach every situation. */
 export function simulateSeeds(first: number, count: number): void {
   const seen = Array.from({ length: count }, (_, at) => simulate(first + at)).flat();
-  for (const situation of ['lastResort', 'recovery', 'timeLimit', 'rejection']) {
+  for (const situation of [
+    'lastResort',
+    'recovery',
+    'timeLimit',
+    'rejection',
+    'outranked',
+    'extended',
+  ]) {
     const total = seen.reduce((sum, one) => sum + (one[situation] ?? 0), 0);
     expect(total, situation).toBeGreaterThan(count);
   }

@@ -1,0 +1,55 @@
+// Describes an instance's state: why it is still registered, and the evidence for or against its use
+// as a last resort.
+import { type Failure, failureOf, type InstanceRecord, stateOf } from '../registry/index.ts';
+
+const FINDINGS = {
+  accepts: 'accepts connections',
+  refuses: 'refuses connections',
+  unknown: 'cannot be reached by the nodes',
+} as const;
+
+/** Sentences to append to the causes of a failure, each with a leading space. */
+export function stateNote(record: InstanceRecord): string {
+  const state = stateOf(record);
+  switch (state.kind) {
+    case 'live':
+    case 'failing':
+      return '';
+    case 'held':
+      return ' Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.';
+    case 'superseded':
+      return ' A later registration has its address, so it cannot be a last resort.';
+    case 'stopped':
+      return ' Its address has refused connections, so it cannot be a last resort.';
+    case 'mirrored':
+      return evidenceNote(state);
+    case 'failed':
+    case 'restored':
+      return ` Its service is protected, so it stays registered while it can be a last resort.${evidenceNote(state)}`;
+  }
+}
+
+function evidenceNote({ finding, isContested }: Failure): string {
+  const probe = finding === undefined ? '' : ` Its address ${FINDINGS[finding]}.`;
+  return isContested
+    ? `${probe} Another tenant has registered its address since: if this instance has stopped, deregister it.`
+    : probe;
+}
+
+/** The evidence that a change has added, as phrases. */
+export function evidenceChanges(before: InstanceRecord, after: InstanceRecord): readonly string[] {
+  const known = evidenceOf(failureOf(before));
+  return evidenceOf(failureOf(after)).filter((phrase) => !known.includes(phrase));
+}
+
+function evidenceOf(failure: Failure | undefined): readonly string[] {
+  if (failure === undefined) return [];
+  const { kind, finding, extendedMs, isContested } = failure;
+  return [
+    finding && FINDINGS[finding],
+    kind === 'failed' && extendedMs !== undefined && 'a candidate until the time limit',
+    kind === 'stopped' && 'counts as stopped',
+    kind === 'superseded' && 'address reused',
+    isContested && 'address registered by another tenant',
+  ].filter((phrase) => typeof phrase === 'string');
+}

@@ -1,0 +1,140 @@
+// Tries a TCP connection to each candidate for a last resort that is assigned to this node, and
+// reports what the log does not have yet (docs/adr/0104). The probes run in rounds at a low rate,
+// apart from the schedule of checks, so that a mass failure delays no check.
+import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_REFUSED, type ProbeOutcome } from '../../ports/prober.ts';
+import {
+  CANDIDATE_PROBE,
+  candidateOf,
+  type CheckStatus,
+  decodeEndpoint,
+  type InstanceRecord,
+} from '../../registry/index.ts';
+import type { Environment } from '../runtime/environment.ts';
+import { type Assignment, instanceHash } from './assignment.ts';
+import { type ActiveCheck, type CheckTask, countResult, newTask } from './check-task.ts';
+import type { ProbeRunnerParts } from './probing.ts';
+
+type Context = Pick<Environment, 'self' | 'registry'>;
+type Parts = Pick<ProbeRunnerParts, 'lease' | 'probe' | 'report'>;
+
+const CHECK: ActiveCheck = {
+  name: CANDIDATE_PROBE,
+  target: { kind: 'tcp', port: 0 },
+  intervalMs: 1000,
+  timeoutMs: 2000,
+  failuresToUnhealthy: 1,
+  successesToHealthy: 1,
+};
+/** Limits for one 10 ms tick. With the timeout, the first also bounds the open connections. */
+const STARTS_PER_TICK = 2;
+const VISITS_PER_TICK = 200;
+/** One timeout may be a lost packet. */
+const MIN_TIMEOUTS = 2;
+
+interface Candidate {
+  record: InstanceRecord;
+  /** Created for the first probe, because one log entry can fail a thousand instances. */
+  task?: CheckTask;
+}
+
+export class CandidateProbes {
+  readonly #node: Context;
+  readonly #parts: Parts;
+  /** By `namespace/id`. */
+  readonly #candidates = new Map<string, Candidate>();
+  #round: Iterator<[string, Candidate], undefined> | undefined;
+  #nextRoundMs = Number.NEGATIVE_INFINITY;
+
+  constructor(node: Context, parts: Parts) {
+    this.#node = node;
+    this.#parts = parts;
+  }
+
+  get hasWork(): boolean {
+    return this.#candidates.size > 0 && this.#node.registry.level >= EVIDENCE_LEVEL;
+  }
+
+  get isInRound(): boolean {
+    return this.#round !== undefined && this.hasWork;
+  }
+
+  /** `record` is undefined if the instance was removed. */
+  update(key: string, record: InstanceRecord | undefined): void {
+    const known = this.#candidates.get(key);
+    if (record === undefined || candidateOf(record) === undefined) this.#candidates.delete(key);
+    else if (known?.record.generation === record.generation) known.record = record;
+    else this.#candidates.set(key, { record });
+  }
+
+  clear(): void {
+    this.#candidates.clear();
+  }
+
+  /** Undefined unless the instance is a candidate with a port. */
+  taskOf(key: string): CheckTask | undefined {
+    const candidate = this.#candidates.get(key);
+    if (candidate === undefined) return undefined;
+    candidate.task ??= taskFor(candidate.record);
+    candidate.task.instance.record = candidate.record;
+    return candidate.task.instance.port === 0 ? undefined : candidate.task;
+  }
+
+  tick(nowMs: number): void {
+    const assignment = this.#parts.lease.at(nowMs);
+    if (assignment === undefined || !this.hasWork) return;
+    if (this.#round === undefined) {
+      if (nowMs < this.#nextRoundMs) return;
+      this.#nextRoundMs = nowMs + CHECK.intervalMs;
+      this.#round = this.#candidates.entries();
+    }
+    for (
+      let visits = 0, starts = 0;
+      visits < VISITS_PER_TICK && starts < STARTS_PER_TICK;
+      visits++
+    ) {
+      const { value } = this.#round.next();
+      if (value === undefined) {
+        this.#round = undefined;
+        return;
+      }
+      if (this.#visit(...value, assignment)) starts++;
+    }
+  }
+
+  /** Returns whether it has started a probe. */
+  #visit(key: string, { record }: Candidate, assignment: Assignment): boolean {
+    const { registry, self } = this.#node;
+    if (!registry.protection.isCandidate(record)) this.#candidates.delete(key);
+    if (assignment.ownerOf(instanceHash(record)) !== self.nodeId) return false;
+    const task = this.taskOf(key);
+    if (task === undefined || task.inFlight) return false;
+    void this.#probe(key, task, assignment);
+    return true;
+  }
+
+  async #probe(key: string, task: CheckTask, assignment: Assignment): Promise<void> {
+    task.inFlight = true;
+    const outcome = await this.#parts.probe(task, assignment);
+    task.inFlight = false;
+    if (outcome.result === 'unknown' || this.taskOf(key) !== task) return;
+    countResult(task, outcome.result);
+    const status = statusOf(outcome);
+    if (status === 'warning' && task.failures < MIN_TIMEOUTS) return;
+    if (this.#node.registry.protection.isNewFinding(task.instance.record, status))
+      this.#parts.report({ task, status, output: '', assignment });
+  }
+}
+
+function taskFor(record: InstanceRecord): CheckTask {
+  const { host, port } = decodeEndpoint(record.encoded);
+  const hash = instanceHash(record);
+  const instance = { record, host, port, hash, deregisterAfterMs: 0, recoveryMs: 0 };
+  return newTask(instance, CHECK, { slot: -1, jitterHash: 0, dueMs: 0 });
+}
+
+/** The status that stands for a `Finding`. */
+function statusOf({ result, output }: ProbeOutcome): CheckStatus {
+  if (result !== 'failed') return 'healthy';
+  return output === CONNECTION_REFUSED ? 'unhealthy' : 'warning';
+}
