@@ -238,7 +238,11 @@ function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainCont
   });
   const last =
     heartbeatMs === undefined ? '' : `${heartbeatText(record, heartbeatMs, nowMs)}, and `;
-  const ttlText = `It ${last}is removed after ${durationText(ttlMs)} without a heartbeat.`;
+  // Only an extension keeps an instance healthy beyond the bound of guarantee G8.
+  const isExtended = heartbeatMs !== undefined && nowMs - heartbeatMs > 1.01 * ttlMs + 1000;
+  const ttlText = isExtended
+    ? `It ${last}its TTL of ${durationText(ttlMs)} is extended, because the registry may have missed heartbeats during an election, a pause or overload. For a lasting cause, see rollcall status.`
+    : `It ${last}is removed after ${durationText(ttlMs)} without a heartbeat.`;
   return [
     port === 0 ? 'it is healthy, but cannot be called.' : 'it is healthy.',
     ...(ttlMs === 0 ? [] : [ttlText]),

@@ -188,7 +188,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     ...base,
     leases,
     router,
-    overloadGrace: new OverloadGrace(base),
+    overloadGrace: new OverloadGrace({ ...base, leases }),
     holders,
     hub,
     pendingWatchers,

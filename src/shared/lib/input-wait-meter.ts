@@ -1,4 +1,4 @@
-// Measures how long input from clients waits before a node reads it (ARCHITECTURE.md, lease rule 8).
+// Measures how long input from clients waits before a node reads it (ARCHITECTURE.md, lease rule 4).
 
 /** The rest of a longer event loop iteration is a process pause. */
 const MAX_ITERATION_MS = 400;
@@ -17,16 +17,20 @@ export class InputWaitMeter {
   }
 
   /**
-   * Call after each turn of a queue of new connections. A client that times out in it connects again,
-   * so the wait counts from when the queue was last empty.
+   * Call after each turn of a queue of new connections. Returns the wait, which counts from when the
+   * queue last had no backlog.
    */
-  recordQueue(queue: object, hasBacklog: boolean): void {
-    if (!hasBacklog) return void this.#backlogs.delete(queue);
+  recordQueue(queue: object, hasBacklog: boolean): number {
+    if (!hasBacklog) {
+      this.#backlogs.delete(queue);
+      return 0;
+    }
     const atMs = this.#now();
     const last = this.#backlogs.get(queue) ?? { atMs, waitMs: 0 };
     const waitMs = last.waitMs + Math.min(MAX_ITERATION_MS, atMs - last.atMs);
     this.#backlogs.set(queue, { atMs, waitMs });
     this.record(waitMs);
+    return waitMs;
   }
 
   /** The longest wait since the last call. */

@@ -27,16 +27,16 @@ export const checkMutants: readonly Mutant[] = [
   ),
   checks(
     'a report that races with the expiry of its check is lost',
-    tests('unit/core/node/leases/check-timers.thorough.test.ts'),
-    'core/node/leases/check-timers.ts',
-    'isRenewed &&= !timer.isExpiring;',
-    '',
+    tests('unit/core/node/leases/check-ttls.thorough.test.ts'),
+    'core/node/leases/lease-table.ts',
+    'return !renewed.some((slot) => slots.hasPendingProposal(slot));',
+    'return !slots.hasPendingProposal(lease);',
   ),
   checks(
     'a new leader starts no timers for reported checks',
-    tests('unit/core/node/leases/check-timers.thorough.test.ts'),
+    tests('unit/core/node/leases/check-ttls.thorough.test.ts'),
     'core/node/leases/lease-table.ts',
-    'leadership.checkTimers.grant(record, fromMs);',
+    ', ...grantChecks(leadership, record, fromMs)',
     '',
   ),
   checks(

@@ -3,6 +3,9 @@
 import { chaos, inArea, patch, type Mutant, scenario, simulation, tests } from '../mutant.ts';
 
 const leases = inArea('leases');
+const reconnection = scenario('a reconnecting fleet extends the leases not yet renewed');
+const overload = scenario('an overloaded follower extends its own leases');
+const extensions = tests('unit/core/node/leases/lease-extensions.thorough.test.ts');
 
 export const leaseMutants: readonly Mutant[] = [
   leases(
@@ -86,8 +89,8 @@ export const leaseMutants: readonly Mutant[] = [
     'a new leader extends the hold of the expiry brake',
     tests('unit/core/node/leases/expiry-brake.thorough.test.ts'),
     'core/node/leases/lease-table.ts',
-    'if (hasMissedTtl(record)) slots.setDeadline(slot, fromMs + brake.holdLeftMs(record));',
-    'if (hasMissedTtl(record)) slots.setDeadline(slot, fromMs + record.ttlMs + brake.holdLeftMs(record));',
+    'if (slots.awaitsRemoval(slot)) slots.setDeadline(slot, fromMs + brake.holdLeftMs(record));',
+    'if (slots.awaitsRemoval(slot)) slots.setDeadline(slot, fromMs + record.ttlMs + brake.holdLeftMs(record));',
   ),
   leases(
     'the heartbeat of a held instance is acknowledged before it is committed',
@@ -109,5 +112,75 @@ export const leaseMutants: readonly Mutant[] = [
     'core/node/leases/expiry-brake.ts',
     'this.#removals.add(keyOf(before), 1, this.#node.clock.now());',
     'this.#expiries.add(keyOf(before), 1, this.#node.clock.now());',
+  ),
+  leases(
+    'an election gives no extension',
+    scenario('an election extends a lease by one TTL'),
+    'core/node/leases/lease-extensions.ts',
+    'last.untilMs + slots.ttl(slot)',
+    'last.untilMs',
+  ),
+  leases(
+    'a reconnection gives no extension',
+    reconnection,
+    'core/node/leases/lease-extensions.ts',
+    'isAwaited && this.#reconnectedMs > last.untilMs',
+    'false',
+  ),
+  leases(
+    'a reconnection gives an extension to renewed leases',
+    reconnection,
+    'core/node/leases/lease-extensions.ts',
+    'isAwaited && this.#reconnectedMs',
+    'this.#reconnectedMs',
+  ),
+  leases(
+    'a reconnection gives no extension to reported checks',
+    extensions,
+    'core/node/leases/lease-extensions.ts',
+    'isAwaited && this.#reconnectedMs',
+    'isAwaited && slots.check(slot) === undefined && this.#reconnectedMs',
+  ),
+  leases(
+    'overload gives no extension',
+    overload,
+    'core/node/leases/lease-extensions.ts',
+    'last.untilMs + this.overloadMs',
+    'last.untilMs',
+  ),
+  leases(
+    'overload gives an extension to the leases of other members',
+    overload,
+    'core/node/leases/lease-extensions.ts',
+    ' && !slots.hasClearRoute(slot)',
+    '',
+  ),
+  leases(
+    'overload gives no extension behind a load balancer',
+    overload,
+    'core/node/leases/lease-slots.ts',
+    ' && this.#unsettled[slot] === 0',
+    '',
+  ),
+  leases(
+    'an overloaded leader gives no extension to relayed leases',
+    scenario('an overloaded leader extends all leases'),
+    'core/node/leases/lease-table.ts',
+    'member === this.#node.self.nodeId ? undefined : member',
+    'member',
+  ),
+  leases(
+    'overload gives no extension to the leases of a stopped member',
+    extensions,
+    'core/node/loop/peer-dispatcher.ts',
+    'this.#node.leases.onDisrupted(peer);',
+    '',
+  ),
+  leases(
+    'an extension follows the busy period of the accept queue',
+    tests('unit/api/accept-queue-marker-process.test.ts'),
+    'api/listener/accept-queue.ts',
+    'waitMs = meter.recordQueue(server, false);',
+    '',
   ),
 ];

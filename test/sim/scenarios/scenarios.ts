@@ -3,6 +3,7 @@ import { autopilotScenarios } from './autopilot-scenarios.ts';
 import { bootstrapScenarios } from './bootstrap-scenarios.ts';
 import { commitScenarios } from './commit-scenarios.ts';
 import { flowScenarios } from './flow-scenarios.ts';
+import { leaseScenarios } from './lease-scenarios.ts';
 import { membershipScenarios } from './membership-scenarios.ts';
 import { planScenarios } from './plan-scenarios.ts';
 import { replacementScenarios } from './replacement-scenarios.ts';
@@ -16,6 +17,7 @@ export const scenarios: readonly Scenario[] = [
   ...membershipScenarios,
   ...snapshotScenarios,
   ...flowScenarios,
+  ...leaseScenarios,
   ...planScenarios,
   ...bootstrapScenarios,
   ...autopilotScenarios,

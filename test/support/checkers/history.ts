@@ -131,6 +131,8 @@ export interface HeartbeatRecord {
   /** When the sender got a response or gave up; the latest possible arrival time. */
   readonly endedAtMs: number;
   readonly outcome: 'acknowledged' | 'unknown' | 'fenced' | 'failed';
+  /** The member that it was sent to, if recorded. */
+  readonly member?: string;
 }
 
 /** A client that continuously sent heartbeats to every node, at least three times per TTL. */
@@ -208,6 +210,17 @@ export interface LeaseHistory {
   readonly stable: { readonly fromMs: number; readonly toMs: number } | undefined;
   /** The maximum clock drift, as a fraction. */
   readonly clockDrift: number;
+  /** If set, the run had no other faults, and the time of each expiry is checked exactly. */
+  readonly disruptions?: Disruptions;
+}
+
+/** The last election, and an overload that lasts until the end of the run. */
+export interface Disruptions {
+  readonly electedMs: number;
+  readonly leader: string;
+  readonly overload:
+    | { readonly member: string; readonly fromMs: number; readonly waitMs: number }
+    | undefined;
 }
 
 export interface History {

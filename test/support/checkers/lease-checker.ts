@@ -11,6 +11,7 @@ import type {
   Violation,
 } from './history.ts';
 import { isSilentAfter } from './instance-text.ts';
+import { missedUntil, reconnectedMs } from './lease-extensions.ts';
 import type { RevisionOrder } from './revision-order.ts';
 
 /** One registration, from its put to its end. */
@@ -24,6 +25,8 @@ interface Registration {
   expired: boolean;
   /** Whether the last change left it out of rotation for missed heartbeats. */
   silent: boolean;
+  /** When it first left rotation for missed heartbeats without being removed. */
+  silentMs?: number;
 }
 
 /** Bounds on when a change was first applied. They are equal if the exact time is known. */
@@ -56,13 +59,14 @@ export function checkLeases(history: History, order: RevisionOrder): readonly Vi
     if (ttlMs === 0 || (!expired && end !== NEVER)) continue;
     const known = beatsOf.get(instanceId) ?? [];
     const beats = known.filter((beat) => mayRenew(beat, registration));
+    found.push(...checkExtension(registration, beats, leases));
     if (expired) {
       const keeps = keepsOf.get(instanceId) ?? [];
       found.push(
         ...checkEarly(registration, beats, leases),
         ...checkKeptAlive(registration, keeps),
       );
-    } else {
+    } else if (leases.disruptions === undefined) {
       found.push(...checkLate(registration, beats, leases));
     }
   }
@@ -79,6 +83,7 @@ function registrations(leases: LeaseHistory, order: RevisionOrder): readonly Reg
       const before = current.get(change.instanceId);
       if (before !== undefined && continues(before, change)) {
         before.silent = isSilentAfter(change, before.silent);
+        if (before.silent) before.silentMs ??= bounds.latestMs;
         continue;
       }
       if (before !== undefined) {
@@ -177,6 +182,24 @@ function checkKeptAlive(
   if (kept === undefined) return [];
   const evidence = `${describe(registration)} was expired at ${end.latestMs.toFixed(1)} ms while heartbeats were sent from ${kept.fromMs.toFixed(1)} to ${kept.toMs.toFixed(1)} ms`;
   return [{ guarantee: 'G9', evidence }];
+}
+
+/** An instance leaves rotation when its extension ends: not before (G9), and not after (G8). */
+function checkExtension(
+  registration: Registration,
+  own: readonly HeartbeatRecord[],
+  { disruptions, stable, beats: all }: LeaseHistory,
+): readonly Violation[] {
+  if (disruptions === undefined || stable === undefined) return [];
+  const { ttlMs, from, end, silentMs: leftMs = end.latestMs } = registration;
+  const beats = own.filter((beat) => beat.outcome === 'acknowledged' && beat.endedAtMs < leftMs);
+  const lease = { ttlMs, registeredMs: from.latestMs, beats };
+  const fleetMs = reconnectedMs(disruptions, all, ttlMs);
+  const { untilMs, reason } = missedUntil(lease, disruptions, fleetMs);
+  const healthyMs = Math.min(leftMs, stable.toMs);
+  const evidence = `${describe(registration)} was healthy until ${healthyMs.toFixed(1)} ms, but ${reason} gives it until ${untilMs.toFixed(1)} ms`;
+  if (leftMs < untilMs - GRACE_MS) return [{ guarantee: 'G9', evidence }];
+  return healthyMs > untilMs + GRACE_MS ? [{ guarantee: 'G8', evidence }] : [];
 }
 
 function checkLate(

@@ -1,4 +1,4 @@
-// Connections that wait to be accepted count as unread input (lease rule 8).
+// Connections that wait to be accepted count as unread input (lease rule 4).
 import { execFileSync } from 'node:child_process';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, test } from 'vitest';

@@ -3,13 +3,14 @@
 // rule 1). At low rates every call gets a round immediately. At higher rates calls share rounds,
 // which start up to 100 ms apart, because rounds dominate the cost and heartbeat latency does not
 // matter. A call for an instance with a proposed expiry waits for the outcome (rule 3).
+import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { LeaseTime } from './lease-time.ts';
 import { RecentCounts } from './recent-counts.ts';
 import type { Beat, BeatFailure, HeartbeatOutcome } from '../../ports/peer-protocol.ts';
 import { heartbeatInterval, hasMissedTtl, resourceOf } from '../../registry/index.ts';
 import type { Environment } from '../runtime/environment.ts';
-import type { ReconnectGrace } from './reconnect-grace.ts';
+import type { LeaseExtensions } from './lease-extensions.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
 
 interface Context extends Pick<Environment, 'clock' | 'registry' | 'quorumMs'> {
@@ -25,7 +26,7 @@ export interface LeaseLimits {
 interface LeaseAccess {
   readonly slots: LeaseSlots;
   readonly time: LeaseTime;
-  readonly grace: ReconnectGrace;
+  readonly extensions: LeaseExtensions;
   readonly find: (namespace: string, instanceId: string) => number | undefined;
   /**
    * Handles a heartbeat for an instance that the expiry brake holds: proposes its recovery, and
@@ -36,6 +37,7 @@ interface LeaseAccess {
 
 interface Call {
   readonly beats: readonly Beat[];
+  readonly via: NodeId;
   /** For each beat, the handle of the lease that it renewed on arrival, or NONE. */
   readonly handles: Float64Array;
   /** Lease time and Unix time of the arrival. */
@@ -58,10 +60,7 @@ const BATCHING_RATE = 20;
 export class HeartbeatRounds {
   readonly #node: Context;
   readonly #slots: LeaseSlots;
-  readonly #time: LeaseTime;
-  readonly #grace: ReconnectGrace;
-  readonly #findSlot: LeaseAccess['find'];
-  readonly #revive: (slot: number) => void;
+  readonly #leases: LeaseAccess;
   readonly #limits: LeaseLimits;
   /** Calls that wait for the next quorum round to begin. */
   #arriving: Call[] = [];
@@ -75,17 +74,10 @@ export class HeartbeatRounds {
   #lastRoundMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
-  constructor(
-    node: Context,
-    { slots, time, grace, find, revive }: LeaseAccess,
-    limits: LeaseLimits,
-  ) {
+  constructor(node: Context, leases: LeaseAccess, limits: LeaseLimits) {
     this.#node = node;
-    this.#slots = slots;
-    this.#time = time;
-    this.#grace = grace;
-    this.#findSlot = find;
-    this.#revive = revive;
+    this.#slots = leases.slots;
+    this.#leases = leases;
     this.#limits = limits;
   }
 
@@ -95,7 +87,7 @@ export class HeartbeatRounds {
   }
 
   /** Calls back exactly once; synchronously only with a failure. */
-  heartbeat(beats: readonly Beat[], done: (outcome: HeartbeatOutcome) => void): void {
+  heartbeat(beats: readonly Beat[], done: (outcome: HeartbeatOutcome) => void, via: NodeId): void {
     const { clock, quorumMs } = this.#node;
     const { maxPendingBeats } = this.#limits;
     if (this.#stopped) return done(NOT_LEADER);
@@ -105,8 +97,9 @@ export class HeartbeatRounds {
     }
     const call: Call = {
       beats,
+      via,
       handles: new Float64Array(beats.length),
-      arrivedMs: this.#time.now(),
+      arrivedMs: this.#leases.time.now(),
       arrivedUnixMs: clock.unixNow(),
       timeoutAtMs: clock.now() + quorumMs,
       done,
@@ -184,6 +177,8 @@ export class HeartbeatRounds {
     if (!this.#pending.delete(call)) return;
     this.#awaitingProposal.delete(call);
     this.#pendingBeats -= call.beats.length + 1;
+    // After an error, the client may try another member.
+    if (outcome.kind === 'failed') this.#leases.extensions.onDisrupted(call.via);
     call.done(outcome);
   }
 
@@ -211,7 +206,7 @@ export class HeartbeatRounds {
       }
       // Before the heartbeat of an instance that missed its TTL is acknowledged, its recovery must
       // be in the log, so that every later leader sees it as healthy too.
-      if (hasMissedTtl(record) && !this.#slots.hasPendingProposal(slot)) this.#revive(slot);
+      if (hasMissedTtl(record) && !this.#slots.hasPendingProposal(slot)) this.#leases.revive(slot);
       if (this.#slots.hasPendingProposal(slot)) {
         awaitsProposal = true;
         continue;
@@ -233,7 +228,7 @@ export class HeartbeatRounds {
     if (slot === undefined) return NONE;
     const { generation, ttlMs } = this.#slots.record(slot);
     if (beat.generation !== 0 && beat.generation !== generation) return NONE;
-    this.#grace.onHeartbeat(slot, call.arrivedMs);
+    this.#leases.extensions.onRenewal(slot, call.arrivedMs, call.via);
     this.#slots.setGrant(slot, beat.grant);
     this.#renew(slot, ttlMs, call);
     return this.#slots.handle(slot);
@@ -244,7 +239,7 @@ export class HeartbeatRounds {
    * permission to renew it; both cases are reported as `unknown`.
    */
   #find({ namespace, instanceId, grant }: Beat): number | undefined {
-    const slot = this.#findSlot(namespace, instanceId);
+    const slot = this.#leases.find(namespace, instanceId);
     if (slot === undefined) return undefined;
     const resource = resourceOf(this.#slots.record(slot));
     const { grants } = this.#node.registry;

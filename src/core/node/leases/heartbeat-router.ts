@@ -3,6 +3,7 @@
 // frame and splits the response (ARCHITECTURE.md, "Life of a heartbeat"). A heartbeat is
 // acknowledged only after the leader's quorum round, and resending a heartbeat is harmless. Calls
 // therefore wait through an election and are resent if their response can no longer arrive.
+import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { ErrorCode } from '../../../shared/model/registry-error.ts';
 import { heartbeatInterval } from '../../registry/index.ts';
 import type {
@@ -133,10 +134,10 @@ export class HeartbeatRouter implements Component {
   }
 
   /** Answers a follower's frame from this node's leases, or with notLeader. */
-  serve(frame: HeartbeatRelay, reply: (frame: HeartbeatRelayResponse) => void): void {
-    this.#node.leases.heartbeat(frame.beats, (outcome) => {
+  serve(from: NodeId, frame: HeartbeatRelay, reply: (frame: HeartbeatRelayResponse) => void): void {
+    const done = (outcome: HeartbeatOutcome): void =>
       reply({ kind: 'heartbeatRelayResponse', id: frame.id, outcome });
-    });
+    this.#node.leases.heartbeat(frame.beats, done, from);
   }
 
   get busy(): boolean {

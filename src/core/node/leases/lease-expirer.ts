@@ -1,16 +1,11 @@
-// Turns overdue leases into log entries (ARCHITECTURE.md, lease rule 2): only after a quorum round
-// that began after the deadline, with at most 1000 leases per entry and a few entries in flight. An
-// overdue instance is either removed, or kept as unhealthy ("silent") for a protected service or by
-// the expiry brake. Also proposes the recovery of silent instances that send a heartbeat again. All
-// state is discarded when the leadership ends.
+// Turns overdue slots into log entries, after a quorum round that began after the deadline (lease
+// rule 2). An overdue check fails. An overdue instance is removed, or kept as unhealthy for a
+// protected service or by the expiry brake, in which case its next heartbeat restores it.
 import { assert } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import {
-  type Expire,
-  hasMissedTtl,
-  type MarkMissedTtl,
-  type MissedTtlItem,
-} from '../../registry/index.ts';
+import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
+import type { CheckResultItem, CommandBody, Expire, MissedTtlItem } from '../../registry/index.ts';
+import type { LeaseExtensions } from './lease-extensions.ts';
 import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Applier } from '../state/applier.ts';
@@ -30,6 +25,7 @@ export interface LeaseState {
   readonly wheel: LeaseWheel;
   readonly rounds: HeartbeatRounds;
   readonly brake: ExpiryBrake;
+  readonly extensions: LeaseExtensions;
   /**
    * Returns the lease slot of an instance. If a new leader has not yet granted that instance's
    * lease, grants it first.
@@ -90,14 +86,6 @@ export class LeaseExpirer {
   }
 
   /**
-   * Queues an overdue slot that has left the timing wheel. The slot is re-armed if its lease turns
-   * out to have been renewed.
-   */
-  addOverdue(slot: number): void {
-    this.#unconfirmed.push(this.#slots.handle(slot));
-  }
-
-  /**
    * Proposes the recovery of a silent instance. Call once a quorum round has begun after its
    * heartbeat.
    */
@@ -114,7 +102,10 @@ export class LeaseExpirer {
   }
 
   /** Proposes confirmed expiries and starts a quorum round for newly overdue leases. */
-  tick(): void {
+  tick(nowLeaseMs: number): void {
+    this.#leadership.wheel.advance(nowLeaseMs, (slot) => {
+      if (this.#isOverdue(slot, nowLeaseMs)) this.#unconfirmed.push(this.#slots.handle(slot));
+    });
     if (this.#confirmed.length > 0) this.#propose();
     if (this.#unconfirmed.length === 0 || this.#roundInFlight) return;
     this.#roundInFlight = true;
@@ -151,12 +142,17 @@ export class LeaseExpirer {
     });
   }
 
-  /** Returns the slot if its deadline had passed by `byMs`. Re-arms a renewed lease. */
+  /** Returns the slot if it was overdue at `byMs`. */
   #overdue(handle: LeaseHandle, byMs: number): number | undefined {
     const slot = this.#slots.resolve(handle);
-    if (slot === undefined || this.#slots.deadline(slot) <= byMs) return slot;
-    this.#leadership.wheel.arm(slot, this.#slots.deadline(slot));
-    return undefined;
+    return slot !== undefined && this.#isOverdue(slot, byMs) ? slot : undefined;
+  }
+
+  /** Re-arms a slot that is not overdue, because a renewal only updates the deadline. */
+  #isOverdue(slot: number, byMs: number): boolean {
+    const nextMs = this.#leadership.extensions.nextCheck(slot, byMs);
+    if (nextMs !== undefined) this.#leadership.wheel.arm(slot, nextMs);
+    return nextMs === undefined;
   }
 
   #propose(): void {
@@ -170,7 +166,11 @@ export class LeaseExpirer {
     while (this.#entriesInFlight < MAX_ENTRIES_IN_FLIGHT) {
       const taken = this.#takeConfirmed();
       if (taken.length === 0) return;
-      this.#expire(taken.flatMap((one) => this.#expirable(one) ?? []));
+      const overdue = taken.flatMap((one) => this.#expirable(one) ?? []);
+      const checks = overdue.filter((slot) => this.#slots.check(slot) !== undefined);
+      this.#expire(overdue.filter((slot) => this.#slots.check(slot) === undefined));
+      const items = checks.map((slot) => this.#failureOf(slot));
+      this.#proposeEntry({ kind: 'recordChecks', items }, checks);
     }
   }
 
@@ -213,7 +213,7 @@ export class LeaseExpirer {
     const { registry, registryTime } = this.#node;
     for (const slot of overdue) {
       const record = this.#slots.record(slot);
-      if (hasMissedTtl(record) && registry.protection.isInUse(record)) {
+      if (this.#slots.awaitsRemoval(slot) && registry.protection.isInUse(record)) {
         const { time, wheel } = this.#leadership;
         this.#slots.setDeadline(slot, time.now() + Math.min(record.ttlMs, LAST_RESORT_POLL_MS));
         wheel.arm(slot, this.#slots.deadline(slot));
@@ -237,12 +237,19 @@ export class LeaseExpirer {
     this.#proposeEntry({ kind: 'markMissedTtl', items }, held);
   }
 
+  #failureOf(slot: number): CheckResultItem {
+    const sinceMs = this.#node.clock.unixNow();
+    const result = { status: 'unhealthy', output: TTL_EXPIRED, sinceMs, nodeId: '' } as const;
+    const check = this.#slots.check(slot) ?? '';
+    return { ...this.#refTo(slot), check, ...result, checkedAtMs: sinceMs };
+  }
+
   #refTo(slot: number): Expire['items'][number] {
     const { namespace, instanceId, generation } = this.#slots.record(slot);
     return { namespace, instanceId, generation };
   }
 
-  #proposeEntry(body: Expire | MarkMissedTtl, slots: readonly number[]): void {
+  #proposeEntry(body: CommandBody, slots: readonly number[]): void {
     if (slots.length === 0) return;
     const proposed = slots.map((slot): ProposedLease => {
       this.#slots.setPendingProposal(slot, true);

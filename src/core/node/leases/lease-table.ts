@@ -1,13 +1,13 @@
-// The lease table. Heartbeat times exist only in the leader's memory (rules 1 to 8 of
-// ARCHITECTURE.md, "Life of a heartbeat"). The log records only what happens to an instance whose
-// TTL has expired.
+// The lease table: the TTLs of instances and of their reported checks. Renewals exist only in the
+// leader's memory (ARCHITECTURE.md, "Life of a heartbeat"). The log records only the expiries.
+import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import { isCopyId } from '../../../shared/model/copy-id.ts';
-import { type Change, type InstanceRecord, hasMissedTtl } from '../../registry/index.ts';
-import { CheckTimers } from './check-timers.ts';
+import type { Change, InstanceRecord } from '../../registry/index.ts';
 import { ExpiryBrake } from './expiry-brake.ts';
 import { HeartbeatRounds, type LeaseLimits } from './heartbeat-rounds.ts';
 import { LeaseExpirer, type LeaseState } from './lease-expirer.ts';
+import { LeaseExtensions } from './lease-extensions.ts';
 import { LeaseSlots } from './lease-slots.ts';
 import { LeaseTime } from './lease-time.ts';
 import { LeaseWheel } from './lease-wheel.ts';
@@ -17,15 +17,12 @@ import type { Environment } from '../runtime/environment.ts';
 import type { Applier } from '../state/applier.ts';
 import type { Proposals } from '../requests/proposals.ts';
 import type { RegistryTime } from '../runtime/registry-time.ts';
-import { ReconnectGrace } from './reconnect-grace.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 
 /** The state that is discarded when a leadership ends. */
 interface Leadership extends LeaseState {
   readonly expirer: LeaseExpirer;
-  readonly checkTimers: CheckTimers;
-  readonly grace: ReconnectGrace;
 }
 
 interface Context
@@ -114,7 +111,6 @@ export class Leases {
     // Cleared first, so that callbacks see a node that no longer leads.
     this.#current = undefined;
     ended?.expirer.stop();
-    ended?.checkTimers.stop();
     ended?.rounds.stop();
   }
 
@@ -140,23 +136,28 @@ export class Leases {
     return this.#current?.brake.held;
   }
 
-  /**
-   * Called right after each change is applied. On the leader, a new registration gets a full TTL.
-   */
+  /** The number of TTLs that are extended because their clients are still reconnecting. */
+  get reconnecting(): number {
+    return this.#current?.extensions.reconnecting(this.#time.at(this.#node.clock.now())) ?? 0;
+  }
+
+  /** The member is overloaded or disconnected, so its clients' renewals may wait at any member. */
+  onDisrupted(member: NodeId): void {
+    // Every renewal passes through the leader.
+    this.#current?.extensions.onDisrupted(member === this.#node.self.nodeId ? undefined : member);
+  }
+
+  /** Called right after each change is applied. A new registration gets a full TTL. */
   applied(change: Change): void {
     const { before, after } = change;
     const current = this.#current;
     if (current === undefined || isCopyId((after ?? before)?.instanceId ?? '')) return;
     if (this.#isGranting && before !== undefined) grantOnce(current, before, this.#time.now());
     current.brake.applied({ before, after });
-    current.checkTimers.applied(change);
-    if (before !== undefined && before.generation !== after?.generation) {
-      const slot = current.slots.find(before.namespace, before.instanceId);
-      if (slot !== undefined) current.grace.onEnded(slot);
-    }
-    if (after === undefined) {
-      if (before !== undefined) revoke(current, before);
-    } else if (before?.generation === after.generation) {
+    if (before !== undefined) endTtls(current, before, after);
+    if (after === undefined) return;
+    if (after.health !== undefined) grantChecks(current, after, this.#time.now());
+    if (before?.generation === after.generation) {
       // A status change is not a heartbeat: update the record but keep the deadline.
       const slot = current.slots.put(after);
       if (before.health?.removeAtMs !== after.health?.removeAtMs)
@@ -168,20 +169,27 @@ export class Leases {
   }
 
   /**
-   * Renews the lease for an unchanged registration that is to be acknowledged after a quorum round.
-   * Returns false if an expiry of this registration is already in the log (rule 3). The
-   * acknowledgement would then be wrong, so the caller must propose the registration instead.
+   * Renews all TTLs of an unchanged registration, or that of one `check`, for a write that arrived at
+   * the member `via`. Returns false if an expiry of one is already in the log (rule 3). The
+   * acknowledgement would then be wrong, so the caller must propose the write instead.
    */
-  renew(namespace: string, instanceId: string): boolean {
-    const slots = this.#current?.slots;
-    const slot = this.#current?.find(namespace, instanceId);
-    if (slots === undefined || slot === undefined) return true;
-    const areChecksRenewed = this.#current?.checkTimers.renew(namespace, instanceId) ?? true;
-    if (slots.hasPendingProposal(slot)) return false;
-    this.#current?.grace.onHeartbeat(slot, this.#time.now());
-    extend(slots, slot, this.#time.now());
-    slots.setLastHeartbeat(slot, this.#node.clock.unixNow());
-    return areChecksRenewed;
+  renew(namespace: string, instanceId: string, via?: NodeId, check?: string): boolean {
+    const lease = this.#current?.find(namespace, instanceId);
+    if (this.#current === undefined || lease === undefined) return true;
+    const { slots, extensions } = this.#current;
+    const record = slots.record(lease);
+    const names = check === undefined ? record.health?.checks.map(({ name }) => name) : [check];
+    const renewed = names?.flatMap((name) => slots.findCheck(record, name) ?? []) ?? [];
+    if (check === undefined) {
+      renewed.push(lease);
+      slots.setLastHeartbeat(lease, this.#node.clock.unixNow());
+    }
+    const nowMs = this.#time.now();
+    for (const slot of renewed) {
+      extensions.onRenewal(slot, nowMs, via);
+      extend(slots, slot, nowMs);
+    }
+    return !renewed.some((slot) => slots.hasPendingProposal(slot));
   }
 
   /** Records the grant with which a client has registered an instance or reported its check. */
@@ -201,18 +209,17 @@ export class Leases {
     );
   }
 
-  /** Like `renew`, for the TTL of one reported check. */
-  renewCheck(namespace: string, instanceId: string, check: string): boolean {
-    return this.#current?.checkTimers.renew(namespace, instanceId, check) ?? true;
-  }
-
   /**
    * Calls back exactly once, within `quorumMs` or at the first tick after that. Only failures are
-   * synchronous.
+   * synchronous. `from` is the member that relayed the call.
    */
-  heartbeat(beats: readonly Beat[], done: (outcome: HeartbeatOutcome) => void): void {
+  heartbeat(
+    beats: readonly Beat[],
+    done: (outcome: HeartbeatOutcome) => void,
+    from?: NodeId,
+  ): void {
     if (this.#current === undefined) done(NOT_LEADING);
-    else this.#current.rounds.heartbeat(beats, done);
+    else this.#current.rounds.heartbeat(beats, done, from ?? this.#node.self.nodeId);
   }
 
   /**
@@ -228,25 +235,17 @@ export class Leases {
    * Advances the timing wheel. Call within `idleMs`, after pending input has been read (rule 5).
    * `nowMs` is the monotonic time up to which all pauses have been reported. A later time would
    * advance the wheel across a pause, and nothing would expire until lease time caught up
-   * (guarantee G8). A lease or reported check expires once it is overdue by `graceMs` (rule 8).
+   * (guarantee G8). `overloadMs` is the current grace period for overload (rule 4).
    */
-  tick(nowMs: number, graceMs = 0): void {
+  tick(nowMs: number, overloadMs = 0): void {
     const nowLeaseMs = this.#time.reportedUpTo(nowMs);
     if (this.#current === undefined) return;
     // Starts again, so that the leases that were granted meanwhile also get a full TTL.
     if (this.#awaitsListeners && this.#isListening) return this.onElected(nowMs);
-    const { grace, wheel, rounds, expirer, brake, checkTimers } = this.#current;
+    const { extensions, rounds, expirer, brake } = this.#current;
     if (this.#isGranting) return rounds.tick(nowMs);
-    const dueMs = nowLeaseMs - graceMs;
-    wheel.advance(dueMs, (slot) => {
-      // Lazy re-arming: a heartbeat only updates the deadline, and the slot is moved when it comes
-      // due.
-      const deadlineMs = grace.deadline(slot, nowLeaseMs);
-      if (deadlineMs > dueMs) wheel.arm(slot, deadlineMs);
-      else expirer.addOverdue(slot);
-    });
-    expirer.tick();
-    checkTimers.tick(dueMs);
+    extensions.overloadMs = overloadMs;
+    expirer.tick(nowLeaseMs);
     rounds.tick(nowMs);
     brake.tick(nowMs);
   }
@@ -254,12 +253,9 @@ export class Leases {
   /** How long `tick` will have nothing to do, in milliseconds, up to `maxMs`. */
   idleMs(nowMs: number, maxMs: number): number {
     if (this.#current === undefined) return maxMs;
-    const { rounds, expirer, wheel, checkTimers } = this.#current;
-    const nowLeaseMs = this.#time.at(nowMs);
-    const checksIdleMs = checkTimers.idleMs(nowLeaseMs, maxMs);
-    if (this.#isGranting || rounds.waiting > 0 || expirer.busy || checksIdleMs === undefined)
-      return Math.min(maxMs, BUSY_TICK_MS);
-    return wheel.idleMs(nowLeaseMs, checksIdleMs);
+    const { rounds, expirer, wheel } = this.#current;
+    const isBusy = this.#isGranting || rounds.waiting > 0 || expirer.busy;
+    return isBusy ? Math.min(maxMs, BUSY_TICK_MS) : wheel.idleMs(this.#time.at(nowMs), maxMs);
   }
 
   /** Records that the node sleeps until `untilMs` (monotonic) unless input arrives. */
@@ -284,14 +280,13 @@ export class Leases {
       if (record && !isCopyId(instanceId)) grantOnce(leadership, record, this.#time.now());
       return slots.find(namespace, instanceId);
     };
-    const grace = new ReconnectGrace(slots, startMs, this.#node.registry.revision);
-    const base = { time: this.#time, wheel, slots, find, grace };
+    const extensions = new LeaseExtensions(slots, startMs);
+    const base = { time: this.#time, wheel, slots, find, extensions };
     const brake = new ExpiryBrake(this.#node);
     const revive = (slot: number): void => expirer.revive(slot);
     const rounds = new HeartbeatRounds(this.#node, { ...base, revive }, this.#limits);
     const expirer = new LeaseExpirer(this.#node, { ...base, rounds, brake });
-    const checkTimers = new CheckTimers(this.#node, this.#time, startMs);
-    const leadership = { ...base, rounds, expirer, brake, checkTimers };
+    const leadership = { ...base, rounds, expirer, brake };
     return leadership;
   }
 }
@@ -305,8 +300,8 @@ const NOT_LEADING: HeartbeatOutcome = {
 /** Grants a lease to an instance registered before this leadership, unless it already has one. */
 function grantOnce(leadership: Leadership, record: InstanceRecord, fromMs: number): void {
   if (leadership.slots.find(record.namespace, record.instanceId) !== undefined) return;
-  leadership.grace.onInherited(grant(leadership, record, fromMs));
-  leadership.checkTimers.grant(record, fromMs);
+  const granted = [grant(leadership, record, fromMs), ...grantChecks(leadership, record, fromMs)];
+  for (const slot of granted) leadership.extensions.onInherited(slot, fromMs);
   leadership.brake.applied({ before: undefined, after: record });
 }
 
@@ -323,25 +318,45 @@ function grant(leadership: Leadership, record: InstanceRecord, fromMs: number): 
   return slot;
 }
 
-/** Sets the lease's deadline and schedules it on the wheel. A lease without a TTL never expires. */
+/** Starts the TTL of each reported check that has none and is not failing. Returns the new slots. */
+function grantChecks(leadership: Leadership, record: InstanceRecord, fromMs: number): number[] {
+  return (record.health?.checks ?? []).flatMap((check) => {
+    if ((check.ttlMs ?? 0) === 0 || check.result?.status === 'unhealthy') return [];
+    const isNew = leadership.slots.findCheck(record, check.name) === undefined;
+    const slot = leadership.slots.put(record, check);
+    if (isNew) arm(leadership, slot, fromMs);
+    return isNew ? slot : [];
+  });
+}
+
+/** Sets the slot's deadline and schedules it on the wheel. A lease without a TTL never expires. */
 function arm({ slots, wheel, brake }: Leadership, slot: number, fromMs: number): void {
   const record = slots.record(slot);
-  if (hasMissedTtl(record)) slots.setDeadline(slot, fromMs + brake.holdLeftMs(record));
+  if (slots.awaitsRemoval(slot)) slots.setDeadline(slot, fromMs + brake.holdLeftMs(record));
   else extend(slots, slot, fromMs);
-  if (record.ttlMs > 0) wheel.arm(slot, slots.deadline(slot));
+  if (slots.ttl(slot) > 0) wheel.arm(slot, slots.deadline(slot));
   else wheel.disarm(slot);
 }
 
-function revoke(leadership: Leadership, record: InstanceRecord): void {
-  const slot = leadership.slots.find(record.namespace, record.instanceId);
-  if (slot === undefined) return;
-  leadership.wheel.disarm(slot);
-  leadership.slots.remove(slot);
+/** The end of a registration ends all of its TTLs, and a new result that of its check. */
+function endTtls(leadership: Leadership, before: InstanceRecord, after?: InstanceRecord): void {
+  const { slots, wheel, extensions } = leadership;
+  const end = (slot: number | undefined, isRemoved: boolean): void => {
+    if (slot === undefined) return;
+    extensions.onEnded(slot);
+    wheel.disarm(slot);
+    if (isRemoved) slots.remove(slot);
+  };
+  const isEnded = before.generation !== after?.generation;
+  if (isEnded) end(slots.find(before.namespace, before.instanceId), after === undefined);
+  for (const [position, { name, result }] of before.health?.checks.entries() ?? []) {
+    if (isEnded || after?.health?.checks[position]?.result !== result)
+      end(slots.findCheck(before, name), true);
+  }
 }
 
 /** Sets the deadline one TTL after `fromMs` (lease time). */
 function extend(slots: LeaseSlots, slot: number, fromMs: number): void {
-  const { ttlMs } = slots.record(slot);
-  const deadlineMs = ttlMs > 0 ? fromMs + ttlMs : Number.POSITIVE_INFINITY;
-  slots.setDeadline(slot, deadlineMs);
+  const ttlMs = slots.ttl(slot);
+  slots.setDeadline(slot, ttlMs > 0 ? fromMs + ttlMs : Number.POSITIVE_INFINITY);
 }

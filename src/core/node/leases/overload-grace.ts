@@ -1,4 +1,4 @@
-// Lease rule 8: heartbeats can wait for seconds in the sockets of an overloaded member. That member
+// Lease rule 4: heartbeats can wait for seconds in the sockets of an overloaded member. That member
 // reports the wait, and the leader expires leases correspondingly later (G9).
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
@@ -6,9 +6,11 @@ import type { Peers } from '../peers/peers.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
+import type { Leases } from './lease-table.ts';
 
 interface Context extends Pick<Environment, 'clock' | 'log' | 'self' | 'slicer'> {
   readonly core: RaftHandle;
+  readonly leases: Leases;
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
 }
@@ -34,13 +36,13 @@ export class OverloadGrace implements Component {
   /** By this time, the input that was reported as waiting should have been read. */
   #untilMs = Number.NEGATIVE_INFINITY;
   /** The member whose report set that time. */
-  #member: NodeId | undefined;
+  member: NodeId | undefined;
 
   constructor(node: Context) {
     this.#node = node;
   }
 
-  /** How long a lease must be overdue before it expires. */
+  /** How long a TTL whose renewal may be waiting must be overdue before it expires. */
   graceMs(nowMs: number): number {
     return Math.max(0, this.#untilMs - nowMs);
   }
@@ -51,13 +53,14 @@ export class OverloadGrace implements Component {
   }
 
   onReport(member: NodeId, waitMs: number): void {
-    const { clock, core, self } = this.#node;
+    const { clock, core, self, leases } = this.#node;
+    leases.onDisrupted(member);
     const nowMs = clock.now();
     if (member === self.nodeId || core.leader === self.nodeId) this.#reportedMs = nowMs;
     const untilMs = nowMs + Math.min(MAX_GRACE_MS, TURNS * waitMs);
     if (untilMs <= this.#untilMs) return;
     this.#untilMs = untilMs;
-    this.#member = member;
+    this.member = member;
   }
 
   tick(nowMs: number): void {
@@ -68,7 +71,7 @@ export class OverloadGrace implements Component {
     const graceMs = Math.round(this.graceMs(nowMs));
     if (graceMs === 0 || nowMs < this.#loggedMs + LOG_INTERVAL_MS) return;
     this.#loggedMs = nowMs;
-    this.#node.log.warn({ event: 'expiry_delayed', member: this.#member, graceMs });
+    this.#node.log.warn({ event: 'expiry_delayed', member: this.member, graceMs });
   }
 
   /** To all voters, because this node may be too slow to reach the next leader in time. */

@@ -115,6 +115,7 @@ export class PeerDispatcher implements Component {
 
   streamBroken(peer: NodeId): void {
     this.#streamBreaks.set(peer, this.#breakCount(peer) + 1);
+    this.#node.leases.onDisrupted(peer);
   }
 
   /**
@@ -214,7 +215,7 @@ export class PeerDispatcher implements Component {
       case 'writeResponse':
         return writes.onResponse(from, frame);
       case 'heartbeatRelay':
-        return router.serve(frame, this.#reply(from));
+        return router.serve(from, frame, this.#reply(from));
       case 'heartbeatRelayResponse':
         return router.onResponse(frame);
       case 'lastHeartbeatRequest':
@@ -340,7 +341,7 @@ export class PeerDispatcher implements Component {
       return;
     }
     const deadlineMs = Number.POSITIVE_INFINITY;
-    writes.submit({ origin: 'peer', deadlineMs, done, ...write });
+    writes.submit({ origin: 'peer', via: from, deadlineMs, done, ...write });
   }
 
   #serveMembers(from: NodeId, request: MemberRequest): void {

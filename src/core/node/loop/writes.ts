@@ -191,7 +191,7 @@ export class Writes implements Writer, Component {
     const { body, requestId, grant } = write.call;
     // A registration or a check report counts as a heartbeat on arrival, but is acknowledged only
     // after a quorum round or through the log.
-    const isRenewed = this.#renew(body, grant);
+    const isRenewed = this.#renew(body, grant, write.call.via ?? this.#node.self.nodeId);
     const { registry, rounds } = this.#node;
     const isUnchanged = registry.resultIfUnchanged(body, grant) !== undefined;
     const canSkipLog = requestId === '' && isRenewed && isUnchanged;
@@ -255,13 +255,13 @@ export class Writes implements Writer, Component {
    * is already in the log; the others are still renewed. A registration that is rejected or differs
    * from the stored one does not count as a heartbeat for the stored instance (guarantee G10).
    */
-  #renew(body: CommandBody, grant: Revision | undefined): boolean {
+  #renew(body: CommandBody, grant: Revision | undefined, via?: NodeId): boolean {
     const { registry, leases, checks } = this.#node;
     if (body.kind === 'reportCheck') {
       const result = registry.resultIfUnchanged(body, grant);
       const isRejected = result !== undefined && result.kind !== 'statusSet';
       if (!isRejected) leases.noteGrant(body, grant);
-      return isRejected || leases.renewCheck(body.namespace, body.instanceId, body.check);
+      return isRejected || leases.renew(body.namespace, body.instanceId, via, body.check);
     }
     const ifGeneration = body.kind === 'register' ? body.ifGeneration : ANY_GENERATION;
     return registerItems(body).reduce((all, item) => {
@@ -275,7 +275,7 @@ export class Writes implements Writer, Component {
       const { namespace, instanceId } = item;
       leases.noteGrant(item, grant);
       const isKept = checks.renew(namespace, instanceId);
-      return leases.renew(namespace, instanceId) && isKept && all;
+      return leases.renew(namespace, instanceId, via) && isKept && all;
     }, true);
   }
 }

@@ -1,5 +1,5 @@
 // A write as it is tracked from the request to its outcome.
-import type { Revision } from '../../../shared/lib/ids.ts';
+import type { NodeId, Revision } from '../../../shared/lib/ids.ts';
 import type { WriteOutcome } from '../../ports/peer-protocol.ts';
 import type { CommandBody } from '../../registry/index.ts';
 import type { TrackedCall, Failure, PendingRequest } from './request-tracker.ts';
@@ -15,6 +15,8 @@ export interface WriteCall extends TrackedCall<Applied> {
   readonly actor: string;
   /** The client's address; '' if unknown. */
   readonly from: string;
+  /** The member that forwarded the write, if any. */
+  readonly via?: NodeId;
   /** The id of the client's access grant, if it has one. */
   readonly grant?: Revision | undefined;
   /**

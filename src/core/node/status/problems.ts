@@ -2,6 +2,8 @@
 import { certificateProblems } from './certificate-expiry.ts';
 import { definitionProblems } from './definition-problems.ts';
 import type { Checks } from '../checks/checks.ts';
+import type { Leases } from '../leases/lease-table.ts';
+import type { OverloadGrace } from '../leases/overload-grace.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Health } from '../runtime/health.ts';
 import type { AddressAllocator } from '../requests/allocations.ts';
@@ -31,6 +33,8 @@ interface Context
   readonly reserve: DiskReserve;
   readonly diskReports: DiskSpaceReports;
   readonly checks: Checks;
+  readonly leases: Leases;
+  readonly overloadGrace: OverloadGrace;
   readonly health: Health;
   readonly peers: Peers;
   readonly allocations: AddressAllocator;
@@ -71,6 +75,7 @@ export class Problems {
       ...reserve.problems(),
       core.isReadyLeader ? diskReports.shortage() : undefined,
       ...checks.problems(),
+      ...this.#extendedTtls(),
       allocations.problem,
       ...definitionProblems(this.#node.registry),
       health.stopping ? 'this node is stopping' : undefined,
@@ -91,6 +96,20 @@ export class Problems {
     const { leader } = this.#node.core;
     if (leader !== undefined) return `the leader ${leader} could not confirm a majority in time`;
     return this.all()[0] ?? 'no leader is known';
+  }
+
+  #extendedTtls(): readonly (string | undefined)[] {
+    const { leases, overloadGrace, clock } = this.#node;
+    if (!leases.leading) return [];
+    const seconds = Math.ceil(overloadGrace.graceMs(clock.now()) / 1000);
+    return [
+      seconds > 0
+        ? `${overloadGrace.member} is or was overloaded, so instances whose heartbeats may be waiting there expire up to ${seconds} s late: reduce its load or give it more CPU`
+        : undefined,
+      leases.reconnecting > 0
+        ? `clients are still reconnecting after an election, so TTLs that this leader has not seen renewed (${leases.reconnecting}) are extended`
+        : undefined,
+    ];
   }
 
   #votingReplicas(): readonly string[] {

@@ -51,6 +51,10 @@ describe('an instance that gets traffic', () => {
     ]);
   });
 
+  test('is described with an extension once its TTL has passed', () => {
+    expect(explain({ ttlMs: 2000 })[0]).toContain('UTC), and its TTL of 2 s is extended, because');
+  });
+
   test('is described with how long its checks have passed', () => {
     expect(explain({ checks: [http], ttlMs: 0 }, checked('healthy', '200'))).toEqual([
       'a gets traffic: it is healthy. Its check /up has passed for 12 min.',

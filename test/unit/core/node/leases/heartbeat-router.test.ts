@@ -63,7 +63,7 @@ class Pair {
   /** Delivers the queued frames to the leader and queues its responses. */
   deliver(): void {
     for (const frame of this.link.splice(0)) {
-      this.atLeader.serve(frame, (response) => this.responses.push(response));
+      this.atLeader.serve(nodeId('n2'), frame, (response) => this.responses.push(response));
     }
     this.leader.clock.flush();
     this.leader.decideRounds();

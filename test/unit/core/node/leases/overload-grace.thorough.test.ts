@@ -1,4 +1,4 @@
-// Leases while heartbeats wait unread in the sockets of a member (lease rule 8).
+// Leases while heartbeats wait unread in the sockets of a member (lease rule 4).
 import { expect, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';

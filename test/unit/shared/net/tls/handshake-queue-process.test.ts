@@ -73,7 +73,7 @@ test('the newest clients of a burst go first, and all get their turn', async () 
   expect(started.indexOf('client39')).toBeLessThan(started.indexOf('client5'));
 });
 
-test('waiting handshakes count as unread input until the queue is empty (lease rule 8)', async () => {
+test('waiting handshakes count as unread input until the queue is empty (lease rule 4)', async () => {
   const waits: number[] = [];
   // Each handshake takes a millisecond.
   const slicer = new Slicer({ now: () => waits.length, defer: setImmediate });
