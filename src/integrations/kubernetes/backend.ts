@@ -8,6 +8,8 @@ import type { Endpoint } from './objects.ts';
 export interface Backend extends Endpoint {
   readonly port: number;
   readonly ports: Readonly<Record<string, number>>;
+  /** The instance has failed, and is ready only while the Service has no ready pod. */
+  readonly isLastResort?: boolean;
   /** Why an EndpointSlice cannot contain the address; '' if it can. */
   readonly problem: string;
 }
@@ -39,7 +41,16 @@ export function backendOf(instance: Instance__Output, name: string): Backend | u
   else if (isRejected(ip))
     problem = `Kubernetes rejects the loopback or link-local address ${host}`;
   const state = status === 'HEALTHY' ? 'ready' : status === 'DRAINING' ? 'terminating' : 'notReady';
-  return { address: ip ?? host, state, zone, port, ports, problem };
+  const isLastResort = instance.condition === 'last_resort';
+  return {
+    address: ip ?? host,
+    state,
+    zone,
+    port,
+    ports,
+    problem,
+    ...(isLastResort && { isLastResort }),
+  };
 }
 
 /** True if Kubernetes may be sending traffic to `before` that `now` must not receive. */

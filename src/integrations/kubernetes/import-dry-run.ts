@@ -5,9 +5,10 @@ import type { KubernetesClient } from './api-client.ts';
 import { type Backend, backendOf } from './backend.ts';
 import { HeldEndpoints } from './held-endpoints.ts';
 import { keyOf, type Service } from './objects.ts';
+import { OtherEndpoints } from './other-endpoints.ts';
 import { OwnSlices } from './own-slices.ts';
 import { unreadableOf, unreadableProblem } from './read-permission.ts';
-import { importedServices, isImported, ownSlices, type Scope } from './scope.ts';
+import { importedServices, isImported, otherSlices, ownSlices, type Scope } from './scope.ts';
 import { planSlices, type SliceWrite } from './slice-plan.ts';
 
 interface PlannedSlice extends Pick<SliceWrite, 'action' | 'name'> {
@@ -34,6 +35,8 @@ export async function planImport(
   const services = new Map(imported.map((one) => [keyOf(one.namespace, one.name), one]));
   const actual = new OwnSlices(() => undefined);
   actual.replace((await api.list(ownSlices(options), signal).catch(asSourceError)).items);
+  const others = new OtherEndpoints(() => undefined);
+  others.replace((await api.list(otherSlices(options), signal).catch(asSourceError)).items);
   const slices: PlannedSlice[] = [];
   const skipped: string[] = [];
   const unreadable = await unreadableOf(options.client, [...services.keys()], signal);
@@ -47,7 +50,7 @@ export async function planImport(
     const { writes, problems } = planSlices(
       mirror,
       service,
-      backends,
+      others.rank(key, backends),
       actual.of(key),
       held?.addresses,
     );

@@ -56,6 +56,16 @@ export const ownSlices = (scope: Scope): Collection<Slice> => ({
   labelSelector: `${MANAGED_BY_LABEL}=${MANAGER},${MIRROR_LABEL}=${scope.name}`,
 });
 
+/**
+ * Not selected by the import label, which only Kubernetes' own controller copies. The slices of other
+ * mirrors are left out, because two last resorts would keep displacing each other.
+ */
+export const otherSlices = (scope: Scope): Collection<Slice> => ({
+  resource: SLICES,
+  namespace: namespaceOf(scope),
+  labelSelector: `${MANAGED_BY_LABEL}!=${MANAGER}`,
+});
+
 /** The garbage collector would delete each slice of a terminating Service again. */
 export const isImported = ({ only }: Scope, service: Service): boolean =>
   !service.isTerminating && isSelected(only, service.namespace, service.name);

@@ -13,10 +13,11 @@ import { DrainHolds } from './drain-holds.ts';
 import type { Backends } from './backend.ts';
 import { HeldEndpoints } from './held-endpoints.ts';
 import { keyOf, type Service, type Slice, type SliceContent, SLICES } from './objects.ts';
+import { OtherEndpoints } from './other-endpoints.ts';
 import { OwnSlices } from './own-slices.ts';
 import { unreadableProblem } from './read-permission.ts';
 import { Reflector, type ReflectorOptions } from './reflector.ts';
-import { importedServices, isImported, ownSlices, type Scope } from './scope.ts';
+import { importedServices, isImported, otherSlices, ownSlices, type Scope } from './scope.ts';
 import { isSameContent, planSlices, sliceManifest, type SliceWrite } from './slice-plan.ts';
 
 export interface SliceImporterOptions
@@ -52,7 +53,7 @@ const MAX_REPAIRS = 5;
 const REPAIR_MEMORY_MS = 3 * MAX_RETRY_MS;
 
 export class SliceImporter {
-  readonly reflectors: readonly [Reflector<Service>, Reflector<Slice>];
+  readonly reflectors: readonly [Reflector<Service>, Reflector<Slice>, Reflector<Slice>];
   readonly #options: SliceImporterOptions;
   /** All maps and sets are by the key of the service. */
   readonly #services = new Map<string, Service>();
@@ -64,6 +65,9 @@ export class SliceImporter {
   readonly #failures = new Map<string, Failure>();
   readonly #gaps = new Map<string, Gap>();
   readonly #slices = new OwnSlices((key) => this.#mark(key));
+  readonly #others = new OtherEndpoints((key) => {
+    if (this.#services.has(key)) this.#markChanged(key);
+  });
   /** What was applied to each slice that an admission webhook has stored differently. */
   readonly #mutated = new Map<
     string,
@@ -105,6 +109,7 @@ export class SliceImporter {
     this.reflectors = [
       new Reflector(importedServices(options), store, options),
       new Reflector(ownSlices(options), this.#slices, options),
+      new Reflector(otherSlices(options), this.#others, options),
     ];
   }
 
@@ -227,7 +232,8 @@ export class SliceImporter {
     if (!hasChanged && Number.isFinite(earlier?.retryAtMs)) return;
     const { sequence } = this.#holds;
     const held = this.#guardRemovals(key, backends);
-    const { writes, problems } = planSlices(name, service, backends, this.#slices.of(key), held);
+    const ranked = this.#others.rank(key, backends);
+    const { writes, problems } = planSlices(name, service, ranked, this.#slices.of(key), held);
     const unwritten = new Set(writes);
     let failure: ClientError | undefined;
     let hasWritten = false;

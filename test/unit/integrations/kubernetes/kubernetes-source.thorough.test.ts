@@ -277,3 +277,24 @@ test('held endpoints are removed if no instance returns', async () => {
   );
   await mirror.shows('');
 });
+
+test('a last resort is ready only while the Service has no ready pod', async () => {
+  await using mirror = await start();
+  const { server, site } = mirror;
+  const pods = (ready: boolean) =>
+    sliceObject('payment', 'pods', [podEndpoint('pod', numberedAddress(9), { ready })], {
+      labels: { 'rollcall/export': 'false' },
+    });
+  server.put(pods(true));
+  await site.client.definitions.setProtection({ protect: 'ON' });
+  await site.client.deregister({ instance_id: 'vm-2' });
+  await mirror.shows('198.18.0.1:8080 ready');
+  await site.put({ ...vm(1), ttl_ms: 500 });
+  await mirror.shows('198.18.0.1:8080 unready');
+  server.put(pods(false));
+  await mirror.shows('198.18.0.1:8080 ready');
+  await mirror.restart(async () => server.put(pods(true)));
+  await mirror.shows('198.18.0.1:8080 unready');
+  server.put(pods(true), 'DELETED');
+  await mirror.shows('198.18.0.1:8080 ready');
+});
