@@ -2,6 +2,7 @@
 // instances of any status in one response. On an error, Prometheus keeps its current targets.
 import { Readable } from 'node:stream';
 import { formatAddress } from '../../shared/lib/address.ts';
+import { conditionOf } from '../../shared/model/condition.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
 import { jsonText } from '../../shared/lib/json-text.ts';
 import { mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
@@ -130,13 +131,15 @@ async function* jsonArray(first: string, others: AsyncIterable<string>): AsyncGe
 
 /** Returns '' for an instance without a port, which cannot be scraped. */
 function targetOf({ encoded }: InstanceRecord): string {
-  const { host, port, ...instance } = decodeInstance(encoded);
+  const instance = decodeInstance(encoded);
+  const { host, port } = instance;
   if (port === 0) return '';
   const labels: Record<string, string> = {
     namespace: instance.namespace,
     service: instance.serviceName,
     instance_id: instance.instanceId,
     status: instance.status,
+    condition: conditionOf(instance),
     version: instance.version,
     region: instance.region,
     zone: instance.zone,

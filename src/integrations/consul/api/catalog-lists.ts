@@ -3,6 +3,7 @@ import { catalogEntry, isNodeEntry, nodeRank } from '../format/entries.ts';
 import type { ConsulCheck, ConsulNode, HealthEntry } from '../format/entry-types.ts';
 import type { ItemTest } from '../format/filter/filter.ts';
 import { serviceLabel } from '../../../shared/model/consul/names.ts';
+import { defined } from '../../../shared/lib/assert.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import type { CatalogSource } from './catalog-reader.ts';
 import { type EntrySource, jsonOf } from './entry-cache.ts';
@@ -19,6 +20,9 @@ interface Criteria {
 
 export type ListBuilder = (source: CatalogSource, criteria: Criteria) => Steps<JsonBody>;
 
+type CheckView = (check: ConsulCheck) => ConsulCheck;
+const unchanged: CheckView = (check) => check;
+
 /** Consul orders by node, then by id, ignoring case. Ids that differ only in case stay distinct. */
 const sortKey = (node: string, id: string): string => `${`${node}\0${id}`.toLowerCase()}\0${id}`;
 
@@ -27,8 +31,13 @@ const entryRows = (
   { entryOf }: CatalogSource,
   encode: (entry: HealthEntry) => string,
 ): Rows<EntrySource> => new Rows((source) => encode(entryOf(source)));
-const checkRows = ({ entryOf }: CatalogSource): Rows<{ from: EntrySource; at: number }> =>
-  new Rows(({ from, at }) => JSON.stringify(entryOf(from).Checks[at]));
+const checkRows = (
+  { entryOf }: CatalogSource,
+  present: CheckView,
+): Rows<{ from: EntrySource; at: number }> =>
+  new Rows(({ from, at }) =>
+    JSON.stringify(present(defined(entryOf(from).Checks[at], 'a listed check'))),
+  );
 const ENCODERS = {
   catalog: (entry) => JSON.stringify(catalogEntry(entry)),
   node: (entry) => JSON.stringify(entry.Node),
@@ -71,14 +80,18 @@ export const catalogEntries: ListBuilder = function* (source, { accepts, test, r
 };
 
 /** Lists the checks that `isWanted` selects. A node's check appears once, not once per instance. */
-export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilder =>
+export const checkList = (
+  isWanted: (check: ConsulCheck) => boolean,
+  present = unchanged,
+): ListBuilder =>
   function* (source, { accepts, test, rotates }) {
-    const rows = checkRows(source);
+    const rows = checkRows(source, present);
     if (rotates) rows.recordLayout();
     const nodeChecks = new Set<string>();
     yield* source.forEach(function* ({ entry, source: from }) {
       if (!accepts(entry)) return;
-      for (const [at, check] of entry.Checks.entries()) {
+      for (const [at, listed] of entry.Checks.entries()) {
+        const check = present(listed);
         const key = sortKey(check.Node, check.CheckID);
         if (!isWanted(check) || (check.ServiceID === '' && nodeChecks.has(key))) continue;
         if (check.ServiceID === '') nodeChecks.add(key);

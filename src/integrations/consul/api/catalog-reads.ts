@@ -1,4 +1,5 @@
 // The GET routes of Consul's Catalog and Health APIs.
+import { monitoredCheck } from '../format/entry-checks.ts';
 import type { HealthEntry } from '../format/entry-types.ts';
 import {
   CATALOG_ENTRY_SHAPE,
@@ -62,7 +63,12 @@ const LISTS: readonly ListRoute[] = [
     id: 'check state',
     shape: CHECK_SHAPE,
     parameters: ['node-meta'],
-    builder: (state) => checkList(({ Status: status }) => state === 'any' || status === state),
+    // Clients route by the other states, so only `critical` shows the failure of a last resort.
+    builder: (state) =>
+      checkList(
+        ({ Status: status }) => state === 'any' || status === state,
+        state === 'critical' ? monitoredCheck : undefined,
+      ),
   },
   {
     path: '/catalog/services',

@@ -1,6 +1,7 @@
 // Indexes the instances of a namespace by Consul node and by failing check state. The first query
 // that needs an index builds it, and it then follows the changes until the namespace is empty.
 import { nodeOf } from '../format/entries.ts';
+import { monitoredCheck } from '../format/entry-checks.ts';
 import { identityOf } from '../../../shared/model/consul/details.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { SetMap } from '../../../shared/lib/set-map.ts';
@@ -171,7 +172,9 @@ export class EntryIndex {
     for (const hash of this.#hashesById.get(id) ?? []) this.#idsByHash.delete(hash, id);
     if (record === undefined) return void this.#hashesById.delete(id);
     const { Node: node, Checks: checks } = joinedEntry(this.#node.registry, record, ANY_FORMAT);
-    const states = checks.map(({ Status: status }) => status).filter((one) => one !== 'passing');
+    const states = checks
+      .map((one) => monitoredCheck(one).Status)
+      .filter((one) => one !== 'passing');
     const hashes = [node.Node, node.ID, ...new Set(states)].map(hashOf);
     this.#hashesById.set(id, hashes);
     for (const hash of hashes) this.#idsByHash.add(hash, id);

@@ -54,6 +54,13 @@ export const SERF_CHECK: CheckFields = {
   ofNode: true,
 };
 
+/** Starts the output of a failed check that is shown as passing, so that clients use its instance. */
+const LAST_RESORT = 'In use as a last resort: ';
+
+/** The check as monitoring must see it: the failure of a last resort is critical. */
+export const monitoredCheck = (check: ConsulCheck): ConsulCheck =>
+  check.Output.startsWith(LAST_RESORT) ? { ...check, Status: 'critical' } : check;
+
 const NO_REASON = 'Maintenance mode was enabled without a reason.';
 
 export const nodeMaintenanceCheck = (reason: string): CheckFields => ({
@@ -126,8 +133,11 @@ export function consulCheck(
   };
 }
 
-const statusText = ({ status, maintenance }: EntryInstance): string =>
-  maintenance ? 'An operator put the instance in maintenance mode' : `The instance is ${status}`;
+function statusText({ status, maintenance, condition }: EntryInstance): string {
+  if (maintenance) return 'An operator put the instance in maintenance mode';
+  if (condition === 'last_resort') return `${LAST_RESORT}the instance has failed`;
+  return `The instance is ${status}`;
+}
 
 const nativeCheck = (instance: EntryInstance): CheckFields => ({
   id: `service:${instance.instanceId}`,
@@ -148,7 +158,7 @@ function registeredChecks(
     const result = results?.find(({ name }) => name === label)?.result;
     // Only a last resort is healthy with a failing check. Clients skip it unless all checks pass.
     return isHealthy && result?.status === 'unhealthy'
-      ? { ...result, status: 'healthy', output: `In use as a last resort: ${result.output}` }
+      ? { ...result, status: 'healthy', output: LAST_RESORT + result.output }
       : result;
   };
   // Some load balancers route while any check of the service passes.
@@ -166,11 +176,15 @@ function registeredChecks(
     instance.maintenance || (instance.lifecycle !== 'serving' && reason === undefined);
   const isExplained =
     isNodeCritical || reason !== undefined || checks.some(({ status }) => status === 'critical');
-  if (isOverridden || (!isHealthy && !isExplained)) {
+  const isCritical = isOverridden || (!isHealthy && !isExplained);
+  const hasUnlistedFailure =
+    instance.condition === 'last_resort' &&
+    !checks.some(({ output }) => output?.startsWith(LAST_RESORT));
+  if (isCritical || hasUnlistedFailure) {
     checks.push({
       id: `_rollcall_status:${identity.id}`,
       name: 'Rollcall Status',
-      status: 'critical',
+      status: isCritical ? 'critical' : 'passing',
       output: statusText(instance),
     });
   }

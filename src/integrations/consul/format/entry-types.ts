@@ -25,6 +25,7 @@ export interface EntryInstance
   > {
   readonly generation: number;
   readonly revision: number;
+  readonly condition?: string;
   /** Not 0 while a traffic split sets `weight`. */
   readonly registeredWeight?: number;
   readonly checks: readonly EntryCheck[];

@@ -134,11 +134,13 @@ export class Importer {
   }
 
   #put({ key, record, isPassing }: Copy): void {
-    const registrations = this.#local.registrations(key).map(({ instance }) => instance);
+    const registrations = this.#local.registrations(key);
     this.#sink.put({ ...record, isReplaced: registrations.length > 0 });
     // An application that returns to Consul without deregistering leaves a failing registration.
-    const isHidden = isPassing && registrations.every(({ status }) => status !== 'healthy');
-    const problems = (isHidden ? registrations : []).map(({ instanceId }) => {
+    const isHidden =
+      isPassing &&
+      registrations.every((one) => one.isLastResort || one.instance.status !== 'healthy');
+    const problems = (isHidden ? registrations : []).map(({ instance: { instanceId } }) => {
       const problem = `a failing registration hides the passing copy ${record.id}`;
       return `${problem}: if it has moved back to Consul, run \`rollcall deregister ${instanceId}\``;
     });

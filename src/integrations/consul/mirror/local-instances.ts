@@ -18,6 +18,7 @@ export interface LocalInstance {
   readonly identity: ConsulIdentity | undefined;
   /** Its `replacementKey`. */
   readonly key: string;
+  readonly isLastResort: boolean;
   readonly hasChecks: boolean;
   /** The mirror's copy of an instance in Consul, or a service definition's copy of that. */
   readonly isCopy: boolean;
@@ -108,6 +109,7 @@ function localOf(message: Instance__Output): LocalInstance {
     instance,
     identity,
     key: replacementKeyOf(instance, CONSUL_SOURCE) ?? replacementKey(instance.instanceId, instance),
+    isLastResort: message.condition === 'last_resort',
     hasChecks: message.checks.length > 0,
     isCopy: origin?.source === MIRROR_SOURCE || metadata[MIRROR_KEY] === CONSUL_MIRROR,
     registeredAtMs: Number(message.registered_at_ms),
