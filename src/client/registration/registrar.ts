@@ -60,6 +60,8 @@ export interface DeregisterOptions {
   readonly only?: InstanceSpec;
   /** Called between the deregistration, even a failed one, and the wait for watchers. */
   readonly onDeregistered?: () => void;
+  /** Decides for an instance without which a protected service has none. Default: it leaves. */
+  readonly onLastInstance?: ((instance: InstanceSpec) => Promise<'stay' | 'leave'>) | undefined;
 }
 
 export interface RegistrarOptions {
@@ -391,14 +393,14 @@ export class Registrar {
     }
   }
 
-  /** Returns undefined if another process owns the id. */
+  /** Returns undefined if another process owns the id, or if the instance stays. */
   async #deregisterOne(
     entry: Registration,
     options: DeregisterOptions,
   ): Promise<Deregistration | undefined> {
     const { instance } = entry;
     const key = keyOf(instance);
-    const { reason = '', signal, timeoutMs = this.#client.timeoutMs } = options;
+    const { reason = '', signal, onLastInstance, timeoutMs = this.#client.timeoutMs } = options;
     const context = { timeoutMs, ...childSignal(signal) };
     if (entry.isUncertain && !(await this.#adoptGeneration(entry, context))) {
       this.#entries.delete(key);
@@ -407,13 +409,25 @@ export class Registrar {
     const { namespace = '', instance_id } = instance;
     const generation = this.#entries.get(key)?.generation ?? entry.generation;
     const identity = { namespace, instance_id, generation, reason };
-    const request = { ...identity, request_id: this.#newRequestId() };
+    const request = {
+      ...identity,
+      request_id: this.#newRequestId(),
+      ...(onLastInstance && { keep_last: true }),
+    };
     try {
       const { existed } = await this.#client.deregister(request, context);
       this.#entries.delete(key);
       return { instance, existed, request };
     } catch (error) {
-      // FAILED_PRECONDITION can only mean a stale generation.
+      if (
+        onLastInstance &&
+        error instanceof ClientError &&
+        error.condition === 'protected_service'
+      ) {
+        if ((await onLastInstance(instance)) === 'stay') return void this.#paused.delete(key);
+        return this.#deregisterOne(entry, { ...options, onLastInstance: undefined });
+      }
+      // Any other FAILED_PRECONDITION can only mean a stale generation.
       const isTakenOver = error instanceof ClientError && error.status === 'FAILED_PRECONDITION';
       if (!isTakenOver) throw error;
       this.#onTakenOver(entry);

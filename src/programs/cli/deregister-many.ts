@@ -28,7 +28,7 @@ import type { CliContext } from './context.ts';
 import { listAllInstances } from './list-instances.ts';
 import { type ClientFlags, newRequestId, withClient } from './options/client-options.ts';
 import { type DrainFlags, pendingText } from './options/drain-option.ts';
-import { checkRemoval } from './options/force-option.ts';
+import { checkRemoval, warnOfLastDrain } from './options/force-option.ts';
 import { inNamespace } from './options/default-namespace.ts';
 import { parseFile } from './options/instance-input.ts';
 import { withDefaultNamespace } from './options/default-namespace.ts';
@@ -52,7 +52,9 @@ export async function deregisterMany(
   // The outcomes report the errors of the writes, so any other error is that of a read.
   const results = await withClient(flags, context, 'idempotent', async (client) => {
     const { targets, others } = await resolve(client, references);
+    const [first] = targets;
     if (isBulk(targets)) await checkRemoval(client, targets, flags.force === true, context);
+    else if (first && flags.drainMs !== undefined) await warnOfLastDrain(client, first, context);
     const outcomes = [...(await deregisterAll(client, targets, flags, context)), ...others];
     if (flags.json !== true && !outcomes.some(({ outcome }) => outcome === 'unknown')) {
       for (const hint of await absenceHints(client, outcomes)) context.warn(hint);

@@ -12,7 +12,7 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import type { CliContext } from '../context.ts';
 import { type DeregisterFlags, deregisterMany } from '../deregister-many.ts';
 import { callWithDrain, drainOption, withDrainResult } from '../options/drain-option.ts';
-import { FORCE_HELP } from '../options/force-option.ts';
+import { FORCE_HELP, warnOfLastDrain } from '../options/force-option.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { explainAbsence } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
@@ -57,6 +57,7 @@ async function deregister(id: string, flags: DeregisterFlags, context: CliContex
       reason: flags.reason ?? '',
       request_id: newRequestId(context),
     };
+    if (flags.drainMs !== undefined) await warnOfLastDrain(client, request, context);
     const response = await callWithDrain(client, flags, (drain, call) =>
       client.deregister({ ...request, ...drain }, call),
     );

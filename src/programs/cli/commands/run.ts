@@ -27,6 +27,7 @@ interface RunFlags extends ClientFlags, InstanceSourceFlags {
   readonly ifAbsent?: true;
   readonly drainMs: number;
   readonly minDrain: number;
+  readonly waitForSuccessor?: number;
   readonly portWait?: number;
   readonly stopSignal?: NodeJS.Signals;
   readonly killAfter?: number;
@@ -78,6 +79,11 @@ export function addRun(rootCommand: Command, context: CliContext): void {
       'keep the program running at least this long after deregistering, for clients that poll',
       duration,
       0,
+    )
+    .option(
+      '--wait-for-successor <time>',
+      'as the last instance of a protected service, keep serving up to this long after a stop signal, and exit with 1 if no other instance is healthy by then',
+      duration,
     )
     .option(
       '--stop-signal <signal>',
@@ -140,7 +146,13 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
       log,
     });
     const { drainMs, minDrain: minDrainMs, stopSignal, killAfter: killAfterMs } = flags;
-    const options = { drainMs, minDrainMs, stopSignal, killAfterMs };
+    const options = {
+      drainMs,
+      minDrainMs,
+      stopSignal,
+      killAfterMs,
+      successorMs: flags.waitForSuccessor,
+    };
     return new Supervisor(service, options, context, log).run(args, initial[0]?.service_name);
   };
   let spread: number | undefined;

@@ -27,7 +27,7 @@ import {
   rejectHostFlags,
 } from '../maintenance/host-command.ts';
 import { explainNotFound } from '../output/empty-list-hint.ts';
-import { checkRemoval } from '../options/force-option.ts';
+import { checkRemoval, warnOfLastDrain } from '../options/force-option.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../../shared/lib/printable.ts';
@@ -185,6 +185,7 @@ async function setStatus(
     const target = { namespace: flags.namespace ?? '', instance_id: id };
     const force = flags.force === true;
     if (change.maintenance === 'ON') await checkRemoval(client, [target], force, context);
+    if (change.status === 'DRAINING') await warnOfLastDrain(client, target, context);
     const request = {
       ...change,
       force,

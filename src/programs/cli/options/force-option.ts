@@ -12,6 +12,33 @@ export const FORCE_HELP = 'proceed even if no instance is left for a protected s
 /** The preview only adds detail, so it must not delay the command for long. */
 const PREVIEW_MS = 1000;
 
+async function emptiedBy(client: RegistryClient, targets: readonly Target[]) {
+  const instances = targets.map(({ namespace, instance_id }) => ({ namespace, instance_id }));
+  const preview = await bestEffort(() =>
+    client.definitions.previewRemoval(
+      { instances, read: { consistency: 'STALE' } },
+      { timeoutMs: PREVIEW_MS },
+    ),
+  );
+  return preview?.services ?? [];
+}
+
+/** Names the protected services whose traffic goes only to the target, or returns ''. */
+export async function servedOnlyBy(client: RegistryClient, target: Target): Promise<string> {
+  const services = (await emptiedBy(client, [target])).filter((one) => one.protected);
+  return printable(services.map(({ namespace, name }) => `${namespace}/${name}`).join(', '));
+}
+
+/** A single instance may always drain, so this only warns. */
+export async function warnOfLastDrain(
+  client: RegistryClient,
+  target: Target,
+  context: CliContext,
+): Promise<void> {
+  const services = await servedOnlyBy(client, target);
+  if (services !== '') context.warn(`rollcall: warning: no instance will be left for ${services}`);
+}
+
 /**
  * Throws if taking the targets out of rotation would empty a protected service, before anything is
  * changed. Warns of any other service that it empties. The registry checks each change again.
@@ -22,14 +49,7 @@ export async function checkRemoval(
   force: boolean,
   context: CliContext,
 ): Promise<void> {
-  const instances = targets.map(({ namespace, instance_id }) => ({ namespace, instance_id }));
-  const preview = await bestEffort(() =>
-    client.definitions.previewRemoval(
-      { instances, read: { consistency: 'STALE' } },
-      { timeoutMs: PREVIEW_MS },
-    ),
-  );
-  const services = (preview?.services ?? []).map((one) => ({
+  const services = (await emptiedBy(client, targets)).map((one) => ({
     isRejected: one.protected && !force,
     text: printable(emptiedText({ ...one, instanceIds: one.instance_ids })),
   }));

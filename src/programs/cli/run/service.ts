@@ -12,6 +12,7 @@ import { newRequestId } from '../options/client-options.ts';
 import { untilReachable } from '../until-reachable.ts';
 import type { CliContext } from '../context.ts';
 import { pendingText } from '../options/drain-option.ts';
+import { servedOnlyBy } from '../options/force-option.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import type { PortState } from './program-host.ts';
 import { blockersText } from '../../../shared/model/blockers-text.ts';
@@ -50,6 +51,8 @@ export interface DeregisterOptions {
  */
 const PORT_WAIT_MS = 30_000;
 const POLL_MS = 100;
+/** The pause between attempts to deregister while a service has no other instance. */
+const SUCCESSOR_POLL_MS = 1000;
 /** Leaves time for a second node, and for an election if the first was the leader. */
 const DEREGISTER_TIMEOUT_MS = 5000;
 /**
@@ -58,12 +61,17 @@ const DEREGISTER_TIMEOUT_MS = 5000;
  */
 const SHORT_TIMEOUT_MS = 2000;
 
+type LastInstanceHandler = (instance: InstanceSpec) => Promise<'stay' | 'leave'>;
+
 export class ServiceLifecycle {
   readonly #options: ServiceOptions;
   readonly #registrar: Registrar;
   readonly #stop = new AbortController();
   #running: Promise<void> = Promise.resolve();
   #mayBeRegistered = false;
+  /** The last attempt to deregister has kept an instance, because it has no successor. */
+  #stays = false;
+  #waitEndMs = Number.NEGATIVE_INFINITY;
   #drainMs = 0;
   #deregisterMs = DEREGISTER_TIMEOUT_MS;
 
@@ -89,16 +97,59 @@ export class ServiceLifecycle {
     });
   }
 
+  /**
+   * Deregisters, but keeps the last instance of a protected service registered for up to `waitMs`.
+   * The registry decides, so of several instances that stop at once, one stays. Resolves with false
+   * if a service may be left without an instance.
+   */
+  async handOver(
+    options: DeregisterOptions & { readonly cancel: AbortSignal },
+    waitMs: number,
+  ): Promise<boolean> {
+    const { client, context, log } = this.#options;
+    const { runtime } = context;
+    this.#waitEndMs = runtime.now() + waitMs;
+    const waiting = new Set<InstanceSpec>();
+    let hasSuccessor = true;
+    const decide: LastInstanceHandler = async (instance) => {
+      const mayWait = runtime.now() < this.#waitEndMs;
+      if (mayWait) this.#stays = true;
+      else hasSuccessor = false;
+      if (mayWait && waiting.has(instance)) return 'stay';
+      waiting.add(instance);
+      const { namespace = '', instance_id } = instance;
+      const services = await servedOnlyBy(client, { namespace, instance_id });
+      const fact = `${idOf({ instance })} is the last instance of ${services || 'a protected service'}`;
+      const remedy = `start another one first, or ${waitMs > 0 ? 'raise' : 'use'} --wait-for-successor`;
+      log(
+        mayWait
+          ? `${fact}; waiting up to ${waitMs} ms for a successor`
+          : `warning: ${fact}, so callers will have none: ${remedy}`,
+      );
+      return mayWait ? 'stay' : 'leave';
+    };
+    do {
+      await this.deregister(options, decide);
+      if (!this.#stays) break;
+      this.#deregisterMs = DEREGISTER_TIMEOUT_MS;
+      const pause = new AbortController();
+      await Promise.all([
+        this.#registrar.renew(pause.signal),
+        runtime.sleep(SUCCESSOR_POLL_MS, options.cancel).then(() => pause.abort()),
+      ]);
+    } while (!options.cancel.aborted);
+    return hasSuccessor && !this.#mayBeRegistered;
+  }
+
   /** Deregisters any instances that may be registered, and logs the outcome. */
-  async deregister({
-    drainMs = 0,
-    minDrainMs = 0,
-    cancel,
-    reason = '',
-  }: DeregisterOptions): Promise<void> {
+  async deregister(
+    { drainMs = 0, minDrainMs = 0, cancel, reason = '' }: DeregisterOptions,
+    onLastInstance?: LastInstanceHandler,
+  ): Promise<void> {
     const { log, context } = this.#options;
     this.#stop.abort();
     await this.#running;
+    this.#stays = false;
     if (!this.#mayBeRegistered) return;
     const done = new AbortController();
     const signal = cancel === undefined ? done.signal : AbortSignal.any([cancel, done.signal]);
@@ -110,15 +161,17 @@ export class ServiceLifecycle {
     this.#drainMs = drainMs;
     let minDrain: Promise<void> | undefined;
     const onDeregistered = (): void => {
-      if (minDrainMs > 0) minDrain = context.runtime.sleep(minDrainMs, cancel);
+      if (minDrainMs > 0 && !this.#stays) minDrain = context.runtime.sleep(minDrainMs, cancel);
     };
     try {
       const wait = drainMs > 0 ? { drainMs } : {};
-      const common = { reason, signal, timeoutMs, onDeregistered };
+      const common = { reason, signal, timeoutMs, onDeregistered, onLastInstance };
       await this.#registrar.deregister({ ...common, ...wait });
-      this.#mayBeRegistered = false;
+      this.#mayBeRegistered = this.#stays;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
+      // An outage of the registry does not end a wait for a successor.
+      this.#stays ||= cancel !== undefined && context.runtime.now() < this.#waitEndMs;
       // Log only the final attempt. Any other is repeated when the program has exited.
       if (cancel === undefined) log(`not deregistered, it will expire by TTL: ${error.message}`);
     } finally {

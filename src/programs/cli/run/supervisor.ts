@@ -1,6 +1,7 @@
 // Runs a program and sequences its graceful shutdown: deregister, drain, stop signal and finally
 // SIGKILL.
 import type { ClientError } from '../../../client/index.ts';
+import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import type { CliContext } from '../context.ts';
 import { type HandledSignal, isStopSignal, type RunningProgram } from './program-host.ts';
 import type { ServiceLifecycle } from './service.ts';
@@ -8,6 +9,8 @@ import type { ServiceLifecycle } from './service.ts';
 export interface StopOptions {
   readonly drainMs: number;
   readonly minDrainMs: number;
+  /** How long the last instance of a protected service waits for another. If set, none is a failure. */
+  readonly successorMs: number | undefined;
   /** Default: the signal that this process received, or SIGTERM. */
   readonly stopSignal: NodeJS.Signals | undefined;
   /** Delay between the stop signal and SIGKILL. Default: see `DEFAULT_KILL_MS`. */
@@ -36,6 +39,7 @@ export class Supervisor {
   #program: Promise<RunningProgram | undefined> = Promise.resolve(undefined);
   #shutdown: Promise<void> | undefined;
   #signalAtMs: number | undefined;
+  #lacksSuccessor = false;
 
   constructor(
     service: ServiceLifecycle,
@@ -79,7 +83,7 @@ export class Supervisor {
     await this.#shutdown;
     await this.#service.deregister({ reason: exitReason(exitCode) });
     if (rejection !== undefined) throw rejection;
-    return exitCode;
+    return this.#lacksSuccessor ? EXIT.failed : exitCode;
   }
 
   #onSignal(signal: HandledSignal): void {
@@ -94,10 +98,15 @@ export class Supervisor {
   }
 
   async #drainAndStop(received: HandledSignal | undefined, reason: string): Promise<void> {
-    const { drainMs, minDrainMs } = this.#options;
+    const { drainMs, minDrainMs, successorMs } = this.#options;
     const cancel = this.#skipDrain.signal;
-    await this.#service.deregister({ drainMs, minDrainMs, cancel, reason });
-    if (!cancel.aborted) await this.#stop(received);
+    // Without a signal, the program has exited, and cannot serve until a successor arrives.
+    const waitMs = received === undefined ? undefined : successorMs;
+    const options = { drainMs, minDrainMs, cancel, reason };
+    const hasSuccessor = await this.#service.handOver(options, waitMs ?? 0);
+    if (cancel.aborted) return;
+    this.#lacksSuccessor = waitMs !== undefined && !hasSuccessor;
+    await this.#stop(received);
   }
 
   /** `received` is undefined if this process has decided to stop the program. */

@@ -278,13 +278,14 @@ test('held endpoints are removed if no instance returns', async () => {
   await mirror.shows('');
 });
 
+const pods = (ready: boolean) =>
+  sliceObject('payment', 'pods', [podEndpoint('pod', numberedAddress(9), { ready })], {
+    labels: { 'rollcall/export': 'false' },
+  });
+
 test('a last resort is ready only while the Service has no ready pod', async () => {
   await using mirror = await start();
   const { server, site } = mirror;
-  const pods = (ready: boolean) =>
-    sliceObject('payment', 'pods', [podEndpoint('pod', numberedAddress(9), { ready })], {
-      labels: { 'rollcall/export': 'false' },
-    });
   server.put(pods(true));
   await site.client.definitions.setProtection({ protect: 'ON' });
   await site.client.deregister({ instance_id: 'vm-2' });

@@ -56,6 +56,20 @@ test.for(['split pay v2=0', 'maintenance on --host 10.0.0.1', 'deregister a b'])
   },
 );
 
+test.for([
+  'set-status ID draining',
+  'deregister ID --drain-ms 5s',
+  'deregister default/ID --drain-ms 5s',
+])('%s warns for the last instance', async (line) => {
+  await using env = await startFixture();
+  await withPay(env);
+  await succeed(env, 'protect pay');
+  expect(await succeed(env, line.replace('ID', 'a'))).not.toContain('warning');
+  expect(await succeed(env, line.replace('ID', 'b'))).toContain(
+    'no instance will be left for default/pay',
+  );
+});
+
 test('without protection such commands warn, and status mentions the setting until it is set', async () => {
   await using env = await startFixture();
   await withPay(env);

@@ -11,11 +11,12 @@ import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
-import { startFixture } from '../../api/grpc/server-fixture.ts';
+import { newestLevel, startFixture } from '../../api/grpc/server-fixture.ts';
 import { FakeContext } from '../../../support/cli-context.ts';
-import { pollUntil } from '../../../support/poll.ts';
+import { pollUntil, until } from '../../../support/poll.ts';
 import { ScriptedRegistry } from '../../../support/scripted-registry.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
+import { runAt } from './live-cli.ts';
 
 const env = disposeAfterAll(await startFixture());
 
@@ -271,5 +272,58 @@ describe('rollcall run', () => {
     expect(await runProgram(line.split(' '), context, '')).toBe(2);
     expect(context.err.join('\n')).toContain(message);
     expect(context.host.started).toEqual([]);
+  });
+});
+
+/** Runs an instance of `s` that the protected service NAME selects by its label. */
+async function runSelected(name: string, id: string, flags = ''): Promise<Run> {
+  await newestLevel(env.node);
+  await runAt(env.address, `define ${name} --select app=${name}`);
+  await runAt(env.address, `protect ${name}`);
+  const run = new Run(id, `--meta app=${name} ${flags}`);
+  await run.logged(`registered ${id}`);
+  return run;
+}
+
+async function exitOnSignal(run: Run): Promise<number> {
+  await until('the stop signal', () => run.host.killed.length > 0);
+  run.host.end(0);
+  return run.exitCode;
+}
+
+describe('the last instance of a protected service', () => {
+  test.for([
+    ['', 0],
+    ['--wait-for-successor 0', 1],
+    ['--wait-for-successor 500ms', 1],
+  ] as const)('drains with a warning, and with "%s" exits with %i', async ([flags, exitCode]) => {
+    const run = await runSelected('pay', 'last', flags);
+    run.host.signal('SIGTERM');
+    await run.logged(
+      'warning: last is the last instance of default/pay, so callers will have none',
+    );
+    expect(await exitOnSignal(run)).toBe(exitCode);
+    expect(registered('last')).toBeUndefined();
+  });
+
+  test('waits for a successor and sends heartbeats, also if two instances stop at once', async () => {
+    const flags = '--wait-for-successor 10m --ttl-ms 6s';
+    const runs = [await runSelected('cart', 'c0', flags), await runSelected('cart', 'c1', flags)];
+    for (const run of runs) run.host.signal('SIGTERM');
+    await until('the first stop', () => runs.some(({ host }) => host.killed.length > 0));
+    const last = runs.findIndex(({ host }) => host.killed.length === 0);
+    await runs[last]?.logged('last instance of default/cart; waiting up to 600000 ms');
+    const heartbeatMs = async () => (await env.node.lastHeartbeat('default', `c${last}`, {})) ?? 0;
+    const beforeMs = await heartbeatMs();
+    await until('a heartbeat', async () => (await heartbeatMs()) > beforeMs + 500);
+    expect(runs[last]?.host.killed).toEqual([]);
+
+    const successor = await runSelected('cart', 'c2', flags);
+    expect(await Promise.all(runs.map(exitOnSignal))).toEqual([0, 0]);
+    successor.host.signal('SIGTERM');
+    await successor.logged('waiting up to');
+    successor.host.end(3);
+    expect(await successor.exitCode, "the program's exit ends the wait").toBe(3);
+    expect(registered('c2')).toBeUndefined();
   });
 });
