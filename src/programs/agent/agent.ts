@@ -12,7 +12,7 @@ import { rejectionOf } from './registry-rules.ts';
 import { deregister, ServiceSync, type SyncContext } from './service-sync.ts';
 import { forEach, SyncLoop } from './sync-loop.ts';
 import {
-  eachInstance,
+  eachFailedInstance,
   inheritedResult,
   nodeMaintenanceOf,
   type Predecessor,
@@ -198,7 +198,7 @@ export class Agent {
 
   /**
    * Deregisters the services whose files were removed while the agent was stopped, or since the
-   * backup, and those of an earlier address. They have expired by now, so only unhealthy
+   * backup, and those of an earlier address. They have expired by now, so only failed
    * instances have to be listed.
    */
   async #sweep(): Promise<void> {
@@ -207,7 +207,7 @@ export class Agent {
     this.#sweepAtMs = Number.POSITIVE_INFINITY;
     const markers = new Set(configDirs.map((one) => JSON.stringify(one)));
     const isOfHost = hostMatcher(client, this.#config);
-    for await (const one of eachInstance(client, { namespace: '*', statuses: ['UNHEALTHY'] })) {
+    for await (const one of eachFailedInstance(client)) {
       const { namespace, instance_id: id } = one;
       const isOwn = markers.has(configDirOf(one) ?? '') && (await isOfHost(one));
       if (isOwn && !this.#services.has(`${namespace}/${id}`)) {

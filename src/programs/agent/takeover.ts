@@ -73,6 +73,22 @@ export async function* eachInstance(
   } while (page_token !== '');
 }
 
+/** The unhealthy instances, and the last resorts, which are listed as healthy. */
+export async function* eachFailedInstance(
+  client: RegistryClient,
+): AsyncGenerator<Instance__Output> {
+  // In this order, so that a last resort that ends meanwhile is not missed.
+  const protection = await client.definitions.getProtection({}).catch((error: unknown) => {
+    if (error instanceof ClientError && error.status === 'UNIMPLEMENTED') return undefined;
+    throw error;
+  });
+  for (const { namespace, name } of protection?.last_resorts ?? []) {
+    for await (const one of eachInstance(client, { namespace, services: [name] }))
+      if (one.condition === 'last_resort' && one.copy_of === '') yield one;
+  }
+  yield* eachInstance(client, { namespace: '*', statuses: ['UNHEALTHY'] });
+}
+
 function copyKey(instance: InstanceSpec, source: Parameters<typeof replacementKeyOf>[1]): unknown {
   const { service_name: serviceName = '', instance_id: instanceId, host = '', port = 0 } = instance;
   const origin = originOf(instance);

@@ -165,6 +165,24 @@ test("a restart at a new address replaces the host's node, and no other", async 
   expect(record(`web:${other.address}`)).toBeDefined();
 });
 
+test('a service whose file was removed during a stop does not stay as a last resort', async () => {
+  const { address, record, get } = await startRegistry();
+  const agent = await startAgent(
+    address,
+    { 'a.json': { service: { name: 'db', port: 1 } } },
+    { ttlMs: 2000 },
+  );
+  await agent.client.definitions.setProtection({ protect: 'ON' });
+  await agent.stop();
+  await (await agent.start()).stop();
+  await until('the last resort', async () =>
+    JSON.stringify(await get('health/state/critical')).includes('last resort'),
+  );
+  agent.write('a.json', WEB);
+  await agent.start();
+  await agent.reaches(() => record(`db:${OLD}`) === undefined);
+});
+
 test("a dead host's checks do not apply to the next host at its address", async () => {
   const { address, record, get, put } = await startRegistry();
   const files = { 'a.json': { check: { name: 'disk', tcp: ':1', interval: '1s' } } };
