@@ -191,16 +191,16 @@ function explainFixed(
   records: ReadonlyMap<string, readonly Instance__Output[]>,
   { instance_id: id = '', service_name: service = '' }: ExplainRequest,
 ): ExplainResponse__Output {
-  const revision = '1';
+  const common = { revision: '1', outage_cause: '', outage_example_id: '' };
   if (id === '') {
     const registered = records.get(service)?.length ?? 0;
     const input = { service, namespace: 'default', registered, counts: new Map(), remarks: [] };
-    return { revision, summary: trafficSummary(input), reasons: [] };
+    return { ...common, summary: trafficSummary(input), reasons: [] };
   }
   const isKnown = [...records.values()].flat().some((one) => one.instance_id === id);
   if (!isKnown)
-    return { revision, summary: `${id} is not one of the fixed instances.`, reasons: [] };
+    return { ...common, summary: `${id} is not one of the fixed instances.`, reasons: [] };
   const sentence = `${id} gets traffic: it is a fixed instance.`;
   const reasons = [{ instance_id: id, status: 'HEALTHY', sentence }] as const;
-  return { revision, summary: sentence, reasons: [...reasons] };
+  return { ...common, summary: sentence, reasons: [...reasons] };
 }

@@ -12,6 +12,7 @@ import type { MessageOf } from '../../shared/schema/messages.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { readOptions } from './lists.ts';
+import { causeOfOutage, NO_OUTAGE } from './outages.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseCurrentRead } from '../validation/request.ts';
 import { checkText, parseNamespace } from '../../shared/model/values/text.ts';
@@ -60,6 +61,9 @@ export async function explain(
     heartbeatMs: (ns, id) => node.lastHeartbeat(ns, id, caller.shortWaitOptions),
   };
   return instanceId === ''
-    ? explainService(sources, namespace, serviceName)
-    : explainInstance(sources, namespace, instanceId);
+    ? {
+        ...causeOfOutage(node.registry, view, namespace, serviceName),
+        ...(await explainService(sources, namespace, serviceName)),
+      }
+    : { ...NO_OUTAGE, ...(await explainInstance(sources, namespace, instanceId)) };
 }

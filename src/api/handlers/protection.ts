@@ -15,9 +15,10 @@ import { parseProtection } from '../validation/definition.ts';
 import { parseCurrentRead } from '../validation/request.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { readOptions } from './lists.ts';
+import { findOutages, MAX_LISTED } from './outages.ts';
 import { submit, toError } from './registrations.ts';
+import { runQuery } from './run-query.ts';
 
-const MAX_LAST_RESORTS = 1000;
 /** The number of rollcall.v1.Definition.Protect.DEFAULT. */
 const DEFAULT = 3;
 
@@ -28,20 +29,25 @@ export async function getProtection(
 ): Promise<MessageOf<'GetProtectionResponse'>> {
   const read = readOptions(parseCurrentRead(input.read), caller);
   const view = viewOf((await authorizeRead(context, read, caller)).principal);
-  const { protection, revision } = context.node.registry;
+  const { registry } = context.node;
+  const outages = input.diagnose
+    ? await runQuery(context, caller, findOutages(registry, view, context.clock.unixNow()))
+    : { outages: [], moreOutages: 0 };
+  const { protection, revision } = registry;
   const all = protection.lastResorts().filter((one) => canSee(view, one.namespace, one.name));
   return {
     revision,
     protect: protection.isOn === undefined ? 'unspecified' : protection.isOn ? 'on' : 'off',
     lastResortMs: protection.lastResortMs,
     lastResorts: all
-      .slice(0, MAX_LAST_RESORTS)
+      .slice(0, MAX_LISTED)
       .map(({ isRecovering, ...one }) => ({ ...one, recovering: isRecovering })),
-    moreLastResorts: Math.max(0, all.length - MAX_LAST_RESORTS),
+    moreLastResorts: Math.max(0, all.length - MAX_LISTED),
     suspended: protection
       .suspended()
       .filter(({ namespace, name }) => canSee(view, namespace, name))
       .map(({ namespace, name }) => `${namespace}/${name}`),
+    ...outages,
   };
 }
 

@@ -96,6 +96,8 @@ export async function explain(
   return {
     revision: String(revision),
     summary,
+    outage_cause: '',
+    outage_example_id: '',
     reasons: reasons.map(({ instanceId, status, sentence }) => ({
       instance_id: instanceId,
       status: STATUS_NAMES[status],

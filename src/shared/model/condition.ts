@@ -95,7 +95,7 @@ interface InstanceMessage {
   readonly lifecycle?: string;
   readonly copy_of?: string;
   readonly registered_weight?: number;
-  readonly origin?: Origin | null;
+  readonly origin?: Origin | null | undefined;
   readonly checks?: readonly unknown[];
 }
 

@@ -1,5 +1,6 @@
 // The call table covers the schema, and its types and derived codecs follow the .proto files.
 import { expect, expectTypeOf, test } from 'vitest';
+import { NO_OUTAGE } from '../../../src/api/handlers/outages.ts';
 import { unaryCalls } from '../../../src/api/call-table.ts';
 import { decoderOf } from '../../../src/api/grpc/request-decoder.ts';
 import { encoderOf } from '../../../src/api/grpc/response-encoder.ts';
@@ -33,20 +34,27 @@ test('read options do not leak into the defaults of later requests', () => {
 
 test('one value is encoded for both protocols, without properties that the message lacks', () => {
   const reason = { instanceId: 'a', status: 'draining', sentence: '\u2028', secret: 'x' } as const;
-  const message = { revision: 2 ** 40, summary: '', reasons: [reason] };
+  const message = { revision: 2 ** 40, summary: '', reasons: [reason], ...NO_OUTAGE };
   expect(runSteps(jsonEncoderOf('ExplainResponse')(message))).toBe(
-    '{"revision":"1099511627776","summary":"","reasons":[{"instance_id":"a","status":"draining","sentence":"\\u2028"}]}',
+    '{"revision":"1099511627776","summary":"","reasons":[{"instance_id":"a","status":"draining","sentence":"\\u2028"}],"outage_cause":"","outage_example_id":""}',
   );
   const bytes = encoderOf('ExplainResponse')(message);
   expect(Registry.service.Explain.responseDeserialize(bytes)).toEqual({
     revision: '1099511627776',
     summary: '',
     reasons: [{ instance_id: 'a', status: 'DRAINING', sentence: '\u2028' }],
+    outage_cause: '',
+    outage_example_id: '',
   });
 });
 
 test('a long list is encoded as JSON in several steps', () => {
   const reason = { instanceId: 'a', status: 'healthy', sentence: '' } as const;
-  const message = { revision: 1, summary: '', reasons: Array.from({ length: 100 }, () => reason) };
+  const message = {
+    revision: 1,
+    summary: '',
+    reasons: Array.from({ length: 100 }, () => reason),
+    ...NO_OUTAGE,
+  };
   expect([...jsonEncoderOf('ExplainResponse')(message)].length).toBeGreaterThan(10);
 });

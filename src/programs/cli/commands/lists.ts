@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { fetchAllPages } from '../../../client/index.ts';
 import type { CheckResult__Output } from '../../../shared/schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
-import { bestEffort } from '../best-effort.ts';
+import { type ServiceHealth, withHealth } from '../service-health.ts';
 import { fetchEmptyServices } from '../empty-services.ts';
 import type { ServiceSummary__Output } from '../../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import { checkCells, checkText } from '../output/check-results.ts';
@@ -79,16 +79,8 @@ export function addServices(program: Command, context: CliContext): void {
         );
         return;
       }
-      const protection = await bestEffort(() =>
-        client.definitions.getProtection({ read: readOptions(flags) }),
-      );
-      const lastResorts = new Set(
-        protection?.last_resorts
-          .filter((one) => !one.recovering)
-          .map((one) => `${one.namespace}/${one.name}`),
-      );
       const rows = [
-        ...services.map((one) => ({ ...one, isLastResort: lastResorts.has(qualifiedName(one)) })),
+        ...(await withHealth(client, services, readOptions(flags), context)),
         ...down.map((one) => ({ ...NO_INSTANCES, ...one })),
       ];
       context.print(serviceTable(rows, flags, context.runtime.unixNow()));
@@ -102,6 +94,8 @@ const qualifiedName = (one: Pick<ServiceRow, 'namespace' | 'service_name'>): str
 const NO_INSTANCES = {
   healthy: 0,
   total: 0,
+  lastResorts: 0,
+  cause: '',
   tags: [],
   revision: '',
   virtual_address: '',
@@ -109,17 +103,16 @@ const NO_INSTANCES = {
   virtual_ports: {},
 };
 
-interface ServiceRow extends ServiceSummary__Output {
+interface ServiceRow extends ServiceHealth {
   readonly last_instance?: LastInstance;
-  /** The instances that count as healthy have all failed. */
-  readonly isLastResort?: boolean;
 }
 
-const rankOf = (one: ServiceRow): number =>
-  outageRank(one.isLastResort ? 0 : one.healthy, one.total, one.last_instance);
+const rankOf = (one: ServiceRow): number => outageRank(one.healthy, one.total, one.last_instance);
 
-const stateOf = (one: ServiceRow): string =>
-  one.isLastResort ? 'last resort' : one.healthy === 0 ? 'down' : '';
+function stateOf({ healthy, lastResorts }: ServiceRow): string {
+  if (lastResorts === 0) return healthy === 0 ? 'down' : '';
+  return healthy === 0 ? 'down, last resort' : 'recovering';
+}
 
 function serviceTable(rows: readonly ServiceRow[], flags: ReadFlags, nowMs: number): string {
   const services = rows.toSorted((a, b) => rankOf(a) - rankOf(b));
@@ -133,6 +126,7 @@ function serviceTable(rows: readonly ServiceRow[], flags: ReadFlags, nowMs: numb
     ['revision', (one) => one.revision],
     ['named ports', (one) => formatPairs(one.virtual_ports, ','), flags.wide === true],
     ['state', stateOf, services.some(stateOf)],
+    ['cause', (one) => one.cause, services.some((one) => one.cause)],
     [
       'last instance',
       (one) => lastInstanceText(one.last_instance, nowMs),

@@ -13,6 +13,7 @@ import {
 } from '../options/read-options.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { formatTable } from '../output/table.ts';
+import { withHealth } from '../service-health.ts';
 
 const COLUMNS = ['namespace', 'services', 'healthy', 'total'] as const;
 
@@ -33,7 +34,12 @@ export function addNamespaces(program: Command, context: CliContext): void {
       const { pages, last } = await fetchAllPages((page_token) =>
         client.listServices({ namespace: '*', read: readOptions(flags), page_token }),
       );
-      const namespaces = summarize(pages.flatMap((page) => page.services));
+      const services = pages.flatMap((page) => page.services);
+      const namespaces = summarize(
+        flags.json === true
+          ? services
+          : await withHealth(client, services, readOptions(flags), context),
+      );
       const rows = namespaces.map((one) => COLUMNS.map((column) => one[column]));
       context.print(
         flags.json === true

@@ -89,7 +89,7 @@ const setDefault = (flags: ProtectFlags, context: CliContext): Promise<void> =>
 
 const show = (flags: ProtectFlags, context: CliContext): Promise<void> =>
   withClient(flags, context, 'idempotent', async ({ definitions }) => {
-    const response = await definitions.getProtection({});
+    const response = await definitions.getProtection({ diagnose: true });
     const lines = [defaultText(response), ...protectionReport(response, context.command)];
     context.print(flags.json === true ? jsonLine(response) : lines.join('\n'));
   });

@@ -1,4 +1,5 @@
-// `rollcall status`: shows the status that each node reports, and the problems of mirrors.
+// `rollcall status`: shows the status that each node reports, and the problems of mirrors and of
+// protected services.
 import { overloadWarnings } from '../../../shared/model/split-traffic.ts';
 import type { Command } from 'commander';
 import {
@@ -7,6 +8,7 @@ import {
   fetchAllPages,
   type RegistryClient,
 } from '../../../client/index.ts';
+import type { GetProtectionResponse__Output as Protection } from '../../../shared/schema/gen/rollcall/v1/GetProtectionResponse.ts';
 import type { StatusResponse__Output as StatusResponse } from '../../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import {
   addClientOptions,
@@ -41,6 +43,8 @@ interface StatusFlags extends ClientFlags {
 }
 
 const ATTEMPT_TIMEOUT_MS = 1000;
+/** The node scans all services, and may be busy with the outage that it is asked about. */
+const DIAGNOSIS_TIMEOUT_MS = 3000;
 const MAX_WAIT_SECONDS = 3600;
 /**
  * How long unreachable nodes are retried after --wait. Longer than the client's reconnect backoff
@@ -83,13 +87,18 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
     const responses = [...given, ...others];
     const nodes = responses.flatMap((response) => response.status ?? []);
     if (nodes.length === 0) throw noResponseError(responses);
-    const mirrors = await findMirrorProblems(given, { ...flags, timeoutMs }, context);
+    const { mirrors = [], protection } = await findProblems(
+      given,
+      { ...flags, timeoutMs },
+      context,
+    );
     context.print(
       flags.json === true
         ? jsonLine({
             nodes: nodesJson(given),
             other_nodes: nodesJson(others),
             mirror_problems: mirrors,
+            ...(protection && { protection }),
           })
         : statusTable(responses, flags),
     );
@@ -108,25 +117,18 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
       for (const problem of new Set(node.problems))
         context.warn(printable(`${node.node_id}: ${problem}`));
     }
+    reportProtection(protection, nodes, context);
     for (const { sentence } of mirrors) context.warn(printable(sentence));
     if (nodes.every(({ leader_id: leader }) => leader === '')) return;
-    await Promise.all([
-      warnOfGrants(client, flags, context),
-      warnOfSplits(client, context),
-      reportProtection(client, nodes, context),
-    ]);
+    await Promise.all([warnOfGrants(client, flags, context), warnOfSplits(client, context)]);
   });
 }
 
-async function reportProtection(
-  client: RegistryClient,
+function reportProtection(
+  protection: Protection | undefined,
   nodes: readonly StatusResponse[],
   context: CliContext,
-): Promise<void> {
-  if (nodes.every(({ command_level: level }) => level < PROTECTION_LEVEL)) return;
-  const protection = await bestEffort(() =>
-    client.definitions.getProtection({}, { timeoutMs: ATTEMPT_TIMEOUT_MS }),
-  );
+): void {
   if (protection === undefined) return;
   for (const line of protectionReport(protection, context.command)) context.warn(line);
   if (protection.protect !== 'UNSPECIFIED' || !nodes.some((one) => Number(one.instances) > 0))
@@ -168,23 +170,39 @@ async function warnOfGrants(
 }
 
 /** Uses only nodes that have responded and know a leader, so that an outage causes no more delay. */
-async function findMirrorProblems(
+async function findProblems(
   responses: readonly NodeResponse[],
   flags: ClientFlags,
   context: CliContext,
-): Promise<readonly MirrorSummary[]> {
-  const usable = responses.filter(({ status }) => status?.leader_id && !isRedacted(status));
-  if (usable.length === 0) return [];
+): Promise<{
+  readonly mirrors?: readonly MirrorSummary[] | undefined;
+  readonly protection?: Protection | undefined;
+}> {
+  const usable = responses.filter(({ status }) => status?.leader_id);
+  if (usable.length === 0) return {};
+  const nodes = usable.flatMap(({ status }) => status ?? []);
+  const canProtect = nodes.some(({ command_level: level }) => level >= PROTECTION_LEVEL);
   const endpoints = usable.map(({ endpoint }) => endpoint).join(',');
   // The command's first client already warns of expiring credentials.
-  const problems = await withClient(
+  const [mirrors, protection] = await withClient(
     { ...flags, endpoints },
     context,
     'idempotent',
-    (client) => bestEffort(() => mirrorProblems(client)),
+    (client) =>
+      Promise.all([
+        nodes.every(isRedacted) ? undefined : bestEffort(() => mirrorProblems(client)),
+        canProtect
+          ? bestEffort(() =>
+              client.definitions.getProtection(
+                { diagnose: true },
+                { timeoutMs: Math.min(flags.timeoutMs, DIAGNOSIS_TIMEOUT_MS) },
+              ),
+            )
+          : undefined,
+      ]),
     () => undefined,
   );
-  return problems ?? [];
+  return { mirrors, protection };
 }
 
 async function waitForWrites(client: RegistryClient, seconds: number): Promise<void> {

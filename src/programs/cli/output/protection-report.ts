@@ -10,16 +10,47 @@ const MAX_LISTED = 20;
 export const defaultText = ({ protect, last_resort_ms: limitMs }: Protection): string =>
   `by default, services are ${protect === 'ON' ? 'protected' : 'not protected'}; a last resort lasts ${durationText(limitMs)}`;
 
-/** One line for each last resort and each suspended split. */
+type ServiceName = Pick<Protection['outages'][number], 'namespace' | 'name'>;
+
+const argumentsOf = ({ namespace, name }: ServiceName): string =>
+  namespace === 'default' ? name : `${name} --namespace ${namespace}`;
+
+/** `omitted` counts the items that the node has left out. */
+function limited(lines: readonly string[], omitted: number, what: string): readonly string[] {
+  const more = Math.max(0, lines.length - MAX_LISTED) + omitted;
+  return [...lines.slice(0, MAX_LISTED), ...(more > 0 ? [`and ${more} more ${what}`] : [])];
+}
+
+/** The services that are down, with the cause first, and then those that are recovering. */
+function outageLines(protection: Protection, command: string): readonly string[] {
+  const lastResorts = new Map(protection.last_resorts.map((one) => [qualifiedName(one), one]));
+  const down = new Set(protection.outages.map(qualifiedName));
+  // Nodes of earlier versions report only the last resorts.
+  const others = protection.last_resorts
+    .filter((one) => !down.has(qualifiedName(one)))
+    .map((one) => ({ ...one, cause: '', total: one.instances, last_resorts: one.instances }));
+  const lineOf = (one: Protection['outages'][number]): string => {
+    const lastResort = lastResorts.get(qualifiedName(one));
+    const state = lastResort?.recovering && one.cause === '' ? 'is recovering' : 'is down';
+    const lead = `${qualifiedName(one)} ${state}${one.cause && `: ${one.cause}`}`;
+    if (one.total === 0)
+      return `${lead}. It has no instance: start one, or run ${command} retire ${argumentsOf(one)}`;
+    const limit = lastResort ? ` for ${durationText(lastResort.remaining_ms)} more` : '';
+    const traffic =
+      one.last_resorts === 0
+        ? 'No instance gets traffic'
+        : `It uses ${plural(one.last_resorts, 'failed instance')} as a last resort${limit}`;
+    return `${lead}. ${traffic}: see ${command} explain --service ${argumentsOf(one)}`;
+  };
+  const omitted = Math.max(protection.more_outages, protection.more_last_resorts);
+  return limited([...protection.outages, ...others].map(lineOf), omitted, 'down or recovering');
+}
+
+/** One line for each problem of a protected service, the worst first. */
 export function protectionReport(protection: Protection, command: string): readonly string[] {
-  const { last_resorts: all, suspended } = protection;
-  const more = Math.max(0, all.length - MAX_LISTED) + protection.more_last_resorts;
+  const { suspended } = protection;
   return [
-    ...all.slice(0, MAX_LISTED).map((one) => {
-      const state = one.recovering ? 'is recovering' : 'has no healthy instance';
-      return `${qualifiedName(one)} ${state}, and uses ${plural(one.instances, 'failed instance')} as a last resort for ${durationText(one.remaining_ms)} more: see ${command} explain --service ${one.name}${one.namespace === 'default' ? '' : ` --namespace ${one.namespace}`}`;
-    }),
-    ...(more > 0 ? [`and ${plural(more, 'more service')} with a last resort`] : []),
+    ...outageLines(protection, command),
     ...suspended.map(
       (name) =>
         `the restored split of ${name} is suspended, because it would exclude every healthy instance: remove it with ${command} split SERVICE --off, or confirm it by setting it again with --force`,

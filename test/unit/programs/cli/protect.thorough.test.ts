@@ -121,7 +121,9 @@ test('every API lists a last resort as healthy, and operators see the cause', as
   xds.subscribe('eds', ['pay']);
   expect((await xds.accept('eds')).endpoints['pay']).toHaveLength(1);
   expect(await succeed(env, 'instances pay')).toMatch(/last resort.*unhealthy since/);
-  expect(await succeed(env, 'status')).toContain('pay has no healthy instance, and uses 1 failed');
+  expect(await succeed(env, 'status')).toMatch(
+    /pay is down: 1 failing .*TTL expired.* It uses 1 failed/,
+  );
   expect(await succeed(env, 'explain --service pay')).toMatch(/only as a last resort: its check/);
   expect(await succeed(env, 'history')).toContain('now a last resort');
   const { text } = await http.fetch('/metrics');

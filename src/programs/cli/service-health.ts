@@ -1,0 +1,38 @@
+// Corrects the counts of services for display: the API lists a last resort as healthy, so that
+// callers use it.
+import type { RegistryClient } from '../../client/index.ts';
+import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
+import type { ServiceSummary__Output } from '../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
+import { bestEffort } from './best-effort.ts';
+import type { CliContext } from './context.ts';
+
+export interface ServiceHealth extends ServiceSummary__Output {
+  /** The failed instances that are in use. `healthy` does not count them. */
+  readonly lastResorts: number;
+  /** Why a protected service has no healthy instance, or ''. */
+  readonly cause: string;
+}
+
+/** Changes no count at an earlier revision, or on a node that lacks protection. */
+export async function withHealth(
+  client: RegistryClient,
+  services: readonly ServiceSummary__Output[],
+  read: ReadOptions,
+  context: CliContext,
+): Promise<readonly ServiceHealth[]> {
+  const found = await bestEffort(() => client.definitions.getProtection({ read, diagnose: true }));
+  const failures = new Map<string, Pick<ServiceHealth, 'lastResorts' | 'cause'>>();
+  for (const { namespace, name, instances } of found?.last_resorts ?? [])
+    failures.set(`${namespace}/${name}`, { lastResorts: instances, cause: '' });
+  for (const { namespace, name, last_resorts: lastResorts, cause } of found?.outages ?? [])
+    failures.set(`${namespace}/${name}`, { lastResorts, cause });
+  if (found?.more_last_resorts)
+    context.warn(
+      `${found.more_last_resorts} more services use a last resort, and are counted as healthy.`,
+    );
+  return services.map((one) => {
+    const { lastResorts = 0, cause = '' } =
+      failures.get(`${one.namespace}/${one.service_name}`) ?? {};
+    return { ...one, healthy: Math.max(0, one.healthy - lastResorts), lastResorts, cause };
+  });
+}
