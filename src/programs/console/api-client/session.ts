@@ -1,13 +1,15 @@
 // State shared by the console's views: the catalogue (the local copy of the registry), the current
 // node, and API calls. Listeners are notified at most once per animation frame.
-import { Catalogue, type ServiceName } from '../model/catalogue.ts';
-import type { NodeStatus } from '../model/messages.ts';
+import { Catalogue, KEEP_EXPIRED_MS, type ServiceName } from '../model/catalogue.ts';
+import type { History, NodeStatus } from '../model/messages.ts';
 import { type Grants, type AccessRules, rulesOf } from '../model/permissions.ts';
 import { type Call, request, ApiError } from './request.ts';
 import { type Liveness, LiveStream } from './live-stream.ts';
 import { type NodeEndpoint, NodeEndpoints } from './node-endpoints.ts';
 
 const STATUS_POLL_MS = 5000;
+/** The number of pages of 1,000 changes that are searched for expiries. */
+const HISTORY_PAGES = 5;
 const TOKEN_KEY = 'rollcall-token';
 
 export class Session {
@@ -31,7 +33,9 @@ export class Session {
     nodes: this.nodes,
     token: () => this.#token,
     onMessage: (message) => {
+      const { snapshots } = this.catalogue;
       this.catalogue.apply(message, Date.now());
+      if (this.catalogue.snapshots > snapshots) void this.#loadExpired();
       this.#notify();
     },
     onState: (liveness) => {
@@ -158,6 +162,22 @@ export class Session {
     ).catch(() => undefined);
     if (found === undefined) return;
     catalogue.setEmpty(found.services);
+    this.#notify();
+  }
+
+  /** Without the history, the console shows only the expiries that it has received. */
+  async #loadExpired(): Promise<void> {
+    const { catalogue } = this;
+    await this.#pollEmptyServices();
+    const path = `history?namespace=*&consistency=stale&page_size=1000&since=${KEEP_EXPIRED_MS / 1000}s`;
+    const pages: History[] = [];
+    while (pages.length < HISTORY_PAGES && pages.at(-1)?.next_page_token !== '') {
+      const token = encodeURIComponent(pages.at(-1)?.next_page_token ?? '');
+      const page = await this.get<History>(`${path}&page_token=${token}`).catch(() => undefined);
+      if (page === undefined) break;
+      pages.push(page);
+    }
+    catalogue.addExpired(pages.flatMap(({ entries }) => entries));
     this.#notify();
   }
 

@@ -4,6 +4,7 @@ import type { Call } from '../api-client/request.ts';
 import { type Service } from './catalogue.ts';
 import type { Instance } from './messages.ts';
 import type { Permission } from './permissions.ts';
+import { displayStatus } from './display-status.ts';
 import { pluralize } from './format.ts';
 
 export interface InstanceAction {
@@ -86,9 +87,10 @@ export function actionsFor(
 }
 
 /** Describes how many healthy instances remain without this one. */
-function remainingText({ status, service_name }: Instance, service: Service | undefined): string {
+function remainingText(instance: Instance, service: Service | undefined): string {
+  const { service_name } = instance;
   const healthy = service?.counts.healthy ?? 0;
-  const remaining = status === 'healthy' ? healthy - 1 : healthy;
+  const remaining = displayStatus(instance) === 'healthy' ? healthy - 1 : healthy;
   return remaining > 0
     ? `${pluralize(remaining, 'healthy instance')} of ${service_name} will remain.`
     : `No healthy instance of ${service_name} will remain: calls to it will fail unless a failover takes over.`;

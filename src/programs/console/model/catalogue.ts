@@ -4,9 +4,9 @@ import type { LastInstance } from '../../../shared/model/outage.ts';
 import { instanceAddress } from '../../../shared/lib/address.ts';
 import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
 import { displayStatus, STATUSES } from './display-status.ts';
-import { type Counts, type Entry, type Group, zeroCounts } from './group.ts';
+import { type Counts, type Entry, type Group, isExpiry, zeroCounts } from './group.ts';
 import { HostIndex } from './hosts.ts';
-import type { Instance, WatchMessage } from './messages.ts';
+import type { HistoryEntry, Instance, WatchMessage } from './messages.ts';
 import { sortByText } from './natural-order.ts';
 
 export interface Service extends Group {
@@ -30,6 +30,9 @@ export interface CatalogueEvent {
 }
 
 const KEEP_REMOVED_MS = 60_000;
+/** An expiry is a loss that nothing else shows, so it stays until an operator has had time to look. */
+export const KEEP_EXPIRED_MS = 900_000;
+const MAX_EXPIRED = 10_000;
 const MAX_EVENTS = 200;
 
 const keyOf = (namespace: string, name: string): string => `${namespace}/${name}`;
@@ -44,6 +47,8 @@ export function sumCounts(groups: readonly Group[]): Counts {
 
 export class Catalogue {
   readonly counts = zeroCounts();
+  /** The number of complete snapshots. None of them says which instances expired before it. */
+  snapshots = 0;
   /** Newest first. */
   readonly events: CatalogueEvent[] = [];
   readonly hosts = new HostIndex((host) => this.#sortedEntries.delete(host));
@@ -86,6 +91,7 @@ export class Catalogue {
       onSnapshotEnd: () => {
         for (const key of this.#unlisted ?? []) this.#remove(key, undefined, UNKNOWN_CAUSE, nowMs);
         this.#unlisted = undefined;
+        this.snapshots++;
         this.#firstRevision ??= Number(message.revision);
       },
     });
@@ -96,6 +102,31 @@ export class Catalogue {
     this.#empty = new Set(services.map((one) => this.#serviceOf(one).key));
     for (const one of services) this.#serviceOf(one).lastInstance = one.last_instance;
     for (const service of this.#services.values()) this.#dropIfUnused(service);
+  }
+
+  /** Adds the expiries that the stream has not delivered. The history is newest first. */
+  addExpired(history: readonly HistoryEntry[]): void {
+    const seen = new Set<string>();
+    for (const { change, reason, at_ms: atMs } of history) {
+      const { instance, kind } = change;
+      const key = keyOf(instance.namespace, instance.instance_id);
+      const isLatest = !seen.has(key);
+      seen.add(key);
+      // A service that is not listed has been retired.
+      const service = this.service(instance.namespace, instance.service_name);
+      if (!isLatest || kind !== 'remove' || !isExpiry(reason) || service === undefined) continue;
+      const isUnexplained = service.entries.get(key)?.gone?.reason === UNKNOWN_CAUSE.reason;
+      if (this.#serviceByKey.has(key) && !isUnexplained) continue;
+      const searchText = searchTextOf(instance);
+      this.#store(service, {
+        key,
+        instance,
+        searchText,
+        changedAtMs: Number(atMs),
+        gone: { reason },
+      });
+      this.#serviceByKey.set(key, service);
+    }
   }
 
   /** Drops a retired service at once, with its removed instances. */
@@ -144,13 +175,17 @@ export class Catalogue {
     return this.#serviceByKey.get(key)?.entries.get(key);
   }
 
-  /** Drops instances that were removed at least KEEP_REMOVED_MS ago. True if there were any. */
+  /** Drops the removed instances that have been shown for long enough. True if there were any. */
   purgeRemoved(nowMs: number): boolean {
     let found = false;
+    let expired = 0;
     for (const service of this.#services.values()) {
       if (service.entries.size === totalOf(service.counts)) continue;
+      const isListed = totalOf(service.counts) > 0 || this.#empty.has(service.key);
       for (const { key, gone, changedAtMs } of service.entries.values()) {
-        if (gone === undefined || nowMs - changedAtMs < KEEP_REMOVED_MS) continue;
+        if (gone === undefined) continue;
+        const isKept = isListed && isExpiry(gone.reason) && ++expired <= MAX_EXPIRED;
+        if (nowMs - changedAtMs < (isKept ? KEEP_EXPIRED_MS : KEEP_REMOVED_MS)) continue;
         this.#drop(service, key);
         found = true;
       }

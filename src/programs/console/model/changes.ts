@@ -25,6 +25,8 @@ const REASONS = new Map([
   ['checks_passed', 'its checks passed'],
   ['silent', 'missed heartbeats'],
   ['heard', 'heartbeats resumed'],
+  ['last_resort', 'no instance is healthy'],
+  ['last_resort_ended', 'the last resort ended'],
   ['moved', 'it moved to another service'],
   ['deregistered', ''],
 ]);

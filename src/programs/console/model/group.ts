@@ -40,3 +40,24 @@ export const zeroCounts = (): Counts => ({
 /** Whether the group is a service without instances. A host without any is merely unused. */
 export const isDown = (group: Group): boolean =>
   'namespace' in group && Object.values(group.counts).every((count) => count === 0);
+
+/** Whether the registry removed an instance for this reason, and not a client. */
+export const isExpiry = (reason: string | undefined): boolean =>
+  reason === 'ttl_expired' || reason === 'checks_failed';
+
+/** The number of instances that have expired recently, and have not registered again. */
+export function expiredIn({ entries, counts }: Group): number {
+  if (entries.size === counts.healthy) return 0;
+  let count = 0;
+  for (const { gone } of entries.values()) if (isExpiry(gone?.reason)) count++;
+  return count;
+}
+
+/** The number of failing instances that still get traffic. */
+export function lastResortsIn({ entries, counts }: Group): number {
+  if (counts.unhealthy === 0) return 0;
+  let count = 0;
+  for (const { instance, gone } of entries.values())
+    if (gone === undefined && instance.condition === 'last_resort') count++;
+  return count;
+}

@@ -28,6 +28,8 @@ type Added =
   | AddedToInstance
   | 'warning'
   | 'body'
+  | 'outage_cause'
+  | 'outage_example_id'
   | 'definition_changes'
   | 'age_ms'
   | 'current'

@@ -1,7 +1,7 @@
 // Sort orders of the console's tables. An order is a column name, with a leading `-` if reversed.
 import { outageRank } from '../../../shared/model/outage.ts';
 import { instanceAddress } from '../../../shared/lib/address.ts';
-import { type Entry, type Group, isDown } from './group.ts';
+import { type Entry, expiredIn, type Group, isExpiry, isDown } from './group.ts';
 import { displayStatus, type DisplayStatus } from './display-status.ts';
 import { compareKeys, naturalKey } from './natural-order.ts';
 
@@ -55,7 +55,8 @@ const STATUS_RANKS: Readonly<Record<DisplayStatus, number>> = {
 };
 
 export const INSTANCE_COLUMNS: SortColumns<Entry> = {
-  state: ({ instance }) => STATUS_RANKS[displayStatus(instance)],
+  state: ({ instance, gone }) =>
+    STATUS_RANKS[isExpiry(gone?.reason) ? 'unhealthy' : displayStatus(instance)],
   id: ({ instance }) => instance.instance_id,
   service: ({ instance }) => instance.service_name,
   address: ({ instance }) => instanceAddress(instance),
@@ -64,7 +65,7 @@ export const INSTANCE_COLUMNS: SortColumns<Entry> = {
   registered: ({ instance }) => Number(instance.registered_at_ms),
 };
 
-/** Outages first, then by share of failing instances, then any other without traffic. */
+/** Outages first, then by share of failing and expired instances, then any other without traffic. */
 function healthRank(group: Group): number {
   const { healthy, unhealthy, starting, draining, maintenance } = group.counts;
   const total = healthy + unhealthy + starting + draining + maintenance;
@@ -72,7 +73,9 @@ function healthRank(group: Group): number {
     return (
       outageRank(healthy, total, group.lastInstance) + (unhealthy === 0 && total > 0 ? 0.5 : 0)
     );
-  if (unhealthy > 0) return 4 - unhealthy / total;
+  const expired = expiredIn(group);
+  if (total === 0 && expired > 0) return 0;
+  if (unhealthy + expired > 0) return 4 - (unhealthy + expired) / (total + expired);
   return total > healthy ? 5 : 6;
 }
 

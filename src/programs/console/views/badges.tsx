@@ -2,12 +2,13 @@
 import { removalText, wasStopped } from '../../../shared/model/outage.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
 import type { VNode } from 'preact';
-import type { Entry, Group } from '../model/group.ts';
+import { type Entry, expiredIn, type Group, isExpiry, lastResortsIn } from '../model/group.ts';
 import { type DisplayStatus, STATUSES, badgeVariant, LABELS } from '../model/display-status.ts';
 import type { Instance } from '../model/messages.ts';
 import { formatExactTime, formatDuration, formatTime } from '../model/format.ts';
 
 export function StatusBadge({ entry: { instance, gone } }: { readonly entry: Entry }): VNode {
+  if (isExpiry(gone?.reason)) return <Badge variant="unhealthy">expired</Badge>;
   if (gone !== undefined) return <Badge variant="gone">gone</Badge>;
   return <Badge variant={badgeVariant(instance)}>{conditionLabel(instance)}</Badge>;
 }
@@ -73,22 +74,33 @@ export function HealthBar({
   readonly note?: string;
 }): VNode {
   const { counts } = group;
-  const present = STATUSES.filter((status) => counts[status] > 0);
+  const lastResorts = lastResortsIn(group);
+  const present = [
+    ...STATUSES.map((status) => ({
+      status,
+      name: LABELS[status],
+      count: counts[status] - (status === 'unhealthy' ? lastResorts : 0),
+    })),
+    { status: 'unhealthy', name: 'expired', count: expiredIn(group) },
+    { status: 'unhealthy', name: 'as last resort', count: lastResorts },
+  ]
+    .filter(({ count }) => count > 0)
+    .map((part) => ({ ...part, label: `${part.count.toLocaleString('en')} ${part.name}` }));
   // Failures come first, so that a narrow column does not cut them off.
   const worstFirst = present.toReversed();
-  const label = (status: DisplayStatus): string =>
-    `${counts[status].toLocaleString('en')} ${LABELS[status]}`;
+  const hasFailed = 'namespace' in group && counts.healthy === 0 && counts.unhealthy > 0;
   return (
-    <span class="health two-lines" title={worstFirst.map(label).join(', ')}>
+    <span class="health two-lines" title={worstFirst.map(({ label }) => label).join(', ')}>
       <span class="bar" aria-hidden="true">
-        {present.map((status) => (
-          <i key={status} class={status} style={{ flexGrow: counts[status] }} />
+        {present.map(({ status, name, count }) => (
+          <i key={name} class={status} style={{ flexGrow: count }} />
         ))}
       </span>
       {present.length === 0 ? <span class="muted">gone</span> : undefined}
-      {worstFirst.map((status) => (
-        <span key={status} class={`count ${status}`}>
-          {label(status)}
+      {hasFailed ? <b class="count unhealthy">down</b> : undefined}
+      {worstFirst.map(({ status, name, label }) => (
+        <span key={name} class={`count ${status}`}>
+          {label}
         </span>
       ))}
       {note ? <span class="count muted">{note}</span> : undefined}
@@ -98,11 +110,11 @@ export function HealthBar({
 
 export type Breakdown = readonly (readonly [value: string, count: number])[];
 
-/** Counts registered instances by value, most common first. */
+/** Counts registered instances by value, most common first. A host also counts expired ones. */
 export function countBy(group: Group, read: (instance: Instance) => readonly string[]): Breakdown {
   const counts = new Map<string, number>();
   for (const { instance, gone } of group.entries.values()) {
-    if (gone !== undefined) continue;
+    if (gone !== undefined && ('namespace' in group || !isExpiry(gone.reason))) continue;
     for (const value of read(instance)) {
       if (value !== '') counts.set(value, (counts.get(value) ?? 0) + 1);
     }

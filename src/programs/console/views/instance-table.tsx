@@ -1,10 +1,11 @@
 // The sortable table of the instances of a service or a host, with a status filter. An instance
-// that gets no traffic is followed by a row with the reason.
+// that is not healthy is followed by a row with the reason.
 import { instanceAddress } from '../../../shared/lib/address.ts';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import type { Entry, Group } from '../model/group.ts';
+import { displayStatus } from '../model/display-status.ts';
 import { reasonLabel } from '../model/changes.ts';
 import { type Route, writeRoute } from '../model/route.ts';
 import { findEntries } from '../model/search.ts';
@@ -93,7 +94,8 @@ function withNotes(
   const rows: InstanceRow[] = [];
   for (const entry of entries) {
     const { instance, gone } = entry;
-    const reason = instance.status === 'healthy' ? undefined : reasons?.get(instance.instance_id);
+    const reason =
+      displayStatus(instance) === 'healthy' ? undefined : reasons?.get(instance.instance_id);
     const note = gone === undefined ? reason : reasonLabel(gone.reason);
     rows.push({ entry });
     if (note) rows.push({ entry, note });

@@ -14,6 +14,7 @@ import { HistoryList } from './history.tsx';
 import { HowToCall } from './how-to-call.tsx';
 import { InstanceTable } from './instance-table.tsx';
 import { Link, Namespace, toList } from './link.tsx';
+import { Outage } from './outage.tsx';
 import { useResponse } from './use-response.ts';
 import { Callers } from './callers.tsx';
 
@@ -57,6 +58,9 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
               <EmptyBadge group={service} />
             </p>
           )}
+          {service && service.counts.healthy === 0 && explanation.value?.outage_cause && (
+            <Outage session={session} service={service} explanation={explanation.value} />
+          )}
           <p class="muted">{explanation.value?.summary.replace(split, '')}</p>
           <Actions
             key={target}
@@ -92,7 +96,8 @@ const NoInstances = ({ session }: { readonly session: Session }): VNode => (
 );
 
 /** Strips a prefix such as `payment-3 gets no traffic: `, since the row already shows the ID. */
-const withoutName = (reason: string): string => reason.replace(/^\S+ gets no traffic: /, '');
+const withoutName = (reason: string): string =>
+  reason.replace(/^\S+ gets (?:no traffic|traffic only as a last resort): /, '');
 
 const Breakdowns = ({ service }: { readonly service: Service }): VNode => (
   <dl class="breakdowns">

@@ -13,6 +13,7 @@ import { failing } from './uses/failing.ts';
 import { browsing } from './uses/browsing.ts';
 import { operating } from './uses/operating.ts';
 import { onCall } from './uses/on-call.ts';
+import { outages } from './uses/outages.ts';
 import { mirroring } from './uses/mirroring.ts';
 import { callers } from './uses/callers.ts';
 
@@ -22,6 +23,7 @@ const scenarios = [
   ...operating,
   ...onCall,
   ...changing,
+  outages,
   callers,
   mirroring,
   ...failing,

@@ -1,6 +1,7 @@
 // The console's catalogue: multi-part snapshots, changes, moves and recently removed instances.
 import { expect, test } from 'vitest';
 import { Catalogue } from '../../../../src/programs/console/model/catalogue.ts';
+import { expiredIn } from '../../../../src/programs/console/model/group.ts';
 import { findRows } from '../../../../src/programs/console/model/search.ts';
 import { instanceOf, messageOf, put, remove } from './instance-of.ts';
 
@@ -75,4 +76,32 @@ test('search matches names, tags, metadata and addresses, with terms in any orde
   expect(shown(catalogue, '[::1]:8080')).toEqual(['payment', '- a-2']);
   expect(shown(catalogue, 'a-')).toEqual(['payment', '- a-2', '- a-10']);
   expect(shown(catalogue, 'money ledger')).toEqual([]);
+});
+
+test('expiries from the history and the stream count for 15 minutes, and sort first', () => {
+  const catalogue = new Catalogue();
+  const dead = { host: '10.0.0.9' };
+  const live = [
+    instanceOf('api', { service_name: 'api' }),
+    instanceOf('back'),
+    instanceOf('b', dead),
+  ];
+  catalogue.apply(messageOf(live.map(put), reset), NOW_MS);
+  catalogue.apply(messageOf([remove(instanceOf('b', dead), 'checks_failed')]), NOW_MS);
+  const entry = { revision: '1', at_ms: String(NOW_MS), actor: '', from: '', what: '' };
+  catalogue.addExpired(
+    [
+      remove(instanceOf('a', dead), 'ttl_expired'),
+      remove(instanceOf('back'), 'ttl_expired'),
+      remove(instanceOf('left'), 'deregistered'),
+      remove(instanceOf('left'), 'ttl_expired'),
+      remove(instanceOf('old', { service_name: 'retired' }), 'ttl_expired'),
+    ].map((change) => ({ ...entry, change, reason: change.reason })),
+  );
+  expect(catalogue.purgeRemoved(NOW_MS + 899_999)).toBe(false);
+  expect(shown(catalogue)).toEqual(['payment', 'api']);
+  expect(catalogue.services().map(expiredIn)).toEqual([0, 2]);
+  expect(catalogue.hosts.list('').map(expiredIn)).toEqual([0, 2]);
+  catalogue.purgeRemoved(NOW_MS + 900_000);
+  expect(shown(catalogue)).toEqual(['api', 'payment']);
 });

@@ -22,9 +22,9 @@ export const changing: readonly UseCase[] = [
       await sees(page, 'No instances are registered for this service');
       await env.register([{ service_name: 'mortal', instance_id: 'mortal-1', ttl_ms: 2000 }]);
       await page.getByRole('row', { name: /mortal-1.*healthy/ }).waitFor();
-      await page.getByRole('row', { name: /mortal-1.*gone/ }).waitFor();
+      await page.getByRole('row', { name: /mortal-1.*expired/ }).waitFor();
       await page.getByRole('row', { name: 'missed heartbeats (ttl_expired)' }).waitFor();
-      return 'stays visible as gone, with the reason';
+      return 'stays visible as expired, with the reason';
     },
   },
   {
