@@ -1,6 +1,7 @@
 // Corrects the counts of services for display: the API lists a last resort as healthy, so that
 // callers use it.
 import type { RegistryClient } from '../../client/index.ts';
+import type { Definition__Output } from '../../shared/schema/gen/rollcall/v1/Definition.ts';
 import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { ServiceSummary__Output } from '../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import { bestEffort } from './best-effort.ts';
@@ -13,15 +14,16 @@ export interface ServiceHealth extends ServiceSummary__Output {
   readonly cause: string;
 }
 
-/** Changes no count at an earlier revision, or on a node that lacks protection. */
-export async function withHealth(
+type Failure = Pick<ServiceHealth, 'lastResorts' | 'cause'>;
+
+/** By NAMESPACE/NAME. Finds none at an earlier revision, or on a node that lacks protection. */
+async function fetchFailures(
   client: RegistryClient,
-  services: readonly ServiceSummary__Output[],
   read: ReadOptions,
   context: CliContext,
-): Promise<readonly ServiceHealth[]> {
+): Promise<ReadonlyMap<string, Failure>> {
   const found = await bestEffort(() => client.definitions.getProtection({ read, diagnose: true }));
-  const failures = new Map<string, Pick<ServiceHealth, 'lastResorts' | 'cause'>>();
+  const failures = new Map<string, Failure>();
   for (const { namespace, name, instances } of found?.last_resorts ?? [])
     failures.set(`${namespace}/${name}`, { lastResorts: instances, cause: '' });
   for (const { namespace, name, last_resorts: lastResorts, cause } of found?.outages ?? [])
@@ -30,6 +32,32 @@ export async function withHealth(
     context.warn(
       `${found.more_last_resorts} more services use a last resort, and are counted as healthy.`,
     );
+  return failures;
+}
+
+/** Returns a function that removes the last resorts from a definition's count of healthy instances. */
+export async function definitionHealth(
+  client: RegistryClient,
+  read: ReadOptions,
+  context: CliContext,
+): Promise<(definition: Definition__Output) => Definition__Output> {
+  const failures = await fetchFailures(client, read, context);
+  return ({ status, ...one }) => {
+    const failed = failures.get(`${one.namespace}/${one.name}`)?.lastResorts ?? 0;
+    return {
+      ...one,
+      status: status && { ...status, healthy: Math.max(0, status.healthy - failed) },
+    };
+  };
+}
+
+export async function withHealth(
+  client: RegistryClient,
+  services: readonly ServiceSummary__Output[],
+  read: ReadOptions,
+  context: CliContext,
+): Promise<readonly ServiceHealth[]> {
+  const failures = await fetchFailures(client, read, context);
   return services.map((one) => {
     const { lastResorts = 0, cause = '' } =
       failures.get(`${one.namespace}/${one.service_name}`) ?? {};

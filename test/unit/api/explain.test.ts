@@ -37,7 +37,13 @@ describe('Explain', () => {
     const hint = 'To restore traffic, run rollcall set-status p2 healthy.';
     const sentence = `p2 gets no traffic: it is draining, set by a client at 127.0.0.1 WHEN. ${hint}`;
     const reason = { instance_id: 'p2', status: 'DRAINING', sentence };
-    expect(byId).toEqual({ revision: '4', summary: sentence, reasons: [reason] });
+    expect(byId).toEqual({
+      revision: '4',
+      outage_cause: '',
+      outage_example_id: '',
+      summary: sentence,
+      reasons: [reason],
+    });
     expect(stripAges((await http.fetch('/v1/explain/p2')).json)).toEqual(toApiJson(byId));
 
     // For several instances, only catalogue data is reported.
@@ -47,6 +53,8 @@ describe('Explain', () => {
       revision: '4',
       summary: '2 registered: 1 draining',
       reasons: [plain],
+      outage_cause: '',
+      outage_example_id: '',
     });
     expect((await http.fetch('/v1/services/payment/explain')).json).toEqual(toApiJson(ofService));
   });

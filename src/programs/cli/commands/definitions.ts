@@ -48,6 +48,7 @@ import { definitionDetails, definitionTable, qualifiedName } from '../output/def
 import { definitionWarnings, replacedSubsetWarnings } from '../output/definition-warnings.ts';
 import { FORCE_HELP } from '../options/force-option.ts';
 import { withForceFlag } from '../output/field-names.ts';
+import { definitionHealth } from '../service-health.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { POLICY_LIMITS, PROTOCOLS } from '../../../shared/model/call-policy.ts';
 
@@ -243,7 +244,8 @@ export function addDefinitions(program: Command, context: CliContext): void {
           const response = await client.definitions.get({ ...scope, name });
           const { definition } = response;
           if (flags.json === true || definition === null) return context.print(jsonLine(response));
-          return context.print(definitionDetails(definition, lastChange(definition)));
+          const corrected = await definitionHealth(client, scope.read, context);
+          return context.print(definitionDetails(corrected(definition), lastChange(definition)));
         }
         const { pages, last } = await fetchAllPages((page_token) =>
           client.definitions.list({ ...scope, page_token }),
@@ -252,7 +254,10 @@ export function addDefinitions(program: Command, context: CliContext): void {
         context.print(
           flags.json === true
             ? jsonLine({ ...last, definitions })
-            : definitionTable(definitions, scope.namespace === '*'),
+            : definitionTable(
+                definitions.map(await definitionHealth(client, scope.read, context)),
+                scope.namespace === '*',
+              ),
         );
       }),
   );

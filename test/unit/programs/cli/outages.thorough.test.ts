@@ -26,6 +26,9 @@ test('a service in its last resort is down, and the JSON still counts it as heal
   expect(await cli('services')).toMatch(
     /\npayment +0 +1 .*down, last resort +1 without heartbeats\napi +1 +1/,
   );
+  await cli('protect payment');
+  expect(await cli('definitions')).toMatch(/payment +0 +1/);
+  expect(await cli('definitions payment')).toContain('0 of 1 instance healthy');
   expect(await cli('namespaces')).toMatch(/default +2 +1 +2/);
   expect(await cli('status')).toContain(
     'payment is down: 1 without heartbeats. It uses 1 failed instance as a last resort for',
