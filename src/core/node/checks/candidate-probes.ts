@@ -15,7 +15,7 @@ import { type Assignment, instanceHash } from './assignment.ts';
 import { type ActiveCheck, type CheckTask, countResult, newTask } from './check-task.ts';
 import type { ProbeRunnerParts } from './probing.ts';
 
-type Context = Pick<Environment, 'self' | 'registry'>;
+type Context = Pick<Environment, 'self' | 'registry' | 'clock'>;
 type Parts = Pick<ProbeRunnerParts, 'lease' | 'probe' | 'report'>;
 
 const CHECK: ActiveCheck = {
@@ -26,6 +26,11 @@ const CHECK: ActiveCheck = {
   failuresToUnhealthy: 1,
   successesToHealthy: 1,
 };
+/**
+ * An address that refuses is probed in every round, because another program may start to listen
+ * there while it is still listed.
+ */
+const ROUND_MS = 200;
 /** Limits for one 10 ms tick. With the timeout, the first also bounds the open connections. */
 const STARTS_PER_TICK = 2;
 const VISITS_PER_TICK = 200;
@@ -85,7 +90,7 @@ export class CandidateProbes {
     if (assignment === undefined || !this.hasWork) return;
     if (this.#round === undefined) {
       if (nowMs < this.#nextRoundMs) return;
-      this.#nextRoundMs = nowMs + CHECK.intervalMs;
+      this.#nextRoundMs = nowMs + ROUND_MS;
       this.#round = this.#candidates.entries();
     }
     for (
@@ -104,11 +109,14 @@ export class CandidateProbes {
 
   /** Returns whether it has started a probe. */
   #visit(key: string, { record }: Candidate, assignment: Assignment): boolean {
-    const { registry, self } = this.#node;
+    const { registry, self, clock } = this.#node;
     if (!registry.protection.isCandidate(record)) this.#candidates.delete(key);
     if (assignment.ownerOf(instanceHash(record)) !== self.nodeId) return false;
     const task = this.taskOf(key);
     if (task === undefined || task.inFlight) return false;
+    if (clock.now() < task.dueMs + CHECK.intervalMs && candidateOf(record)?.finding !== 'refuses')
+      return false;
+    task.dueMs = clock.now();
     void this.#probe(key, task, assignment);
     return true;
   }
@@ -130,7 +138,7 @@ function taskFor(record: InstanceRecord): CheckTask {
   const { host, port } = decodeEndpoint(record.encoded);
   const hash = instanceHash(record);
   const instance = { record, host, port, hash, deregisterAfterMs: 0, recoveryMs: 0 };
-  return newTask(instance, CHECK, { slot: -1, jitterHash: 0, dueMs: 0 });
+  return newTask(instance, CHECK, { slot: -1, jitterHash: 0, dueMs: Number.NEGATIVE_INFINITY });
 }
 
 /** The status that stands for a `Finding`. */

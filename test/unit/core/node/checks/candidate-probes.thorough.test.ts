@@ -68,7 +68,7 @@ test('a port that has only refused stays in use, until another program listens t
   const id = await env.add(8001, LEASED);
   expect(await after(env, 4 * TTL_MS, id)).toEqual(['last resort']);
   env.targets.set(addressOf(id), 200);
-  expect(await after(env, 1300, id)).not.toEqual(['last resort']);
+  expect(await after(env, 500, id)).not.toEqual(['last resort']);
 });
 
 test('neither refusals on one member nor a partition of all ends a last resort', async () => {
