@@ -74,7 +74,7 @@ export function protectionNote({ protection }: Registry, namespace: string, name
   const state = found?.isRecovering ? 'An instance has recovered' : 'No instance is healthy';
   return [
     found &&
-      `${state}, and the service is protected: its failed instances stay in use for ${durationText(found.remainingMs)} more. To end that now, use rollcall protect ${name}${namespace === 'default' ? '' : ` --namespace ${namespace}`} --end-last-resort.`,
+      `${state}, and ${protection.isProtected(namespace, name) ? 'the service' : 'its source'} is protected: its failed instances stay in use for ${durationText(found.remainingMs)} more. To end that now, use rollcall protect ${name}${namespace === 'default' ? '' : ` --namespace ${namespace}`} --end-last-resort.`,
     protection.suspended().some(isService) &&
       "The service's split was restored from a backup. It is suspended, because it would exclude every healthy instance.",
   ]

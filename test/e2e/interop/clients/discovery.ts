@@ -128,6 +128,19 @@ export const manyWatches: Scenario = async (setup) => {
   await until('the watches to end', async () => (await fixture.first.status()).watches === '0');
 };
 
+/** Such an instance gets no probation. Only a protected service detects the reuse. */
+async function failAtReusedAddress(
+  fixture: Fixture,
+  clients: ReturnType<Fixture['drivers']>,
+): Promise<void> {
+  await fixture.admin.definitions.put({ definition: { name: 'pay', protect: 'ON' } });
+  await fixture.put('pay', 'reused', { port: 3 });
+  await clients.list(['healthy', 'reused']);
+  await fixture.put('pay', 'reused', { port: 3, ttl_ms: 2000 });
+  await fixture.put('other', 'successor', { port: 3 });
+  await clients.list(['healthy']);
+}
+
 export const probation: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
   using clients = fixture.drivers();
@@ -141,6 +154,7 @@ export const probation: Scenario = async (setup) => {
   await fixture.hasStatuses('pay', []);
   await fixture.put('pay', 'healthy', { port: 2 });
   await clients.list(['healthy']);
+  await failAtReusedAddress(fixture, clients);
   await picks('2');
   // A deregistered instance gets no probation.
   await fixture.drainWaitsFor('healthy', 0);

@@ -1,7 +1,9 @@
 // Rules for one stored node, name prefixes, and the claim of another service's address.
 import { expect, test } from 'vitest';
+import { stateNote } from '../../../../../src/core/explain/state-note.ts';
 import { requiredLevel } from '../../../../../src/core/registry/index.ts';
 import { parseRules, ruleText } from '../../../../../src/shared/input/access-rules.ts';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
 import { fixtureOf, makeGrant } from '../access-fixture.ts';
 import { register, sessionOf } from '../fixtures.ts';
@@ -55,5 +57,10 @@ test.for([
     web.beat('db');
     if (when === 'before') web.miss('a');
     expect([when, web.serving()]).toEqual([when, serving]);
+    const conflict = { namespace: 'default', name: 'web', instanceId: 'a', address: '127.0.0.2:1' };
+    expect(web.registry.protection.addressConflicts()).toEqual(serving === '' ? [] : [conflict]);
+    expect(stateNote(defined(web.registry.get('default', 'a'), 'a record'))).toContain(
+      serving === '' ? 'A later registration has its address' : 'Another tenant has registered',
+    );
   }
 });

@@ -54,7 +54,7 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
     [5, [ref], 'checks_failed'],
   ],
   recordChecks: [[6, [[...ref, 'up', ...checkResult]]]],
-  markMissedTtl: [0, 21].map((removeAtMs) => [7, [[...ref, removeAtMs]]]),
+  markMissedTtl: [[0], [21], [21, 5]].map((times) => [7, [[...ref, ...times]]]),
   allocateVirtualAddresses: [[8, 256, 24]],
   followNode: [[17, 'ns', 'agent']],
   resolveDefinitions: [null, [7, ['a']]].map((scan) => [16, 500, [['ns', 'web', 3, scan]]]),
@@ -128,6 +128,7 @@ const HEALTHS = [
     ],
     23,
   ],
+  [20, [], null, [3, 5, 6, 2, true, 7, true]],
 ];
 
 /** Checks the samples, and returns a line with the bytes and the decoded value of each. */
