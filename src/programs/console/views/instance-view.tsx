@@ -70,7 +70,7 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
           </>
         )}
       </section>
-      <aside>
+      <aside tabIndex={0}>
         <h2>History</h2>
         <HistoryList session={session} scope={{ namespace, instance_id: id }} />
       </aside>
