@@ -167,6 +167,14 @@ groups:
         annotations:
           summary: "{{ $labels.namespace }}/{{ $labels.service }} uses failed instances as a last resort"
           description: "Its callers lose them when the time limit ends. `rollcall explain --service {{ $labels.service }} --namespace {{ $labels.namespace }}` shows the cause and the remaining time."
+      - alert: RollcallServiceDegraded
+        # No waiting period, because the records of stopped instances are removed after one more TTL.
+        expr: max by (namespace, service) (rollcall_degraded_service_failed_instances) > 0
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.service }} has lost most of its instances"
+          description: "The remaining ones get all traffic. `rollcall explain --service {{ $labels.service }} --namespace {{ $labels.namespace }}` shows the cause."
       - alert: RollcallSplitSuspended
         expr: max(rollcall_suspended_splits) > 0
         for: 1m

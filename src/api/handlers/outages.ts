@@ -6,6 +6,7 @@ import {
   decodeInstance,
   type ServiceCount,
   type InstanceRecord,
+  isFailingAtSource,
   isLastResort,
   recordCondition,
   type Registry,
@@ -73,6 +74,7 @@ function commonCause(
 
 /** The reason for which the instance would get no traffic without protection. */
 function failureText(record: InstanceRecord, original: InstanceRecord): string {
+  if (isFailingAtSource(original)) return 'failing in the source cluster';
   const { encoded, health } = original;
   const checks = decodeInstance(encoded).checks.map((check) => {
     const result = health?.checks.find(({ name }) => name === check.name)?.result;

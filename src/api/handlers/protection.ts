@@ -34,7 +34,11 @@ export async function getProtection(
     ? await runQuery(context, caller, findOutages(registry, view, context.clock.unixNow()))
     : { outages: [], moreOutages: 0 };
   const { protection, revision } = registry;
-  const all = protection.lastResorts().filter((one) => canSee(view, one.namespace, one.name));
+  const isVisible = (one: { readonly namespace: string; readonly name: string }): boolean =>
+    canSee(view, one.namespace, one.name);
+  const all = protection.lastResorts().filter(isVisible);
+  const degraded = input.diagnose ? protection.degraded().filter(isVisible) : [];
+  const conflicts = input.diagnose ? protection.addressConflicts().filter(isVisible) : [];
   return {
     revision,
     protect: protection.isOn === undefined ? 'unspecified' : protection.isOn ? 'on' : 'off',
@@ -45,9 +49,13 @@ export async function getProtection(
     moreLastResorts: Math.max(0, all.length - MAX_LISTED),
     suspended: protection
       .suspended()
-      .filter(({ namespace, name }) => canSee(view, namespace, name))
+      .filter(isVisible)
       .map(({ namespace, name }) => `${namespace}/${name}`),
     ...outages,
+    degraded: degraded.slice(0, MAX_LISTED),
+    moreDegraded: Math.max(0, degraded.length - MAX_LISTED),
+    addressConflicts: conflicts.slice(0, MAX_LISTED),
+    moreAddressConflicts: Math.max(0, conflicts.length - MAX_LISTED),
   };
 }
 

@@ -153,6 +153,13 @@ const GAUGES: readonly Row[] = [
     ['namespace', 'service'],
   ],
   [
+    'degraded_service_failed_instances',
+    'Failed instances of a protected service that has lost most, but not all; only such services',
+    ({ metrics }) =>
+      metrics.degraded.map(({ namespace, name, failed }) => [{ namespace, service: name }, failed]),
+    ['namespace', 'service'],
+  ],
+  [
     'suspended_splits',
     'Restored splits that are suspended, because they would exclude every healthy instance',
     ({ metrics }) => metrics.suspendedSplits,

@@ -140,6 +140,12 @@ export interface NodeMetrics {
     readonly name: string;
     readonly instances: number;
   }[];
+  /** The protected services that have lost most of their instances, but not all. */
+  readonly degraded: readonly {
+    readonly namespace: string;
+    readonly name: string;
+    readonly failed: number;
+  }[];
   /** The number of restored splits that are suspended. */
   readonly suspendedSplits: number;
   /** The number of instance leases; 0 unless this node is the leader. */

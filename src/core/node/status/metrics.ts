@@ -53,6 +53,7 @@ export function nodeMetrics(node: Context): NodeMetrics {
     virtual: registry.virtualIps,
     definitions: definitionMetrics(registry.definitions),
     lastResorts: registry.protection.lastResorts(),
+    degraded: registry.protection.degraded(),
     suspendedSplits: registry.protection.suspended().length,
     leases: leases.size,
     watches: hub.lag,

@@ -49,8 +49,18 @@ function outageLines(protection: Protection, command: string): readonly string[]
 /** One line for each problem of a protected service, the worst first. */
 export function protectionReport(protection: Protection, command: string): readonly string[] {
   const { suspended } = protection;
+  const conflicts = protection.address_conflicts.map(
+    (one) =>
+      `${qualifiedName(one)} uses ${one.instance_id} as a last resort, but another client has registered its address ${one.address}: if the instance has stopped, run ${command} deregister ${argumentsOf({ ...one, name: one.instance_id })}`,
+  );
+  const degraded = protection.degraded.map(
+    (one) =>
+      `${qualifiedName(one)} has lost most of its instances: ${one.failed} failed, ${one.healthy} healthy: see ${command} explain --service ${argumentsOf(one)}`,
+  );
   return [
     ...outageLines(protection, command),
+    ...limited(conflicts, protection.more_address_conflicts, 'with an address conflict'),
+    ...limited(degraded, protection.more_degraded, 'with most instances lost'),
     ...suspended.map(
       (name) =>
         `the restored split of ${name} is suspended, because it would exclude every healthy instance: remove it with ${command} split SERVICE --off, or confirm it by setting it again with --force`,

@@ -245,6 +245,19 @@ tests:
               value: 1,
             }
           - { labels: '{alertname="RollcallSplitSuspended"}', value: 1 }
+  - name: a service loses most of its instances, and recovers
+    interval: 30s
+    input_series:
+      - series: 'rollcall_degraded_service_failed_instances{instance="a",namespace="shop",service="payment"}'
+        values: _x4 9x4 stale
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: [] }
+      - expr: 'count without (alertstate, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - labels: '{alertname="RollcallServiceDegraded",namespace="shop",service="payment"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 6m, exp_samples: [] }
   - name: services exceed the limit
     interval: 30s
     input_series:

@@ -67,6 +67,17 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
     port: 1,
     ttl_ms: 5000,
   });
+  // Three of its four instances fail a check that is never reported, and stay registered.
+  await send('PUT', first, '/definitions/search', { protect: 'ON' });
+  const checks = [{ reported: { ttl_ms: 5000 }, initial_status: 'PASSING' }];
+  const instances = [2, 3, 4, 5].map((n) => ({
+    ...fields,
+    service_name: 'search',
+    instance_id: `s${n}`,
+    port: n,
+    checks: n === 2 ? [] : checks,
+  }));
+  await send('POST', first, '/register/batch', { instances });
 }
 
 const firing = (alert: string, labels = ''): string =>

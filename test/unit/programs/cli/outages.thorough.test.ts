@@ -4,23 +4,26 @@ import { causeOfOutage, findOutages, NO_OUTAGE } from '../../../../src/api/handl
 import { viewOfScopes } from '../../../../src/core/registry/index.ts';
 import { runSteps } from '../../../../src/shared/lib/time-slicing.ts';
 import { until } from '../../../support/poll.ts';
-import { record, startSite } from '../../integrations/mirror/mirror-fixture.ts';
+import { record, startMirror, startSite } from '../../integrations/mirror/mirror-fixture.ts';
 import { runAt } from './live-cli.ts';
 
 async function start() {
   const site = await startSite();
   await site.client.definitions.setProtection({ protect: 'ON' });
-  const cli = async (line: string): Promise<string> => {
-    const { exitCode, out, err } = await runAt(site.address, line);
+  const cli = async (line: string, token = ''): Promise<string> => {
+    const { exitCode, out, err } = await runAt(site.address, line, {
+      environment: { ROLLCALL_TOKEN: token },
+    });
     expect(exitCode, err).toBe(0);
     return `${out}\n${err}`;
   };
-  return { ...site, cli, registry: site.node.registry };
+  return { ...site, cli };
 }
 
 test('a service in its last resort is down, and the JSON still counts it as healthy', async () => {
   await using site = await start();
-  const { cli, registry } = site;
+  const { cli } = site;
+  const { registry } = site.node;
   await site.put(record('a', { ttl_ms: 500 }), record('up', { service_name: 'api', port: 1 }));
   await until('the last resort', () => registry.protection.lastResorts().length > 0);
   expect(await cli('services')).toMatch(
@@ -45,7 +48,8 @@ test('a service in its last resort is down, and the JSON still counts it as heal
 
 test('a service without a last resort is down too, and a hidden original reveals no cause', async () => {
   await using site = await start();
-  const { cli, registry } = site;
+  const { cli } = site;
+  const { registry } = site.node;
   const metadata = { app: 'pay' };
   await site.put(
     record('a', { metadata, checks: [{ name: 'db', reported: {}, initial_status: 'PASSING' }] }),
@@ -75,4 +79,56 @@ test('status lists a protected service that a deployment has emptied', async () 
   expect(await cli('status')).toMatch(/pay is down: old@pay .* ago\. It has no instance/);
   await cli('protect pay --off');
   expect(await cli('status')).not.toContain('is down');
+});
+
+test('a mirrored last resort is down', async () => {
+  await using west = await start();
+  await using east = await start();
+  await using _ = startMirror(west, east);
+  await west.put(record('a', { ttl_ms: 500 }));
+  await until(
+    'the copy',
+    () => east.node.registry.protection.lastResortsIn('default', 'payment-west') > 0,
+  );
+  expect(await east.cli('status')).toContain(
+    'payment-west is down: 1 failing in the source cluster. It uses 1 failed',
+  );
+});
+
+const failing = (port: number) =>
+  record(`p${port}`, { port, checks: [{ reported: { ttl_ms: 500 }, initial_status: 'PASSING' }] });
+
+test('status reports the loss of most instances and an address conflict, only to their tenant', async () => {
+  await using site = await start();
+  const { cli } = site;
+  const { protection } = site.node.registry;
+  await site.put(
+    record('up'),
+    failing(1),
+    failing(2),
+    record('db-1', { service_name: 'db', host: '127.0.0.9', ttl_ms: 500 }),
+  );
+  await until(
+    'the failures',
+    () => protection.degraded().length + protection.lastResorts().length === 2,
+  );
+  expect(site.node.metrics().degraded).toMatchObject([{ name: 'payment', failed: 2 }]);
+  const [admin] = (await cli('token bootstrap')).split('\n');
+  const tokenFor = async (line: string) =>
+    (await cli(`token create ${line}`, admin)).split('\n')[0];
+  const owner = await tokenFor('owner --allow read:default/db --allow read:default/payment');
+  const other = await tokenFor('shop --allow register:default/shop');
+  await cli('register --service shop --id shop-1 --host 127.0.0.9 --port 8080 --ttl-ms 10m', other);
+
+  const status = await cli('status', owner);
+  expect(status).toContain('payment has lost most of its instances: 2 failed, 1 healthy');
+  expect(status).toContain(
+    'db uses db-1 as a last resort, but another client has registered its address 127.0.0.9:8080',
+  );
+  expect(await cli('status --json', owner)).not.toContain('shop');
+  expect(JSON.parse(await cli('status --json', other)).protection).toMatchObject({
+    outages: [],
+    degraded: [],
+    address_conflicts: [],
+  });
 });
