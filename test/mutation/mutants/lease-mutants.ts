@@ -119,6 +119,12 @@ export const leaseMutants: readonly Mutant[] = [
     'core/node/leases/lease-extensions.ts',
     'last.untilMs + slots.ttl(slot)',
     'last.untilMs',
+    // An early visit is harmless by itself. Without it, the wheel would hide the missing extension.
+    patch(
+      'core/node/leases/lease-table.ts',
+      'wheel.arm(slot, slots.deadline(slot))',
+      'wheel.arm(slot, fromMs)',
+    ),
   ),
   leases(
     'a reconnection gives no extension',

@@ -6,7 +6,7 @@
 // the schedule.
 import { SILENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { HeldInstances } from '../../ports/registry-node.ts';
-import { type Change, type InstanceRecord, hasMissedTtl } from '../../registry/index.ts';
+import { type Change, type InstanceRecord, removalTimeOf, stateOf } from '../../registry/index.ts';
 import { RecentCounts } from './recent-counts.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { RegistryTime } from '../runtime/registry-time.ts';
@@ -87,9 +87,9 @@ export class ExpiryBrake {
   }
 
   /** The remaining hold time of a silent instance, in milliseconds. */
-  holdLeftMs({ health }: InstanceRecord): number {
-    if (!this.#isOn && health?.failure === undefined) return 0;
-    return Math.max(0, (health?.removeAtMs ?? 0) - this.#node.registryTime.now());
+  holdLeftMs(record: InstanceRecord): number {
+    if (!this.#isOn && isHeld(record)) return 0;
+    return Math.max(0, (removalTimeOf(record) ?? 0) - this.#node.registryTime.now());
   }
 
   /** Called for every applied change, and once for every existing record, as if it were new. */
@@ -177,12 +177,11 @@ export class ExpiryBrake {
     this.#heldCount += difference;
     // Log at the next tick when the brake engages or releases.
     if (this.#heldCount === (difference === 1 ? 1 : 0)) this.#nextLogMs = Number.NEGATIVE_INFINITY;
-    this.#lastDueMs = Math.max(this.#lastDueMs, record.health?.removeAtMs ?? 0);
+    this.#lastDueMs = Math.max(this.#lastDueMs, removalTimeOf(record) ?? 0);
   }
 }
 
 /** An instance that has missed its TTL is first retained for its protected service, if it has one. */
-const isHeld = (record: InstanceRecord): boolean =>
-  hasMissedTtl(record) && record.health?.failure === undefined;
+const isHeld = (record: InstanceRecord): boolean => stateOf(record).kind === 'held';
 
 const keyOf = ({ namespace, serviceName }: InstanceRecord): string => `${namespace}/${serviceName}`;

@@ -3,7 +3,7 @@
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import { isCopyId } from '../../../shared/model/copy-id.ts';
-import type { Change, InstanceRecord } from '../../registry/index.ts';
+import { type Change, type InstanceRecord, removalTimeOf } from '../../registry/index.ts';
 import { ExpiryBrake } from './expiry-brake.ts';
 import { HeartbeatRounds, type LeaseLimits } from './heartbeat-rounds.ts';
 import { LeaseExpirer, type LeaseState } from './lease-expirer.ts';
@@ -160,8 +160,7 @@ export class Leases {
     if (before?.generation === after.generation) {
       // A status change is not a heartbeat: update the record but keep the deadline.
       const slot = current.slots.put(after);
-      if (before.health?.removeAtMs !== after.health?.removeAtMs)
-        arm(current, slot, this.#time.now());
+      if (removalTimeOf(before) !== removalTimeOf(after)) arm(current, slot, this.#time.now());
     } else {
       grant(current, after, this.#time.now());
       this.noteGrant(after, this.#node.registry.grants.byName(change.actor)?.number);
