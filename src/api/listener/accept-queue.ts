@@ -9,6 +9,8 @@ const MARKER_AFTER_MS = 200;
 const FULL_QUEUE = 128;
 /** More than the HTTP/2 settings, which a client gets even if it has given up. */
 const MIN_RESPONSE_BYTES = 80;
+/** A connection that stays open for longer was not abandoned in this queue. */
+const CLOSE_ITERATIONS = 16;
 
 export function monitorAcceptQueue(server: Server, meter: InputWaitMeter): void {
   /** The connections since the queue was last empty. */
@@ -35,7 +37,9 @@ export function monitorAcceptQueue(server: Server, meter: InputWaitMeter): void 
       setImmediate(afterIteration, 0);
     }
     if (hasLostClient || waitMs < MARKER_AFTER_MS) return;
+    const position = accepted;
     socket.once('close', () => {
+      if (accepted - position > CLOSE_ITERATIONS) return;
       hasLostClient ||= socket.bytesRead > 0 && socket.bytesWritten < MIN_RESPONSE_BYTES;
     });
     if (marker === undefined) {
