@@ -33,7 +33,7 @@ export const outages: UseCase = {
       { service_name: 'cart', instance_id: 'cart-2', host: '127.0.0.2', port: 1 },
       { service_name: 'cart', instance_id: 'cart-3', host: '127.0.0.3', port: 1, ttl_ms: 2000 },
     ]);
-    await reads('/instances/fraud-1', '"condition":"healthy"');
+    await reads('/instances/fraud-1', '"status":"healthy"');
     status = 503;
     await reads('/instances/fraud-1', 'last_resort');
     await reads('/history', 'ttl_expired');
