@@ -33,6 +33,7 @@ import { http } from './workloads/http.ts';
 import { idle, idleCycle } from './workloads/idle.ts';
 import { joining } from './workloads/joining.ts';
 import { kubernetes } from './workloads/kubernetes.ts';
+import { massExpiry } from './workloads/mass-expiry.ts';
 import { mirror } from './workloads/mirror.ts';
 import { mixed } from './workloads/mixed.ts';
 import { proxy } from './workloads/proxy.ts';
@@ -89,6 +90,7 @@ const workloads: readonly Workload[] = [
   smallServices,
   overload,
   overloadHttp,
+  massExpiry,
   massFailover,
   rollingSplit,
   dns,
