@@ -16,7 +16,7 @@ import { Builds } from '../../../operations/upgrade/builds.ts';
 import { FAULT_NAMES, type FaultName } from './faults.ts';
 import { INCIDENT_NAMES, type IncidentName } from './incidents/catalog.ts';
 import { installCallers } from './incidents/installation.ts';
-import { hasPassed, tableOf } from './incidents/results.ts';
+import { CALLER_KINDS, hasPassed, isWorseProtected, tableOf } from './incidents/results.ts';
 import { runIncidents, whyNoIncidents } from './incidents/seed.ts';
 import type { SeedOptions } from './rounds.ts';
 import { combine, summaryOf, type Verdict } from './verdict.ts';
@@ -136,13 +136,16 @@ async function reportIncidents(main: string): Promise<void> {
   const usual = isQuick ? QUICK_INCIDENTS : INCIDENT_NAMES;
   const names = only === undefined ? usual : INCIDENT_NAMES.filter((name) => only.test(name));
   if (names.length === 0) return;
-  const reason = whyNoIncidents();
+  const kinds = CALLER_KINDS.filter((kind) => !isQuick || kind !== 'Unbound');
+  const reason = whyNoIncidents(kinds);
   if (reason !== undefined) return print(`skipped: the incidents, as ${reason}`);
-  const settings = { names, isQuick, main, commands: await installCallers(main) };
+  const settings = { names, isQuick, kinds, main, commands: await installCallers(main) };
   const results = (await forEachSeed((seed) => runIncidents({ ...settings, seed }))).flat();
-  print(`\nFailed requests of all that were sent:\n\n${tableOf(names, results)}\n`);
+  print(`\nFailed requests/wrong responses/all requests:\n\n${tableOf(names, results)}\n`);
   print(`traffic: ${results.filter(hasPassed).length} of ${results.length} incidents passed`);
-  if (!results.every(hasPassed)) process.exitCode = 1;
+  const worse = names.filter((name) => isWorseProtected(name, results));
+  for (const name of worse) print(`traffic: FAILED: ${name} is worse with protection`);
+  if (!results.every(hasPassed) || worse.length > 0) process.exitCode = 1;
 }
 
 const builds = new Builds();

@@ -5,7 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import { encode } from 'dns-packet';
+import { encode, type OptAnswer } from 'dns-packet';
 import type { Address } from '../../../../../../src/shared/lib/address.ts';
 import { defined } from '../../../../../../src/shared/lib/assert.ts';
 import { messageOf } from '../../../../../../src/shared/lib/errors.ts';
@@ -26,8 +26,14 @@ type Lookup = (
   host: string,
 ) => Promise<{ readonly addresses: readonly Address[]; readonly validMs: number }>;
 
+/** Ten SRV records need more than 512 bytes. */
+const EDNS = { type: 'OPT', name: '.', udpPayloadSize: 1232 } as OptAnswer;
+
+export const serviceQuery = (type: 'SRV' | 'A'): Buffer =>
+  encode(queryOf('payment.default.svc.cluster.local', type, { additionals: [EDNS] }));
+
 export const dnsLookup: Lookup = async (host) => {
-  const query = encode(queryOf('payment.default.svc.cluster.local', 'SRV'));
+  const query = serviceQuery('SRV');
   const response = await queryOverUdp({ host, port: PORTS.dns }, [query], DNS_TIMEOUT_MS);
   const { rcode, answers = [], additionals = [] } = response;
   if (rcode !== 'NOERROR' && rcode !== 'NXDOMAIN') throw new Error(rcode);
@@ -63,6 +69,25 @@ export function consulLookup(ca: Buffer, token: string): Lookup {
   };
 }
 
+/** Calls the addresses by round robin. Resolves with the id of the instance. */
+export async function callInTurn(
+  addresses: readonly Address[],
+  turn: number,
+  signal: AbortSignal,
+): Promise<string> {
+  const first = turn % Math.max(1, addresses.length);
+  let failure: unknown = new Error('the list is empty');
+  for (const address of [...addresses.slice(first), ...addresses.slice(0, first)]) {
+    try {
+      return await callService({ ...address, agent: false, signal });
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') throw error;
+      failure = error;
+    }
+  }
+  throw failure;
+}
+
 export class AddressList {
   /** The changes of the list, and the errors. */
   output = '';
@@ -77,19 +102,8 @@ export class AddressList {
     void this.#follow(hosts, lookup);
   }
 
-  /** Calls the addresses in turn. Resolves with the id of the instance. */
-  async call(signal: AbortSignal): Promise<string> {
-    const first = this.#calls++ % Math.max(1, this.#addresses.length);
-    let failure: unknown = new Error('the list is empty');
-    for (const address of [...this.#addresses.slice(first), ...this.#addresses.slice(0, first)]) {
-      try {
-        return await callService({ ...address, agent: false, signal });
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') throw error;
-        failure = error;
-      }
-    }
-    throw failure;
+  call(signal: AbortSignal): Promise<string> {
+    return callInTurn(this.#addresses, this.#calls++, signal);
   }
 
   async #follow(hosts: readonly string[], lookup: Lookup): Promise<void> {

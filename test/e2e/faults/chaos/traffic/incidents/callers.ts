@@ -19,7 +19,8 @@ import { AddressList, consulLookup, dnsLookup } from './address-lists.ts';
 import { REPLICA } from './hosts.ts';
 import type { Commands } from './installation.ts';
 import { endpointsOf, type ProductionCluster, TIMEOUT_MS } from './production-cluster.ts';
-import { CALLER_KINDS, type CallerKind } from './results.ts';
+import type { CallerKind, MarkedCall } from './results.ts';
+import { startUnbound } from './unbound.ts';
 import type { Workspace } from './workspace.ts';
 
 const PAUSE_MS = 250;
@@ -126,6 +127,8 @@ const STARTS: Readonly<Record<CallerKind, Start>> = {
   },
   DNS: ({ workspace, hosts }) =>
     fromList(workspace.keepOutput('dns', new AddressList(hosts, dnsLookup))),
+  // It spreads its queries over all voters.
+  Unbound: ({ workspace }) => ({ call: startUnbound(workspace), usesNode: () => true }),
   Consul(setup) {
     const { workspace, cluster, hosts } = setup;
     const token = readFileSync(environmentOf(setup).ROLLCALL_TOKEN, 'utf8');
@@ -135,9 +138,17 @@ const STARTS: Readonly<Record<CallerKind, Start>> = {
 };
 
 export class Callers {
-  #calls: Call[] = [];
+  /** If set, a response from any other program is wrong. */
+  rightIds: readonly string[] | undefined;
+  #isDetecting = false;
+  #calls: MarkedCall[] = [];
+  readonly #kinds: readonly CallerKind[];
   readonly #callers = new Map<CallerKind, Caller>();
   readonly #inFlight = new Map<CallerKind, Promise<Call>>();
+
+  constructor(kinds: readonly CallerKind[]) {
+    this.#kinds = kinds;
+  }
 
   /** Resolves once every caller has had a response. From then on, its calls count. */
   async start(setup: CallerSetup): Promise<void> {
@@ -149,22 +160,29 @@ export class Callers {
       this.#callers.set(kind, caller);
       void this.#keepCalling(kind, send, setup.workspace);
     };
-    await Promise.all(CALLER_KINDS.map(start));
+    await Promise.all(this.#kinds.map(start));
   }
 
   /** The kinds of caller that have no connection to the node. */
   notAt(host: string): readonly CallerKind[] {
-    return CALLER_KINDS.filter((kind) => !this.#callers.get(kind)?.usesNode(host));
+    return this.#kinds.filter((kind) => !this.#callers.get(kind)?.usesNode(host));
   }
 
   /** The kinds of caller that have not reached any of the instances since `takeCalls`. */
   notUsing(ids: readonly string[]): readonly CallerKind[] {
     const calls = this.#calls.filter(({ instance }) => ids.includes(instance));
-    return CALLER_KINDS.filter((kind) => !calls.some((call) => call.kind === kind));
+    return this.#kinds.filter((kind) => !calls.some((call) => call.kind === kind));
+  }
+
+  /** Marks the calls during `action`, which causes a failure and waits for its detection. */
+  async detecting(action: () => Promise<void>): Promise<void> {
+    this.#isDetecting = true;
+    await action();
+    this.#isDetecting = false;
   }
 
   /** Returns the calls since the last time, including those now in flight. */
-  async takeCalls(): Promise<readonly Call[]> {
+  async takeCalls(): Promise<readonly MarkedCall[]> {
     await Promise.all(this.#inFlight.values());
     const calls = this.#calls;
     this.#calls = [];
@@ -173,10 +191,14 @@ export class Callers {
 
   async #keepCalling(kind: CallerKind, send: () => Promise<string>, workspace: Workspace) {
     for (;;) {
+      const wasDetecting = this.#isDetecting;
       const inFlight = measure(kind, send);
       this.#inFlight.set(kind, inFlight);
       const call = await inFlight;
-      this.#calls.push(call);
+      const isWrong =
+        call.problem === undefined && this.rightIds?.includes(call.instance) === false;
+      this.#calls.push({ ...call, isWrong, isBeforeDetection: wasDetecting || this.#isDetecting });
+      if (isWrong) workspace.note(`${kind} WRONG: ${call.instance}`);
       if (call.problem !== undefined) workspace.note(`${kind} FAILED: ${call.problem}`);
       await delay(PAUSE_MS);
     }

@@ -3,10 +3,11 @@
 import { ViolationError } from '../../../../../support/harness/faults/fault.ts';
 import { pollUntil } from '../../../../../support/poll.ts';
 import { Callers, isConnected } from './callers.ts';
-import { Fleet, type Instance } from './fleet.ts';
-import { createHosts, FROM_CLIENTS, filtering, REPLICA, VOTERS } from './hosts.ts';
+import { Fleet, type Server } from './fleet.ts';
+import { createHosts, FROM_CLIENTS, filtering, REPLICA, VOTERS, WEST } from './hosts.ts';
 import type { Commands } from './installation.ts';
-import { ProductionCluster, TIMEOUT_MS } from './production-cluster.ts';
+import { ProductionCluster, type Settings, TIMEOUT_MS } from './production-cluster.ts';
+import type { CallerKind } from './results.ts';
 import type { Workspace } from './workspace.ts';
 
 export const TTL_MS = 6000;
@@ -30,19 +31,32 @@ export const USUAL: Release = {
   count: 2,
 };
 
+export const CHECKED = '--service payment --check http:/healthz --check-interval-ms 1000';
+
+interface FixtureOptions {
+  /** With a replica, the callers know only that node. */
+  readonly hasReplica: boolean;
+  readonly isProtected: boolean;
+  readonly kinds: readonly CallerKind[];
+}
+
 export class Fixture {
   readonly workspace: Workspace;
   readonly cluster: ProductionCluster;
   readonly fleet: Fleet;
-  readonly callers = new Callers();
+  readonly callers: Callers;
+  readonly #settings: Settings;
   readonly #hasReplica: boolean;
 
-  /** With a replica, the callers know only that node. */
-  constructor(workspace: Workspace, hasReplica: boolean) {
+  constructor(workspace: Workspace, { hasReplica, isProtected, kinds }: FixtureOptions) {
     this.workspace = workspace;
+    this.callers = new Callers(kinds);
     this.#hasReplica = hasReplica;
-    const settings = hasReplica ? { autopilot_dead_ms: AUTOPILOT_DEAD_MS } : {};
-    this.cluster = new ProductionCluster(workspace, settings);
+    this.#settings = {
+      ...(hasReplica && { autopilot_dead_ms: AUTOPILOT_DEAD_MS }),
+      ...(!isProtected && { protect_services: undefined }),
+    };
+    this.cluster = new ProductionCluster(workspace, this.#settings);
     this.fleet = new Fleet(workspace, this.cluster.environmentOf('services', VOTERS));
   }
 
@@ -56,6 +70,18 @@ export class Fixture {
     await fleet.add(USUAL.flags, USUAL.count);
     const hosts = this.#hasReplica ? [REPLICA] : VOTERS;
     await callers.start({ workspace, cluster, commands, hosts });
+  }
+
+  /** Starts a second cluster, and a mirror of it. Resolves with the variables of its instances. */
+  async addWest(): Promise<NodeJS.ProcessEnv> {
+    const { workspace, cluster } = this;
+    const west = new ProductionCluster(workspace.nested('west'), this.#settings);
+    await west.create(WEST);
+    const { ROLLCALL_ENDPOINTS: from, ROLLCALL_TOKEN: token } = west.environmentOf('callers', WEST);
+    const credentials = ['--from-tls-ca', west.ca, '--from-token-file', token];
+    const mirror = workspace.rollcall(`mirror rollcall --name west --from ${from}`, ...credentials);
+    workspace.spawn('mirror', mirror, cluster.environmentOf('services', VOTERS));
+    return west.environmentOf('services', WEST);
   }
 
   /** Replaces the instances, unless they are of this release. */
@@ -86,7 +112,7 @@ export class Fixture {
     await this.fleet.stop(oldest);
   }
 
-  async untilUsed(instances: readonly Instance[]): Promise<void> {
+  async untilUsed(instances: readonly Server[]): Promise<void> {
     const ids = instances.map(({ id }) => id);
     const lagging = (): string => this.callers.notUsing(ids).join(', ');
     const options = { what: 'the callers', timeoutMs: FOLLOW_MS, everyMs: 250 };

@@ -14,13 +14,26 @@ export interface Health {
   readonly status: number;
   /** Other addresses get 200. */
   readonly onlyTo?: string;
+  /** The id of an instance that returns 200. */
+  readonly except?: string;
 }
 
-export interface Instance {
+export interface Server {
+  /** The body of its responses. */
   readonly id: string;
+  readonly port: number;
+  readonly program: SpawnedProgram;
+}
+
+export interface Instance extends Server {
   /** The flags of `rollcall run`, other than the id and the address. */
   readonly flags: string;
-  readonly program: SpawnedProgram;
+}
+
+interface Placement {
+  readonly port?: number;
+  /** The variables for another cluster. */
+  readonly environment?: NodeJS.ProcessEnv;
 }
 
 export class Fleet {
@@ -44,7 +57,7 @@ export class Fleet {
 
   /** Resolves once the new instances are registered. */
   add(flags: string, count: number): Promise<readonly Instance[]> {
-    return Promise.all(Array.from({ length: count }, () => this.#start(flags)));
+    return Promise.all(Array.from({ length: count }, () => this.start(flags)));
   }
 
   /** Sends SIGTERM, as a supervisor does, and resolves once the instances have exited. */
@@ -58,17 +71,51 @@ export class Fleet {
     await Promise.all(instances.map(stop));
   }
 
-  async #start(flags: string): Promise<Instance> {
+  /** Kills the instances and their `rollcall run`, so that they stay registered. */
+  async crash(instances: readonly Instance[]): Promise<void> {
+    this.instances = this.instances.filter((one) => !instances.includes(one));
+    for (const { id, program } of instances) {
+      this.#workspace.note(`SIGKILL to ${id}`);
+      program.killTree();
+    }
+    await Promise.all(instances.map(({ program }) => program.exited(TIMEOUT_MS)));
+  }
+
+  /** Freezes only `rollcall run`, so the instances keep serving. */
+  stopHeartbeats(instances: readonly Instance[]): void {
+    for (const { id, program } of instances) {
+      this.#workspace.note(`${id} stops its heartbeats`);
+      program.kill('SIGSTOP');
+    }
+  }
+
+  /** Resolves once the server listens. */
+  async startUnregistered(placement: Placement = {}): Promise<Server> {
+    const { id, port, server } = this.#next(placement);
+    const program = this.#workspace.spawn(id, server);
+    await program.prints('listening');
+    this.#workspace.note(`${id} listens on ${port}`);
+    return { id, port, program };
+  }
+
+  /** Resolves once the instance is registered. */
+  async start(flags: string, placement: Placement = {}): Promise<Instance> {
     const workspace = this.#workspace;
-    const id = `payment-${++this.#started}`;
-    const port = String(FIRST_PORT + this.#started);
+    const { environment = this.#environment } = placement;
+    const { id, port, server } = this.#next(placement);
     const args = `run --id ${id} --host ${CLIENT_HOST} --port ${port} ${flags} --`;
-    const server = [process.execPath, PROGRAM, id, CLIENT_HOST, port, workspace.path('health')];
-    const program = workspace.spawn(id, workspace.rollcall(args, ...server), this.#environment);
-    const instance = { id, flags, program };
+    const program = workspace.spawn(id, workspace.rollcall(args, ...server), environment);
+    const instance = { id, port, flags, program };
     this.instances = [...this.instances, instance];
     await program.until(`${id} to register`, () => program.count(`registered ${id} `) > 0);
     workspace.note(`${id} is registered`);
     return instance;
+  }
+
+  #next(placement: Placement) {
+    const id = `payment-${++this.#started}`;
+    const { port = FIRST_PORT + this.#started } = placement;
+    const health = this.#workspace.path('health');
+    return { id, port, server: [process.execPath, PROGRAM, id, CLIENT_HOST, String(port), health] };
   }
 }

@@ -6,8 +6,12 @@ import { NoEffect } from '../../../../../support/harness/faults/fault.ts';
 import { isIsolated } from '../../../../interop/tools/namespaces.ts';
 
 export const CLIENT_HOST = '10.0.0.100';
+/** The source of Unbound's queries: a second address of that host, in the same /31. */
+export const RESOLVER_HOST = '10.0.0.101';
 export const VOTERS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 export const REPLICA = '10.0.0.4';
+/** The voters of a second cluster. */
+export const WEST = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const;
 export const PORTS = { client: 7400, peer: 7401, probes: 7403, dns: 7453, consul: 8500 } as const;
 
 /** The command prefix that runs a program on a host. */
@@ -15,7 +19,7 @@ export const on = (host: string): readonly string[] => ['ip', 'netns', 'exec', h
 
 export async function createHosts(): Promise<void> {
   assert(isIsolated, 'the suite has its own namespaces');
-  const hosts = [...VOTERS, REPLICA].map(
+  const hosts = [...VOTERS, REPLICA, ...WEST].map(
     (host, at) => `ip netns add ${host}
       ip link add host${at} master lan up type veth peer name eth0 netns ${host}
       ip -n ${host} address add ${host}/24 dev eth0
@@ -24,7 +28,8 @@ export async function createHosts(): Promise<void> {
   );
   const bridge = `mount -t tmpfs tmpfs /run
     ip link add lan up type bridge
-    ip address add ${CLIENT_HOST}/24 dev lan`;
+    ip address add ${CLIENT_HOST}/24 dev lan
+    ip address add ${RESOLVER_HOST}/24 dev lan`;
   await run('sh', ['-ec', [bridge, ...hosts].join('\n')]);
 }
 

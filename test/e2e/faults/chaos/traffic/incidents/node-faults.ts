@@ -6,7 +6,7 @@ import {
 } from '../../../../../support/harness/environments/control-page.ts';
 import { NoEffect } from '../../../../../support/harness/faults/fault.ts';
 import { AUTOPILOT_DEAD_MS, FIRST_NODE, type Fixture, TTL_MS, USUAL } from './fixture.ts';
-import { dropping, FROM_CLIENTS, PORTS, REPLICA, VOTERS } from './hosts.ts';
+import { dropping, FROM_CLIENTS, PORTS, REPLICA, RESOLVER_HOST, VOTERS } from './hosts.ts';
 import { alsoUnprotected, type Incident, REFRESH_MS, type Timing } from './incident.ts';
 
 const HOUR_NS = 3600e9;
@@ -92,7 +92,8 @@ export const NODE_FAULTS = {
   'clients-cut-off': {
     async run(fixture, { last }) {
       await fixture.deploy(USUAL);
-      await dropping(VOTERS, Object.values(FROM_CLIENTS), () => last(3 * TTL_MS));
+      const matches = [...Object.values(FROM_CLIENTS), `INPUT -s ${RESOLVER_HOST}`];
+      await dropping(VOTERS, matches, () => last(3 * TTL_MS));
       await last(REFRESH_MS);
       await fixture.confirmRecovery();
     },
@@ -101,6 +102,7 @@ export const NODE_FAULTS = {
   /** Autopilot removes the callers' read replica, which then starts again with its data. */
   'replica-returns': alsoUnprotected({
     hasReplica: true,
+    runsAlone: true,
     async run(fixture, { last }) {
       const { cluster, fleet } = fixture;
       await cluster.stop([REPLICA], 'SIGTERM');

@@ -14,7 +14,7 @@ export const TIMEOUT_MS = 120_000;
 const PERMISSIONS = { services: 'register,deregister:default/*', callers: 'read:default/payment' };
 
 export type Principal = keyof typeof PERMISSIONS;
-type Settings = Readonly<Record<string, unknown>>;
+export type Settings = Readonly<Record<string, unknown>>;
 
 export interface StartOptions {
   /** Changes to the configuration file. `undefined` removes a setting. */
@@ -44,12 +44,12 @@ export class ProductionCluster {
     this.ca = workspace.path('cluster/certs/ca.crt');
   }
 
-  async create(): Promise<void> {
-    await this.command(`init ${VOTERS.join(' ')} --dir cluster`);
+  async create(voters: readonly string[] = VOTERS): Promise<void> {
+    await this.command(`init ${voters.join(' ')} --dir cluster`);
     // A token with a chosen secret can be created again without restarting gRPC clients and Envoy.
     for (const name of Object.keys(PERMISSIONS))
       this.#workspace.write(`${name}.token`, randomUUID());
-    await this.start(VOTERS);
+    await this.start(voters);
     await this.enableAccessControl();
     await Promise.all([this.admit('services'), this.admitCallers()]);
   }
@@ -69,7 +69,7 @@ export class ProductionCluster {
   }
 
   async admitCallers(): Promise<void> {
-    const resolvers = `token create resolvers --network ${CLIENT_HOST}/32 --allow dns:*`;
+    const resolvers = `token create resolvers --network ${CLIENT_HOST}/31 --allow dns:*`;
     await Promise.all([this.admit('callers'), this.command(resolvers)]);
   }
 

@@ -2,13 +2,12 @@
 import { defined } from '../../../../../../src/shared/lib/assert.ts';
 import { NoEffect } from '../../../../../support/harness/faults/fault.ts';
 import { pollUntil } from '../../../../../support/poll.ts';
-import { type Fixture, type Release, TTL_MS, USUAL } from './fixture.ts';
+import { CHECKED, type Fixture, type Release, TTL_MS, USUAL } from './fixture.ts';
 import type { Instance } from './fleet.ts';
 import { CLIENT_HOST } from './hosts.ts';
 import { alsoUnprotected, type Incident, REFRESH_MS } from './incident.ts';
 
 const CHECK_FAILURES = 3;
-const CHECKED = '--service payment --check http:/healthz --check-interval-ms 1000';
 const SELECTED: Release = {
   ...USUAL,
   flags: `--service pods --meta app=payment --ttl-ms ${TTL_MS}`,
@@ -22,21 +21,32 @@ function untilChecksFail(instances: readonly Instance[], status: number): Promis
 }
 
 /** A command that would empty the service. It may be rejected, but only for that reason. */
-const mistake = (args: string, prepare: (fixture: Fixture) => Promise<void>): Incident => ({
+const mistake = (
+  args: string,
+  undo: string,
+  prepare: (fixture: Fixture) => Promise<void>,
+): Incident => ({
   async run(fixture, { last }) {
     await prepare(fixture);
     const { succeeded, output } = await fixture.cluster.attempt(args);
     if (!succeeded && !(output.includes('payment') && output.includes('force')))
       throw new NoEffect(`rollcall ${args}: ${output}`);
     await last(REFRESH_MS);
+    if (!succeeded) return;
+    await fixture.cluster.command(undo);
+    await fixture.confirmRecovery();
   },
 });
 
 export const SERVICE_FAULTS = {
-  'split-to-zero': mistake('split payment v1=0', (fixture) => fixture.deploy(USUAL)),
-
-  'last-host-maintenance': mistake(`maintenance on --host ${CLIENT_HOST}`, (fixture) =>
+  'split-to-zero': mistake('split payment v1=0', 'split payment --off', (fixture) =>
     fixture.deploy(USUAL),
+  ),
+
+  'last-host-maintenance': mistake(
+    `maintenance on --host ${CLIENT_HOST}`,
+    `maintenance off --host ${CLIENT_HOST}`,
+    (fixture) => fixture.deploy(USUAL),
   ),
 
   'service-token-revoked': {
@@ -65,10 +75,14 @@ export const SERVICE_FAULTS = {
     },
   },
 
-  'selector-misspelt': mistake('define payment --select app=paymnet', async (fixture) => {
-    await fixture.cluster.command('define payment --select app=payment');
-    await fixture.deploy(SELECTED);
-  }),
+  'selector-misspelt': mistake(
+    'define payment --select app=paymnet',
+    'define payment --select app=payment',
+    async (fixture) => {
+      await fixture.cluster.command('define payment --select app=payment');
+      await fixture.deploy(SELECTED);
+    },
+  ),
 
   /** The only instance denies the checks of the node that probes it, as an allow-list would. */
   'checks-denied-to-one-node': alsoUnprotected({

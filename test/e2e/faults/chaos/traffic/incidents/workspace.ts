@@ -1,12 +1,12 @@
 // The directory of a run, and the programs that it starts from the build under test.
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SpawnedProgram } from '../../../../../support/spawned-program.ts';
 
 export class Workspace {
   readonly main: string;
   readonly #directory: string;
-  readonly #programs: (readonly [name: string, program: { readonly output: string }])[] = [];
+  #programs: (readonly [name: string, program: { readonly output: string }])[] = [];
 
   constructor(main: string, directory: string) {
     this.main = main;
@@ -15,6 +15,14 @@ export class Workspace {
 
   path(...parts: readonly string[]): string {
     return join(this.#directory, ...parts);
+  }
+
+  /** A workspace in a new subdirectory. This one saves its outputs. */
+  nested(name: string): Workspace {
+    mkdirSync(this.path(name));
+    const nested = new Workspace(this.main, this.path(name));
+    nested.#programs = this.#programs;
+    return nested;
   }
 
   /** Returns the path of the file. */

@@ -13,8 +13,9 @@ const backend = await Backend.start(id, { host, port: Number(port), latencyMs: W
 backend.statusOf = ({ url, socket: { remoteAddress: source } }) => {
   if (url !== '/healthz') return 200;
   const health = JSON.parse(readFileSync(healthFile, 'utf8')) as Health;
-  const status = (health.onlyTo ?? source) === source ? health.status : 200;
+  const status = (health.onlyTo ?? source) === source && health.except !== id ? health.status : 200;
   print(`check from ${source}: ${status}`);
   return status;
 };
+print('listening');
 process.once('SIGTERM', () => void backend.finish().then(() => process.exit(0)));

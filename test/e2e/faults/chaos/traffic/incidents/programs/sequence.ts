@@ -15,9 +15,10 @@ const JITTER_MS = 3000;
 const PROBATION_MS = 30_000;
 
 const options = JSON.parse(process.argv[2] ?? '') as SequenceOptions;
-const { seed, names, hasReplica, isQuick } = options;
+const { seed, names, isQuick, isProtected, kinds } = options;
 const workspace = new Workspace(options.main, options.directory);
-const fixture = new Fixture(workspace, hasReplica);
+const hasReplica = names.some((name) => INCIDENTS[name].hasReplica);
+const fixture = new Fixture(workspace, { hasReplica, isProtected, kinds });
 process.once('disconnect', () => process.exit(1));
 process.once('SIGINT', () => process.exit(1));
 process.once('exit', () => workspace.saveOutputs());
@@ -27,7 +28,7 @@ async function runIncident(name: IncidentName): Promise<Result> {
   const random = seededRandom(seed * INCIDENT_NAMES.length + INCIDENT_NAMES.indexOf(name));
   const last = (minMs: number): Promise<void> => delay(minMs + random.integer(0, JITTER_MS));
   const probationMs = !isQuick && seed % 5 === 1 ? PROBATION_MS : 0;
-  const timing = { seed, random, last, probationMs };
+  const timing = { random, last, probationMs };
   workspace.note(`INCIDENT ${name}`);
   const startMs = monotonicMs();
   const errors = await INCIDENTS[name].run(fixture, timing).then(
@@ -35,7 +36,10 @@ async function runIncident(name: IncidentName): Promise<Result> {
     (error: unknown) => [messageOf(error)],
   );
   const calls = await fixture.callers.takeCalls();
-  return judge(name, calls, { startMs, endMs: monotonicMs() }, errors);
+  const { withProtection = 'success', withoutProtection = 'anything' } = INCIDENTS[name];
+  const expectation = isProtected ? withProtection : withoutProtection;
+  const trial = { incident: name, isProtected, expectation, kinds };
+  return judge(trial, calls, { startMs, endMs: monotonicMs() }, errors);
 }
 
 await fixture.start(options.commands);
