@@ -16,7 +16,11 @@ import { type ActiveCheck, type CheckTask, countResult, newTask } from './check-
 import type { ProbeRunnerParts } from './probing.ts';
 
 type Context = Pick<Environment, 'self' | 'registry' | 'clock'>;
-type Parts = Pick<ProbeRunnerParts, 'lease' | 'probe' | 'report'>;
+
+interface Parts extends Pick<ProbeRunnerParts, 'lease' | 'probe' | 'report'> {
+  /** Unlike `probe`, asks no other member. */
+  readonly probeLocally: (task: CheckTask) => Promise<ProbeOutcome>;
+}
 
 const CHECK: ActiveCheck = {
   name: CANDIDATE_PROBE,
@@ -31,11 +35,12 @@ const CHECK: ActiveCheck = {
  * there while it is still listed.
  */
 const ROUND_MS = 200;
-/** Limits for one 10 ms tick. With the timeout, the first also bounds the open connections. */
-const STARTS_PER_TICK = 2;
+/** A 10 ms tick starts at most one probe, which with the timeout also bounds the connections. */
 const VISITS_PER_TICK = 200;
 /** One timeout may be a lost packet. */
 const MIN_TIMEOUTS = 2;
+/** Other members repeat a failed probe that would change the record, and one in this many others. */
+const CONFIRMATION_PERIOD = 10;
 
 interface Candidate {
   record: InstanceRecord;
@@ -93,17 +98,13 @@ export class CandidateProbes {
       this.#nextRoundMs = nowMs + ROUND_MS;
       this.#round = this.#candidates.entries();
     }
-    for (
-      let visits = 0, starts = 0;
-      visits < VISITS_PER_TICK && starts < STARTS_PER_TICK;
-      visits++
-    ) {
+    for (let visits = 0; visits < VISITS_PER_TICK; visits++) {
       const { value } = this.#round.next();
       if (value === undefined) {
         this.#round = undefined;
         return;
       }
-      if (this.#visit(...value, assignment)) starts++;
+      if (this.#visit(...value, assignment)) return;
     }
   }
 
@@ -123,14 +124,20 @@ export class CandidateProbes {
 
   async #probe(key: string, task: CheckTask, assignment: Assignment): Promise<void> {
     task.inFlight = true;
-    const outcome = await this.#parts.probe(task, assignment);
+    let outcome = await this.#parts.probeLocally(task);
+    const isRoutine = task.failures % CONFIRMATION_PERIOD !== 0 && !this.#isNew(task, outcome);
+    if (outcome.result === 'failed' && !isRoutine)
+      outcome = await this.#parts.probe(task, assignment);
     task.inFlight = false;
     if (outcome.result === 'unknown' || this.taskOf(key) !== task) return;
     countResult(task, outcome.result);
     const status = statusOf(outcome);
     if (status === 'warning' && task.failures < MIN_TIMEOUTS) return;
-    if (this.#node.registry.protection.isNewFinding(task.instance.record, status))
-      this.#parts.report({ task, status, output: '', assignment });
+    if (this.#isNew(task, outcome)) this.#parts.report({ task, status, output: '', assignment });
+  }
+
+  #isNew({ instance }: CheckTask, outcome: ProbeOutcome): boolean {
+    return this.#node.registry.protection.isNewFinding(instance.record, statusOf(outcome));
   }
 }
 

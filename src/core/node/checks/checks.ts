@@ -127,7 +127,7 @@ export class Checks implements Component {
       },
     };
     this.#runner = new ProbeRunner(node, parts);
-    this.#candidates = new CandidateProbes(node, parts);
+    this.#candidates = new CandidateProbes(node, { ...parts, probeLocally: probe });
   }
 
   get counts(): CheckCounts {
