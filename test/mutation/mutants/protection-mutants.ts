@@ -50,7 +50,7 @@ export const protectionMutants: readonly Mutant[] = [
     'the leader removes a last resort',
     onNodes,
     'core/node/leases/lease-expirer.ts',
-    'registry.protection.isInUse(record)',
+    'registry.protection.mustKeep(record)',
     'false',
   ),
   protection(

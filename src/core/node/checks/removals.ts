@@ -158,7 +158,7 @@ export class Removals {
     const delayMs = deregisterAfterMs === 0 ? massFailureDelayMs : 0;
     // An instance in maintenance mode is expected to fail.
     if (record.maintenance || this.#activeMs < fromMs + afterMs + delayMs) return false;
-    if (this.#node.registry.protection.isInUse(record)) return false;
+    if (this.#node.registry.protection.mustKeep(record)) return false;
     // The instance may have recovered while no node could probe it.
     return this.#activeMs >= this.#probedFromMs + Math.min(afterMs, recoveryMs);
   }

@@ -3,6 +3,7 @@
 // protected service or by the expiry brake, in which case its next heartbeat restores it.
 import { assert } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
+import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import type { CheckResultItem, CommandBody, Expire, MissedTtlItem } from '../../registry/index.ts';
 import type { LeaseExtensions } from './lease-extensions.ts';
@@ -213,7 +214,7 @@ export class LeaseExpirer {
     const { registry, registryTime } = this.#node;
     for (const slot of overdue) {
       const record = this.#slots.record(slot);
-      if (this.#slots.awaitsRemoval(slot) && registry.protection.isInUse(record)) {
+      if (this.#slots.awaitsRemoval(slot) && registry.protection.mustKeep(record)) {
         const { time, wheel } = this.#leadership;
         this.#slots.setDeadline(slot, time.now() + Math.min(record.ttlMs, LAST_RESORT_POLL_MS));
         wheel.arm(slot, this.#slots.deadline(slot));
@@ -227,7 +228,7 @@ export class LeaseExpirer {
         expired.push(slot);
       } else {
         held.push(slot);
-        items.push({ ...this.#refTo(slot), removeAtMs });
+        items.push({ ...this.#refTo(slot), ...this.#lastSignOfLife(slot), removeAtMs });
       }
     }
     this.#proposeEntry(
@@ -241,7 +242,18 @@ export class LeaseExpirer {
     const sinceMs = this.#node.clock.unixNow();
     const result = { status: 'unhealthy', output: TTL_EXPIRED, sinceMs, nodeId: '' } as const;
     const check = this.#slots.check(slot) ?? '';
-    return { ...this.#refTo(slot), check, ...result, checkedAtMs: sinceMs };
+    return {
+      ...this.#refTo(slot),
+      ...this.#lastSignOfLife(slot),
+      check,
+      ...result,
+      checkedAtMs: sinceMs,
+    };
+  }
+
+  #lastSignOfLife(slot: number): Pick<MissedTtlItem, 'aliveAtMs'> {
+    if (this.#node.registry.level < EVIDENCE_LEVEL) return {};
+    return { aliveAtMs: Math.floor(this.#slots.lastHeartbeat(slot)) };
   }
 
   #refTo(slot: number): Expire['items'][number] {

@@ -179,14 +179,12 @@ export class Leases {
     const record = slots.record(lease);
     const names = check === undefined ? record.health?.checks.map(({ name }) => name) : [check];
     const renewed = names?.flatMap((name) => slots.findCheck(record, name) ?? []) ?? [];
-    if (check === undefined) {
-      renewed.push(lease);
-      slots.setLastHeartbeat(lease, this.#node.clock.unixNow());
-    }
+    if (check === undefined) renewed.push(lease);
     const nowMs = this.#time.now();
     for (const slot of renewed) {
       extensions.onRenewal(slot, nowMs, via);
       extend(slots, slot, nowMs);
+      slots.setLastHeartbeat(slot, this.#node.clock.unixNow());
     }
     return !renewed.some((slot) => slots.hasPendingProposal(slot));
   }
@@ -323,8 +321,10 @@ function grantChecks(leadership: Leadership, record: InstanceRecord, fromMs: num
     if ((check.ttlMs ?? 0) === 0 || check.result?.status === 'unhealthy') return [];
     const isNew = leadership.slots.findCheck(record, check.name) === undefined;
     const slot = leadership.slots.put(record, check);
-    if (isNew) arm(leadership, slot, fromMs);
-    return isNew ? slot : [];
+    if (!isNew) return [];
+    leadership.slots.setLastHeartbeat(slot, check.result?.checkedAtMs ?? record.lastHeartbeatMs);
+    arm(leadership, slot, fromMs);
+    return slot;
   });
 }
 

@@ -57,7 +57,7 @@ export interface ProtectionTable {
   /** Whether the instance must stay registered for one more TTL when it misses its own. */
   retains(record: InstanceRecord): boolean;
   /** Whether the instance must not be removed: it is a last resort, or a candidate that runs. */
-  isInUse(record: InstanceRecord): boolean;
+  mustKeep(record: InstanceRecord): boolean;
   /** Whether the instance is a last resort of any service, or can become one. */
   isCandidate(record: InstanceRecord): boolean;
   /** Whether a result of CANDIDATE_PROBE would change the record. */
@@ -100,7 +100,7 @@ export const protectionTable = (
     !hasMissedTtl(record) &&
     (failureOf(record) !== undefined || ownStatus(record) === 'healthy') &&
     isProtectedMember(state, record),
-  isInUse(record) {
+  mustKeep(record) {
     const failure = candidateOf(record);
     if (failure === undefined) return false;
     const service = { namespace: record.namespace, name: record.serviceName };

@@ -85,6 +85,8 @@ test('neither refusals on one member nor a partition of all ends a last resort',
 });
 
 test.for([
+  ['a lease', LEASED],
+  ['a reported check', { checks: [reportedCheck('up', TTL_MS, { initialStatus: 'healthy' })] }],
   ['an HTTP check', {}],
 ] as const)(
   'a reused address counts although an outage delays the failure of %s',

@@ -108,7 +108,7 @@ test('running candidates do not return after an operator has ended their last re
   web.advance(3 * TTL_MS);
   web.apply(deregister('c'));
   expect(web.serving()).toBe('');
-  expect([...web.registry.records()].filter(web.registry.protection.isInUse)).toEqual([]);
+  expect([...web.registry.records()].filter(web.registry.protection.mustKeep)).toEqual([]);
 });
 
 test.for([
