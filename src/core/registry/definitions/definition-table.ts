@@ -158,7 +158,11 @@ function removalWork(state: RegistryState, record: InstanceRecord | undefined): 
   const { namespace, instanceId, serviceName } = record;
   const own = findDefined(definitions, namespace, serviceName) === undefined ? 0 : 1;
   const copies = copiesOf(catalog, namespace, instanceId).size;
-  const members = findService(catalog, namespace, serviceName)?.total ?? 0;
-  const lastResort = isProtected(state, namespace, serviceName) ? Math.min(members, 64) / 8 : 0;
-  return 2 * recordCost(record) * (own + copies) + lastResort;
+  const work = 2 * recordCost(record) * (own + copies);
+  const service = findService(catalog, namespace, serviceName);
+  if (service === undefined || !isProtected(state, namespace, serviceName)) return work;
+  const { total, failures, ownHealthy } = service;
+  // The healthy instances share the cost of listing the failed ones, which the last of them causes.
+  const listed = record.status === 'healthy' && ownHealthy > 0 ? failures / ownHealthy : 0;
+  return work + (1 + listed) * (Math.min(total, 64) / 8);
 }
