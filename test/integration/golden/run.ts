@@ -234,6 +234,11 @@ async function startLastResort({ endpoints }: ProcessCluster): Promise<void> {
   await pollUntil(async () => (await rpc(client, 'getProtection', {})).last_resorts.length > 0, {
     what: 'a last resort',
   });
+  // Level 21: the result of its probe.
+  const explain = () => rpc(registry, 'explain', { instance_id: 'protected-1' });
+  await pollUntil(async () => (await explain()).summary.includes('Its address'), {
+    what: 'a probe',
+  });
   const removal = { instance_id: 'protected-1', keep_last: true, request_id: 'golden-protected' };
   await rejects(rpc(registry, 'deregister', removal, TIMEOUT_MS), /protected/);
 }
