@@ -108,7 +108,9 @@ test('running candidates do not return after an operator has ended their last re
   web.advance(3 * TTL_MS);
   web.apply(deregister('c'));
   expect(web.serving()).toBe('');
-  expect([...web.registry.records()].filter(web.registry.protection.mustKeep)).toEqual([]);
+  expect(
+    [...web.registry.records()].filter((one) => web.registry.protection.mustKeep(one)),
+  ).toEqual([]);
 });
 
 test.for([
