@@ -12,7 +12,7 @@ const CALL_MS = 30_000;
 const instance = (at: number) => ({
   service_name: `service-${at % SERVICES}`,
   instance_id: `instance-${at}`,
-  host: `10.0.${at >> 8}.${at & 255}`,
+  host: `127.1.${at >> 8}.${at & 255}`,
   port: 8080,
   ttl_ms: TTL_MS,
 });
