@@ -10,6 +10,7 @@ import {
   hasMissedTtl,
   isLastResort,
   type RecordedResult,
+  removalTimeOf,
 } from '../registry/index.ts';
 import { checkLabel, checkLabels, outputText, quotedLabel } from './check-labels.ts';
 import { evidenceChanges } from './state-note.ts';
@@ -66,8 +67,10 @@ function stateChanges(before: InstanceRecord, after: InstanceRecord): readonly s
     parts.push(after.maintenance ? 'in maintenance' : 'maintenance ended');
   }
   if (before.lifecycle !== after.lifecycle) parts.push(`reported ${after.lifecycle}`);
-  if (hasMissedTtl(before) !== hasMissedTtl(after))
-    parts.push(hasMissedTtl(after) ? 'missed heartbeats' : 'heartbeats resumed');
+  if (hasMissedTtl(before) && !hasMissedTtl(after))
+    parts.push(before.generation === after.generation ? 'heartbeats resumed' : 'registered again');
+  else if (removalTimeOf(before) !== removalTimeOf(after))
+    parts.push(hasMissedTtl(before) ? 'held by the expiry brake' : 'missed heartbeats');
   return parts;
 }
 

@@ -118,7 +118,8 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
       stateOf(record).kind === 'restored'
         ? 'it was restored from a backup, and has sent no heartbeat since'
         : `it sent no heartbeat within its TTL of ${durationText(ttlMs)}${last}`;
-    causes.push({ why, remedy: 'A heartbeat restores traffic.' });
+    const effect = record.status === 'healthy' ? 'makes it healthy again' : 'restores traffic';
+    causes.push({ why, remedy: `A heartbeat ${effect}.` });
   }
   if (isFailingAtSource(record)) {
     const why = 'it has failed in its source cluster, which uses it as a last resort';
@@ -189,7 +190,8 @@ function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
       afterMs === 0
         ? ''
         : ` It is removed once ${which} check has failed for ${durationText(afterMs)}.`;
-    return [{ why, remedy: `Traffic resumes after ${recovery}.${removal}` }];
+    const effect = record.status === 'healthy' ? 'It is healthy again' : 'Traffic resumes';
+    return [{ why, remedy: `${effect} after ${recovery}.${removal}` }];
   });
 }
 

@@ -48,7 +48,7 @@ function evidenceOf(failure: Failure | undefined): readonly string[] {
   return [
     finding && FINDINGS[finding],
     kind === 'failed' && extendedMs !== undefined && 'a candidate until the time limit',
-    kind === 'stopped' && 'counts as stopped',
+    kind === 'stopped' && 'counts as stopped after a refused connection',
     kind === 'superseded' && 'address reused',
     isContested && 'address registered by another tenant',
   ].filter((phrase) => typeof phrase === 'string');

@@ -77,7 +77,7 @@ async function register(flags: RegisterFlags, context: CliContext): Promise<void
         ? jsonLine({ ...registered.response, ...idFields(instances) })
         : describeResult(instances, registered, flags),
     );
-    for (const line of replacedWarnings(registered)) context.warn(line);
+    for (const line of replacedWarnings(registered, flags.ifAbsent === true)) context.warn(line);
   };
   await withClient(flags, context, 'write', async (client) => {
     if (flags.keep === true) {
@@ -132,10 +132,16 @@ function describeResult(
  * Returns a warning for each replaced instance. That instance's process may still be running, and
  * learns of the replacement at its next heartbeat.
  */
-function replacedWarnings({ response, replaced }: RegisterResult): readonly string[] {
+function replacedWarnings(
+  { response, replaced }: RegisterResult,
+  ifAbsent: boolean,
+): readonly string[] {
+  const outcome = ifAbsent
+    ? 'had missed its TTL'
+    : 'has been replaced; use --if-absent to prevent this';
   const lines = replaced.slice(0, MAX_LISTED).map((previous) => {
     const { instance_id: id, service_name: service } = previous;
-    return `${printable(id)} was in use by ${printable(service)} at ${printable(formatAddress(previous))}, which has been replaced; use --if-absent to prevent this`;
+    return `${printable(id)} was in use by ${printable(service)} at ${printable(formatAddress(previous))}, which ${outcome}`;
   });
   const all = 'replaced_count' in response ? response.replaced_count : replaced.length;
   return all > lines.length ? [...lines, `${all - lines.length} more were replaced`] : lines;

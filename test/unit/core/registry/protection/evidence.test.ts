@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { LAST_RESORT_KEY } from '../../../../../src/shared/model/mirror-status.ts';
 import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/protection.ts';
 import { PROTECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { describeDiff } from '../../../../../src/core/explain/difference.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
 import { subset } from '../definitions/definition-fixture.ts';
 import { checkOf, deregister, type ItemFields, register, sessionOf } from '../fixtures.ts';
@@ -185,3 +186,17 @@ test.for([true, false])(
     expect(web.serving()).toBe('west:w@web');
   },
 );
+
+test('the history names the evidence, the expiry brake and a new registration', () => {
+  const web = silent('a', 'b');
+  web.find('a', 'refuses');
+  web.advance(TTL_MS);
+  web.miss('a');
+  web.add('a', { port: 1, version: 'v2' });
+  const changes = web.session.groups.slice(-3).flatMap((group) => group.changes);
+  expect(changes.map(({ before, after }) => describeDiff(before, after))).toEqual([
+    'refuses connections',
+    'held by the expiry brake',
+    expect.stringMatching(/^registered again, /),
+  ]);
+});
