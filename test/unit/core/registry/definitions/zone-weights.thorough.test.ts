@@ -1,7 +1,7 @@
 // SDKs of 0.3.0 infer a subset from the ratio of weight to registered weight, and prefer their zone
 // only within a subset. Instances in several zones therefore need the same ratio.
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL, PORT_SHARES_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
 import { deregister, register, registerBatch } from '../fixtures.ts';
 import {
@@ -59,7 +59,7 @@ test.for([
 );
 
 test('the upgrade makes unequal weights equal', () => {
-  const { registry, write, check } = splitService(30, 10, NEWEST_LEVEL - 1);
+  const { registry, write, check } = splitService(30, 10, PORT_SHARES_LEVEL);
   for (const at of range(9)) write(register(instance(30 + at)));
   expect(check).toThrow('to be 1');
   registry.raiseLevel(NEWEST_LEVEL);
