@@ -114,7 +114,7 @@ function nodeBatch({ namespace, agent }: FollowNode, { revision }: Registry): Co
   );
 }
 
-/** Few drawn commands would find a check, an empty service or a last resort, so those come first. */
+/** Few drawn commands would find their instance, check, service or last resort, so it comes first. */
 function* drawBodies(rules: DrawRules, registry: Registry): Generator<CommandBody, never> {
   for (;;) {
     const body = drawBody(rules, registry);
@@ -123,6 +123,12 @@ function* drawBodies(rules: DrawRules, registry: Registry): Generator<CommandBod
       yield registerBatch({ ...target, checks: [reportedCheck('up')] });
       const known = { ...target, generation: registry.revision, check: 'up' };
       yield { ...body, items: body.items.flatMap((item) => [item, { ...item, ...known }]) };
+      continue;
+    }
+    if (body.kind === 'expire') {
+      const target = { namespace: 'expiring', instanceId: `i${registry.revision}` };
+      yield registerBatch(target);
+      yield { ...body, items: [...body.items, { ...target, generation: registry.revision }] };
       continue;
     }
     if (body.kind === 'retireService') {
