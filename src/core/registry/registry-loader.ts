@@ -2,7 +2,7 @@
 // does not block the event loop. Used both at startup and to install a snapshot.
 import { FIRST_LEVEL, FOLLOW_UP_LEVEL } from '../../shared/model/command-levels.ts';
 import { linkMembers } from './definitions/legacy/members.ts';
-import { assert } from '../../shared/lib/assert.ts';
+import { assert, InvariantError } from '../../shared/lib/assert.ts';
 import { revision } from '../../shared/lib/ids.ts';
 import { loadFlag } from './agents/agent-flags.ts';
 import { deduplicationLoader, emptyDeduplicationTable } from './deduplication.ts';
@@ -150,9 +150,15 @@ function loadInstanceRecord(
   // Hash the bytes that the record retains. A duplicate key shows up as a hash mismatch.
   const { hashA, hashB } = hashLoadedRecord(state.tracker, rawKey, stored);
   const entry = { record, hashA, hashB };
-  const service = addInstance(state.catalog, entry);
+  // The indexes decode parts of the body before the state's hash has been verified.
+  try {
+    const service = addInstance(state.catalog, entry);
+    if (service.revision < record.revision) service.revision = record.revision;
+  } catch (error) {
+    if (error instanceof InvariantError) throw error;
+    throw new InvariantError(`the body of an instance is malformed: ${String(error)}`);
+  }
   noteLoadedRecord(state, record);
-  if (service.revision < record.revision) service.revision = record.revision;
   return entry;
 }
 
