@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net';
 import { isWildcard } from '../../shared/lib/address.ts';
 import { isLoopback } from '../../shared/lib/address-range.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
-import type { Binding, Container } from './container.ts';
+import { type Binding, type Container, shortId } from './container.ts';
 import { NETWORK_LABEL } from './labels.ts';
 
 export interface AddressSettings {
@@ -15,6 +15,13 @@ export interface AddressSettings {
 
 /** Translates a port of the container, which `label` names. Throws AddressError. */
 export type PortMapper = (label: string, port: number) => Binding;
+
+export interface Addresses {
+  readonly advertised: PortMapper;
+  readonly probed: PortMapper;
+  /** The short id of the container to which the engine assigned the advertised address, if it did. */
+  readonly addressOwner?: string;
+}
 
 /** The container has no address for this agent, and may belong to another one. */
 export class AddressError extends InputError {}
@@ -28,10 +35,18 @@ export function addressesOf(
   container: Container,
   settings: AddressSettings,
   attached: readonly string[],
-): { readonly advertised: PortMapper; readonly probed: PortMapper } {
-  const own =
-    container.mode === 'host' ? hostOf(settings) : networkAddress(container, settings, attached);
-  if (own !== undefined) return { advertised: at(own), probed: at(own) };
+): Addresses {
+  if (container.mode === 'host') {
+    const onHost = at(hostOf(settings));
+    return { advertised: onHost, probed: onHost };
+  }
+  const own = networkAddress(container, settings, attached);
+  if (own !== undefined)
+    return {
+      advertised: at(own),
+      probed: at(own),
+      addressOwner: shortId(container.networkOwner.id),
+    };
   const advertised: PortMapper = (label, port) => publishedAt(container, settings, label, port);
   // A published port accepts connections even if nothing listens in the container.
   const direct = container.networks.find(({ name }) => attached.includes(name));

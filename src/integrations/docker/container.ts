@@ -16,6 +16,8 @@ interface Attachment {
 interface Networking {
   /** `host`, `container:ID`, or the name of a network. */
   readonly mode: string;
+  /** The container that has the network namespace: this one, unless `mode` names another. */
+  readonly networkOwner: Pick<Container, 'id' | 'startedAtMs'>;
   readonly networks: readonly Attachment[];
   /** By the container's TCP port. */
   readonly published: ReadonlyMap<number, readonly Binding[]>;
@@ -139,19 +141,20 @@ export function parseContainer(json: InspectJson): Container {
   const { Status: health, Log: log } = state.Health ?? {};
   const output = log?.at(-1)?.Output.trim() ?? '';
   const stopSeconds = config.StopTimeout ?? DEFAULT_STOP_TIMEOUT_SECONDS;
+  const run = { id: json.Id, startedAtMs: Date.parse(state.StartedAt) };
   return {
-    id: json.Id,
+    ...run,
     name: json.Name.replace(/^\//, ''),
     labels: config.Labels ?? {},
     // Podman 5.8 reports its status `stopping` in this way.
     status: state.Status === 'running' && !state.Running ? 'stopping' : state.Status,
-    startedAtMs: Date.parse(state.StartedAt),
     exitCode: state.ExitCode,
     health: health && health !== 'none' ? { status: health, output } : undefined,
     exposedPorts: byTcpPort(config.ExposedPorts).map(([port]) => port),
     stopSignal: signalNumber(config.StopSignal || 'SIGTERM'),
     stopTimeoutMs: stopSeconds < 0 ? Number.POSITIVE_INFINITY : stopSeconds * 1000,
     mode: json.HostConfig.NetworkMode,
+    networkOwner: run,
     networks: attachmentsOf(settings),
     published: new Map(
       byTcpPort(settings.Ports).map(([port, bindings]) => [

@@ -145,8 +145,8 @@ export class Engine {
       owner = await read(owner.mode.slice('container:'.length));
     }
     if (container === undefined || owner === undefined) return container;
-    const { mode, networks, published } = owner;
-    return { ...container, networks, published, ...(mode === 'host' && { mode }) };
+    const { mode, networkOwner, networks, published } = owner;
+    return { ...container, networkOwner, networks, published, ...(mode === 'host' && { mode }) };
   }
 
   /** Also resolves if the container is no longer running. */

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { routeTo } from '../../../client/index.ts';
 import {
   AddressError,
+  type Addresses,
   type AddressSettings,
   addressesOf,
 } from '../../../integrations/docker/addresses.ts';
@@ -86,7 +87,7 @@ async function attachedNetworks({ networks }: Container): Promise<readonly strin
 function serviceOf(
   container: Container,
   settings: RecordSettings,
-  { advertised, probed }: ReturnType<typeof addressesOf>,
+  { advertised, probed, addressOwner }: Addresses,
 ): HostService {
   const { fields, port, ports, check } = readLabels(container);
   const address = advertised(PORT_LABEL, port);
@@ -108,7 +109,7 @@ function serviceOf(
     checks: probe ? [state, probe] : [state],
   };
   const service = hostService(
-    { file: `container ${shortId(container.id)}`, instance, local: [] },
+    { file: `container ${shortId(container.id)}`, instance, local: [], addressOwner },
     { ...settings, configDir: settings.owner },
   );
   const checks = service.checks.map((one): LocalCheck => {

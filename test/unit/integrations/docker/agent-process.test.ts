@@ -211,6 +211,16 @@ test('--dry-run lists each record, or why there is none', async () => {
   );
 });
 
+test('only an address that the engine assigned names its owner', async () => {
+  using host = await fixture('plain', 'sidecar', 'hosted');
+  const flags = [`--docker=${host.relay.socket}`, '--dry-run', '--host=192.0.2.1', '--json'];
+  const owners = async (...more: string[]) =>
+    JSON.stringify(await agentCommand(...flags, ...more)).match(/(?<=addressOwner\W+)\w+/g);
+  const id = frameOf('plain').id.slice(0, 12);
+  expect(await owners()).toBeNull();
+  expect(await owners('--docker-network=shop')).toEqual([id, id]);
+});
+
 test.each([
   ['--dry-run', '--config-dir: required unless --docker'],
   ['--docker-network=a', '--docker-network: requires --docker'],
