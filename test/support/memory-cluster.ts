@@ -15,7 +15,6 @@ import type {
   MemberIdentity,
 } from '../../src/core/ports/peer-protocol.ts';
 import type { Clock } from '../../src/core/ports/ports.ts';
-import type { Prober } from '../../src/core/ports/prober.ts';
 import type {
   AutopilotOptions,
   ConnectResult,
@@ -68,7 +67,8 @@ export interface MemoryClusterOptions {
   /** Free disk space of a node, in bytes. Default: unknown. */
   readonly freeSpace?: (id: string) => number;
   /** Creates a node's health check prober on the node's clock. Default: no active checks. */
-  readonly prober?: (id: string, clock: Clock) => Prober;
+  readonly prober?: (id: string, clock: Clock) => Required<NodeOptions>['prober'];
+  readonly engineDns?: (id: string) => NodeOptions['engineDns'];
 }
 
 /** The contents of a data directory. */
@@ -194,6 +194,7 @@ export class MemoryCluster {
       ...this.#freeSpaceOption(id),
       tryConnect: async (address) => this.#connectTo(address),
       ...(prober === undefined ? {} : { prober: prober(id, clock) }),
+      engineDns: this.#options.engineDns?.(id),
       clock,
       log: pino({ level: process.env['TEST_LOG'] ?? 'silent', name: id }),
       fatal: (code, reason) => this.fatals.push({ id, code, reason }),

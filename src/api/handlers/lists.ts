@@ -25,6 +25,7 @@ import {
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead } from '../auth/principal.ts';
 import { pinRevision } from './pin-revision.ts';
+import { requireConfirmedAddresses } from './known-services.ts';
 import { defaultSelector, type InputOf, type ReadInput } from '../validation/request-types.ts';
 import {
   type ParsedRead,
@@ -176,8 +177,10 @@ async function open<T>(
     const { ageMs, principal } = await authorizeRead(context, options, caller);
     const listing = query.listing(principal.grant);
     const { cacheKey, scope } = listing;
-    if (query.positionParts === 3)
+    if (query.positionParts === 3) {
       recordLookup(context, clientOf(caller, 'list', principal.grant?.name), scope);
+      requireConfirmedAddresses(context, scope);
+    }
     const { revision } = node.registry;
     const readFirst = (): Steps<Page<T>> =>
       pageAt(context, query, listing, { revision, ageMs }, pinned);

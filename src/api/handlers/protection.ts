@@ -1,13 +1,7 @@
 // Handlers for protected services.
-import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { invalidArgument } from '../../shared/model/registry-error.ts';
 import { checkCount, checkLabel, parseNamespace } from '../../shared/model/values/text.ts';
-import {
-  canSee,
-  type CommandBody,
-  type Selector,
-  type View,
-  visibleRegistry,
-} from '../../core/registry/index.ts';
+import { canSee, type CommandBody, visibleRegistry } from '../../core/registry/index.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
@@ -113,25 +107,4 @@ export async function previewRemoval(
     .filter(({ namespace, name }) => canSee(view, namespace, name))
     .map((one) => ({ ...one, protected: protection.isProtected(one.namespace, one.name) }));
   return { revision, services };
-}
-
-/**
- * Throws if none of the services is known yet after a restore. Callers keep their lists after an
- * error, whereas they would act on an empty one.
- */
-export function requireKnownServices(
-  { node }: Pick<CallContext, 'node'>,
-  view: View | undefined,
-  { namespace, services }: Pick<Selector, 'namespace' | 'services'>,
-): void {
-  const { protection } = node.registry;
-  if (!protection.isRestoring || namespace === '*' || services.length === 0) return;
-  // The error must reveal nothing about a hidden service.
-  const isUnknown = (name: string): boolean =>
-    canSee(view, namespace, name) && protection.isUnknown(namespace, name);
-  if (!services.every(isUnknown)) return;
-  throw new RegistryError(
-    'behind',
-    'the cluster was just restored, and waits for the instances of this service: retry',
-  );
 }

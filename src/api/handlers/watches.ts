@@ -9,7 +9,7 @@ import { type Principal, authorizeRead, ownerOf, viewOf } from '../auth/principa
 import { scopesOf, StreamUser } from '../auth/watch-user.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { notCurrent } from './health.ts';
-import { requireKnownServices } from './protection.ts';
+import { requireKnownServices } from './known-services.ts';
 import { redactingFormat } from './redacting-format.ts';
 import { defaultSelector, type WatchInput } from '../validation/request-types.ts';
 import { parseCurrentRead, parseSelector, staleRead } from '../validation/request.ts';

@@ -1,6 +1,7 @@
 // Describes one instance: whether it gets traffic, why, since when, which node checked it, and how
 // to restore traffic.
 import {
+  ADDRESS_CHECK,
   AGENT_MAINTENANCE,
   type Condition,
   CONDITIONS,
@@ -136,6 +137,7 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
     ...causes,
     ...agentCauses(record, nowMs),
     ...nodeCauses(record),
+    ...addressCauses(record),
     ...checkCauses(record, nowMs),
   ];
 }
@@ -171,6 +173,13 @@ function nodeCauses(record: InstanceRecord): readonly Cause[] {
   if (result?.status !== 'unhealthy') return [];
   const why = `its Consul node is critical${outputText(result)}`;
   return [{ why, remedy: 'Traffic resumes when the node is healthy.' }];
+}
+
+function addressCauses(record: InstanceRecord): readonly Cause[] {
+  const result = resultOf(record, ADDRESS_CHECK);
+  if (result?.status !== 'unhealthy') return [];
+  const why = `another container may have its address${outputText(result)}`;
+  return [{ why, remedy: 'Check that the container and rollcall agent run.' }];
 }
 
 function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {

@@ -306,6 +306,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.pendingWatchers,
     node.barrier,
     node.checks,
+    node.checks.containers,
     node.grantUses,
     node.lookups,
     node.callers,

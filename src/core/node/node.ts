@@ -30,6 +30,7 @@ import type {
 import { requestError, throwIfStopping } from './runtime/request-error.ts';
 import { shutDown } from './lifecycle/shutdown.ts';
 import { nodeStatus } from './status/status.ts';
+import type { WithheldServices } from '../ports/engine-dns.ts';
 import type { WatchHub } from '../ports/watch-hub.ts';
 import type { LookupRecorder } from '../ports/callers.ts';
 
@@ -73,6 +74,10 @@ class Node implements RegistryNode {
 
   get lookups(): LookupRecorder {
     return this.#parts.lookups;
+  }
+
+  get withheld(): WithheldServices {
+    return this.#parts.checks.containers;
   }
 
   get slicer(): Slicer {

@@ -30,6 +30,7 @@ import type {
   GrantUses,
 } from './peer-protocol.ts';
 import type { Clock, Fatal, LogStore, PeerTransport, StateStore } from './ports.ts';
+import type { EngineDns, WithheldServices } from './engine-dns.ts';
 import type { Prober } from './prober.ts';
 import type { WatchHub } from './watch-hub.ts';
 import type { CallersQuery, ClusterCallers, LookupRecorder } from './callers.ts';
@@ -81,6 +82,8 @@ export interface NodeOptions {
   readonly isListening?: () => boolean;
   /** Runs active health checks. Without it, this node runs none. */
   readonly prober?: Prober;
+  /** Set if this node runs in a user-defined network of a container engine. */
+  readonly engineDns?: EngineDns | undefined;
   readonly clock: Clock;
   readonly log: Logger;
   readonly fatal: Fatal;
@@ -458,6 +461,7 @@ export interface RegistryNode {
   readonly drains: DrainBarrier;
   readonly callers: CallerFinder;
   readonly lookups: LookupRecorder;
+  readonly withheld: WithheldServices;
   /** Time-slices the long-running work of all requests. */
   readonly slicer: Slicer;
   status(): NodeStatus;

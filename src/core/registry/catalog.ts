@@ -4,6 +4,7 @@ import { defined } from '../../shared/lib/assert.ts';
 import { isCopyId, parseCopyId } from '../../shared/model/copy-id.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import { type AddressIndex, indexAddress } from './address-index.ts';
+import { addressOwnerOf } from './codec/address-owner.ts';
 import { tagsOf } from './codec/body-scan.ts';
 import { agentOf } from './codec/origin-codec.ts';
 import { readCondition } from './codec/routing-fields.ts';
@@ -82,6 +83,8 @@ export interface Catalog {
   failures: number;
   /** Those of them whose failure is contested. The order differs between nodes. */
   readonly contested: Set<InstanceEntry>;
+  /** The instances whose address an engine has assigned. The order differs between nodes. */
+  readonly containers: Set<InstanceEntry>;
   /** No instance is a candidate after this registry time. A hint that is not replicated. */
   candidatesUntilMs: number;
   /** The number of registered instances, excluding copies made by service definitions. */
@@ -103,6 +106,7 @@ export function emptyCatalog(): Catalog {
     byAddress: { main: new Map(), named: new Map() },
     failures: 0,
     contested: new Set(),
+    containers: new Set(),
     candidatesUntilMs: -1,
     instanceCount: 0,
     copyCost: 0,
@@ -204,8 +208,8 @@ export function replaceInstance(
     indexAddress(catalog.byAddress, entry, entry.record, -1);
     indexAddress(catalog.byAddress, entry, record, 1);
   }
-  indexFailure(catalog, entry, entry.record, -1);
-  indexFailure(catalog, entry, record, 1);
+  indexHealth(catalog, entry, entry.record, -1);
+  indexHealth(catalog, entry, record, 1);
   moveToAgent(namespace, entry, agentOf(entry.record), agentOf(record));
   const service = namespace.services.get(record.serviceName);
   if (record.serviceName !== entry.record.serviceName || service === undefined) {
@@ -225,12 +229,13 @@ export function replaceInstance(
   return service;
 }
 
-function indexFailure(
+function indexHealth(
   catalog: Catalog,
   entry: InstanceEntry,
   record: InstanceRecord,
   difference: 1 | -1,
 ): void {
+  if (addressOwnerOf(record)) catalog.containers[difference > 0 ? 'add' : 'delete'](entry);
   const failure = failureOf(record);
   if (failure === undefined) return;
   catalog.failures += difference;
@@ -240,7 +245,7 @@ function indexFailure(
 
 function indexOriginal(catalog: Catalog, entry: InstanceEntry, difference: 1 | -1): void {
   catalog.instanceCount += difference;
-  indexFailure(catalog, entry, entry.record, difference);
+  indexHealth(catalog, entry, entry.record, difference);
   indexAddress(catalog.byAddress, entry, entry.record, difference);
 }
 

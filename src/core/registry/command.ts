@@ -179,7 +179,7 @@ export interface FailureRef extends RegistrationRef {
   readonly aliveAtMs?: number | undefined;
 }
 export interface CheckResultItem extends FailureRef, RecordedResult {
-  /** Name of the check, or CANDIDATE_PROBE since level 21. */
+  /** Name of the check, or CANDIDATE_PROBE or ADDRESS_CHECK since level 21. */
   readonly check: string;
 }
 /**

@@ -53,6 +53,8 @@ export { MAX_MEMBERS_PER_DEFINITION } from './definitions/legacy/members.ts';
 export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
 export { isLastResort } from './catalog.ts';
 export { ownStatus, recordCondition } from './health/status.ts';
+export { addressOwnerOf } from './codec/address-owner.ts';
+export { addressResultOf, hasAgent, hasLostAddress } from './health/address-check.ts';
 export { findReportedCheck } from './health/health.ts';
 export {
   candidateOf,

@@ -12,7 +12,7 @@ import type { Lookup, LookupResult, Release, ToThread, Update } from './thread-m
 import { VIRTUAL_LABEL } from './zone.ts';
 
 interface Context {
-  readonly node: Pick<RegistryNode, 'registry' | 'watches' | 'slicer' | 'status'>;
+  readonly node: Pick<RegistryNode, 'registry' | 'watches' | 'withheld' | 'slicer' | 'status'>;
   readonly clock: Clock;
   readonly consulDns?: ConsulDnsSettings | undefined;
   readonly send: (message: ToThread) => void;
@@ -60,6 +60,7 @@ export class ServiceFeed {
   readonly #context: Context;
   readonly #nodes: ConsulNodes;
   readonly #recursors: Recursors | undefined;
+  readonly #unsubscribe: () => void;
   /** By lookup key. */
   readonly #feeds = new Map<string, Feed>();
   /** Feeds with changes that wait for the next batch. */
@@ -82,6 +83,8 @@ export class ServiceFeed {
       this.#schedule();
     };
     this.#nodes = new ConsulNodes({ node: context.node, clock: context.clock, onResult });
+    const { withheld, slicer } = context.node;
+    this.#unsubscribe = withheld.onAdded(() => slicer.schedule(this.#dropWithheld));
     const servers = context.consulDns?.recursors ?? [];
     if (servers.length > 0) this.#recursors = new Recursors(servers, onResult);
   }
@@ -106,6 +109,7 @@ export class ServiceFeed {
   stop(usedForMs: number): void {
     this.#cancelBatch?.();
     for (const { subscription } of this.#feeds.values()) subscription.close();
+    this.#unsubscribe();
     this.#nodes.stop();
     this.#recursors?.stop();
     for (const { hold, feed } of this.#holds.values()) hold.release(feed.isConsul ? 0 : usedForMs);
@@ -170,7 +174,7 @@ export class ServiceFeed {
       return;
     }
     const isService = lookup.kind === 'service' || lookup.kind === 'consulService';
-    if ('service' in lookup && registry.protection.isUnknown(lookup.namespace, lookup.service)) {
+    if ('service' in lookup && this.#isUnknown(lookup)) {
       this.#updates.push({ kind: 'result', key: lookup.key, exists: false, isUnknown: true });
       return;
     }
@@ -207,6 +211,19 @@ export class ServiceFeed {
     this.#feeds.set(key, feed);
     this.#sending.add(feed);
   }
+
+  #isUnknown({ namespace, service }: Pick<Feed, 'namespace' | 'service'>): boolean {
+    const { registry, withheld } = this.#context.node;
+    return registry.protection.isUnknown(namespace, service) || withheld.has(namespace, service);
+  }
+
+  /** Returns false, as a task of the slicer that has finished. */
+  readonly #dropWithheld = (): boolean => {
+    const { withheld } = this.#context.node;
+    for (const feed of this.#feeds.values())
+      if (withheld.has(feed.namespace, feed.service)) this.#drop(feed);
+    return false;
+  };
 
   #markChanged(feed: Feed, instanceId: string): void {
     feed.changedIds.add(instanceId);

@@ -99,7 +99,7 @@ export interface LookupResult {
    * address range.
    */
   readonly exists: boolean;
-  /** The service is not known yet after a restore, so queries get SERVFAIL. */
+  /** The service is not known yet, so queries get SERVFAIL. */
   readonly isUnknown?: boolean;
   readonly virtual?: VirtualAddress | undefined;
   /** For an address: how many of its octets name the reverse zone. */

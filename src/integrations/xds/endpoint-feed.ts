@@ -38,7 +38,7 @@ export interface FeedListener {
 
 /** The limit on distinct targets on a node. */
 const MAX_FEEDS = 50_000;
-/** How often a service that is not known yet after a restore is checked again. */
+/** How often a service that is not known yet is checked again. */
 export const UNKNOWN_POLL_MS = 250;
 const LISTENERS_PER_STEP = 1024;
 const PAGE = { count: ITEMS_PER_STEP, bytes: Number.POSITIVE_INFINITY };
@@ -133,7 +133,8 @@ export class EndpointFeed {
 
   get #isUnknown(): boolean {
     const { namespace, service } = this.target;
-    return this.#context.node.registry.protection.isUnknown(namespace, service);
+    const { registry, withheld } = this.#context.node;
+    return registry.protection.isUnknown(namespace, service) || withheld.has(namespace, service);
   }
 
   /** For a client that has every change up to this revision from an earlier stream. */

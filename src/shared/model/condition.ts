@@ -131,5 +131,8 @@ function inferCondition(instance: InstanceMessage): Condition {
 /** The reported check that `rollcall agent` adds to its instances, and renews while it runs. */
 export const LIVENESS_CHECK = 'rollcall-agent';
 
+/** The check that the registry adds to a container whose address an engine has assigned. */
+export const ADDRESS_CHECK = '_address';
+
 /** The output of a reported check whose TTL has passed without a report. */
 export const TTL_EXPIRED = 'TTL expired';

@@ -6,6 +6,8 @@ const recomputed = tests('unit/core/registry/protection/random-incidents.thoroug
 const onNodes = tests('unit/core/node/leases/protection.thorough.test.ts');
 const cases = tests('unit/core/registry/protection/evidence.test.ts');
 const probed = tests('unit/core/node/checks/candidate-probes.thorough.test.ts');
+const containers = tests('unit/core/node/checks/container-addresses.thorough.test.ts');
+const CONTAINERS = 'core/node/checks/container-addresses.ts';
 const EVIDENCE = 'core/registry/protection/evidence.ts';
 const ADDRESS_REUSE = 'core/registry/protection/address-reuse.ts';
 const LAST_RESORT = 'core/registry/protection/last-resort.ts';
@@ -157,5 +159,33 @@ export const protectionMutants: readonly Mutant[] = [
     'core/registry/protection/protection-table.ts',
     'return isExtended ?',
     'return false ?',
+  ),
+  protection(
+    'a restarted node trusts stored container addresses',
+    containers,
+    CONTAINERS,
+    'isEnabled ? registry.revision : 0',
+    '0',
+  ),
+  protection(
+    "another engine's DNS fails a container",
+    containers,
+    CONTAINERS,
+    "'absent' && container.hasResolved",
+    "'absent'",
+  ),
+  protection(
+    "a late report overrides the engine's DNS",
+    containers,
+    CONTAINERS,
+    'if (container.hasResolved) return;',
+    '',
+  ),
+  protection(
+    'an unconfirmed container is a last resort',
+    containers,
+    'core/registry/health/apply-health.ts',
+    'observed && usesEvidence ?',
+    'false ?',
   ),
 ];

@@ -279,8 +279,14 @@ function resolveDns(node: RegistryNode, name: string, type: 'A' | 'SRV' | 'TXT')
   const fromThread = (message: FromThread): void => {
     if (message.kind === 'lookup') feed.lookUp(message.lookups);
   };
-  const { registry, watches } = node;
-  const source = { registry, watches, slicer: new Slicer(clock), status: () => node.status() };
+  const { registry, watches, withheld } = node;
+  const source = {
+    registry,
+    watches,
+    withheld,
+    slicer: new Slicer(clock),
+    status: () => node.status(),
+  };
   const feed = new ServiceFeed({ node: source, clock, send: toThread });
   const zone = new Zone('cluster.local');
   const services = new ServiceCache({ clock, zone, send: fromThread });

@@ -61,10 +61,12 @@ export class CheckResultQueue {
   onResults(from: NodeId, { items, ...spec }: CheckResults): void {
     for (const item of items) {
       const isOwner = this.#dispatcher.isOwner(from, spec, instanceHash(item));
-      if (isOwner && item.nodeId === from && this.#isNewResult(item)) {
-        this.#unproposed.set(`${item.namespace}/${item.instanceId}/${item.check}`, item);
-      }
+      if (isOwner && item.nodeId === from && this.#isNewResult(item)) this.addAsLeader(item);
     }
+  }
+
+  addAsLeader(item: CheckResultItem): void {
+    this.#unproposed.set(`${item.namespace}/${item.instanceId}/${item.check}`, item);
   }
 
   #sendToLeader(nowMs: number): void {

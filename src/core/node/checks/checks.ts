@@ -4,6 +4,7 @@ import { defined } from '../../../shared/lib/assert.ts';
 import { plural } from '../../../shared/lib/plural.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { seededRandom } from '../../../shared/lib/random.ts';
+import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
 import type {
   CheckResults,
   CheckerStatus,
@@ -33,6 +34,7 @@ import {
 import { CandidateProbes } from './candidate-probes.ts';
 import { Confirmation } from './confirmation.ts';
 import { Connectivity } from './connectivity.ts';
+import { ContainerAddresses } from './container-addresses.ts';
 import { CheckResultQueue } from './check-results.ts';
 import { areOnLoopback } from './loopback.ts';
 import { PeerProbes } from './peer-probes.ts';
@@ -79,6 +81,7 @@ interface Entry {
 }
 
 export class Checks implements Component {
+  readonly containers: ContainerAddresses;
   readonly #node: Context;
   readonly #schedule: CheckSchedule<CheckTask>;
   readonly #dispatcher: AssignmentDispatcher;
@@ -128,6 +131,13 @@ export class Checks implements Component {
     };
     this.#runner = new ProbeRunner(node, parts);
     this.#candidates = new CandidateProbes(node, { ...parts, probeLocally: probe });
+    this.containers = new ContainerAddresses(node, {
+      askLeader: (record) => this.#peerProbes.confirmsAddress(node.core.leader, record),
+      propose: (result) => {
+        this.#results.addAsLeader(result);
+        node.core.wake();
+      },
+    });
   }
 
   get counts(): CheckCounts {
@@ -180,6 +190,7 @@ export class Checks implements Component {
 
   /** Called for every change, immediately after it is applied. */
   applied({ before, after }: Change): void {
+    if (before !== undefined && after === undefined) this.containers.forget(before);
     // The scan has not started yet, and will see this change.
     if (this.#scan === undefined) return;
     const candidate = before && candidateOf(before) ? before : after;
@@ -239,7 +250,7 @@ export class Checks implements Component {
       case 'checkResults':
         return this.#results.onResults(from, frame);
       case 'probeRequest':
-        return void this.#peerProbes.serve(frame, this.#requestedTask(frame), reply);
+        return this.#serve(frame, reply);
       case 'probeResponse':
         return this.#peerProbes.onResponse(frame);
     }
@@ -247,6 +258,13 @@ export class Checks implements Component {
 
   get #hasTargets(): boolean {
     return this.#entries.size > 0 || this.#candidates.hasWork;
+  }
+
+  #serve(request: ProbeRequest, reply: (frame: PeerFrame) => void): void {
+    if (request.check !== ADDRESS_CHECK)
+      return void this.#peerProbes.serve(request, this.#requestedTask(request), reply);
+    const result = this.containers.isConfirmed(request) ? 'passed' : 'unknown';
+    reply({ kind: 'probeResponse', id: request.id, result, output: '' });
   }
 
   #requestedTask(request: ProbeRequest): CheckTask | undefined {

@@ -1,8 +1,10 @@
 // Runs a check on other members, and runs checks for them. A request names a registered check and
 // no address, so a member probes only what it could have been assigned.
 import type { NodeId } from '../../../shared/lib/ids.ts';
+import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
 import type { PeerFrame, ProbeRequest, ProbeResponse } from '../../ports/peer-protocol.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
+import type { InstanceRecord } from '../../registry/index.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import { PeerRequests } from '../peers/peer-requests.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -81,11 +83,23 @@ export class PeerProbes {
     this.#requests.tick(nowMs);
   }
 
-  async #askOne(member: NodeId, task: CheckTask): Promise<Verdict> {
-    const { self, clock, outbox } = this.#node;
-    if (member === self.nodeId) return this.#probe(task);
-    const { namespace, instanceId, generation } = task.instance.record;
-    const { name: check, timeoutMs } = task.check;
+  /** Resolves with whether the member confirms the address of a container. */
+  async confirmsAddress(member: NodeId | undefined, record: InstanceRecord): Promise<boolean> {
+    if (member === undefined || member === this.#node.self.nodeId) return false;
+    return hasPassed(await this.#request(member, record, { name: ADDRESS_CHECK, timeoutMs: 0 }));
+  }
+
+  #askOne(member: NodeId, task: CheckTask): Promise<Verdict> {
+    if (member === this.#node.self.nodeId) return this.#probe(task);
+    return this.#request(member, task.instance.record, task.check);
+  }
+
+  async #request(
+    member: NodeId,
+    { namespace, instanceId, generation }: InstanceRecord,
+    { name: check, timeoutMs }: Pick<CheckTask['check'], 'name' | 'timeoutMs'>,
+  ): Promise<Verdict> {
+    const { clock, outbox } = this.#node;
     const verdict = await this.#requests.request(
       member,
       clock.now() + timeoutMs + ROUND_TRIP_MS,

@@ -1,5 +1,6 @@
 // The write path: waiting for the outcome, forwarding to the leader, and the leader's checks before
 // proposing. request-tracker.ts handles retries and timeouts.
+import { LIVENESS_CHECK } from '../../../shared/model/condition.ts';
 import { JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type NodeId, type Revision, revision } from '../../../shared/lib/ids.ts';
 import {
@@ -261,6 +262,7 @@ export class Writes implements Writer, Component {
       const result = registry.resultIfUnchanged(body, grant);
       const isRejected = result !== undefined && result.kind !== 'statusSet';
       if (!isRejected) leases.noteGrant(body, grant);
+      if (!isRejected && body.check === LIVENESS_CHECK) checks.containers.onAgentReport(body);
       return isRejected || leases.renew(body.namespace, body.instanceId, via, body.check);
     }
     const ifGeneration = body.kind === 'register' ? body.ifGeneration : ANY_GENERATION;

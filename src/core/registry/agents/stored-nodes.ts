@@ -13,7 +13,8 @@ import { findInstance, instancesOfAgent } from '../catalog.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';
 import type { FollowNode } from '../command.ts';
-import { type HealthChanges, withChecks } from '../health/health.ts';
+import { withChecks } from '../health/check-list.ts';
+import { type HealthChanges } from '../health/health.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { Change, CheckState, Health, InstanceRecord, RecordedResult } from '../types.ts';
 

@@ -10,7 +10,7 @@ import {
   SILENCE_LEVEL,
   STORED_NODES_LEVEL,
 } from '../../../shared/model/command-levels.ts';
-import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
+import { ADDRESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
   type Codec,
@@ -108,7 +108,11 @@ export const recordChecks: CommandSpec<RecordChecks> = {
   codec: [6, { items: list(checkResult) }],
   sizeBytes: ({ items }) => items.reduce((sum, { body }) => sum + (body ? 1024 : 512), 0),
   level({ items }) {
-    if (items.some((one) => one.check === CANDIDATE_PROBE || hasAliveAt(one)))
+    if (
+      items.some(
+        (one) => one.check === CANDIDATE_PROBE || one.check === ADDRESS_CHECK || hasAliveAt(one),
+      )
+    )
       return EVIDENCE_LEVEL;
     if (items.some((one) => one.body !== undefined)) return FAILURE_BODY_LEVEL;
     return items.some((one) => one.status === 'warning')

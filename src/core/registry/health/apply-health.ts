@@ -3,6 +3,7 @@ import type { Revision } from '../../../shared/lib/ids.ts';
 import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { findInstance } from '../catalog.ts';
 import type { CommandHeader } from '../command.ts';
+import { hasLostAddress, withAddressCheck } from './address-check.ts';
 import { failureOf, hasMissedTtl, stateOf } from './instance-state.ts';
 import { unverified } from './unverified.ts';
 import { withFailure } from './failures.ts';
@@ -26,15 +27,19 @@ export function setHealth(
     readonly aliveAtMs?: number | undefined;
   },
 ): Change {
-  const kept = before.health?.isUnverified ? unverified(observed) : observed;
-  const health = withFailure(state, before, kept, { unixTimeMs: header.unixTimeMs, aliveAtMs });
+  const times = { unixTimeMs: header.unixTimeMs, registryTimeMs: state.registryTimeMs, aliveAtMs };
+  const usesEvidence = state.level >= EVIDENCE_LEVEL;
+  const checked = observed && usesEvidence ? withAddressCheck(before, observed, times) : observed;
+  const kept = before.health?.isUnverified ? unverified(checked) : checked;
+  const health = withFailure(state, before, kept, times);
   const status = deriveStatus(before.lifecycle, before.maintenance, health);
   const resumed = hasMissedTtl(before) && health?.removeAtMs === undefined;
   const lastHeartbeatMs = resumed ? header.unixTimeMs : before.lastHeartbeatMs;
   const changed = { ...before, health, status, revision: at, lastHeartbeatMs };
   // Clients keep a failed instance on probation, and recognize it by the reason.
   const isReused =
-    state.level >= EVIDENCE_LEVEL && !failureOf(before) && stateOf(changed).kind === 'superseded';
+    (usesEvidence && !failureOf(before) && stateOf(changed).kind === 'superseded') ||
+    (hasLostAddress(changed) && !hasLostAddress(before));
   const reason = isReused ? 'address_reused' : changeReason(before, changed);
   return updateRecord(state, changed, { reason, actor: header.actor });
 }

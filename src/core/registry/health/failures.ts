@@ -11,17 +11,16 @@ import { afterClaims, isSameEndpoint, othersAtAddress } from '../protection/addr
 import { isProtectedMember, limitMsOf } from '../protection/protection-state.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { CheckState, Failure, Health, InstanceRecord } from '../types.ts';
+import { isFailing } from './check-list.ts';
 import { hasMissedTtl } from './instance-state.ts';
 import { ownStatus } from './status.ts';
 
 /** For checks that an agent runs, whose interval the registry does not know. */
 const AGENT_CYCLE_MS = 30_000;
 
-const isFailing = ({ result }: CheckState): boolean => result?.status === 'unhealthy';
-
 /** Whether a probe or a timer has failed the check, rather than the instance or an operator. */
 function failedInvoluntarily({ name, ttlMs, result }: CheckState, { checks }: Health): boolean {
-  // The checks that the registry adds for agents and stored nodes have names that are no DNS labels.
+  // The checks that the registry adds have names that are no DNS labels.
   if (ttlMs === undefined) return !name.startsWith('_');
   const isRunByAgent = ttlMs === 0 && checks.some((one) => one.name === LIVENESS_CHECK);
   return isRunByAgent || result?.output === TTL_EXPIRED;

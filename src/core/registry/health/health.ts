@@ -1,13 +1,14 @@
 // Computes an instance's health after a check result or a missed TTL. These functions do not
 // modify the state.
+import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
 import { findInstance } from '../catalog.ts';
 import type { RegistrationRef, MarkMissedTtl, RecordChecks } from '../command.ts';
 import { afterProbe, CANDIDATE_PROBE } from '../protection/evidence.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { CheckState, Health, InstanceRecord, RecordedResult } from '../types.ts';
+import { afterLookup } from './address-check.ts';
+import { EMPTY_HEALTH, isFailing, withChecks } from './check-list.ts';
 import { isFailingAtSource } from './instance-state.ts';
-
-const EMPTY_HEALTH: Health = { removeAtMs: undefined, checks: [], failingSinceMs: undefined };
 
 /** Restarts the removal timers of an instance with failing checks. */
 export function restartRemovalTimer(health: Health, registryTimeMs: number): Health {
@@ -21,23 +22,6 @@ function restartCheck(check: CheckState, registryTimeMs: number): CheckState {
   if (check.removal === undefined) return check;
   const failingSinceMs = isFailing(check) ? registryTimeMs : undefined;
   return { ...check, removal: { afterMs: check.removal.afterMs, failingSinceMs } };
-}
-
-const isFailing = ({ result }: CheckState): boolean => result?.status === 'unhealthy';
-
-/** Returns the health with other checks, or undefined if that leaves nothing to record. */
-export function withChecks(
-  health: Health | undefined,
-  checks: readonly CheckState[],
-  registryTimeMs: number,
-): Health | undefined {
-  const { removeAtMs, failingSinceMs = registryTimeMs } = health ?? EMPTY_HEALTH;
-  if (checks.length === 0 && removeAtMs === undefined) return undefined;
-  return {
-    removeAtMs,
-    checks,
-    failingSinceMs: checks.some(isFailing) ? failingSinceMs : undefined,
-  };
 }
 
 /**
@@ -110,6 +94,7 @@ export function applyCheckResult(
   item: RecordedResult,
   registryTimeMs: number,
 ): Health {
+  if (check === ADDRESS_CHECK) return afterLookup(health, item, registryTimeMs);
   const { status, output, checkedAtMs, nodeId, body } = item;
   const known = health.checks.find(({ name }) => name === check);
   if (known === undefined) return health;

@@ -53,6 +53,11 @@ export interface ProtectionTable {
   readonly awaitsRestore: boolean;
   /** Whether the cluster waits for instances after a restore. */
   readonly isRestoring: boolean;
+  readonly containerCount: number;
+  /** The instances whose address an engine has assigned. The iterator survives changes. */
+  containers(): Generator<InstanceRecord, void>;
+  /** The services that list the instance, or a copy of it, as healthy. */
+  servicesUsing(record: InstanceRecord): readonly string[];
   isProtected(namespace: string, name: string): boolean;
   /** Whether the instance must stay registered for one more TTL when it misses its own. */
   retains(record: InstanceRecord): boolean;
@@ -95,6 +100,16 @@ export const protectionTable = (
   get isRestoring() {
     return state.protection.settings.restore !== undefined || this.awaitsRestore;
   },
+  get containerCount() {
+    return state.catalog.containers.size;
+  },
+  *containers() {
+    for (const { record } of state.catalog.containers) yield record;
+  },
+  servicesUsing: (record) =>
+    [{ record }, ...copiesOf(state.catalog, record.namespace, record.instanceId)].flatMap((one) =>
+      one.record.status === 'healthy' ? one.record.serviceName : [],
+    ),
   isProtected: (namespace, name) => isProtected(state, namespace, name),
   retains: (record) =>
     !hasMissedTtl(record) &&

@@ -8,7 +8,7 @@ import { revision as toRevision } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import { canSee, canSeeAllIn, isInScope, type View } from '../../../core/registry/index.ts';
 import { isExpected } from '../../../api/handlers/failure.ts';
-import { requireKnownServices } from '../../../api/handlers/protection.ts';
+import { requireKnownServices } from '../../../api/handlers/known-services.ts';
 import { countUnread } from '../../../api/http/call.ts';
 import { HttpError } from '../../../api/http/status.ts';
 import {

@@ -1,6 +1,6 @@
 // Describes a health check: its state, its schedule, what determined its result, and when a failure
 // removes the instance.
-import { AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
+import { ADDRESS_CHECK, AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
 import { NODE_CHECK } from '../../../shared/model/stored-node.ts';
 import { formatExactDuration } from './format.ts';
 import type { CheckResult, HealthCheck, Status } from './messages.ts';
@@ -24,13 +24,14 @@ export function checkSchedule(check: HealthCheck | undefined): string {
   return `${probe} every ${formatExactDuration(intervalMs)}${timeout}`;
 }
 
-/** `check` is undefined for `_agent_maintenance` and `_node`, which have a result but no definition. */
+/** `check` is undefined for the checks that the registry adds, which have a result but no definition. */
 export function checkSource(
   { name, status, node_id: nodeId }: CheckResult,
   check: HealthCheck | undefined,
 ): string {
   if (name === AGENT_MAINTENANCE) return 'maintenance mode of the agent';
   if (name === NODE_CHECK) return 'checks of the Consul node';
+  if (name === ADDRESS_CHECK) return "lookup of the container in the engine's DNS";
   const { reported, address, deregister_after_ms: afterMs } = check ?? {};
   const unprobed = status === 'starting' ? '' : 'initial status';
   return [

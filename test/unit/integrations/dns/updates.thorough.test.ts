@@ -58,9 +58,15 @@ function connect(now = (): number => 0) {
   };
   /** The updates sent in each loop iteration of the node. */
   const sent: (readonly Update[])[] = [];
-  const { registry, watches } = fixture.node;
+  const { registry, watches, withheld } = fixture.node;
   const feed = new ServiceFeed({
-    node: { registry, watches, slicer: new Slicer(clock), status: () => fixture.node.status() },
+    node: {
+      registry,
+      watches,
+      withheld,
+      slicer: new Slicer(clock),
+      status: () => fixture.node.status(),
+    },
     clock,
     send(message) {
       if (message.kind !== 'updates') return;

@@ -9,11 +9,13 @@ import {
   isLastResort,
   type Registry,
 } from '../../../../../src/core/registry/index.ts';
+import { LIVENESS_CHECK } from '../../../../../src/shared/model/condition.ts';
 import { MEMBER_LIMIT, newSession, put } from '../definitions/definition-fixture.ts';
 import {
   type ItemFields,
   NO_LIMIT,
   register,
+  reportedCheck,
   selectorOf,
   type Session,
   verdict,
@@ -21,6 +23,13 @@ import {
 } from '../fixtures.ts';
 
 export const TTL_MS = 30_000;
+
+/** The fields with which the agent registers a container's address in an engine's network. */
+export const container = {
+  ttlMs: 0,
+  checks: [reportedCheck(LIVENESS_CHECK, TTL_MS, { initialStatus: 'healthy' })],
+  origin: { source: 'agent', agent: '10.74.0.10', details: '{"addressOwner":"0123456789ab"}' },
+} satisfies ItemFields;
 
 const STATUS_OF = { accepts: 'healthy', unknown: 'warning', refuses: 'unhealthy' } as const;
 

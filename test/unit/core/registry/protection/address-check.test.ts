@@ -1,0 +1,56 @@
+// The check `_address` in the state machine.
+import { expect, test } from 'vitest';
+import type { CheckStatus } from '../../../../../src/core/registry/index.ts';
+import { PROTECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import {
+  ADDRESS_CHECK,
+  LIVENESS_CHECK,
+  TTL_EXPIRED,
+} from '../../../../../src/shared/model/condition.ts';
+import { newSession } from '../definitions/definition-fixture.ts';
+import { verdict, verdicts } from '../fixtures.ts';
+import { container, Protected } from './protection-fixture.ts';
+
+/** Returns the reason of the change. */
+function record(web: Protected, check: string, status: CheckStatus): string | undefined {
+  const generation = web.registry.get('default', 'a')?.generation ?? 0;
+  const output = check === LIVENESS_CHECK ? TTL_EXPIRED : '';
+  const { group } = web.session.apply(
+    verdicts(verdict('a', generation, status, { check, output })),
+  );
+  return group?.changes[0]?.reason;
+}
+
+test.for([ADDRESS_CHECK, LIVENESS_CHECK])(
+  'a failure of %s ends the probation of a container, protected or not',
+  (check) => {
+    for (const web of [new Protected(), new Protected(newSession())]) {
+      web.add('a', container);
+      expect([record(web, check, 'unhealthy'), web.serving()]).toEqual(['address_reused', '']);
+    }
+  },
+);
+
+test('a last resort ends when the leader withdraws the confirmation', () => {
+  const web = new Protected();
+  web.add('a', container);
+  record(web, ADDRESS_CHECK, 'healthy');
+  record(web, LIVENESS_CHECK, 'unhealthy');
+  expect(web.serving()).toBe('a*');
+  expect([record(web, ADDRESS_CHECK, 'warning'), web.serving()]).toEqual(['address_reused', '']);
+});
+
+test('a published port needs no confirmation', () => {
+  const web = new Protected();
+  web.add('a', { ...container, origin: { ...container.origin, details: '{}' } });
+  record(web, LIVENESS_CHECK, 'unhealthy');
+  expect(web.serving()).toBe('a*');
+});
+
+test('entries of the previous level replay as before', () => {
+  const web = new Protected(newSession(PROTECTION_LEVEL));
+  web.apply({ kind: 'setProtection', isOn: true, lastResortMs: 0 });
+  web.add('a', container);
+  record(web, LIVENESS_CHECK, 'unhealthy');
+  expect(web.serving()).toBe('a*');
+});
