@@ -1,9 +1,18 @@
-// Follows the engine's labelled containers. The engine drops events, so they only trigger an
-// inspect, and a periodic list finds the changes that they missed.
+// Follows the engine's labelled containers. Events trigger an inspect, and a periodic list finds the
+// changes that they missed. An inspect can hang, so an event or a list alone can end a run.
 import { type ClientRuntime, runBounded } from '../../client/index.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
-import { type Container, type ContainerEvent, isAlive, shortId } from './container.ts';
+import {
+  type Container,
+  type ContainerEvent,
+  type ContainerList,
+  isAlive,
+  isConfirmedBy,
+  type ListedContainer,
+  shortId,
+} from './container.ts';
 import type { Engine } from './engine.ts';
+import { isMeantToRegister } from './labels.ts';
 
 /** The time at which each signal was last sent to a container, on the engine's clock. */
 export type Kills = ReadonlyMap<number, number>;
@@ -11,24 +20,31 @@ export type Kills = ReadonlyMap<number, number>;
 export interface WatchListener {
   /** Called before any container is reported. A rejection counts as an outage of the engine. */
   onConnect(): Promise<void>;
-  /** The container is running or paused. Calls for one container do not overlap. */
-  onAlive(container: Container, kills: Kills): Promise<void>;
+  /**
+   * The container is running or paused. Calls for one container do not overlap, but the run may end
+   * during one.
+   */
+  onAlive(container: Container, kills: Kills, isCurrent: () => boolean): Promise<void>;
   /** The container's `kills` have changed. */
   onKill(id: string): void;
   /** The run that `onAlive` reported has ended. */
   onExit(id: string, reason: string): void;
-  /** Each container of a list has been inspected. */
+  /** The runs that a periodic list contradicts have ended. */
   onListed(): void;
-  onUnavailable(problem: string): void;
+  /** Called after each failed connection. */
+  onUnavailable(problem: string): Promise<void>;
   onInspectFailure(problem: string): void;
 }
 
 interface Tracked {
   readonly kills: Map<number, number>;
   container?: Container;
-  exit?: ContainerEvent;
+  /** When the inspect that gave `container` was requested. */
+  inspectedAtMs: number;
+  /** Counts the ended runs, so that an inspect in flight cannot bring one back. */
+  exits: number;
   /** From the last list, unless the container has been inspected for another reason since. */
-  fingerprint?: string | undefined;
+  entry?: ListedContainer | undefined;
   inspecting?: Promise<void> | undefined;
   isStale?: boolean;
   hasFailed?: boolean;
@@ -40,33 +56,76 @@ const CONCURRENCY = 8;
 const RECONNECT_MS = 500;
 /** The events before the agent's start show the stops that are in progress. */
 const REPLAY_MS = 600_000;
+/** No engine stops a container and starts another one at its address in much less time. */
+const MAX_LIST_AGE_MS = 250;
+/** A slower response may describe the time before a freeze of the agent. */
+const SLOW_LIST_MS = 1000;
+/** The time that an inspect has to explain why a list contradicts the previous one. */
+const INSPECT_GRACE_MS = 1000;
+
+const exitReason = (code?: string | number): string =>
+  `container exited${code === undefined ? '' : ` with code ${code}`}`;
 
 export class ContainerWatch {
   readonly #engine: Engine;
   readonly #listener: WatchListener;
   readonly #stop: AbortSignal;
   readonly #tracked = new Map<string, Tracked>();
+  readonly #runtime: ClientRuntime;
   #lastEventMs = 0;
+  #listed: ContainerList = new Map();
+  #confirmation = Promise.resolve(false);
+  #confirmationEndMs = Number.NEGATIVE_INFINITY;
 
-  constructor(engine: Engine, listener: WatchListener, stop: AbortSignal) {
+  constructor(engine: Engine, runtime: ClientRuntime, listener: WatchListener, stop: AbortSignal) {
     this.#engine = engine;
+    this.#runtime = runtime;
     this.#listener = listener;
     this.#stop = stop;
   }
 
-  /** The containers that may be running, but that no inspect has described yet. */
-  get uninspected(): readonly string[] {
-    return [...this.#tracked].filter(([, one]) => !one.container).map(([id]) => id);
+  /** The labelled containers of the last list, which may not have been inspected yet. */
+  get listed(): readonly string[] {
+    return [...this.#tracked.keys()].filter((id) => this.#listed.has(id));
   }
 
   /** The next list reports every container again. */
   invalidate(): void {
-    for (const one of this.#tracked.values()) one.fingerprint = undefined;
+    for (const one of this.#tracked.values()) one.entry = undefined;
+  }
+
+  /**
+   * Resolves with true once every reported container is known to have its addresses now, and with
+   * false if the engine does not respond in time. Calls in close succession share one list.
+   */
+  confirm(timeoutMs: number): Promise<boolean> {
+    const runtime = this.#runtime;
+    if (runtime.now() < this.#confirmationEndMs) return this.#confirmation;
+    this.#confirmationEndMs = Number.POSITIVE_INFINITY;
+    const done = new AbortController();
+    const listed = this.#list().then(
+      () => true,
+      () => false,
+    );
+    void listed.finally(() => {
+      this.#confirmation = listed;
+      this.#confirmationEndMs = runtime.now() + MAX_LIST_AGE_MS;
+      done.abort();
+    });
+    // In two halves, so that a freeze of the agent cannot use up the engine's time.
+    const half = (): Promise<void> => runtime.sleep(timeoutMs / 2, done.signal);
+    this.#confirmation = Promise.race([
+      listed,
+      half()
+        .then(half)
+        .then(() => false),
+    ]);
+    return this.#confirmation;
   }
 
   /** Runs until stopped, through outages of any length. */
-  async run(runtime: ClientRuntime, listIntervalMs: number): Promise<void> {
-    const [engine, stop] = [this.#engine, this.#stop];
+  async run(listIntervalMs: number): Promise<void> {
+    const [engine, runtime, stop] = [this.#engine, this.#runtime, this.#stop];
     while (!stop.aborted) {
       const stream = new AbortController();
       const close = (): void => stream.abort();
@@ -79,11 +138,11 @@ export class ContainerWatch {
         await engine.subscribe(sinceMs, stream.signal, (event) => this.#onEvent(event), close);
         this.invalidate();
         do {
-          await this.#list();
+          await this.#poll();
           await runtime.sleep(engine.announcesStops ? listIntervalMs : STOP_POLL_MS, stream.signal);
         } while (!stream.signal.aborted);
       } catch (error) {
-        if (!stop.aborted) this.#listener.onUnavailable(engine.describeFailure(error));
+        if (!stop.aborted) await this.#listener.onUnavailable(engine.describeFailure(error));
       }
       close();
       stop.removeEventListener('abort', close);
@@ -92,16 +151,20 @@ export class ContainerWatch {
   }
 
   #track(id: string): Tracked {
-    const tracked = this.#tracked.get(id) ?? { kills: new Map() };
+    const tracked = this.#tracked.get(id) ?? { kills: new Map(), inspectedAtMs: 0, exits: 0 };
     this.#tracked.set(id, tracked);
     return tracked;
   }
 
   #onEvent(event: ContainerEvent): void {
     const { id, atMs, signal, exitCode } = event;
-    const tracked = this.#track(id);
     this.#lastEventMs = atMs;
-    if (exitCode !== undefined) tracked.exit = event;
+    for (const [other, { container }] of this.#tracked)
+      if (other !== id && container?.networkOwner.id === id) void this.#refresh(other);
+    if (!this.#tracked.has(id) && !isMeantToRegister(event.attributes)) return;
+    const tracked = this.#track(id);
+    if (exitCode !== undefined && atMs >= (tracked.container?.startedAtMs ?? 0))
+      this.#end(id, tracked, exitReason(exitCode));
     if (signal !== undefined) {
       tracked.kills.set(signal, atMs);
       this.#listener.onKill(id);
@@ -109,26 +172,66 @@ export class ContainerWatch {
     void this.#refresh(id);
   }
 
-  async #list(): Promise<void> {
-    const listed = new Map((await this.#engine.list(this.#stop)).map((one) => [one.id, one]));
-    const changed = [...new Set([...listed.keys(), ...this.#tracked.keys()])].filter((id) => {
-      const [entry, { container, fingerprint, kills }] = [listed.get(id), this.#track(id)];
-      if (!entry || !container || entry.fingerprint !== fingerprint) return true;
-      // The list shows neither a restart nor the addresses of a shared network stack.
-      return (
-        Math.max(...kills.values()) >= container.startedAtMs ||
-        container.mode.startsWith('container:') ||
-        (container.health !== undefined && !entry.showsHealth)
-      );
-    });
-    await runBounded(changed, CONCURRENCY, (id) => this.#refresh(id, listed.get(id)?.fingerprint));
+  /** Lists the containers, and ends the runs that the list contradicts. */
+  async #list(): Promise<ContainerList> {
+    const runtime = this.#runtime;
+    let startMs = runtime.now();
+    let response = this.#engine.list(this.#stop);
+    await response.catch(() => undefined);
+    if (runtime.now() - startMs > SLOW_LIST_MS) {
+      startMs = runtime.now();
+      response = this.#engine.list(this.#stop);
+    }
+    const listed = await response;
+    this.#listed = listed;
+    // Podman may omit a container that is stopping, whose drain must continue.
+    const isOutdated = ({ container, inspectedAtMs }: Tracked): boolean =>
+      container !== undefined &&
+      container.status !== 'stopping' &&
+      inspectedAtMs < startMs &&
+      !isConfirmedBy(listed, container);
+    const outdated = [...this.#tracked].filter(([, one]) => isOutdated(one));
+    if (outdated.length === 0) return listed;
+    const done = new AbortController();
+    await Promise.race([
+      runBounded(outdated, CONCURRENCY, ([id]) => this.#refresh(id)),
+      runtime.sleep(INSPECT_GRACE_MS, done.signal),
+    ]);
+    done.abort();
+    for (const [id, one] of outdated)
+      if (isOutdated(one))
+        this.#end(id, one, listed.has(id) ? 'container lost its address' : exitReason());
+    return listed;
+  }
+
+  async #poll(): Promise<void> {
+    const listed = await this.#list();
+    for (const { id, labels } of listed.values()) if (isMeantToRegister(labels)) this.#track(id);
     if (!this.#stop.aborted) this.#listener.onListed();
+    const changed = [...this.#tracked].filter(
+      ([id, { container, entry: before, kills, hasFailed }]) => {
+        const entry = listed.get(id);
+        if (!entry || !container || hasFailed || entry.fingerprint !== before?.fingerprint)
+          return true;
+        // The list shows neither a restart nor the addresses of a shared network stack.
+        return (
+          Math.max(...kills.values()) >= container.startedAtMs ||
+          container.mode.startsWith('container:') ||
+          (container.health !== undefined && entry.health === undefined)
+        );
+      },
+    );
+    await runBounded(changed, CONCURRENCY, async ([id, { hasFailed }]) => {
+      const refreshed = this.#refresh(id, listed.get(id));
+      // An inspect that hangs must not delay every list.
+      if (!hasFailed) await refreshed;
+    });
   }
 
   /** Inspects of one container do not overlap, so an old response cannot replace a newer one. */
-  #refresh(id: string, fingerprint?: string): Promise<void> {
+  #refresh(id: string, entry?: ListedContainer): Promise<void> {
     const tracked = this.#track(id);
-    tracked.fingerprint = fingerprint;
+    tracked.entry = entry;
     tracked.isStale = true;
     tracked.inspecting ??= this.#inspectUntilCurrent(id, tracked);
     return tracked.inspecting;
@@ -138,34 +241,45 @@ export class ContainerWatch {
     while (tracked.isStale && !this.#stop.aborted) {
       tracked.isStale = false;
       try {
-        await this.#apply(id, tracked, await this.#engine.inspect(id));
+        const [{ exits }, startMs] = [tracked, this.#runtime.now()];
+        const container = await this.#engine.inspect(id);
+        if (exits === tracked.exits) {
+          tracked.inspectedAtMs = startMs;
+          await this.#apply(id, tracked, container);
+        } else tracked.isStale = true;
         tracked.hasFailed = false;
       } catch (error) {
         const problem = `cannot inspect container ${shortId(id)}, retrying: ${messageOf(error)}`;
         if (!tracked.hasFailed && !this.#stop.aborted) this.#listener.onInspectFailure(problem);
         tracked.hasFailed = true;
-        tracked.fingerprint = undefined;
+        await this.#applyEntry(id, tracked);
       }
     }
     tracked.inspecting = undefined;
     if (!tracked.container && !tracked.hasFailed) this.#tracked.delete(id);
   }
 
+  /** Without an inspect, the list still shows the state and the health. */
+  async #applyEntry(id: string, tracked: Tracked): Promise<void> {
+    const { container, entry } = tracked;
+    if (container === undefined || entry === undefined || !isAlive(entry)) return;
+    const health = entry.health ? { status: entry.health, output: '' } : container.health;
+    await this.#apply(id, tracked, { ...container, status: entry.status, health });
+  }
+
   async #apply(id: string, tracked: Tracked, container: Container | undefined): Promise<void> {
-    const { container: before, exit } = tracked;
     const alive = container && isAlive(container) ? container : undefined;
-    if (before !== undefined && before.startedAtMs !== alive?.startedAtMs) {
-      // After a removal or a restart, only the event has the exit code.
-      const ofEvent = exit && exit.atMs >= before.startedAtMs ? exit.exitCode : undefined;
-      const code = ofEvent ?? (alive ? undefined : container?.exitCode);
-      delete tracked.container;
-      this.#listener.onExit(
-        id,
-        `container exited${code === undefined ? '' : ` with code ${code}`}`,
-      );
-    }
+    if (tracked.container?.startedAtMs !== alive?.startedAtMs)
+      this.#end(id, tracked, exitReason(alive ? undefined : container?.exitCode));
     if (alive === undefined) return;
-    await this.#listener.onAlive(alive, tracked.kills);
     tracked.container = alive;
+    await this.#listener.onAlive(alive, tracked.kills, () => tracked.container === alive);
+  }
+
+  #end(id: string, tracked: Tracked, reason: string): void {
+    tracked.exits++;
+    if (tracked.container === undefined) return;
+    delete tracked.container;
+    this.#listener.onExit(id, reason);
   }
 }

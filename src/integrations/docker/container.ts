@@ -36,17 +36,26 @@ export interface Container extends Networking {
   readonly exposedPorts: readonly number[];
   readonly stopSignal: number | undefined;
   readonly stopTimeoutMs: number;
+  /** Whether its command is `agent --docker`, and the engine restarts it after every failure. */
+  readonly isRestartedAgent: boolean;
 }
 
 export interface ListedContainer {
   readonly id: string;
   /** Changes with the container's state, health and addresses. */
   readonly fingerprint: string;
-  readonly showsHealth: boolean;
+  readonly labels: Container['labels'];
+  readonly status: string;
+  /** Undefined if the list does not show it. */
+  readonly health: string | undefined;
+  readonly networks: readonly Attachment[];
+  readonly publishedPorts: readonly (number | undefined)[];
 }
 
 export interface ContainerEvent {
   readonly id: string;
+  /** They include the container's labels, except in the event of a network. */
+  readonly attributes: Container['labels'];
   /** On the engine's clock. */
   readonly atMs: number;
   /** Set for `kill`. */
@@ -83,7 +92,11 @@ export interface InspectJson {
     readonly StopSignal?: string;
     readonly StopTimeout?: number | null;
   };
-  readonly HostConfig: { readonly NetworkMode: string };
+  readonly Args?: readonly string[] | null;
+  readonly HostConfig: {
+    readonly NetworkMode: string;
+    readonly RestartPolicy?: { Name: string; MaximumRetryCount: number };
+  };
   readonly NetworkSettings: NetworkJson;
 }
 
@@ -92,7 +105,7 @@ export interface ListedJson {
   readonly Labels: Readonly<Record<string, string>> | null;
   readonly State: string;
   readonly Status: string;
-  readonly Ports: readonly object[] | null;
+  readonly Ports: readonly { PublicPort?: number }[] | null;
   readonly NetworkSettings: NetworkJson | null;
 }
 
@@ -119,7 +132,7 @@ export function signalNumber(text: string): number | undefined {
 export const shortId = (id: string): string => id.slice(0, 12);
 
 /** Whether the container has processes. Only Podman has the status `stopping`. */
-export const isAlive = ({ status }: Container): boolean =>
+export const isAlive = ({ status }: Pick<Container, 'status'>): boolean =>
   ['running', 'paused', 'stopping'].includes(status);
 
 const byTcpPort = <T>(ports: JsonMap<T> | undefined): readonly (readonly [number, T])[] =>
@@ -141,6 +154,8 @@ export function parseContainer(json: InspectJson): Container {
   const { Status: health, Log: log } = state.Health ?? {};
   const output = log?.at(-1)?.Output.trim() ?? '';
   const stopSeconds = config.StopTimeout ?? DEFAULT_STOP_TIMEOUT_SECONDS;
+  const { Name: policy, MaximumRetryCount: maxRestarts } = json.HostConfig.RestartPolicy ?? {};
+  const isAgent = /\bagent\b.* --docker\b/s.test(json.Args?.join(' ') ?? '');
   const run = { id: json.Id, startedAtMs: Date.parse(state.StartedAt) };
   return {
     ...run,
@@ -153,6 +168,7 @@ export function parseContainer(json: InspectJson): Container {
     exposedPorts: byTcpPort(config.ExposedPorts).map(([port]) => port),
     stopSignal: signalNumber(config.StopSignal || 'SIGTERM'),
     stopTimeoutMs: stopSeconds < 0 ? Number.POSITIVE_INFINITY : stopSeconds * 1000,
+    isRestartedAgent: isAgent && (policy || 'no') !== 'no' && !maxRestarts,
     mode: json.HostConfig.NetworkMode,
     networkOwner: run,
     networks: attachmentsOf(settings),
@@ -166,16 +182,50 @@ export function parseContainer(json: InspectJson): Container {
 }
 
 export function parseListed(json: ListedJson): ListedContainer {
-  const [health] = /\(.*\)/.exec(json.Status) ?? [];
+  const [, health] = /\((?:health: )?(starting|healthy|unhealthy)\)/.exec(json.Status) ?? [];
+  // Podman 6 lists such a container with the state `running`.
+  const status = /^stopping/i.test(json.Status) ? 'stopping' : json.State;
   const ports = (json.Ports ?? []).map((one) => JSON.stringify(one)).toSorted();
-  const parts = [json.State, health, ports, attachmentsOf(json.NetworkSettings)];
-  return { id: json.Id, fingerprint: JSON.stringify(parts), showsHealth: health !== undefined };
+  const networks = attachmentsOf(json.NetworkSettings);
+  return {
+    id: json.Id,
+    fingerprint: JSON.stringify([status, health, ports, networks]),
+    labels: json.Labels ?? {},
+    status,
+    health,
+    networks,
+    publishedPorts: (json.Ports ?? []).map((one) => one.PublicPort),
+  };
 }
 
-export function parseEvent({ Action: action, Actor: actor, timeNano }: EventJson): ContainerEvent {
-  const { signal = '', exitCode, containerExitCode } = actor.Attributes ?? {};
+/** By the container's id. */
+export type ContainerList = ReadonlyMap<string, ListedContainer>;
+
+/** Whether the list shows that the container is alive, and still has all of its addresses. */
+export function isConfirmedBy(list: ContainerList, container: Container): boolean {
+  const entry = list.get(container.id);
+  const { networks = [], publishedPorts = [] } = list.get(container.networkOwner.id) ?? {};
+  return (
+    entry !== undefined &&
+    isAlive(entry) &&
+    container.networks.every(({ name, address }) =>
+      networks.some((one) => one.name === name && one.address === address),
+    ) &&
+    [...container.published.values()].flat().every(({ port }) => publishedPorts.includes(port))
+  );
+}
+
+export function parseEvent({
+  Type: type,
+  Action: action,
+  Actor: actor,
+  timeNano,
+}: EventJson): ContainerEvent {
+  const attributes = actor.Attributes ?? {};
+  const { signal = '', exitCode, containerExitCode, container = actor.ID } = attributes;
   return {
-    id: actor.ID,
+    id: type === 'network' ? container : actor.ID,
+    attributes,
     atMs: timeNano / 1e6,
     signal: action === 'kill' ? signalNumber(signal) : undefined,
     exitCode: /^died?$/.test(action) ? (exitCode ?? containerExitCode) : undefined,

@@ -1,4 +1,5 @@
 // A client of the Docker Engine API, which Podman also serves.
+import { statSync } from 'node:fs';
 import { Agent, type IncomingMessage } from 'node:http';
 import { isLoopback } from '../../shared/lib/address-range.ts';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';
@@ -7,15 +8,14 @@ import { exchange, readLines, readText } from '../mirror/http-exchange.ts';
 import {
   type Container,
   type ContainerEvent,
+  type ContainerList,
   type EventJson,
   type InspectJson,
-  type ListedContainer,
   type ListedJson,
   parseContainer,
   parseEvent,
   parseListed,
 } from './container.ts';
-import { isMeantToRegister, SERVICE_LABEL } from './labels.ts';
 
 export const DEFAULT_ENGINE_URL = 'unix:///var/run/docker.sock';
 
@@ -39,7 +39,12 @@ const STREAM_TIMEOUT_MS = 300_000;
 /** The Date header has whole seconds, so a smaller difference cannot be measured. */
 const MIN_CLOCK_SKEW_MS = 2000;
 const MAX_ERROR_LENGTH = 300;
-const ACTIONS = 'start kill die died stop destroy pause unpause health_status'.split(' ');
+const ACTIONS =
+  'start kill die died stop destroy pause unpause health_status connect disconnect'.split(' ');
+/** Not by label: neither a network's events nor the owner of a shared network stack have one. */
+const EVENT_FILTERS = { type: ['container', 'network'], event: ACTIONS };
+const DELETED_SOCKET_FIX =
+  "the mounted socket was deleted: once the engine runs, restart the agent's container";
 const FIXES: Readonly<Record<string, string>> = {
   ENOENT: 'start the engine, or mount its socket',
   ECONNREFUSED: 'start the engine',
@@ -60,9 +65,6 @@ const ignoring =
   (error: unknown): undefined => {
     if (!(error instanceof StatusError && statuses.includes(error.status))) throw error;
   };
-
-const filtersOf = (more: object): string =>
-  `filters=${encodeURIComponent(JSON.stringify({ label: [SERVICE_LABEL], ...more }))}`;
 
 export class Engine {
   readonly url: string;
@@ -97,8 +99,17 @@ export class Engine {
     return Date.now() + this.#skewMs;
   }
 
+  /** Only a mount can keep a deleted file at its path. */
+  get hasDeletedSocket(): boolean {
+    try {
+      return this.#socketPath !== undefined && statSync(this.#socketPath).nlink === 0;
+    } catch {
+      return false;
+    }
+  }
+
   describeFailure(error: unknown): string {
-    const fix = FIXES[errorCode(error)];
+    const fix = this.hasDeletedSocket ? DELETED_SOCKET_FIX : FIXES[errorCode(error)];
     return `the engine at ${this.url} is unavailable: ${messageOf(error)}${fix ? `: ${fix}` : ''}`;
   }
 
@@ -122,10 +133,10 @@ export class Engine {
     };
   }
 
-  /** The running and paused containers that are meant to register. */
-  async list(signal: AbortSignal): Promise<readonly ListedContainer[]> {
+  /** The running and paused containers. */
+  async list(signal: AbortSignal): Promise<ContainerList> {
     const all = await this.#get<readonly ListedJson[]>('/containers/json', signal);
-    return all.filter(({ Labels }) => isMeantToRegister(Labels ?? {})).map(parseListed);
+    return new Map(all.map((one) => [one.Id, parseListed(one)]));
   }
 
   /** Undefined if it does not exist. A container in another's network stack has its addresses. */
@@ -162,8 +173,8 @@ export class Engine {
     onEvent: (event: ContainerEvent) => void,
     onEnd: () => void,
   ): Promise<void> {
-    const filters = filtersOf({ type: ['container'], event: ACTIONS });
-    const path = `${this.#prefix}/events?since=${Math.floor(sinceMs / 1000)}&${filters}`;
+    const filters = encodeURIComponent(JSON.stringify(EVENT_FILTERS));
+    const path = `${this.#prefix}/events?since=${Math.floor(sinceMs / 1000)}&filters=${filters}`;
     return new Promise((resolve, reject) => {
       // A proxy may hold back the headers until the first event.
       setTimeout(resolve, REQUEST_TIMEOUT_MS).unref();
@@ -171,7 +182,7 @@ export class Engine {
         resolve();
         return readLines(response, (line) => {
           const json = JSON.parse(line) as EventJson;
-          if (json.Type === 'container') onEvent(parseEvent(json));
+          if (EVENT_FILTERS.type.includes(json.Type)) onEvent(parseEvent(json));
         });
       };
       void this.#call('GET', path, signal, read, STREAM_TIMEOUT_MS).catch(reject).then(onEnd);

@@ -67,6 +67,19 @@ export function drainWarning(container: Container): string | undefined {
   return `${SIGNAL_LABEL} has no effect: set the container's stop signal to SIGCONT`;
 }
 
+/** Describes the values that are valid, but look like a mistake in YAML. */
+export function valueWarnings({ labels }: Container): readonly string[] {
+  return Object.entries(labels).flatMap(([key, text]) => {
+    if (!/^rollcall\.(?:tags|version|zone|meta\..+)$/.test(key)) return [];
+    const isList = key === 'rollcall.tags';
+    const values = isList ? [text, ...text.split(',')].map((one) => one.trim()) : [text];
+    const kept = `${key}: ${quoted(text)} is registered with its`;
+    if (isList && /^\s*\[.*\]\s*$/s.test(text)) return `${kept} brackets: write the tags as a,b`;
+    if (values.some((one) => /^(["']).*\1$/s.test(one))) return `${kept} quotes: remove them`;
+    return values.some((one) => one !== one.trim()) ? `${kept} outer whitespace: remove it` : [];
+  });
+}
+
 /** Throws InputError. An empty label counts as absent, because an image's cannot be removed. */
 export function readLabels(container: Container): Labels {
   const { labels } = container;

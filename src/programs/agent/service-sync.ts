@@ -28,6 +28,18 @@ export type SyncScope = 'changes' | 'renewal' | 'all';
 
 type CheckResults = Pick<CheckRunner, 'resultOf'>;
 
+/** For a service whose address may pass to another one. */
+export interface AddressGuard {
+  /** Whether the service has its address now. Precedes each liveness report and registration. */
+  readonly confirm: () => Promise<boolean>;
+  /** Aborted once the record is outdated, which ends the retries of those calls. */
+  readonly outdated: AbortSignal;
+}
+
+const UNCONFIRMED: CheckResult = {
+  status: 'unhealthy',
+  output: 'the agent cannot confirm the address',
+};
 const ALIVE: CheckResult = { status: 'healthy', output: '' };
 /** A frozen node must not use up the TTL. */
 const MIN_ATTEMPT_MS = 1000;
@@ -44,9 +56,16 @@ export class ServiceSync {
   readonly #checks: CheckResults;
   /** The statuses that the registry is known to have. */
   readonly #stored = new Map<string, CheckStatus>();
+  readonly #guard: AddressGuard | undefined;
   #isTakenOver = false;
 
-  constructor(context: SyncContext, checks: CheckResults, service: HostService) {
+  constructor(
+    context: SyncContext,
+    checks: CheckResults,
+    service: HostService,
+    guard?: AddressGuard,
+  ) {
+    this.#guard = guard;
     this.#context = context;
     this.#checks = checks;
     this.service = service;
@@ -64,12 +83,24 @@ export class ServiceSync {
     return successor(this.service, statuses, before);
   }
 
+  /** Resolves with false if the guard prevents it. Rejects with ClientError. */
+  async register(instance: InstanceSpec): Promise<boolean> {
+    if (this.#guard && !(await this.#guard.confirm())) return false;
+    const { client, newRequestId } = this.#context;
+    const options = this.#guard && { stopRetries: this.#guard.outdated };
+    [this.generation = '0'] = (
+      await register(client, [instance], newRequestId(), options)
+    ).generations;
+    return true;
+  }
+
   /** Resolves with true if the service had to be registered again. Rejects with ClientError. */
   async sync(scope: SyncScope): Promise<boolean> {
     try {
       await this.#reportAll(scope);
       return false;
     } catch (error) {
+      if (error instanceof ClientError && this.#guard?.outdated.aborted) return false;
       if (!hasStatus(error, 'NOT_FOUND', 'FAILED_PRECONDITION')) throw error;
       if (!(await this.#registerAgain())) return false;
       await this.#reportAll('all');
@@ -90,11 +121,15 @@ export class ServiceSync {
       if (isDue || result.status !== stored) await this.#report(name, result);
     }
     // Last, so that a host that returns is not in rotation with results from before its failure.
-    const isDue = scope !== 'changes' || this.#stored.get(LIVENESS_CHECK) !== 'healthy';
-    if (isDue && !hasOutdatedResult) await this.#report(LIVENESS_CHECK, ALIVE);
+    if (hasOutdatedResult) return;
+    const liveness = !this.#guard || (await this.#guard.confirm()) ? ALIVE : UNCONFIRMED;
+    if (scope !== 'changes' || this.#stored.get(LIVENESS_CHECK) !== liveness.status)
+      await this.#report(LIVENESS_CHECK, liveness);
   }
 
   async #report(check: string, { status, output }: CheckResult): Promise<void> {
+    const stopRetries = this.#guard?.outdated;
+    if (stopRetries?.aborted) return;
     const { instance, ttlMs } = this.service;
     const request = {
       namespace: instance.namespace,
@@ -107,7 +142,10 @@ export class ServiceSync {
     const attemptMs = Math.min(MAX_ATTEMPT_MS, Math.max(MIN_ATTEMPT_MS, ttlMs / 6));
     this.#stored.delete(check);
     try {
-      await this.#context.client.reportCheck(request, { attemptMs });
+      await this.#context.client.reportCheck(request, {
+        attemptMs,
+        ...(stopRetries && { stopRetries }),
+      });
     } catch (error) {
       // The cluster may have a lower limit for the output.
       if (output === '' || !hasStatus(error, 'INVALID_ARGUMENT')) throw error;
@@ -117,7 +155,7 @@ export class ServiceSync {
   }
 
   async #registerAgain(): Promise<boolean> {
-    const { client, newRequestId, log } = this.#context;
+    const { client, log } = this.#context;
     const { instance, key } = this.service;
     const before = await readRecord(client, instance);
     const wasTakenOver = this.#isTakenOver;
@@ -131,7 +169,7 @@ export class ServiceSync {
     }
     if (this.#isTakenOver || (before === undefined && this.#failsForRemoval())) return false;
     const next = this.prepare(before, (check) => this.#checks.resultOf(check));
-    [this.generation = '0'] = (await register(client, [next], newRequestId())).generations;
+    if (!(await this.register(next))) return false;
     log('info', 'registered-again', `registered ${key} again`);
     return true;
   }

@@ -29,6 +29,8 @@ export class EngineRelay {
   /** Matching requests fail with `failureStatus`. */
   failing: RegExp | undefined;
   failureStatus = 500;
+  /** Matching requests get no response. */
+  hanging: RegExp | undefined;
   /** If set, the relay announces this version, and serves only 1.52. */
   version: string | undefined;
   readonly socket: string;
@@ -62,6 +64,7 @@ export class EngineRelay {
   async #forward({ url = '', method }: IncomingMessage, response: ServerResponse): Promise<void> {
     const { version } = this;
     this.paths.push(url);
+    if (this.hanging?.test(url)) return;
     if (this.failing?.test(url)) return void response.writeHead(this.failureStatus).end('injected');
     if (version && !/^\/(?:_ping|v1\.52\/)/.test(url)) return void response.writeHead(400).end();
     const path = version ? url.replace('/v1.52', '') : url;

@@ -59,8 +59,8 @@ export class ReplayEngine {
   }
 
   /** Puts a container in a recorded state. With `port`, that replaces its published port. */
-  play(name: string, port?: number): void {
-    const text = JSON.stringify(frameOf(name));
+  play(name: string, port?: number, edit = (json: string): string => json): void {
+    const text = edit(JSON.stringify(frameOf(name)));
     const published = /(?<="HostPort":"|"PublicPort":)\d+/g;
     const frame = JSON.parse(port ? text.replaceAll(published, String(port)) : text) as Frame;
     this.#frames.set(frame.id, frame);

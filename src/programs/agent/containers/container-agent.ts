@@ -1,12 +1,13 @@
 // The loop of `rollcall agent --docker`. Unlike the files, containers change one at a time, and an
 // invalid one affects no other (ADR 0093).
-import { requireLevel } from '../../../client/index.ts';
+import { ClientError, requireLevel } from '../../../client/index.ts';
 import { shortId } from '../../../integrations/docker/container.ts';
 import {
   ContainerWatch,
   type WatchListener,
 } from '../../../integrations/docker/container-watch.ts';
 import type { EngineInfo } from '../../../integrations/docker/engine.ts';
+import { SocketMount } from '../../../integrations/docker/socket-mount.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { CHECK_KINDS } from '../../../shared/model/instance/check-fields.ts';
 import { configDirOf } from '../host-service.ts';
@@ -24,6 +25,7 @@ import { type ContainerContext, ContainerSync } from './container-sync.ts';
 
 /** Shortens the loop's interval until the agent has an address. */
 const STARTING_TTL_MS = 1000;
+const RESTART = "the engine has a new socket: exiting, so that the container's restart mounts it";
 
 /** Given the agent's current address. Undefined while it has none. Rejects with ClientError. */
 export type SettingsSource = (address?: string) => Promise<ContainerSettings | undefined>;
@@ -33,18 +35,21 @@ export class ContainerAgent {
   readonly #loop: SyncLoop;
   readonly #watch: ContainerWatch;
   readonly #closed = new AbortController();
+  /** Aborted when only a restart of the agent's container can reach the engine again. */
+  readonly #restart = new AbortController();
   readonly #containers = new Map<string, ContainerSync>();
   readonly #source: SettingsSource;
   #settings: ContainerSettings | undefined;
   #info: EngineInfo | undefined;
   #watching: Promise<void> | undefined;
   #engineState: 'connecting' | 'available' | 'unavailable' = 'connecting';
+  #loggedDeletedSocket = false;
   #hasLevel = false;
   #hasSwept = false;
   #needsSweep = true;
 
   constructor(
-    options: Omit<ContainerContext, 'wake' | 'isEngineAvailable'>,
+    options: Omit<ContainerContext, 'wake' | 'isEngineAvailable' | 'confirm'>,
     source: SettingsSource,
   ) {
     this.#source = source;
@@ -53,21 +58,30 @@ export class ContainerAgent {
       ...options,
       wake: () => this.#loop.wake(),
       isEngineAvailable: () => this.#engineState !== 'unavailable',
+      confirm: async () =>
+        this.#engineState === 'available' && this.#watch.confirm(options.ttlMs / 3),
     };
-    this.#watch = new ContainerWatch(options.engine, this.#listener(), this.#closed.signal);
+    this.#watch = new ContainerWatch(
+      options.engine,
+      options.client.runtime,
+      this.#listener(),
+      this.#closed.signal,
+    );
   }
 
   /**
    * Runs until stopped, finishes the drains in progress, and leaves the other containers
-   * registered. Rejects with ClientError if the registry rejects the credentials at the start.
+   * registered. Rejects with ClientError if the registry rejects the credentials at the start,
+   * or if the agent's container must restart.
    */
   async run(stop: AbortSignal): Promise<void> {
     try {
       await this.#loop.run(
-        [() => this.#followAddress(), () => this.#sync(stop), () => this.#sweep()],
-        stop,
+        [() => this.#followAddress(), () => this.#sync(stop)],
+        AbortSignal.any([stop, this.#restart.signal]),
         ({ status }) => status === 'UNAUTHENTICATED' && !this.#hasSwept,
       );
+      this.#restart.signal.throwIfAborted();
       const drains = (): Promise<void>[] =>
         [...this.#containers.values()].flatMap(({ draining }) => draining ?? []);
       while (drains().length > 0) await Promise.all(drains());
@@ -80,11 +94,12 @@ export class ContainerAgent {
 
   /** For use after `run`. */
   deregisterAll(): Promise<void> {
-    return forEach(this.#containers.values(), async (one) => void (await one.sync('changes')));
+    return forEach(this.#containers.values(), (one) => one.remove());
   }
 
   #listener(): WatchListener {
-    const { engine, log, wake } = this.#context;
+    const { client, engine, log, wake } = this.#context;
+    const mount = new SocketMount(engine);
     const { signal } = this.#closed;
     const updateAll = (): void => {
       for (const one of this.#containers.values()) one.update();
@@ -93,10 +108,11 @@ export class ContainerAgent {
     return {
       onConnect: async () => {
         this.#info ??= await engine.info(signal);
+        void mount.onConnect();
       },
-      onAlive: async (container, kills) => {
+      onAlive: async (container, kills, isCurrent) => {
         const record = await recordOf(container, this.#recordSettings());
-        if (signal.aborted) return;
+        if (signal.aborted || !isCurrent()) return;
         const sync = this.#containers.get(container.id) ?? new ContainerSync(this.#context);
         this.#containers.set(container.id, sync);
         sync.update({ container, record, kills });
@@ -116,11 +132,16 @@ export class ContainerAgent {
         this.#engineState = 'available';
         updateAll();
       },
-      onUnavailable: (problem) => {
-        if (this.#engineState === 'unavailable') return;
-        log('warn', 'engine-unavailable', problem);
+      onUnavailable: async (problem) => {
+        const isNew = this.#engineState !== 'unavailable';
+        const { hasDeletedSocket } = engine;
+        if (isNew || hasDeletedSocket !== this.#loggedDeletedSocket)
+          log('warn', 'engine-unavailable', problem);
+        this.#loggedDeletedSocket = hasDeletedSocket;
         this.#engineState = 'unavailable';
-        updateAll();
+        if (isNew) updateAll();
+        if (await mount.needsRestart(client.runtime.now()))
+          this.#restart.abort(new ClientError(RESTART, { fate: 'retry', status: 'UNAVAILABLE' }));
       },
       onInspectFailure: (problem) => log('warn', 'inspect-failed', problem),
     };
@@ -134,12 +155,11 @@ export class ContainerAgent {
   /** Starts the watch once the agent has an address, and applies a new one. */
   async #followAddress(): Promise<void> {
     if (this.#settings !== undefined && !this.#loop.isRenewalDue) return;
-    const { client, ttlMs } = this.#context;
     const settings = await this.#source(this.#settings?.address);
     if (settings === undefined || settings.address === this.#settings?.address) return;
     this.#settings = settings;
     this.#watch.invalidate();
-    this.#watching ??= this.#watch.run(client.runtime, ttlMs / 3);
+    this.#watching ??= this.#watch.run(this.#context.ttlMs / 3);
   }
 
   async #sync(stop: AbortSignal): Promise<void> {
@@ -150,10 +170,20 @@ export class ContainerAgent {
     this.#hasLevel = true;
     // A restore may have brought back the records of removed containers.
     this.#needsSweep ||= this.#loop.hasFailed;
+    if (this.#engineState === 'connecting') return;
+    await this.#context.confirm();
+    // Removals come first, because another container may have the address by now.
+    await forEach(this.#containers.values(), (one) => one.remove());
+    const rejection = await this.#sweep().catch((error: unknown) => {
+      if (error instanceof ClientError && (error.fate === 'final' || this.#hasSwept)) return error;
+      throw error;
+    });
     await forEach(this.#containers, async ([id, one]) => {
       if (await one.sync(scope)) this.#needsSweep = true;
       if (one.isFinished) this.#containers.delete(id);
     });
+    if (rejection) throw rejection;
+    await this.#sweep();
   }
 
   /** Deregisters the containers that vanished while the agent was stopped. */
@@ -161,15 +191,15 @@ export class ContainerAgent {
     if (!this.#needsSweep || this.#engineState !== 'available') return;
     const { owner } = this.#recordSettings();
     const selector = { namespace: '*', metadata: { [OWNER_KEY]: owner } };
+    let isComplete = true;
     for await (const one of eachInstance(this.#context.client, selector)) {
       const isOf = (id: string): boolean => one.instance_id.endsWith(shortId(id));
-      const isKept =
-        configDirOf(one) !== JSON.stringify(owner) ||
-        this.#watch.uninspected.some(isOf) ||
-        this.#containers.get([...this.#containers.keys()].find(isOf) ?? '')?.service;
-      if (!isKept) await deregister(this.#context, one, one.generation, 'container is gone');
+      const sync = this.#containers.get([...this.#containers.keys()].find(isOf) ?? '');
+      if (configDirOf(one) !== JSON.stringify(owner) || sync?.service) continue;
+      if (!sync?.isObserved && this.#watch.listed.some(isOf)) isComplete = false;
+      else await deregister(this.#context, one, one.generation, 'container is gone');
     }
-    this.#needsSweep = false;
+    this.#needsSweep = !isComplete;
     this.#hasSwept = true;
   }
 }

@@ -1,13 +1,23 @@
 // The check results of one run of a container: its state, its HEALTHCHECK and the agent's probe.
 import type { ClientRuntime } from '../../../client/index.ts';
+import { CONNECTION_REFUSED } from '../../../core/ports/prober.ts';
 import type { Container } from '../../../integrations/docker/container.ts';
-import { type CheckResult, CheckRunner, type RunCheck } from '../check-runner.ts';
+import {
+  type CheckOutcome,
+  type CheckResult,
+  CheckRunner,
+  type RunCheck,
+} from '../check-runner.ts';
 import type { LocalCheck } from '../host-service.ts';
-import { STATE_CHECK } from './container-record.ts';
+import { type ServiceRecord, STATE_CHECK } from './container-record.ts';
 
 type OnChange = (check: LocalCheck, result: CheckResult) => void;
 
 const PASSING: CheckResult = { status: 'healthy', output: '' };
+const DETACHED: CheckResult = {
+  status: 'unhealthy',
+  output: 'the container whose network it shares has restarted: restart this one too',
+};
 /** For this long, a probe that has never passed leaves the instance STARTING. */
 const START_PERIOD_MS = 30_000;
 const STARTING_INTERVAL_MS = 250;
@@ -17,11 +27,21 @@ export class ContainerHealth {
   readonly #runtime: ClientRuntime;
   readonly #checks: readonly LocalCheck[];
   readonly #runner: CheckRunner;
+  /** Runs the TCP probe of the state check. */
+  readonly #stateRunner: CheckRunner;
+  readonly #isAssigned: boolean;
   readonly #onChange: OnChange;
   readonly #closed = new AbortController();
   #container: Container | undefined;
   #isEngineAvailable = true;
   #reportsStarting = true;
+  /** The HEALTHCHECK's last verdict. An engine that restarts reports `starting` again. */
+  #wasHealthy: boolean | undefined;
+  /** A HEALTHCHECK also passes if the server listens only on loopback, so the port is tested once. */
+  #isUntested: boolean;
+  #refusal: CheckResult | undefined;
+  /** The first failed probe without the engine. A later success may come from another container. */
+  #addressLoss: CheckResult | undefined;
   readonly #notified = new Map<LocalCheck, CheckResult['status']>();
   /** The probe's last result until it has passed, when the runner takes over. */
   #startup: CheckResult | undefined;
@@ -29,23 +49,42 @@ export class ContainerHealth {
   constructor(
     runtime: ClientRuntime,
     run: RunCheck,
-    checks: readonly LocalCheck[],
+    { service: { checks }, isAssigned, isProbedDirectly }: ServiceRecord,
     onChange: OnChange,
   ) {
     this.#runtime = runtime;
     this.#checks = checks;
     this.#onChange = onChange;
     this.#runner = new CheckRunner(runtime, run, () => this.#notify());
+    const runState: RunCheck = async (check, stop) => {
+      const outcome = await run(check, stop);
+      if (!stop.aborted) this.#onStateProbe(outcome);
+      return outcome;
+    };
+    this.#stateRunner = new CheckRunner(runtime, runState, () => this.#notify());
+    this.#isAssigned = isAssigned;
     const [, probe] = checks;
+    this.#isUntested = isProbedDirectly && probe === undefined;
     if (probe !== undefined) void this.#awaitFirstPass(probe, run);
   }
 
+  get mayHaveLostAddress(): boolean {
+    return this.#addressLoss !== undefined;
+  }
+
   update(container: Container, isEngineAvailable: boolean): void {
+    const { status } = container.health ?? {};
     this.#container = container;
-    if (this.#checks.length === 1 && isEngineAvailable !== this.#isEngineAvailable)
-      this.#runner.replace(isEngineAvailable ? [] : this.#checks.map((one) => [one, PASSING]));
     this.#isEngineAvailable = isEngineAvailable;
-    this.#notify();
+    if (isEngineAvailable) this.#addressLoss = undefined;
+    if (status !== 'starting') this.#wasHealthy = status === 'healthy';
+    this.#applyState();
+  }
+
+  /** The registry shows that the HEALTHCHECK has passed in this run. */
+  inheritPass(): void {
+    this.#wasHealthy ??= true;
+    this.#applyState();
   }
 
   /** The registry has a result for the check, which only a failure can take out of rotation. */
@@ -55,13 +94,16 @@ export class ContainerHealth {
 
   /** Undefined while the container is starting. */
   resultOf(check: LocalCheck): CheckResult | undefined {
-    const probed = this.#runner.resultOf(check);
     if (check.definition.name !== STATE_CHECK)
-      return probed ?? (this.#reportsStarting ? undefined : this.#startup);
-    const { status, health } = this.#container ?? {};
+      return this.#runner.resultOf(check) ?? (this.#reportsStarting ? undefined : this.#startup);
+    if (this.#container === undefined) return undefined;
+    const { status, health, mode, networkOwner, startedAtMs } = this.#container;
     // A paused or unhealthy container accepts connections, so the fallback cannot overrule these.
     if (status !== 'running') return { status: 'unhealthy', output: `the container is ${status}` };
-    if (health === undefined || health.status === 'healthy') return probed ?? PASSING;
+    if (mode !== 'host' && networkOwner.startedAtMs > startedAtMs) return DETACHED;
+    if (this.#addressLoss !== undefined) return this.#addressLoss;
+    if (health === undefined || this.#wasHealthy)
+      return this.#isUntested ? this.#refusal : (this.#stateRunner.resultOf(check) ?? PASSING);
     if (health.status === 'starting' && this.#reportsStarting && !this.#notified.has(check))
       return undefined;
     const output = `HEALTHCHECK is ${health.status}${health.output && `: ${health.output}`}`;
@@ -71,6 +113,28 @@ export class ContainerHealth {
   close(): void {
     this.#closed.abort();
     this.#runner.replace([]);
+    this.#stateRunner.replace([]);
+  }
+
+  #applyState(): void {
+    const [state, probe] = this.#checks;
+    const isInDoubt = this.#isUntested || this.#container?.health?.status === 'starting';
+    const isProbed = this.#isEngineAvailable
+      ? probe === undefined && this.#wasHealthy && isInDoubt
+      : probe === undefined || this.#isAssigned;
+    this.#stateRunner.replace(
+      state && isProbed ? [[{ ...state, port: (probe ?? state).port }, PASSING]] : [],
+    );
+    this.#notify();
+  }
+
+  #onStateProbe({ result, output }: CheckOutcome): void {
+    const failure = result === 'failed' ? ({ status: 'unhealthy', output } as const) : undefined;
+    if (this.#isAssigned && !this.#isEngineAvailable) this.#addressLoss ??= failure;
+    // A timeout may come from a firewall that only the agent is behind.
+    this.#refusal = output.includes(CONNECTION_REFUSED) ? failure : undefined;
+    this.#isUntested &&= this.#refusal !== undefined;
+    this.#applyState();
   }
 
   #notify(): void {

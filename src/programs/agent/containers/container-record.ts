@@ -11,20 +11,22 @@ import { type Container, shortId } from '../../../integrations/docker/container.
 import type { Engine, EngineInfo } from '../../../integrations/docker/engine.ts';
 import {
   CHECK_LABEL,
+  drainWarning,
   isOneOff,
   PORT_LABEL,
   readLabels,
+  valueWarnings,
   withLabelName,
 } from '../../../integrations/docker/labels.ts';
 import { formatAddress } from '../../../shared/lib/address.ts';
-import { rangeMatcher } from '../../../shared/lib/address-range.ts';
+import { isLoopback, rangeMatcher } from '../../../shared/lib/address-range.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import { InputError } from '../../../shared/model/values/input-error.ts';
 import { type HostService, hostService, type LocalCheck } from '../host-service.ts';
 
 /** The metadata by which an agent lists its own records. */
 export const OWNER_KEY = 'rollcall-docker';
-/** Reports the container's state and HEALTHCHECK. Its TCP probe runs only without the engine. */
+/** Reports the container's state and HEALTHCHECK. Its TCP probe runs only where those are in doubt. */
 export const STATE_CHECK = 'container';
 const FALLBACK_INTERVAL_MS = 2000;
 
@@ -42,8 +44,19 @@ export interface RecordSettings extends ContainerSettings {
   readonly mayShareNetworks: boolean;
 }
 
+export interface ServiceRecord {
+  readonly kind: 'service';
+  readonly service: HostService;
+  /** Whether the engine assigned the address, and may give it to another container. */
+  readonly isAssigned: boolean;
+  /** Whether the probes go to the container's address in a network that the agent is on. */
+  readonly isProbedDirectly: boolean;
+  /** '' if there is none. */
+  readonly warning: string;
+}
+
 export type ContainerRecord =
-  | { readonly kind: 'service'; readonly service: HostService }
+  | ServiceRecord
   | { readonly kind: 'invalid' | 'no-address' | 'one-off'; readonly reason: string };
 
 export function recordSettings(
@@ -66,12 +79,34 @@ export async function recordOf(
     const attached = settings.mayShareNetworks ? await attachedNetworks(container) : [];
     const addresses = addressesOf(container, settings, attached);
     if (isOneOff(container)) return { kind: 'one-off', reason: 'started by docker compose run' };
-    return { kind: 'service', service: serviceOf(container, settings, addresses) };
+    const service = serviceOf(container, settings, addresses);
+    const warnings = [
+      drainWarning(container),
+      loopbackWarning(service, settings),
+      ...valueWarnings(container),
+    ];
+    return {
+      kind: 'service',
+      service,
+      isAssigned: addresses.addressOwner !== undefined,
+      isProbedDirectly: container.networks.some(
+        ({ name, address }) => attached.includes(name) && address === service.checks[0]?.host,
+      ),
+      warning: warnings.filter(Boolean).join('; '),
+    };
   } catch (error) {
     if (!(error instanceof InputError || error instanceof RegistryError)) throw error;
     const kind = error instanceof AddressError ? 'no-address' : 'invalid';
     return { kind, reason: withLabelName(error.message) };
   }
+}
+
+function loopbackWarning(
+  { instance: { host = '' } }: HostService,
+  { address }: RecordSettings,
+): string | undefined {
+  if (!isLoopback(host) || isLoopback(address)) return undefined;
+  return `its port is published only on loopback (${host}), where other hosts cannot reach it: publish it on all interfaces`;
 }
 
 /** The networks in which the route to the container starts from an address of the same subnet. */

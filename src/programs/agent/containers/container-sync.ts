@@ -1,10 +1,10 @@
 // Keeps the registry's record of one container equal to its state, and drains it before a stop.
 import { isDeepStrictEqual } from 'node:util';
-import { ClientError, pendingWatchers, register } from '../../../client/index.ts';
+import { ClientError, pendingWatchers } from '../../../client/index.ts';
 import type { Container } from '../../../integrations/docker/container.ts';
 import type { Kills } from '../../../integrations/docker/container-watch.ts';
 import type { Engine } from '../../../integrations/docker/engine.ts';
-import { drainWarning, withLabelName } from '../../../integrations/docker/labels.ts';
+import { withLabelName } from '../../../integrations/docker/labels.ts';
 import { formatAddress } from '../../../shared/lib/address.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { describeResult, type RunCheck } from '../check-runner.ts';
@@ -12,7 +12,7 @@ import type { HostService } from '../host-service.ts';
 import { deregister, ServiceSync, type SyncContext, type SyncScope } from '../service-sync.ts';
 import { readRecord } from '../takeover.ts';
 import { ContainerHealth } from './container-health.ts';
-import type { ContainerRecord } from './container-record.ts';
+import { type ContainerRecord, type ServiceRecord, STATE_CHECK } from './container-record.ts';
 import { type Stop, stopOf } from './container-stop.ts';
 import { blockersText } from '../../../shared/model/blockers-text.ts';
 
@@ -21,6 +21,8 @@ export interface ContainerContext extends SyncContext {
   readonly runCheck: RunCheck;
   readonly ttlMs: number;
   readonly isEngineAvailable: () => boolean;
+  /** Applies a current list of the containers. Resolves with false if the engine gives none. */
+  readonly confirm: () => Promise<boolean>;
   /** Requests a call of `sync`. */
   readonly wake: () => void;
 }
@@ -34,6 +36,7 @@ export interface Observation {
 interface Registration {
   readonly sync: ServiceSync;
   readonly health: ContainerHealth;
+  readonly outdated: AbortController;
   isRejected?: boolean;
 }
 
@@ -64,6 +67,10 @@ export class ContainerSync {
     return record?.kind === 'service' ? record.service : undefined;
   }
 
+  get isObserved(): boolean {
+    return this.#observed !== undefined;
+  }
+
   get isFinished(): boolean {
     return !this.#observed && !this.#removal && !this.#draining;
   }
@@ -88,25 +95,10 @@ export class ContainerSync {
       if (record.kind !== 'one-off') this.#warnSkipped(record.reason);
       return this.#retire('container has no address');
     }
-    const warning = drainWarning(container);
-    if (warning !== undefined) this.#warn('container-warning', warning);
+    if (record.warning !== '') this.#warn('container-warning', record.warning);
     if (!isDeepStrictEqual(record.service, this.#registration?.sync.service)) {
-      const { client, runCheck, wake, log } = this.#context;
-      const health = new ContainerHealth(
-        client.runtime,
-        runCheck,
-        record.service.checks,
-        (check, result) => {
-          log(
-            result.status === 'healthy' ? 'info' : 'warn',
-            'check',
-            describeResult(check, result),
-          );
-          wake();
-        },
-      );
-      this.#registration?.health.close();
-      this.#registration = { health, sync: new ServiceSync(this.#context, health, record.service) };
+      this.#closeRegistration();
+      this.#registration = this.#newRegistration(record);
     }
     this.#registration?.health.update(container, this.#context.isEngineAvailable());
   }
@@ -121,12 +113,43 @@ export class ContainerSync {
   /** Resolves with true if the registry had lost the record. Rejects if a retry may help. */
   async sync(scope: SyncScope): Promise<boolean> {
     if (this.#draining !== undefined) return false;
-    const synced = this.#remove().then(() => this.#report(scope));
+    const synced = this.remove().then(() => this.#report(scope));
     this.#syncing = synced.catch(() => undefined);
     return synced;
   }
 
-  async #remove(): Promise<void> {
+  #newRegistration(record: ServiceRecord): Registration {
+    const {
+      client: { runtime },
+      runCheck,
+      wake,
+      log,
+      ttlMs,
+    } = this.#context;
+    const health = new ContainerHealth(runtime, runCheck, record, (check, result) => {
+      log(result.status === 'healthy' ? 'info' : 'warn', 'check', describeResult(check, result));
+      wake();
+    });
+    const outdated = new AbortController();
+    let confirmedAtMs = runtime.now();
+    const confirm = async (): Promise<boolean> => {
+      const isListed = await this.#context.confirm();
+      // Without the engine, only uninterrupted probes show that an address has kept its owner.
+      const isProbed = !health.mayHaveLostAddress && runtime.now() - confirmedAtMs < ttlMs;
+      if (record.isAssigned && !isListed && !isProbed) return false;
+      confirmedAtMs = runtime.now();
+      return !outdated.signal.aborted;
+    };
+    const guard = { confirm, outdated: outdated.signal };
+    return {
+      health,
+      outdated,
+      sync: new ServiceSync(this.#context, health, record.service, guard),
+    };
+  }
+
+  /** The part of `sync` that deregisters an ended run. */
+  async remove(): Promise<void> {
     while (this.#removal !== undefined && this.#draining === undefined) {
       const removal = this.#removal;
       const { instance, key } = removal.service;
@@ -144,7 +167,7 @@ export class ContainerSync {
       registration.isRejected = false;
       const isNew = registration.sync.generation === '0';
       if (isNew) await this.#register(registration);
-      if (registration !== this.#registration) return false;
+      if (registration !== this.#registration || registration.sync.generation === '0') return false;
       return await registration.sync.sync(isNew ? 'renewal' : scope);
     } catch (error) {
       this.#warnSkipped(rejectionText(error));
@@ -154,10 +177,13 @@ export class ContainerSync {
   }
 
   async #register({ sync, health }: Registration): Promise<void> {
-    const { client, newRequestId, log } = this.#context;
+    const { client, log } = this.#context;
     const { instance, key, checks } = sync.service;
     const before = await readRecord(client, instance);
     if (sync !== this.#registration?.sync) return;
+    const isSameRun =
+      Number(before?.instance.registered_at_ms) > Number(this.#observed?.container.startedAtMs);
+    if (isSameRun && before?.results.get(STATE_CHECK)?.status === 'healthy') health.inheritPass();
     if (checks.some((one) => before?.results.has(one.definition.name) && !health.resultOf(one)))
       health.reportStartingAsFailure();
     // An operator's drain also survives a change of the agent's address.
@@ -165,13 +191,18 @@ export class ContainerSync {
       ...sync.prepare(before, (check) => health.resultOf(check)),
       ...(before && { lifecycle: before.instance.lifecycle }),
     };
-    [sync.generation = '0'] = (await register(client, [next], newRequestId())).generations;
+    if (!(await sync.register(next))) return;
     const { host = '', port = 0 } = instance;
     log('info', 'registered', `registered ${key} at ${formatAddress({ host, port })}`);
   }
 
   #retire(reason: string, service = this.#registration?.sync.service): void {
     if (service !== undefined) this.#removal = { service, reason };
+    this.#closeRegistration();
+  }
+
+  #closeRegistration(): void {
+    this.#registration?.outdated.abort();
     this.#registration?.health.close();
     this.#registration = undefined;
   }

@@ -1,7 +1,7 @@
 // The records that the agent would register for the engine's containers.
 import { ClientError } from '../../../client/index.ts';
 import type { Engine } from '../../../integrations/docker/engine.ts';
-import { drainWarning, withLabelName } from '../../../integrations/docker/labels.ts';
+import { isMeantToRegister, withLabelName } from '../../../integrations/docker/labels.ts';
 import type { Limits } from '../../../shared/config/limits.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { HostService } from '../host-service.ts';
@@ -21,7 +21,8 @@ export async function plannedServices(
   try {
     await engine.connect(signal);
     const settings = recordSettings(engine, await engine.info(signal), base);
-    for (const { id } of await engine.list(signal)) {
+    for (const { id, labels } of (await engine.list(signal)).values()) {
+      if (!isMeantToRegister(labels)) continue;
       const container = await engine.inspect(id);
       if (container === undefined) continue;
       const record = await recordOf(container, settings);
@@ -29,8 +30,8 @@ export async function plannedServices(
       const reason = record.kind === 'service' ? rejection(record.service, limits) : record.reason;
       if (reason !== undefined) log('warn', 'container-skipped', `${subject}: skipped: ${reason}`);
       if (reason !== undefined || record.kind !== 'service') continue;
-      const warning = drainWarning(container);
-      if (warning !== undefined) log('warn', 'container-warning', `${subject}: ${warning}`);
+      const { warning } = record;
+      if (warning !== '') log('warn', 'container-warning', `${subject}: ${warning}`);
       services.push({ ...record.service, checks: record.service.checks.slice(1) });
     }
   } catch (cause) {

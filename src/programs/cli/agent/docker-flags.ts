@@ -1,5 +1,6 @@
 // Turns the flags of `rollcall agent --docker` into an engine and the settings of its records.
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { DEFAULT_ENGINE_URL, Engine } from '../../../integrations/docker/engine.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
@@ -36,6 +37,29 @@ export function engineOf(
     return new Engine(docker === true ? 'DOCKER_HOST' : '--docker', url);
   } catch (error) {
     throw new ConfigError(messageOf(error));
+  }
+}
+
+/** Set if the `docker` command may show another engine than the one that the agent follows. */
+export function contextWarning(
+  { docker }: Pick<DockerFlags, 'docker'>,
+  environment: CliContext['environment'],
+): string | undefined {
+  if (docker !== true || environment['DOCKER_HOST']) return undefined;
+  const name = environment['DOCKER_CONTEXT'] || currentContext(environment);
+  if (!name || name === 'default') return undefined;
+  const fix = 'pass the endpoint from `docker context ls` to --docker';
+  return `the agent uses ${DEFAULT_ENGINE_URL}, not the Docker context ${name}: ${fix}`;
+}
+
+function currentContext(environment: CliContext['environment']): string | undefined {
+  const directory = environment['DOCKER_CONFIG'] || join(environment['HOME'] ?? '/', '.docker');
+  try {
+    const text = readFileSync(join(directory, 'config.json'), 'utf8');
+    return (JSON.parse(text) as { currentContext?: string }).currentContext;
+  } catch {
+    // Docker also uses the default context then.
+    return undefined;
   }
 }
 

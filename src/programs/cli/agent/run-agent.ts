@@ -30,7 +30,7 @@ import {
 import { type ProxyLog, proxyLog } from '../proxy/proxy-log.ts';
 import { runCommandCheck } from './command-check.ts';
 import { runContainerCheck } from './container-check.ts';
-import { containerSettings, type DockerFlags, engineOf } from './docker-flags.ts';
+import { containerSettings, contextWarning, type DockerFlags, engineOf } from './docker-flags.ts';
 import { notifyStarted } from '../../server/systemd-notify.ts';
 
 export interface AgentFlags extends ClientFlags, NodeFlags, DockerFlags {
@@ -77,6 +77,8 @@ export async function runAgent(flags: AgentFlags, context: CliContext): Promise<
     warn: (line) => log('warn', 'file-warning', line),
   };
   const warn = (line: string, event: string): void => log('warn', event, line);
+  const otherContext = contextWarning(flags, context.environment);
+  if (otherContext !== undefined) warn(otherContext, 'docker-context');
   const setup = { flags, options, engine, log };
   try {
     if (flags.dryRun) {

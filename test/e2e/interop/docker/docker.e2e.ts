@@ -13,6 +13,7 @@ import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import type { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { whyNoNamespaces } from '../tools/namespaces.ts';
+import { addressScenarios } from './address-scenarios.ts';
 import { composeDirectory } from './isolation.ts';
 import { CHECKED, DRAINED, HOST, PrivateEngine, prepareHost } from './private-engine.ts';
 import { record } from './recorder.ts';
@@ -290,21 +291,23 @@ scenario('probes decide while the engine is down', async () => {
   return 'the running container was never changed';
 });
 
-scenario('a record stays while its inspect fails', async () => {
+scenario('the list decides while inspects fail and events are lost', async () => {
   using relay = await new EngineRelay(docker.socket).listen();
   const agent = agentOf(relay, SHORT_TTL);
   const id = await docker.run('web', ...PUBLISHED, ...CHECKED, '--rm');
   await catalogue.becomes('web', 'HEALTHY');
-  relay.failing = new RegExp(id);
-  await docker.cli('kill', '-s', 'USR1', id);
-  await agent.prints('cannot inspect');
+  Object.assign(relay, { failing: new RegExp(id), dropsEvents: true });
+  await docker.cli('exec', id, 'touch', '/down');
+  await agent.prints('HEALTHCHECK is unhealthy');
   const lists = relay.listCount;
   await until('more lists', () => relay.listCount > lists + 2);
   expect(await catalogue.instances()).toHaveLength(1);
-  relay.failing = undefined;
-  await agent.prints('container exited with code 3');
-  return 'removed only at the 404';
+  await docker.cli('kill', '-s', 'USR1', id);
+  await catalogue.becomes('web');
+  return 'unhealthy, and removed at its exit';
 });
+
+addressScenarios(docker, () => catalogue);
 
 scenario(
   '200 containers without events',

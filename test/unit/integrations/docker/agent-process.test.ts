@@ -40,6 +40,14 @@ async function fixture(...states: readonly string[]) {
     server,
     port,
     play,
+    /** Gives the container the address of `server` in the network `shop`. */
+    playInNetwork: (state: string): void =>
+      engine.play(state, port, (json) =>
+        json
+          .replaceAll(/(?<="IPAddress":")[\d.]+/g, '127.0.0.1')
+          .replaceAll('"bridge":', '"shop":')
+          .replaceAll('"8080/tcp"', `"${port}/tcp"`),
+      ),
     start: (...more: string[]) =>
       catalogue.rollcall([...flags, ...more], { DOCKER_HOST: `unix://${relay.socket}` }),
     [Symbol.dispose]: () => {
@@ -151,15 +159,78 @@ test.concurrent('lists repair lost events and records, and a failed inspect remo
   await catalogue.becomes('web', 'HEALTHY');
   const { id } = frameOf('web');
   relay.failing = new RegExp(id);
-  host.play('web crashed');
+  host.play('web unhealthy');
   await agent.prints('cannot inspect');
+  await agent.prints('HEALTHCHECK is unhealthy', 2);
+  host.play('web recovered');
   await catalogue.client.deregister({
     namespace: catalogue.namespace,
     instance_id: `web-${id.slice(0, 12)}`,
   });
   await catalogue.becomes('web', 'HEALTHY');
-  relay.failing = undefined;
+  host.play('web crashed');
+  await catalogue.becomes('web');
+});
+
+test.concurrent('an exit event removes a container whose inspect hangs', async () => {
+  using host = await fixture('web restarted');
+  const agent = host.start();
+  await host.catalogue.becomes('web', 'HEALTHY');
+  host.relay.hanging = new RegExp(frameOf('web').id);
+  host.play('web crashed');
   await agent.prints('container exited with code 3');
+});
+
+test.concurrent('the list removes a container whose inspect hangs', async () => {
+  using host = await fixture('web');
+  const { catalogue, relay } = host;
+  const { id } = frameOf('web');
+  relay.dropsEvents = true;
+  const agent = host.start(SHORT_TTL);
+  await catalogue.becomes('web', 'HEALTHY');
+  relay.hanging = new RegExp(id);
+  host.play('web removed');
+  await agent.prints('container exited');
+});
+
+test.concurrent('an assigned address that has failed returns only with the engine', async () => {
+  using host = await fixture();
+  const { catalogue, relay, server } = host;
+  host.playInNetwork('web');
+  const agent = host.start('--docker-network=shop');
+  await catalogue.becomes('web', 'HEALTHY');
+  server.close();
+  relay.close();
+  await catalogue.becomes('web', 'UNHEALTHY');
+  server.listen(host.port, '127.0.0.1');
+  // The second probe shows that the agent has the result of the first.
+  for (let probes = 0; probes < 2; probes++) await once(server, 'connection');
+  expect(agent.count('is passing')).toBe(1);
+  await relay.listen();
+  await catalogue.becomes('web', 'HEALTHY');
+});
+
+test.concurrent('a healthy run stays in rotation while a restarted engine says `starting`', async () => {
+  using host = await fixture('web');
+  const first = host.start();
+  await host.catalogue.becomes('web', 'HEALTHY');
+  host.engine.play('web', host.port, (json) => json.replaceAll('healthy', 'starting'));
+  await once(host.server, 'connection');
+  first.kill('SIGTERM');
+  await first.exited();
+  const second = host.start();
+  await second.prints('is passing');
+  expect(first.output + second.output).not.toContain('critical');
+  host.play('web unhealthy');
+  await host.catalogue.becomes('web', 'UNHEALTHY');
+});
+
+test.concurrent('a container is unhealthy once the owner of its network has restarted', async () => {
+  using host = await fixture('plain', 'sidecar');
+  const agent = host.start();
+  await host.catalogue.becomes('sidecar', 'HEALTHY');
+  host.engine.play('plain', host.port, (json) => json.replace('"StartedAt":"2', '"StartedAt":"3'));
+  await agent.prints('restart this one too');
 });
 
 test.concurrent('a restart keeps drains and files, and removes vanished containers', async () => {
@@ -184,6 +255,7 @@ test.concurrent('a restart keeps drains and files, and removes vanished containe
   const second = host.start('--deregister-on-exit');
   await catalogue.becomes('web');
   await second.prints(' at 127.0.0.1:', 2);
+  expect(second.output).not.toMatch(/\bregistered .*container is gone/s);
   await catalogue.becomes('slow', 'DRAINING');
   expect(await catalogue.journal('plain')).toBe(journal);
   second.kill('SIGTERM');

@@ -5,6 +5,7 @@ import {
   type Container,
   parseContainer,
   parseEvent,
+  parseListed,
   signalNumber,
 } from '../../../../src/integrations/docker/container.ts';
 import { Engine } from '../../../../src/integrations/docker/engine.ts';
@@ -15,6 +16,7 @@ import {
   type RecordSettings,
 } from '../../../../src/programs/agent/containers/container-record.ts';
 import { stopOf } from '../../../../src/programs/agent/containers/container-stop.ts';
+import { contextWarning } from '../../../../src/programs/cli/agent/docker-flags.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { frameOf } from '../../../support/docker/replay.ts';
 
@@ -134,6 +136,42 @@ test("Podman's status `stopping` is a stop that began up to one poll ago", () =>
     signal: 15,
     drainMs: 6000,
   });
+});
+
+test('the list of Podman 6 shows the start of a stop', () => {
+  const json = defined(frameOf('plain').listed, 'the container runs');
+  expect(parseListed({ ...json, Status: 'Stopping' }).fingerprint).not.toBe(
+    parseListed(json).fingerprint,
+  );
+});
+
+test.each([
+  ['version', '"v2"', 'quotes'],
+  ['version', 'v2 ', 'whitespace'],
+  ['tags', "a, 'b'", 'quotes'],
+  ['tags', '[a, b]', 'brackets'],
+  ['meta.team', '"pay"', 'quotes'],
+])('rollcall.%s=%s is registered with a warning', async (label, value, word) => {
+  const record = await recordOf(containerOf('plain', { [label]: value }), SETTINGS);
+  expect(record).toMatchObject({ warning: expect.stringMatching(`^rollcall.${label}: .*${word}`) });
+});
+
+test('a port on loopback causes a warning, unless the agent is on loopback too', async () => {
+  const container = containerOf('bound', { tags: 'a, b', 'meta.ids': '["a"]' });
+  expect(await recordOf(container, SETTINGS)).toMatchObject({
+    warning: expect.stringContaining('only on loopback'),
+  });
+  expect(await recordOf(container, { ...SETTINGS, address: '127.0.0.1' })).toMatchObject({
+    warning: '',
+  });
+});
+
+test('a Docker context causes a warning, unless the engine is named', () => {
+  const environment = { DOCKER_CONTEXT: 'rootless' };
+  expect(contextWarning({ docker: true }, environment)).toContain('context rootless');
+  expect(contextWarning({ docker: '/a' }, environment)).toBeUndefined();
+  expect(contextWarning({ docker: true }, { ...environment, DOCKER_HOST: '/a' })).toBeUndefined();
+  expect(contextWarning({ docker: true }, { DOCKER_CONFIG: '/nonexistent' })).toBeUndefined();
 });
 
 test('signals are read as Docker reads them', () => {
