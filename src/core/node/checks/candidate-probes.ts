@@ -92,7 +92,10 @@ export class CandidateProbes {
 
   tick(nowMs: number): void {
     const assignment = this.#parts.lease.at(nowMs);
-    if (assignment === undefined || !this.hasWork) return;
+    if (assignment === undefined || !this.hasWork) {
+      this.#round = undefined;
+      return;
+    }
     if (this.#round === undefined) {
       if (nowMs < this.#nextRoundMs) return;
       this.#nextRoundMs = nowMs + ROUND_MS;
