@@ -1,9 +1,8 @@
 // Finds the services that have no healthy instance, and the cause that their instances share. A last
 // resort is listed as healthy only so that callers use it, and counts as failed here.
-import { checkLabel } from '../../core/explain/check-labels.ts';
+import { checkSummaries } from '../../core/explain/instance-sentence.ts';
 import {
   canSee,
-  decodeInstance,
   type ServiceCount,
   type InstanceRecord,
   isFailingAtSource,
@@ -75,16 +74,10 @@ function commonCause(
 /** The reason for which the instance would get no traffic without protection. */
 function failureText(record: InstanceRecord, original: InstanceRecord): string {
   if (isFailingAtSource(original)) return 'failing in the source cluster';
-  const { encoded, health } = original;
-  const checks = decodeInstance(encoded).checks.map((check) => {
-    const result = health?.checks.find(({ name }) => name === check.name)?.result;
-    return {
-      label: checkLabel(check),
-      failure: result?.status === 'unhealthy' ? result.output : undefined,
-    };
-  });
+  const checks = checkSummaries(original);
   const status = isLastResort(record) ? 'unhealthy' : record.status;
-  const text = noTrafficReason(recordCondition(original, encoded, status), checks) ?? status;
+  const text =
+    noTrafficReason(recordCondition(original, original.encoded, status), checks) ?? status;
   return text.length > MAX_CAUSE_LENGTH
     ? `${text.slice(0, MAX_CAUSE_LENGTH).toWellFormed()}…`
     : text;

@@ -35,14 +35,20 @@ const conditionOf = ({ status, encoded }: InstanceRecord, original: InstanceReco
 
 /** The short reason for getting no traffic, in the same words that the SDK uses. */
 export function shortReason(record: InstanceRecord, original = record): string | undefined {
-  const checks = decodeInstance(record.encoded).checks.map((check) => ({
-    label: checkLabel(check),
-    failure: failureOf(resultOf(record, check.name)),
-  }));
   const condition = conditionOf(record, original);
   return condition === 'last_resort'
     ? 'in use as a last resort'
-    : noTrafficReason(condition, checks);
+    : noTrafficReason(condition, checkSummaries(record));
+}
+
+/** The registered checks, and that of a container's address if it fails. */
+export function checkSummaries(record: InstanceRecord): Parameters<typeof noTrafficReason>[1] {
+  const own = decodeInstance(record.encoded).checks.map((check) => ({
+    label: checkLabel(check),
+    failure: failureOf(resultOf(record, check.name)),
+  }));
+  const failure = failureOf(resultOf(record, ADDRESS_CHECK));
+  return failure === undefined ? own : [{ label: ADDRESS_CHECK, failure }, ...own];
 }
 
 const failureOf = (result: RecordedResult | undefined): string | undefined =>

@@ -1,5 +1,6 @@
 // The check `_address` in the state machine.
 import { expect, test } from 'vitest';
+import { shortReason } from '../../../../../src/core/explain/instance-sentence.ts';
 import type { CheckStatus } from '../../../../../src/core/registry/index.ts';
 import { PROTECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import {
@@ -27,6 +28,8 @@ test.for([ADDRESS_CHECK, LIVENESS_CHECK])(
     for (const web of [new Protected(), new Protected(newSession())]) {
       web.add('a', container);
       expect([record(web, check, 'unhealthy'), web.serving()]).toEqual(['address_reused', '']);
+      const [failed] = web.registry.records();
+      expect(failed && shortReason(failed)).toMatch(/^failing _address/);
     }
   },
 );
