@@ -18,13 +18,23 @@ x-node: &node
   stop_grace_period: 15s
   # `restore`, `recover` and `check-data` copy the state here. It counts toward mem_limit.
   tmpfs: ["/tmp:size=256m"]
-  # One core for the event loop, and one for disk I/O and the health check.
+  # One core for the event loop, and one for disk I/O.
   cpus: ${ROLLCALL_CPUS:-2}
   mem_limit: ${ROLLCALL_MEMORY:-2g}
   pids_limit: 128
-  # The interval is long because each check starts a Node process.
+  # Half-closes a connection and waits for the node to close it, which a hung process does not. This
+  # needs no credentials and logs no warning. Every Debian image has perl. The script is inline so
+  # that it also works with an older image.
   healthcheck:
-    test: ["CMD", "node", "dist/cli/main.js", "status", "--timeout-ms", "3000"]
+    test:
+      - CMD
+      - bash
+      - -c
+      - >-
+        hash perl || exec node dist/cli/main.js status --timeout-ms 3000;
+        for at in $${ROLLCALL_ENDPOINTS//,/ }; do at=$${at//[^[:alnum:]:._-]};
+        perl -e 'alarm 3; shutdown STDIN, 1; getc' </dev/tcp/$${at%:*}/$${at##*:} && exit;
+        done; exit 1
     interval: 15s
     timeout: 5s
     start_period: 30s
@@ -53,21 +63,36 @@ services:
     hostname: n1
     command: ["server", "--config", "/etc/rollcall/n1.yaml"]
     environment: {ROLLCALL_ENDPOINTS: "127.0.0.1:7400"}
-    ports: ["127.0.0.1:7400:7400", "127.0.0.1:7402:7402", "127.0.0.1:7403:7403", "127.0.0.1:7453:7453/udp", "127.0.0.1:7453:7453"]
+    ports:
+      - "127.0.0.1:${ROLLCALL_N1_GRPC_PORT:-7400}:7400"
+      - "127.0.0.1:${ROLLCALL_N1_HTTP_PORT:-7402}:7402"
+      - "127.0.0.1:${ROLLCALL_N1_CONSUL_PORT:-7403}:7403"
+      - "127.0.0.1:${ROLLCALL_N1_DNS_PORT:-7453}:7453/udp"
+      - "127.0.0.1:${ROLLCALL_N1_DNS_PORT:-7453}:7453"
     volumes: ["n1-data:/var/lib/rollcall"]
   n2:
     <<: *node
     hostname: n2
     command: ["server", "--config", "/etc/rollcall/n2.yaml"]
     environment: {ROLLCALL_ENDPOINTS: "127.0.0.1:7410"}
-    ports: ["127.0.0.1:7410:7410", "127.0.0.1:7412:7412", "127.0.0.1:7413:7413", "127.0.0.1:7463:7463/udp", "127.0.0.1:7463:7463"]
+    ports:
+      - "127.0.0.1:${ROLLCALL_N2_GRPC_PORT:-7410}:7410"
+      - "127.0.0.1:${ROLLCALL_N2_HTTP_PORT:-7412}:7412"
+      - "127.0.0.1:${ROLLCALL_N2_CONSUL_PORT:-7413}:7413"
+      - "127.0.0.1:${ROLLCALL_N2_DNS_PORT:-7463}:7463/udp"
+      - "127.0.0.1:${ROLLCALL_N2_DNS_PORT:-7463}:7463"
     volumes: ["n2-data:/var/lib/rollcall"]
   n3:
     <<: *node
     hostname: n3
     command: ["server", "--config", "/etc/rollcall/n3.yaml"]
     environment: {ROLLCALL_ENDPOINTS: "127.0.0.1:7420"}
-    ports: ["127.0.0.1:7420:7420", "127.0.0.1:7422:7422", "127.0.0.1:7423:7423", "127.0.0.1:7473:7473/udp", "127.0.0.1:7473:7473"]
+    ports:
+      - "127.0.0.1:${ROLLCALL_N3_GRPC_PORT:-7420}:7420"
+      - "127.0.0.1:${ROLLCALL_N3_HTTP_PORT:-7422}:7422"
+      - "127.0.0.1:${ROLLCALL_N3_CONSUL_PORT:-7423}:7423"
+      - "127.0.0.1:${ROLLCALL_N3_DNS_PORT:-7473}:7473/udp"
+      - "127.0.0.1:${ROLLCALL_N3_DNS_PORT:-7473}:7473"
     volumes: ["n3-data:/var/lib/rollcall"]
 
   # --profile demo: sample records with a TTL, and a watch. examples/compose has real traffic.

@@ -40,6 +40,7 @@ import { proxy } from './workloads/proxy.ts';
 import { read } from './workloads/read.ts';
 import { register } from './workloads/register.ts';
 import { replicas } from './workloads/replicas.ts';
+import { stack } from './workloads/stack.ts';
 import { stalls } from './workloads/stalls.ts';
 import { startup } from './workloads/startup.ts';
 import { crowded, watch, watchWithGo } from './workloads/watch.ts';
@@ -65,6 +66,7 @@ const workloads: readonly Workload[] = [
   idleCycle,
   agent,
   docker,
+  stack,
   checks,
   tcpChecks,
   grpcChecks,

@@ -45,7 +45,11 @@ RUN ln -s /opt/rollcall/dist/cli/rollcall.cjs /usr/local/bin/rollcall
 USER node
 EXPOSE 7400 7401 7402 7403 7453/udp 7453/tcp
 # A liveness check: it passes without a leader, because a lost quorum is no reason to restart.
+# docker-compose.cluster.yml has the same script, and explains it.
 HEALTHCHECK --interval=15s --timeout=5s --start-period=30s --retries=3 \
-  CMD ["node", "dist/cli/main.js", "status", "--timeout-ms", "3000"]
+  CMD ["bash", "-c", "hash perl || exec node dist/cli/main.js status --timeout-ms 3000; \
+  for at in ${ROLLCALL_ENDPOINTS//,/ }; do at=${at//[^[:alnum:]:._-]}; \
+  perl -e 'alarm 3; shutdown STDIN, 1; getc' </dev/tcp/${at%:*}/${at##*:} && exit; \
+  done; exit 1"]
 ENTRYPOINT ["bash", "cluster/entrypoint.sh"]
 CMD ["server", "--config", "/etc/rollcall/n1.yaml"]

@@ -48,7 +48,8 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
   compose: {
     scenarios: 'operations/compose/compose.e2e.ts',
     about: 'the Docker Compose cluster',
-    variables: 'MEASUREMENTS, a file in which to save the measurements as JSON',
+    variables:
+      'MEASUREMENTS, a file in which to save the measurements as JSON; ROLLCALL_IMAGE, a built image for "private host"; REPEATS, EVENTS (a pattern) and STACK=single for "address reuse"',
   },
   console: {
     scenarios: 'interop/browser/console.e2e.ts',

@@ -25,12 +25,13 @@ interface ComposeFile {
 
 /** Its default follows Node's releases. */
 const BASE_IMAGE = 'ROLLCALL_BASE_IMAGE';
+const VARIABLE = /\$\{(\w+)(?::-([^}]*))?\}/g;
 
 const load = (root: string, file: string): ComposeFile =>
-  parse(readFileSync(join(root, file), 'utf8'), { merge: true }) as ComposeFile;
+  parse(readFileSync(join(root, file), 'utf8'), { merge: true, logLevel: 'error' }) as ComposeFile;
 
 function* variablesIn(value: object): Generator<string> {
-  for (const [, name, fallback] of JSON.stringify(value).matchAll(/\$\{(\w+)(?::-([^}]*))?\}/g)) {
+  for (const [, name, fallback] of JSON.stringify(value).matchAll(VARIABLE)) {
     yield name === BASE_IMAGE ? `variable ${name}` : `variable ${name} = "${fallback ?? ''}"`;
   }
 }
@@ -41,7 +42,7 @@ function* serviceSurface(root: string, service: Service | undefined): Generator<
   if (base !== undefined) yield* serviceSurface(root, load(root, base.file).services[base.service]);
   if (hostname !== undefined) yield `hostname ${hostname}`;
   yield* profiles.map((profile) => `profile ${profile}`);
-  yield* ports.map((port) => `port ${port}`);
+  yield* ports.map((port) => `port ${port.replaceAll(VARIABLE, '$2')}`);
   // Files of the checkout are internal.
   yield* volumes.filter((mount) => !mount.startsWith('./')).map((mount) => `mount ${mount}`);
   for (const [network, { ipv4_address: address }] of Object.entries(service.networks ?? {})) {

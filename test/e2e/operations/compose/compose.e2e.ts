@@ -3,11 +3,14 @@
 // restart, restore, the demo, and upgrades from releases under load. Needs a container engine.
 import { writeFileSync } from 'node:fs';
 import { afterAll, expect, test, type TestContext } from 'vitest';
+import { whyNoProgram } from '../../../support/harness/environments/command.ts';
 import { sweepProject } from '../../../support/harness/environments/container-sweep.ts';
 import { onProcessExit } from '../../../support/harness/environments/process-exit.ts';
 import { print } from '../../../support/print.ts';
 import { FULL, isQuick } from '../../../support/scenario.ts';
 import { TEST_SEED } from '../../../support/test-variables.ts';
+import { whyNoNamespaces } from '../../interop/tools/namespaces.ts';
+import { reuseAddresses } from './address-reuse.ts';
 import { ComposeCluster, addressesInUse } from './compose-cluster.ts';
 import { failOverConsole } from './console-failover.ts';
 import { runDemo } from './demo-profile.ts';
@@ -20,7 +23,9 @@ import { replaceLostVolume } from './lost-volume.ts';
 import { restoreBackup } from './restore.ts';
 import { runSecured } from './secured.ts';
 import { runStackDemo } from './stack-demo.ts';
-import { includeStack, joinSecuredStack, joinStack, whyNoStack } from './stack.ts';
+import { keepProjectsApart, switchVariants, waitForNames } from './stack-recipes.ts';
+import { includeStack, joinSecuredStack, joinStack } from './stack.ts';
+import { whyNoStack } from './stock-images.ts';
 import type { Trial } from './trial.ts';
 import { buildBefore, buildNext, type Order, releases, rollUpgrade } from './upgrade.ts';
 
@@ -66,6 +71,14 @@ const onStack = (run: (trial: Trial) => Promise<void>) => (context: TestContext)
   return onCluster(run)(context);
 };
 
+const onPrivateHost = (run: (trial: Trial) => Promise<void>) => (context: TestContext) => {
+  if (engine.kind === 'none') return context.skip(engine.reason);
+  const reason = whyNoNamespaces() ?? whyNoProgram('dockerd') ?? whyNoStack(engine);
+  if (reason !== undefined) return context.skip(reason);
+  const cluster = new ComposeCluster({ engine, project, image: images.local });
+  return run({ cluster, print, metrics, seed: TEST_SEED });
+};
+
 async function lifecycle(trial: Trial): Promise<void> {
   await buildImage(trial);
   await healFromKill(trial, await firstStart(trial));
@@ -100,6 +113,10 @@ test('stack demo', onStack(runStackDemo));
 test('stack included', FULL, onStack(includeStack));
 test('stack joined', FULL, onStack(joinStack));
 test('stack joined with TLS', FULL, onStack(joinSecuredStack));
+test('private host: address reuse', FULL, onPrivateHost(reuseAddresses));
+test('private host: projects', FULL, onPrivateHost(keepProjectsApart));
+test('private host: gateway', FULL, onPrivateHost(waitForNames));
+test('private host: variants', FULL, onPrivateHost(switchVariants));
 test('init', onCluster(checkInit));
 test('lifecycle', onCluster(lifecycle));
 test('secure', onCluster(withTls));

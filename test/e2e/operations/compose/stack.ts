@@ -8,7 +8,6 @@ import { sweepProject } from '../../../support/harness/environments/container-sw
 import { onProcessExit } from '../../../support/harness/environments/process-exit.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
-import { type Engine, outputOf } from './engine.ts';
 import { buildImage, containerCommands } from './first-start.ts';
 import { runSecured } from './secured.ts';
 import type { Shell, Trial } from './trial.ts';
@@ -18,25 +17,12 @@ const SERVICE_NAME = 'payment.default.svc.cluster.local';
 
 const read = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
 
-/** Pulls the stock images that are missing. Returns undefined if the stack can run. */
-export function whyNoStack({ compose: [program] }: Engine): string | undefined {
-  if (program !== 'docker') return '`include` needs Compose v2';
-  const files = read('docker-compose.stack.yml') + read('examples/compose/compose.yaml');
-  const missing = files
-    .match(/(?<=image: )\w\S+/g)
-    ?.find(
-      (image) =>
-        (outputOf('docker', 'image', 'inspect', image) ?? outputOf('docker', 'pull', image)) ===
-        undefined,
-    );
-  return missing && `the image ${missing} cannot be pulled`;
-}
-
 /** Starts a project in a directory next to the checkout, and waits until `shop` reaches `payment`. */
 async function startProject(
   { cluster }: Trial,
   name: string,
   files: Readonly<Record<string, string>>,
+  host = SERVICE_NAME,
 ): Promise<Shell> {
   const temp = tempDir('stack');
   onTestFinished(() => temp[Symbol.dispose]());
@@ -47,7 +33,7 @@ async function startProject(
   const shell: Shell = (commands) =>
     cluster.run(`cd '${directory}'; export COMPOSE_PROJECT_NAME=${name}\n${commands}`);
   await shell('docker compose up -d');
-  await expect.poll(() => request(shell, SERVICE_NAME), POLLING).toContain('nginx');
+  await expect.poll(() => request(shell, host), POLLING).toContain('nginx');
   return shell;
 }
 
@@ -101,7 +87,12 @@ async function joinNetwork(trial: Trial): Promise<void> {
   const name = `${project}-shop`;
   onTestFinished(onProcessExit(() => sweepProject(name)));
   const file = commandsOf('stack', 'join').replace('name: rollcall', `name: ${project}`);
-  const shell = await startProject(trial, name, { 'compose.yaml': file });
+  const shell = await startProject(
+    trial,
+    name,
+    { 'compose.yaml': file },
+    `payment.${name}.svc.cluster.local`,
+  );
   expect(await request(shell, 'payment')).toContain('nginx');
 }
 

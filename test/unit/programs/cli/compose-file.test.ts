@@ -11,6 +11,7 @@ import { repositoryRoot } from '../../../support/repository-root.ts';
 type Service = Readonly<Record<string, unknown>>;
 interface ComposeFile {
   readonly services: Readonly<Record<string, Service>>;
+  readonly networks?: unknown;
   readonly volumes: Readonly<Record<string, unknown>>;
 }
 
@@ -91,12 +92,15 @@ describe('the containers match the nodes of `rollcall dev`', () => {
         command: ['server', '--config', `/etc/rollcall/${nodeId}.yaml`],
         environment: { ROLLCALL_ENDPOINTS: `127.0.0.1:${port}` },
         ports: [
-          port,
-          listenHttp?.port,
-          listenConsul?.port,
-          `${listenDns?.port}/udp`,
-          listenDns?.port,
-        ].map((spec) => `127.0.0.1:${Number.parseInt(`${spec}`, 10)}:${spec}`),
+          ['GRPC', port],
+          ['HTTP', listenHttp?.port],
+          ['CONSUL', listenConsul?.port],
+          ['DNS', listenDns?.port, '/udp'],
+          ['DNS', listenDns?.port],
+        ].map(
+          ([api, number, protocol = '']) =>
+            `127.0.0.1:\${ROLLCALL_${nodeId.toUpperCase()}_${api}_PORT:-${number}}:${number}${protocol}`,
+        ),
         volumes: [`${nodeId}-data:${dataDir}`],
       }),
     );
@@ -144,8 +148,9 @@ describe('the compose file', () => {
       start_period,
       retries,
     } = (nodes[0]?.['healthcheck'] ?? {}) as Readonly<Record<string, unknown>>;
-    expect(probe).toEqual(['CMD', ...(JSON.parse(command) as string[])]);
-    expect(probe).toContain('status');
+    const escaped = command.split('$').join('$$');
+    expect(probe).toEqual(['CMD', ...(JSON.parse(escaped) as string[])]);
+    expect(probe).not.toContain('node');
     expect({ interval, timeout, 'start-period': start_period, retries: String(retries) }).toEqual(
       inImage,
     );
@@ -200,6 +205,14 @@ describe('docker-compose.secure.yml', () => {
       });
     }
   });
+});
+
+test('the one-node stack has the network of the three-node stack, and none of its volumes', () => {
+  const [single, stack] = ['single', 'stack'].map(
+    (name) => parse(read(`docker-compose.${name}.yml`), { logLevel: 'error' }) as ComposeFile,
+  );
+  expect(single?.networks).toEqual(stack?.networks);
+  expect(single?.services['n1']?.['volumes']).toEqual([`single-data:${configured[0]?.dataDir}`]);
 });
 
 interface Package {

@@ -1,0 +1,82 @@
+// A Compose project with four services that return their names on the same port, and a caller that
+// records each response, by DNS and through `rollcall proxy`.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repositoryRoot } from '../../../support/repository-root.ts';
+
+export const SERVICES: readonly string[] = ['payment', 'mail', 'cart', 'search'];
+
+export interface Call {
+  /** The path (`dns` or `proxy`) and the service, as in `dns/mail`. */
+  readonly route: string;
+  readonly outcome: 'right' | 'wrong' | 'failed';
+  /** The time, the route and the response. */
+  readonly line: string;
+}
+
+const URLS = SERVICES.flatMap((name, n): readonly (readonly [route: string, url: string])[] => [
+  [`dns/${name}`, `http://${name}.default.svc.cluster.local/`],
+  [`proxy/${name}`, `http://proxy:${8000 + n}/`],
+]);
+export const ROUTES: readonly string[] = URLS.map(([route]) => route);
+
+const CALLER = `call() {
+  while sleep 0.2; do
+    read -r time _ </proc/uptime
+    echo "$time $1 $(timeout 5 wget -qO- "$2" 2>/dev/null)" >>/calls
+  done
+}
+trap exit TERM
+${URLS.map(([route, url]) => `call ${route} ${url} &`).join('\n')}
+wait`;
+
+/** The Compose service of a server that returns `text` on port 80. */
+export const serverOf = (text: string, delaySeconds = 0): object => ({
+  image: 'busybox:1.37',
+  command: [
+    'sh',
+    '-c',
+    `trap exit TERM; echo ${text} >/tmp/index.html; (sleep ${delaySeconds}; httpd -f -h /tmp) & wait`,
+  ],
+});
+
+export const labelsOf = (name: string): Readonly<Record<string, string>> => ({
+  'rollcall.service': name,
+  'rollcall.port': '80',
+});
+
+export function writeProject(directory: string, stackFile: string): void {
+  const restart = 'unless-stopped';
+  const listeners = SERVICES.map((name, n) => `--service ${name} --listen 0.0.0.0:${8000 + n}`);
+  const services = {
+    ...Object.fromEntries(
+      SERVICES.map((name) => [name, { ...serverOf(name), restart, labels: labelsOf(name) }]),
+    ),
+    proxy: {
+      image: '${ROLLCALL_IMAGE}',
+      restart,
+      command: `proxy --http ${listeners.join(' ')}`,
+      environment: { ROLLCALL_ENDPOINTS: 'n1:7400,n2:7410,n3:7420' },
+    },
+    caller: {
+      image: 'busybox:1.37',
+      restart,
+      dns: '10.74.0.53',
+      command: ['sh', '-c', CALLER.split('$').join('$$')],
+      volumes: ['./calls:/calls'],
+    },
+  };
+  const include = [join(repositoryRoot(), stackFile)];
+  writeFileSync(join(directory, 'compose.yaml'), JSON.stringify({ include, services }));
+  writeFileSync(join(directory, 'calls'), '');
+}
+
+export const readCalls = (directory: string): readonly Call[] =>
+  readFileSync(join(directory, 'calls'), 'utf8')
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => {
+      const [, route = '', response] = line.split(' ');
+      if (!response) return { route, line, outcome: 'failed' };
+      return { route, line, outcome: route.endsWith(`/${response}`) ? 'right' : 'wrong' };
+    });

@@ -1,0 +1,21 @@
+// The published images that the stack and its demo use.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repositoryRoot } from '../../../support/repository-root.ts';
+import { type Engine, outputOf } from './engine.ts';
+
+export const stockImages = (): readonly string[] =>
+  ['docker-compose.stack.yml', 'examples/compose/compose.yaml'].flatMap(
+    (file) => readFileSync(join(repositoryRoot(), file), 'utf8').match(/(?<=image: )\w\S+/g) ?? [],
+  );
+
+/** Pulls the stock images that are missing. Returns undefined if the stack can run. */
+export function whyNoStack({ compose: [program] }: Engine): string | undefined {
+  if (program !== 'docker') return '`include` needs Compose v2';
+  const missing = stockImages().find(
+    (image) =>
+      (outputOf('docker', 'image', 'inspect', image) ?? outputOf('docker', 'pull', image)) ===
+      undefined,
+  );
+  return missing && `the image ${missing} cannot be pulled`;
+}
