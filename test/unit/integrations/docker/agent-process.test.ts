@@ -211,17 +211,23 @@ test.concurrent('an assigned address that has failed returns only with the engin
 });
 
 test.concurrent('a healthy run stays in rotation while a restarted engine says `starting`', async () => {
-  using host = await fixture('web');
+  using host = await fixture();
+  // The run must precede its registration, whatever the date of the recording.
+  const play = (health: string): void =>
+    host.engine.play('web', host.port, (json) =>
+      json.replace(/(?<="StartedAt":")\d+/, '2000').replaceAll('healthy', health),
+    );
+  play('healthy');
   const first = host.start();
   await host.catalogue.becomes('web', 'HEALTHY');
-  host.engine.play('web', host.port, (json) => json.replaceAll('healthy', 'starting'));
+  play('starting');
   await once(host.server, 'connection');
   first.kill('SIGTERM');
   await first.exited();
   const second = host.start();
   await second.prints('is passing');
   expect(first.output + second.output).not.toContain('critical');
-  host.play('web unhealthy');
+  play('unhealthy');
   await host.catalogue.becomes('web', 'UNHEALTHY');
 });
 
