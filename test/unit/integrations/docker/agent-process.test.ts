@@ -203,8 +203,8 @@ test.concurrent('an assigned address that has failed returns only with the engin
   relay.close();
   await catalogue.becomes('web', 'UNHEALTHY');
   server.listen(host.port, '127.0.0.1');
-  // The second probe shows that the agent has the result of the first.
-  for (let probes = 0; probes < 2; probes++) await once(server, 'connection');
+  // Two successes would pass the check, and the third probe shows that the agent has them.
+  for (let probes = 0; probes < 3; probes++) await once(server, 'connection');
   expect(agent.count('is passing')).toBe(1);
   await relay.listen();
   await catalogue.becomes('web', 'HEALTHY');
