@@ -262,7 +262,8 @@ export class Writes implements Writer, Component {
       const result = registry.resultIfUnchanged(body, grant);
       const isRejected = result !== undefined && result.kind !== 'statusSet';
       if (!isRejected) leases.noteGrant(body, grant);
-      if (!isRejected && body.check === LIVENESS_CHECK) checks.containers.onAgentReport(body);
+      if (!isRejected && body.check === LIVENESS_CHECK && body.status === 'healthy')
+        checks.containers.onAgentReport(body);
       return isRejected || leases.renew(body.namespace, body.instanceId, via, body.check);
     }
     const ifGeneration = body.kind === 'register' ? body.ifGeneration : ANY_GENERATION;
