@@ -31,7 +31,7 @@ export function requireConfirmedAddresses(
   { namespace, services, view }: Pick<Selector, 'namespace' | 'services' | 'view'>,
 ): void {
   const withheld = services.find(
-    (name) => node.withheld.has(namespace, name) && canSee(view, namespace, name),
+    (name) => node.containers.withholds(namespace, name) && canSee(view, namespace, name),
   );
   if (withheld === undefined) return;
   throw new RegistryError(

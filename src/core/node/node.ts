@@ -30,7 +30,7 @@ import type {
 import { requestError, throwIfStopping } from './runtime/request-error.ts';
 import { shutDown } from './lifecycle/shutdown.ts';
 import { nodeStatus } from './status/status.ts';
-import type { WithheldServices } from '../ports/engine-dns.ts';
+import type { ContainerEvidence } from '../ports/container-evidence.ts';
 import type { WatchHub } from '../ports/watch-hub.ts';
 import type { LookupRecorder } from '../ports/callers.ts';
 
@@ -76,7 +76,7 @@ class Node implements RegistryNode {
     return this.#parts.lookups;
   }
 
-  get withheld(): WithheldServices {
+  get containers(): ContainerEvidence {
     return this.#parts.checks.containers;
   }
 

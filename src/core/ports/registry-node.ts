@@ -30,7 +30,8 @@ import type {
   GrantUses,
 } from './peer-protocol.ts';
 import type { Clock, Fatal, LogStore, PeerTransport, StateStore } from './ports.ts';
-import type { EngineDns, WithheldServices } from './engine-dns.ts';
+import type { EngineDns } from '../../shared/lib/engine-dns.ts';
+import type { ContainerEvidence } from './container-evidence.ts';
 import type { Prober } from './prober.ts';
 import type { WatchHub } from './watch-hub.ts';
 import type { CallersQuery, ClusterCallers, LookupRecorder } from './callers.ts';
@@ -461,7 +462,7 @@ export interface RegistryNode {
   readonly drains: DrainBarrier;
   readonly callers: CallerFinder;
   readonly lookups: LookupRecorder;
-  readonly withheld: WithheldServices;
+  readonly containers: ContainerEvidence;
   /** Time-slices the long-running work of all requests. */
   readonly slicer: Slicer;
   status(): NodeStatus;

@@ -31,6 +31,8 @@ export interface CacheEntry extends Pick<LookupResult, 'exists' | 'isUnknown' | 
    * so the DNS thread releases the version when it replaces the data.
    */
   version?: number;
+  /** See `ServiceDelta.validMs`. */
+  validUntilMs?: number | undefined;
   /** When a DNS response last included instances from this version. */
   lastServedMs: number;
   lastQueriedMs: number;
@@ -110,7 +112,7 @@ export class ServiceCache {
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
     entry.lastQueriedMs = nowMs;
-    return entry.updateId === undefined ? undefined : entry;
+    return entry.updateId === undefined || isExpired(entry, nowMs) ? undefined : entry;
   }
 
   /**
@@ -123,7 +125,8 @@ export class ServiceCache {
     this.#waitingCount += 1;
     waiting.push(callback);
     this.#waiting.set(key, waiting);
-    if (this.#entries.has(key) || this.#requested.has(key)) return;
+    const entry = this.#entries.get(key);
+    if (this.#requested.has(key) || (entry && !isExpired(entry, this.#context.clock.now()))) return;
     this.#requested.add(key);
     this.#lookups.push(lookup);
     this.#schedule();
@@ -196,7 +199,7 @@ export class ServiceCache {
   }
 
   *#applyDelta(delta: ServiceDelta): Generator<void> {
-    const { key, namespace, service, instances, removedIds, version, consul } = delta;
+    const { key, namespace, service, instances, removedIds, version, validMs, consul } = delta;
     const entry = this.#entries.get(key) ?? this.#add(key, { exists: true }, new EndpointSet());
     entry.updateId = undefined;
     this.#invalidate(key);
@@ -216,6 +219,7 @@ export class ServiceCache {
     if (version === undefined) return;
     this.#release(entry);
     entry.version = version;
+    entry.validUntilMs = validMs === undefined ? undefined : this.#context.clock.now() + validMs;
     entry.lastServedMs = NEVER;
     entry.updateId = ++this.#lastUpdateId;
   }
@@ -268,6 +272,9 @@ export class ServiceCache {
     this.#releases.push({ version: entry.version, usedForMs, idleMs: nowMs - entry.lastQueriedMs });
   }
 }
+
+const isExpired = ({ validUntilMs }: CacheEntry, nowMs: number): boolean =>
+  validUntilMs !== undefined && nowMs >= validUntilMs;
 
 /** Advances the jobs of the first key, and moves it to the end if any remain. */
 function runNextKey(queue: JobQueue): void {

@@ -7,12 +7,13 @@ import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import type { DrainHold, Subscription } from '../../core/ports/watch-hub.ts';
 import { selectAll, type InstanceRecord, type ListPosition } from '../../core/registry/index.ts';
 import { ConsulNodes } from './consul-nodes.ts';
+import { ContainerFilter } from './container-filter.ts';
 import { Recursors } from './recursors.ts';
 import type { Lookup, LookupResult, Release, ToThread, Update } from './thread-messages.ts';
 import { VIRTUAL_LABEL } from './zone.ts';
 
 interface Context {
-  readonly node: Pick<RegistryNode, 'registry' | 'watches' | 'withheld' | 'slicer' | 'status'>;
+  readonly node: Pick<RegistryNode, 'registry' | 'watches' | 'containers' | 'slicer' | 'status'>;
   readonly clock: Clock;
   readonly consulDns?: ConsulDnsSettings | undefined;
   readonly send: (message: ToThread) => void;
@@ -34,6 +35,8 @@ interface Feed {
    * thread has not applied the latest version yet.
    */
   unreleasedVersions: number;
+  /** Set once the service has had a container that this node can look up. */
+  filter?: ContainerFilter;
 }
 
 /** The remaining capacity of a message. */
@@ -60,7 +63,6 @@ export class ServiceFeed {
   readonly #context: Context;
   readonly #nodes: ConsulNodes;
   readonly #recursors: Recursors | undefined;
-  readonly #unsubscribe: () => void;
   /** By lookup key. */
   readonly #feeds = new Map<string, Feed>();
   /** Feeds with changes that wait for the next batch. */
@@ -83,8 +85,6 @@ export class ServiceFeed {
       this.#schedule();
     };
     this.#nodes = new ConsulNodes({ node: context.node, clock: context.clock, onResult });
-    const { withheld, slicer } = context.node;
-    this.#unsubscribe = withheld.onAdded(() => slicer.schedule(this.#dropWithheld));
     const servers = context.consulDns?.recursors ?? [];
     if (servers.length > 0) this.#recursors = new Recursors(servers, onResult);
   }
@@ -109,7 +109,6 @@ export class ServiceFeed {
   stop(usedForMs: number): void {
     this.#cancelBatch?.();
     for (const { subscription } of this.#feeds.values()) subscription.close();
-    this.#unsubscribe();
     this.#nodes.stop();
     this.#recursors?.stop();
     for (const { hold, feed } of this.#holds.values()) hold.release(feed.isConsul ? 0 : usedForMs);
@@ -173,6 +172,8 @@ export class ServiceFeed {
       this.#updates.push({ kind: 'result', key: lookup.key, exists: true, hosts });
       return;
     }
+    const expired = this.#feeds.get(lookup.key);
+    if (expired?.filter !== undefined) return void this.#refresh(expired, expired.filter);
     const isService = lookup.kind === 'service' || lookup.kind === 'consulService';
     if ('service' in lookup && this.#isUnknown(lookup)) {
       this.#updates.push({ kind: 'result', key: lookup.key, exists: false, isUnknown: true });
@@ -213,17 +214,31 @@ export class ServiceFeed {
   }
 
   #isUnknown({ namespace, service }: Pick<Feed, 'namespace' | 'service'>): boolean {
-    const { registry, withheld } = this.#context.node;
-    return registry.protection.isUnknown(namespace, service) || withheld.has(namespace, service);
+    const { registry, containers } = this.#context.node;
+    return (
+      registry.protection.isUnknown(namespace, service) || containers.withholds(namespace, service)
+    );
   }
 
-  /** Returns false, as a task of the slicer that has finished. */
-  readonly #dropWithheld = (): boolean => {
-    const { withheld } = this.#context.node;
-    for (const feed of this.#feeds.values())
-      if (withheld.has(feed.namespace, feed.service)) this.#drop(feed);
-    return false;
-  };
+  async #refresh(feed: Feed, filter: ContainerFilter): Promise<void> {
+    const changedIds = await filter.refresh(this.#context.node.containers, feed.namespace);
+    if (this.#feeds.get(feed.key) !== feed) return;
+    for (const id of changedIds) feed.changedIds.add(id);
+    this.#sending.add(feed);
+    this.#schedule();
+  }
+
+  /** Notes whether the instance is a container in rotation, and returns false if that is gone. */
+  #isPresent(feed: Feed, record: InstanceRecord): boolean {
+    const { instanceId: id, status } = record;
+    if (status !== 'healthy' || !this.#context.node.containers.canLookUp(record)) {
+      feed.filter?.isGone.delete(id);
+      return true;
+    }
+    const { isGone } = (feed.filter ??= new ContainerFilter());
+    if (!isGone.has(id)) isGone.set(id, false);
+    return !isGone.get(id);
+  }
 
   #markChanged(feed: Feed, instanceId: string): void {
     feed.changedIds.add(instanceId);
@@ -239,13 +254,15 @@ export class ServiceFeed {
     const { registry } = this.#context.node;
     const { key, namespace, service, changedIds } = feed;
     if (registry.countOf(namespace, service) === 0) return this.#drop(feed);
-    const records = this.#nextPage(feed, budget);
+    const records = this.#nextPage(feed, budget).filter((one) => this.#isPresent(feed, one));
     const removedIds: string[] = [];
     for (const id of changedIds) {
       if (isSpent(budget)) break;
       changedIds.delete(id);
       const record = registry.get(namespace, id);
-      if (record?.serviceName === service) records.push(record);
+      const isListed = record?.serviceName === service;
+      if (!isListed) feed.filter?.isGone.delete(id);
+      if (isListed && this.#isPresent(feed, record)) records.push(record);
       else removedIds.push(id);
       spend(budget, record);
     }
@@ -257,7 +274,8 @@ export class ServiceFeed {
     const instances = concatRecords(records);
     const { onlyPassing = false } = this.#context.consulDns ?? {};
     const consul = feed.isConsul ? { warningIds: warningIdsOf(records), onlyPassing } : undefined;
-    const delta = { key, namespace, service, instances, removedIds, version, consul };
+    const validMs = isComplete ? feed.filter?.takeValidMs() : undefined;
+    const delta = { key, namespace, service, instances, removedIds, version, validMs, consul };
     this.#updates.push({ kind: 'delta', ...delta });
   }
 

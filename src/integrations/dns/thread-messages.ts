@@ -88,6 +88,8 @@ export interface ServiceDelta {
    * one revision. Version numbers are unique across services.
    */
   readonly version: number | undefined;
+  /** For a service with containers: after this long, a query must repeat the lookup first. */
+  readonly validMs?: number | undefined;
 }
 
 /** The one-off result of any lookup other than a service with instances. No updates follow it. */

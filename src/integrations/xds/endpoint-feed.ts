@@ -133,8 +133,10 @@ export class EndpointFeed {
 
   get #isUnknown(): boolean {
     const { namespace, service } = this.target;
-    const { registry, withheld } = this.#context.node;
-    return registry.protection.isUnknown(namespace, service) || withheld.has(namespace, service);
+    const { registry, containers } = this.#context.node;
+    return (
+      registry.protection.isUnknown(namespace, service) || containers.withholds(namespace, service)
+    );
   }
 
   /** For a client that has every change up to this revision from an earlier stream. */

@@ -47,8 +47,6 @@ export interface DefinedService {
   readonly instance: InstanceSpec;
   /** By the position of the check. */
   readonly local: readonly LocalSettings[];
-  /** The container that has the address, if an engine may give that address to another one. */
-  readonly addressOwner?: string | undefined;
 }
 
 export interface LocalCheck extends LocalSettings {
@@ -81,7 +79,7 @@ export const configDirOf = ({ origin }: InstanceSpec): string | undefined =>
 
 /** Throws RegistryError for an invalid instance. */
 export function hostService(
-  { file, instance, local, addressOwner }: DefinedService,
+  { file, instance, local }: DefinedService,
   { address, configDir, ttlMs: defaultTtlMs }: HostSettings,
 ): HostService {
   const body = parseBody('instance', decodeInstance(instanceBytes(instance)), LIMITS);
@@ -130,7 +128,7 @@ export function hostService(
     origin: {
       source: origin?.source ?? AGENT_SOURCE,
       agent: address,
-      details: JSON.stringify({ ...details, configDir, addressOwner }),
+      details: JSON.stringify({ ...details, configDir }),
     },
   };
   return { key, file, instance: registered, checks, ttlMs };

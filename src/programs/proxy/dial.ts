@@ -2,7 +2,9 @@
 // or does not accept it in time is skipped without the client noticing.
 import type { Socket } from 'node:net';
 import type { ServiceCaller, Picked } from '../../client/index.ts';
+import { systemEngineDns } from '../../shared/lib/engine-dns.ts';
 import { errorCode, toError } from '../../shared/lib/errors.ts';
+import { ADDRESS_OWNER_KEY, parseAddressOwner } from '../../shared/model/address-owner.ts';
 import type { ListenAddress } from './events.ts';
 import { loopError } from './own-addresses.ts';
 import { UpstreamSocket } from './upstream-socket.ts';
@@ -22,6 +24,7 @@ export const MAX_OTHER_INSTANCES = 7;
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 } as const;
 /** Resource errors of this process or host, which say nothing about the instance. */
 const LOCAL_ERRORS = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM']);
+const engineDns = systemEngineDns();
 
 /**
  * `key` is the affinity key. Rejects with a NoInstanceError if the service has no usable instance,
@@ -63,7 +66,23 @@ export function reportConnectError(picked: Picked, error: Error): void {
 }
 
 /** Resolves with undefined once connected, or with the error that destroyed the socket. */
-export function connectTo(
+export async function connectTo(
+  socket: Socket,
+  picked: Picked,
+  timeoutMs: number,
+): Promise<Error | undefined> {
+  const failure = await connect(socket, picked, timeoutMs);
+  const owner = parseAddressOwner(picked.instance.metadata[ADDRESS_OWNER_KEY]);
+  if (failure !== undefined || owner === undefined || engineDns === undefined) return failure;
+  // The list may be outdated, or the address may have moved while the SYN was retransmitted.
+  if ((await engineDns(owner, picked.host)) === 'reassigned') {
+    const error = new Error(`${picked.host} now belongs to another container than ${owner}`);
+    socket.destroy(Object.assign(error, { code: 'EHOSTUNREACH' }));
+  }
+  return socket.errored ?? undefined;
+}
+
+function connect(
   socket: Socket,
   { host, port }: ListenAddress,
   timeoutMs: number,

@@ -5,7 +5,7 @@ import type { Limits } from '../../shared/config/limits.ts';
 import type { LoadedConfig, NodeConfig } from '../../shared/config/load-config.ts';
 import { formatAddress } from '../../shared/lib/address.ts';
 import { errorCode, messageOf, LostWritesError } from '../../shared/lib/errors.ts';
-import { systemEngineDns } from '../../core/probes/engine-dns.ts';
+import { systemEngineDns } from '../../shared/lib/engine-dns.ts';
 import { createWorkerProber } from '../../core/probes/worker-prober.ts';
 import { nodeId } from '../../shared/lib/ids.ts';
 import { seededRandom } from '../../shared/lib/random.ts';
@@ -216,7 +216,7 @@ async function startNode(
     certificates: trackValidity(tls),
     backupState: () => backups?.state(),
     isListening,
-    engineDns: systemEngineDns(systemClock),
+    engineDns: systemEngineDns(),
     prober: createWorkerProber({
       clock: systemClock,
       start: () => startThread('check-thread.js', threadData),

@@ -171,8 +171,8 @@ export const protectionMutants: readonly Mutant[] = [
     "another engine's DNS fails a container",
     containers,
     CONTAINERS,
-    "'absent' && container.hasResolved",
-    "'absent'",
+    'container.isGone = container.hasResolved &&',
+    'container.isGone =',
   ),
   protection(
     "a late report overrides the engine's DNS",

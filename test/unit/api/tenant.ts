@@ -279,11 +279,11 @@ function resolveDns(node: RegistryNode, name: string, type: 'A' | 'SRV' | 'TXT')
   const fromThread = (message: FromThread): void => {
     if (message.kind === 'lookup') feed.lookUp(message.lookups);
   };
-  const { registry, watches, withheld } = node;
+  const { registry, watches, containers } = node;
   const source = {
     registry,
     watches,
-    withheld,
+    containers,
     slicer: new Slicer(clock),
     status: () => node.status(),
   };

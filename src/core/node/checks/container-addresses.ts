@@ -1,9 +1,10 @@
 // Confirms that containers still have the addresses that their engine assigned (docs/adr/0105). The
 // leader records what the engine's DNS answers. Each node also withholds the services that list an
-// address that it cannot confirm, because the log may be outdated or without a quorum.
+// address that it has not confirmed since it started, because the host may have rebooted.
 import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
-import type { EngineAnswer, WithheldServices } from '../../ports/engine-dns.ts';
+import { parseCopyId } from '../../../shared/model/copy-id.ts';
+import type { ContainerEvidence } from '../../ports/container-evidence.ts';
 import {
   addressOwnerOf,
   addressResultOf,
@@ -30,10 +31,9 @@ interface Parts {
   readonly propose: (result: CheckResultItem) => void;
 }
 
-/** Shorter than the time that an engine needs to start another container at a free address. */
 const ROUND_MS = 200;
 const VISITS_PER_ROUND = 100;
-/** The interval for a container that the leader watches, or that this node has never resolved. */
+/** The interval for a follower, and for a container that this node has never resolved. */
 const BACKGROUND_MS = 5000;
 const ABSENT = "the engine's DNS no longer lists the container at this address";
 
@@ -52,10 +52,9 @@ interface Container {
 
 type InstanceRef = Pick<InstanceRecord, 'namespace' | 'instanceId'>;
 
-export class ContainerAddresses implements Component, WithheldServices {
+export class ContainerAddresses implements Component, ContainerEvidence {
   readonly #node: Context;
   readonly #parts: Parts;
-  readonly #listeners = new Set<() => void>();
   /** By `namespace/id`. */
   readonly #containers = new Map<string, Container>();
   /** Later registrations were made while this node was current, which confirms them. */
@@ -71,7 +70,7 @@ export class ContainerAddresses implements Component, WithheldServices {
     this.#parts = parts;
   }
 
-  has(namespace: string, service: string): boolean {
+  withholds(namespace: string, service: string): boolean {
     const { revision, level } = this.#node.registry;
     if (this.#isAllConfirmed || level < EVIDENCE_LEVEL) return false;
     if (this.#withheld?.revision !== revision)
@@ -79,9 +78,18 @@ export class ContainerAddresses implements Component, WithheldServices {
     return this.#withheld.services.has(`${namespace}/${service}`);
   }
 
-  onAdded(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+  canLookUp({ namespace, instanceId }: InstanceRecord): boolean {
+    return (
+      this.#node.options.engineDns !== undefined && this.#find(namespace, instanceId) !== undefined
+    );
+  }
+
+  async isGone(namespace: string, instanceId: string): Promise<boolean> {
+    const record = this.#find(namespace, instanceId);
+    if (record === undefined) return false;
+    const container = this.#containerOf(record);
+    if (container.hasResolved) await this.#lookUp(record, container);
+    return container.isGone;
   }
 
   isConfirmed(ref: InstanceRef & Pick<InstanceRecord, 'generation'>): boolean {
@@ -95,12 +103,12 @@ export class ContainerAddresses implements Component, WithheldServices {
 
   /** Called on the leader when the instance's agent reports that it is alive. */
   onAgentReport({ namespace, instanceId }: InstanceRef): void {
-    const record = this.#node.registry.get(namespace, instanceId);
-    if (record === undefined || addressOwnerOf(record) === undefined) return;
+    const record = this.#find(namespace, instanceId);
+    if (record === undefined) return;
     const container = this.#containerOf(record);
     // The engine knows better than an agent, whose report may have been delayed.
     if (container.hasResolved) return;
-    this.#setConfirmed(container, true);
+    this.#confirm(container);
     if (hasLostAddress(record)) this.#record(record, 'warning');
   }
 
@@ -121,6 +129,12 @@ export class ContainerAddresses implements Component, WithheldServices {
 
   stop(): void {
     this.#cancelRound?.();
+  }
+
+  /** The registered instance, if it is a container. */
+  #find(namespace: string, id: string): InstanceRecord | undefined {
+    const record = this.#node.registry.get(namespace, parseCopyId(id)?.originalId ?? id);
+    return record && addressOwnerOf(record) ? record : undefined;
   }
 
   #findWithheld(): ReadonlySet<string> {
@@ -151,54 +165,40 @@ export class ContainerAddresses implements Component, WithheldServices {
 
   #isDue(record: InstanceRecord): boolean {
     const { registry, core, clock } = this.#node;
-    const { isConfirmed, hasResolved, isGone, dueMs, inFlight } = this.#containerOf(record);
+    const { isConfirmed, hasResolved, dueMs, inFlight } = this.#containerOf(record);
     if (inFlight || !(hasAgent(record.health) || registry.protection.isCandidate(record)))
       return false;
-    const isWatched = hasResolved && (isGone || core.isReadyLeader || core.leader === undefined);
-    return isWatched || !isConfirmed || clock.now() >= dueMs;
+    return (hasResolved && core.isReadyLeader) || !isConfirmed || clock.now() >= dueMs;
   }
 
   async #visit(record: InstanceRecord): Promise<void> {
-    const { options, clock } = this.#node;
     const container = this.#containerOf(record);
     container.inFlight = true;
-    const answer = options.engineDns
-      ? await options.engineDns(addressOwnerOf(record) ?? '', decodeEndpoint(record.encoded).host)
-      : 'foreign';
-    // An engine that does not run assigns no address either.
-    if (answer !== 'unavailable') {
-      container.dueMs = clock.now() + BACKGROUND_MS;
-      this.#apply(record, container, answer);
-    }
-    if (!container.isConfirmed && !container.isGone && (await this.#parts.askLeader(record)))
-      this.#setConfirmed(container, true);
+    await this.#lookUp(record, container);
+    if (!container.isConfirmed && (await this.#parts.askLeader(record))) this.#confirm(container);
     container.inFlight = false;
   }
 
-  #apply(record: InstanceRecord, container: Container, answer: EngineAnswer): void {
-    const wasGone = container.isGone;
-    container.isGone = answer === 'absent' && container.hasResolved;
+  async #lookUp(record: InstanceRecord, container: Container): Promise<void> {
+    const { options, clock } = this.#node;
+    const { host } = decodeEndpoint(record.encoded);
+    const answer = (await options.engineDns?.(addressOwnerOf(record) ?? '', host)) ?? 'foreign';
+    // An engine that does not run assigns no address either.
+    if (answer === 'unavailable') return;
+    container.dueMs = clock.now() + BACKGROUND_MS;
+    container.isGone = container.hasResolved && (answer === 'absent' || answer === 'reassigned');
     container.hasResolved = answer === 'resolves' || container.isGone;
-    if (answer === 'resolves') {
-      this.#setConfirmed(container, true);
-      this.#record(record, 'healthy');
-    } else if (container.isGone) {
-      // The log gets one round to take it out of rotation, which spares the other instances.
-      if (wasGone || this.#node.core.leader === undefined) this.#setConfirmed(container, false);
-      this.#record(record, 'unhealthy');
-    } else if (!hasLostAddress(record)) {
-      this.#record(record, 'warning');
-    }
+    if (answer === 'resolves') this.#confirm(container);
+    if (container.hasResolved) this.#record(record, container.isGone ? 'unhealthy' : 'healthy');
+    else if (!hasLostAddress(record)) this.#record(record, 'warning');
   }
 
-  #setConfirmed(container: Container, isConfirmed: boolean): void {
-    if (container.isConfirmed === isConfirmed) return;
-    container.isConfirmed = isConfirmed;
+  #confirm(container: Container): void {
+    if (container.isConfirmed) return;
+    container.isConfirmed = true;
+    // It may have started since the last lookup.
     container.dueMs = Number.NEGATIVE_INFINITY;
     this.#withheld = undefined;
-    if (isConfirmed) return;
-    this.#isAllConfirmed = false;
-    for (const listener of this.#listeners) listener();
   }
 
   /** See `afterLookup` for the statuses. A result that is lost is repeated after the next lookup. */

@@ -80,8 +80,11 @@ export const hasMetadataKey = (record: Body, key: string): boolean =>
   findMetadata(record, key) !== undefined;
 
 /** The subset that a mirrored record has in its source, or ''. */
-export function remoteSubsetOf(record: Body): string {
-  const value = findMetadata(record, SUBSET_KEY);
+export const remoteSubsetOf = (record: Body): string => metadataValueOf(record, SUBSET_KEY);
+
+/** '' if the key is absent. */
+export function metadataValueOf(record: Body, key: string): string {
+  const value = findMetadata(record, key);
   return value?.length ? new protobuf.Reader(value).skip(1).string() : '';
 }
 

@@ -20,6 +20,7 @@ import {
 } from '../../../integrations/docker/labels.ts';
 import { formatAddress } from '../../../shared/lib/address.ts';
 import { isLoopback, rangeMatcher } from '../../../shared/lib/address-range.ts';
+import { ADDRESS_OWNER_KEY } from '../../../shared/model/address-owner.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import { InputError } from '../../../shared/model/values/input-error.ts';
 import { type HostService, hostService, type LocalCheck } from '../host-service.ts';
@@ -139,12 +140,16 @@ function serviceOf(
     ...address,
     namespace: fields.namespace || settings.namespace,
     instance_id: `${fields.service_name}-${shortId(container.id)}`,
-    metadata: { ...fields.metadata, [OWNER_KEY]: settings.owner },
+    metadata: {
+      ...fields.metadata,
+      [OWNER_KEY]: settings.owner,
+      ...(addressOwner && { [ADDRESS_OWNER_KEY]: addressOwner }),
+    },
     ports: Object.fromEntries(named),
     checks: probe ? [state, probe] : [state],
   };
   const service = hostService(
-    { file: `container ${shortId(container.id)}`, instance, local: [], addressOwner },
+    { file: `container ${shortId(container.id)}`, instance, local: [] },
     { ...settings, configDir: settings.owner },
   );
   const checks = service.checks.map((one): LocalCheck => {

@@ -58,12 +58,12 @@ function connect(now = (): number => 0) {
   };
   /** The updates sent in each loop iteration of the node. */
   const sent: (readonly Update[])[] = [];
-  const { registry, watches, withheld } = fixture.node;
+  const { registry, watches, containers } = fixture.node;
   const feed = new ServiceFeed({
     node: {
       registry,
       watches,
-      withheld,
+      containers,
       slicer: new Slicer(clock),
       status: () => fixture.node.status(),
     },

@@ -293,7 +293,9 @@ test('only an address that the engine assigned names its owner', async () => {
   using host = await fixture('plain', 'sidecar', 'hosted');
   const flags = [`--docker=${host.relay.socket}`, '--dry-run', '--host=192.0.2.1', '--json'];
   const owners = async (...more: string[]) =>
-    JSON.stringify(await agentCommand(...flags, ...more)).match(/(?<=addressOwner\W+)\w+/g);
+    JSON.stringify(await agentCommand(...flags, ...more)).match(
+      /(?<=rollcall-address-owner\W+)\w+/g,
+    );
   const id = frameOf('plain').id.slice(0, 12);
   expect(await owners()).toBeNull();
   expect(await owners('--docker-network=shop')).toEqual([id, id]);

@@ -1,10 +1,11 @@
 // G27 on full nodes: a container is in use only while its agent or its engine confirms its address.
 import { expect, onTestFinished, test } from 'vitest';
 import { requireKnownServices } from '../../../../../src/api/handlers/known-services.ts';
-import type { EngineAnswer } from '../../../../../src/core/ports/engine-dns.ts';
+import type { EngineAnswer } from '../../../../../src/shared/lib/engine-dns.ts';
 import { type CommandBody, isLastResort } from '../../../../../src/core/registry/index.ts';
 import { ServiceFeed } from '../../../../../src/integrations/dns/service-feed.ts';
-import type { Update } from '../../../../../src/integrations/dns/thread-messages.ts';
+import { ServiceCache } from '../../../../../src/integrations/dns/service-cache.ts';
+import { Zone } from '../../../../../src/integrations/dns/zone.ts';
 import { LIVENESS_CHECK } from '../../../../../src/shared/model/condition.ts';
 import { MemoryCluster } from '../../../../support/memory-cluster.ts';
 import { put } from '../../registry/definitions/definition-fixture.ts';
@@ -31,9 +32,9 @@ async function start(first: EngineAnswer) {
     cluster.finish(cluster.write(cluster.leader() ?? '', body));
   await write(register({ serviceName: 'web', instanceId: 'web', ...container }));
   const stateAt = (id: string): string => {
-    const { registry, withheld } = cluster.node(id);
+    const { registry, containers } = cluster.node(id);
     const record = registry.get('default', 'web');
-    if (withheld.has('default', 'web')) return 'withheld';
+    if (containers.withholds('default', 'web')) return 'withheld';
     return record && isLastResort(record) ? 'last resort' : (record?.status ?? 'removed');
   };
   expect(stateAt(cluster.leader() ?? '')).toBe('healthy');
@@ -137,24 +138,39 @@ test('a leader on another engine keeps a failure until the agent reports', async
   expect(await after(300)).toEqual(['healthy', 'healthy']);
 });
 
-test('without a quorum, DNS stops serving a container whose name is gone', async () => {
-  const { cluster, after } = await start('resolves');
-  const [survivor = ''] = cluster.followers();
-  for (const id of cluster.ids.filter((one) => one !== survivor)) await cluster.crash(id);
-  const updates: Update[] = [];
-  const feed = new ServiceFeed({
-    node: cluster.node(survivor),
-    clock: cluster.clock,
-    send: (message) => message.kind === 'updates' && updates.push(...message.updates),
-  });
-  const query = { kind: 'service', key: 'web', namespace: 'default', service: 'web' } as const;
-  feed.lookUp([query]);
-  expect(await after(7000)).toEqual(['healthy']);
-  expect(await after(250, 'absent')).toEqual(['withheld']);
-  feed.lookUp([query]);
-  await after(50);
-  expect(updates).toMatchObject([{ kind: 'delta' }, { kind: 'drop' }, { isUnknown: true }]);
-});
+test.for(['web', 'front'])(
+  'DNS asks the engine before it answers for %s, without a quorum',
+  async (service) => {
+    const { cluster, after, write } = await start('resolves');
+    await write(put(cluster.node('n1').registry, { name: 'front', failover: ['web'] }));
+    await after(1000);
+    const { clock } = cluster;
+    const [survivor = ''] = cluster.followers();
+    for (const id of cluster.ids.filter((one) => one !== survivor)) await cluster.crash(id);
+    const cache: ServiceCache = new ServiceCache({
+      clock,
+      zone: new Zone('cluster.local'),
+      send: (message) => message.kind === 'lookup' && feed.lookUp(message.lookups),
+    });
+    const feed = new ServiceFeed({
+      node: cluster.node(survivor),
+      clock,
+      send: (message) => message.kind === 'updates' && cache.update(message.updates),
+    });
+    const counts: number[] = [];
+    const query = (): void => {
+      const entry = cache.find(service, clock.now());
+      if (entry !== undefined) counts.push(entry.endpoints.healthy.length);
+      else cache.whenReady({ kind: 'service', key: service, namespace: 'default', service }, query);
+    };
+    for (const answer of ['resolves', 'unavailable', 'absent', 'reassigned', 'resolves'] as const) {
+      await after(0, answer);
+      query();
+      await after(20);
+    }
+    expect(counts).toEqual([1, 1, 0, 0, 1]);
+  },
+);
 
 test('more containers than fit in a round are all watched', async () => {
   const { cluster, after, write } = await start('resolves');

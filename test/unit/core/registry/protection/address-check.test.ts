@@ -45,7 +45,7 @@ test('a last resort ends when the leader withdraws the confirmation', () => {
 
 test('a published port needs no confirmation', () => {
   const web = new Protected();
-  web.add('a', { ...container, origin: { ...container.origin, details: '{}' } });
+  web.add('a', { ...container, metadata: new Map() });
   record(web, LIVENESS_CHECK, 'unhealthy');
   expect(web.serving()).toBe('a*');
 });

@@ -28,7 +28,8 @@ export const TTL_MS = 30_000;
 export const container = {
   ttlMs: 0,
   checks: [reportedCheck(LIVENESS_CHECK, TTL_MS, { initialStatus: 'healthy' })],
-  origin: { source: 'agent', agent: '10.74.0.10', details: '{"addressOwner":"0123456789ab"}' },
+  origin: { source: 'agent', agent: '10.74.0.10', details: '' },
+  metadata: new Map([['rollcall-address-owner', '0123456789ab']]),
 } satisfies ItemFields;
 
 const STATUS_OF = { accepts: 'healthy', unknown: 'warning', refuses: 'unhealthy' } as const;
