@@ -3,7 +3,7 @@
 import { expect } from 'vitest';
 import { pollUntil } from '../../../support/poll.ts';
 import { integerVariable } from '../../../support/test-variables.ts';
-import { type Call, ROUTES, readCalls, SERVICES, writeProject } from './named-services.ts';
+import { type Call, CONTROL, ROUTES, readCalls, SERVICES, writeProject } from './named-services.ts';
 import { bootHost } from './private-projects.ts';
 import type { PrivateHost } from './private-host.ts';
 import type { Shell, Trial } from './trial.ts';
@@ -93,7 +93,7 @@ async function repeat(trial: Trial, project: Project, incident: Incident): Promi
     if (after.some((address, n) => address !== before[n] && before.includes(address))) moves++;
   }
   const calls = project.calls().slice(length);
-  for (const path of ['dns', 'proxy']) {
+  for (const path of ['dns', 'proxy', CONTROL]) {
     const own = calls.filter(({ route }) => route.startsWith(path));
     const counts = (['wrong', 'failed', 'right'] as const).map((outcome) => {
       trial.metrics.set(`${name}, ${path}: ${outcome} responses`, countOf(own, outcome));
@@ -101,9 +101,9 @@ async function repeat(trial: Trial, project: Project, incident: Incident): Promi
     });
     trial.print(`${name}, ${path}: ${counts.join(', ')} (moved in ${moves} of ${attempts})`);
   }
-  const bad = calls.filter(({ outcome }) =>
-    isHarmless ? outcome !== 'right' : outcome === 'wrong',
-  );
+  const bad = calls
+    .filter(({ route }) => !route.startsWith(CONTROL))
+    .filter(({ outcome }) => (isHarmless ? outcome !== 'right' : outcome === 'wrong'));
   expect.soft(bad.length, `${name}: from ${bad[0]?.line} to ${bad.at(-1)?.line}`).toBe(0);
 }
 

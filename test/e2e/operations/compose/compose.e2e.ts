@@ -75,7 +75,8 @@ const onPrivateHost = (run: (trial: Trial) => Promise<void>) => (context: TestCo
   if (engine.kind === 'none') return context.skip(engine.reason);
   const reason = whyNoNamespaces() ?? whyNoProgram('dockerd') ?? whyNoStack(engine);
   if (reason !== undefined) return context.skip(reason);
-  const cluster = new ComposeCluster({ engine, project, image: images.local });
+  // The cleanup of another run kills the commands of `project`.
+  const cluster = new ComposeCluster({ engine, project: `${project}-host`, image: images.local });
   return run({ cluster, print, metrics, seed: TEST_SEED });
 };
 

@@ -6,8 +6,11 @@ import { repositoryRoot } from '../../../support/repository-root.ts';
 
 export const SERVICES: readonly string[] = ['payment', 'mail', 'cart', 'search'];
 
+/** The path by Compose's own names, which does not use the registry. */
+export const CONTROL = 'control';
+
 export interface Call {
-  /** The path (`dns` or `proxy`) and the service, as in `dns/mail`. */
+  /** The path (`dns`, `proxy` or `control`) and the service, as in `dns/mail`. */
   readonly route: string;
   readonly outcome: 'right' | 'wrong' | 'failed';
   /** The time, the route and the response. */
@@ -17,6 +20,7 @@ export interface Call {
 const URLS = SERVICES.flatMap((name, n): readonly (readonly [route: string, url: string])[] => [
   [`dns/${name}`, `http://${name}.default.svc.cluster.local/`],
   [`proxy/${name}`, `http://proxy:${8000 + n}/`],
+  [`${CONTROL}/${name}`, `http://${name}/`],
 ]);
 export const ROUTES: readonly string[] = URLS.map(([route]) => route);
 
