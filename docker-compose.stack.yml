@@ -53,7 +53,8 @@ services:
     # Root owns the socket. Access to it equals root on the host.
     user: root
     volumes: ["${ROLLCALL_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock"]
-    healthcheck: {disable: true}
+    # The image's check is for nodes. With `disable`, `up --wait` fails in Compose 2.29.
+    healthcheck: {test: ["CMD", "true"]}
     depends_on: [n1, n2, n3]
     # A recreated agent finds its records by its name and address.
     hostname: rollcall-agent
