@@ -1,5 +1,7 @@
 // Counts wrong and failed responses while the engine gives the addresses of labelled containers to
-// each other. A repeat counts only if an address moved, and no response may be wrong in any.
+// each other. A repeat counts only if an address moved. No response may be wrong, except to a
+// connection attempt by DNS name that was in flight: the control shows that it reaches the next owner
+// with the engine's own names too.
 import { expect } from 'vitest';
 import { pollUntil } from '../../../support/poll.ts';
 import { integerVariable } from '../../../support/test-variables.ts';
@@ -103,6 +105,7 @@ async function repeat(trial: Trial, project: Project, incident: Incident): Promi
   }
   const bad = calls
     .filter(({ route }) => !route.startsWith(CONTROL))
+    .filter(({ route, wasInFlight }) => !(route.startsWith('dns') && wasInFlight))
     .filter(({ outcome }) => (isHarmless ? outcome !== 'right' : outcome === 'wrong'));
   expect.soft(bad.length, `${name}: from ${bad[0]?.line} to ${bad.at(-1)?.line}`).toBe(0);
 }

@@ -13,6 +13,8 @@ export interface Call {
   /** The path (`dns`, `proxy` or `control`) and the service, as in `dns/mail`. */
   readonly route: string;
   readonly outcome: 'right' | 'wrong' | 'failed';
+  /** The call began before the container that responded had started. */
+  readonly wasInFlight: boolean;
   /** The time, the route and the response. */
   readonly line: string;
 }
@@ -54,7 +56,10 @@ export function writeProject(directory: string, stackFile: string): void {
   const listeners = SERVICES.map((name, n) => `--service ${name} --listen 0.0.0.0:${8000 + n}`);
   const services = {
     ...Object.fromEntries(
-      SERVICES.map((name) => [name, { ...serverOf(name), restart, labels: labelsOf(name) }]),
+      SERVICES.map((name) => [
+        name,
+        { ...serverOf(`${name} $$(cat /proc/uptime)`), restart, labels: labelsOf(name) },
+      ]),
     ),
     proxy: {
       image: '${ROLLCALL_IMAGE}',
@@ -80,7 +85,8 @@ export const readCalls = (directory: string): readonly Call[] =>
     .split('\n')
     .slice(0, -1)
     .map((line) => {
-      const [, route = '', response] = line.split(' ');
-      if (!response) return { route, line, outcome: 'failed' };
-      return { route, line, outcome: route.endsWith(`/${response}`) ? 'right' : 'wrong' };
+      const [time, route = '', response, startTime] = line.split(' ');
+      const call = { route, line, wasInFlight: Number(time) < Number(startTime) };
+      if (!response) return { ...call, outcome: 'failed' };
+      return { ...call, outcome: route.endsWith(`/${response}`) ? 'right' : 'wrong' };
     });
