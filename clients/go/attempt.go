@@ -93,21 +93,38 @@ func (a *attempt) retry(ctx context.Context, wasSent bool) *attempt {
 
 // next requires the lock.
 func (a *attempt) next(wasSent bool, eligible func(*endpoint) bool) *attempt {
-	v, tried := a.view, append(slices.Clip(a.tried), targetOf(a.instance))
-	limit := cmp.Or(int(v.policy.GetMaxAttempts()), defaultAttempts)
+	if !a.canRetry(wasSent, eligible) || (wasSent && !a.view.budget.take(time.Now())) {
+		return nil
+	}
+	next := a.view.pick(a.untried(eligible))
+	if next != nil {
+		next.tried = append(slices.Clip(a.tried), targetOf(a.instance))
+	}
+	return next
+}
+
+// canRetry requires the lock.
+func (a *attempt) canRetry(wasSent bool, eligible func(*endpoint) bool) bool {
+	limit := cmp.Or(int(a.view.policy.GetMaxAttempts()), defaultAttempts)
 	if !wasSent {
 		limit = max(limit, defaultAttempts)
 	}
-	isUntried := func(e *endpoint) bool { return eligible(e) && !slices.Contains(tried, targetOf(e.Instance)) }
-	if len(tried) >= limit || !slices.ContainsFunc(v.currentTable().endpoints, isUntried) ||
-		(wasSent && !v.budget.take(time.Now())) {
-		return nil
+	return len(a.tried)+1 < limit && slices.ContainsFunc(a.view.currentTable().endpoints, a.untried(eligible))
+}
+
+func (a *attempt) untried(eligible func(*endpoint) bool) func(*endpoint) bool {
+	return func(e *endpoint) bool {
+		t := targetOf(e.Instance)
+		return eligible(e) && t != targetOf(a.instance) && !slices.Contains(a.tried, t)
 	}
-	next := v.pick(isUntried)
-	if next != nil {
-		next.tried = tried
-	}
-	return next
+}
+
+// hasAlternative reports whether an unsent request could move to an instance that is not known to fail.
+func (a *attempt) hasAlternative() bool {
+	a.view.mu.Lock()
+	defer a.view.mu.Unlock()
+	now := time.Now()
+	return a.canRetry(false, func(e *endpoint) bool { return e.breaker.allows(now) })
 }
 
 func (a *attempt) outcomeOf(ctx context.Context, err error) outcome {
@@ -115,6 +132,8 @@ func (a *attempt) outcomeOf(ctx context.Context, err error) outcome {
 	switch {
 	case err == nil:
 		return succeeded
+	case context.Cause(ctx) == errSlowConnect:
+		return failed
 	case ctx.Err() == context.Canceled:
 		return cancelled
 	case ctx.Err() == nil && errors.As(err, &op) && op.Op == "dial":

@@ -45,19 +45,31 @@ type picker struct {
 }
 
 func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
-	v, call := p.view, info.Ctx.Value(grpcCallKey{}).(*grpcCall)
+	v := p.view
+	call, ok := info.Ctx.Value(grpcCallKey{}).(*grpcCall)
+	if !ok {
+		call = &grpcCall{} // A later interceptor has replaced the context.
+	}
 	isReady := func(e *endpoint) bool { return p.ready[e] != nil }
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	var a *attempt
-	if call.failed != nil {
+	switch {
+	case call.failed == nil:
+		if a = v.pick(isReady); a != nil {
+			v.budget.recordRequest()
+		}
+	case call.hasOwnRetries:
+		if a = v.pick(func(e *endpoint) bool { return isReady(e) && e != call.failed.endpoint }); a == nil {
+			a = v.pick(isReady)
+		}
+	default:
 		if a = call.failed.next(true, isReady); a == nil {
 			return balancer.PickResult{}, call.err // A status ends the call.
 		}
-	} else if a = v.pick(isReady); a == nil {
+	}
+	if a == nil {
 		return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
-	} else {
-		v.budget.recordRequest()
 	}
 	return balancer.PickResult{SubConn: p.ready[a.endpoint], Done: func(done balancer.DoneInfo) {
 		a.record(grpcOutcome(done))
@@ -88,22 +100,27 @@ func grpcOutcome(done balancer.DoneInfo) outcome {
 // A grpcCall links the attempts of a call, so that a retry goes to another instance. It is guarded
 // by the view's lock.
 type grpcCall struct {
-	failed *attempt
-	err    error
+	failed        *attempt
+	err           error
+	hasOwnRetries bool // The application's retry policy decides, and not the call policy.
 }
 
 type grpcCallKey struct{}
 
-func trackUnary(
+func (m *methodConfigs) track(ctx context.Context, method string) context.Context {
+	return context.WithValue(ctx, grpcCallKey{}, &grpcCall{hasOwnRetries: m.prepare(method).RetryPolicy != nil})
+}
+
+func (m *methodConfigs) trackUnary(
 	ctx context.Context, method string, request, response any,
 	channel *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption,
 ) error {
-	return invoke(context.WithValue(ctx, grpcCallKey{}, &grpcCall{}), method, request, response, channel, options...)
+	return invoke(m.track(ctx, method), method, request, response, channel, options...)
 }
 
-func trackStream(
+func (m *methodConfigs) trackStream(
 	ctx context.Context, description *grpc.StreamDesc, channel *grpc.ClientConn,
 	method string, open grpc.Streamer, options ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
-	return open(context.WithValue(ctx, grpcCallKey{}, &grpcCall{}), description, channel, method, options...)
+	return open(m.track(ctx, method), description, channel, method, options...)
 }

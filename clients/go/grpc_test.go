@@ -165,3 +165,25 @@ func TestGRPCErrorsHaveTheReason(t *testing.T) {
 	client.Close()
 	failsWith("rollcall: closed")
 }
+
+func TestGRPCAllowsAnInterceptorWithANewContext(t *testing.T) {
+	client := rollcalltest.New(t).Client()
+	serveGRPC(t, client, "pay", "")
+	detach := grpc.WithChainUnaryInterceptor(func(
+		_ context.Context, method string, in, out any, c *grpc.ClientConn, next grpc.UnaryInvoker, _ ...grpc.CallOption,
+	) error {
+		return next(background, method, in, out, c)
+	})
+	options := append(client.DialOptions(grpc.WithTransportCredentials(insecure.NewCredentials())), detach)
+	channel := must(grpc.NewClient("rollcall:///pay", options...))
+	defer channel.Close()
+	equal(t, stub{healthpb.NewHealthClient(channel)}.call(), nil)
+}
+
+func TestGRPCFailsWithoutAFirstList(t *testing.T) {
+	client := must(rollcall.New(rollcall.Config{Endpoints: []string{fmt.Sprint("127.0.0.1:", refusingPort(t))}}))
+	defer client.Close()
+	err := dial(t, client, "pay").call()
+	equal(t, status.Code(err), codes.Unavailable)
+	contains(t, err, "connection refused")
+}

@@ -1,10 +1,13 @@
 package rollcall
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/attributes"
@@ -13,23 +16,29 @@ import (
 	"rollcall.local/rollcall/internal/wire"
 )
 
+const firstListTimeout = 10 * time.Second
+
 // DialOptions returns options, and those that [grpc.NewClient] needs for the target
 // rollcall:///SERVICE. The parameters port, tag, version, region and zone are those of a [Query], as
 // in rollcall:///payment?port=grpc.
 //
 // Calls are balanced by weight over the connected instances, avoid those that fail, and delay their
-// instance's drain until they end. The service's call policy replaces a default service config.
-// With TLS, an instance must have the service's name in its certificate.
+// instance's drain until they end. With TLS, an instance must have the service's name in its
+// certificate. The method configs of a [grpc.WithDefaultServiceConfig] apply if it is among options.
 func (c *Client) DialOptions(options ...grpc.DialOption) []grpc.DialOption {
+	configs := newMethodConfigs(options)
 	// The interceptors come last, so that a retry by one of the application's is a new call.
 	return append(append([]grpc.DialOption{grpc.WithNoProxy()}, options...),
-		grpc.WithResolvers(resolverBuilder{c}),
-		grpc.WithChainUnaryInterceptor(trackUnary),
-		grpc.WithChainStreamInterceptor(trackStream),
+		grpc.WithResolvers(resolverBuilder{c, configs}),
+		grpc.WithChainUnaryInterceptor(configs.trackUnary),
+		grpc.WithChainStreamInterceptor(configs.trackStream),
 	)
 }
 
-type resolverBuilder struct{ client *Client }
+type resolverBuilder struct {
+	client  *Client
+	configs *methodConfigs
+}
 
 func (resolverBuilder) Scheme() string { return "rollcall" }
 
@@ -46,14 +55,13 @@ func (b resolverBuilder) Build(
 	ctx, cancel := context.WithCancel(context.Background())
 	// The watch lasts as long as the client. An idle channel closes its resolver, and may need the
 	// list again during an outage.
-	go resolve(ctx, b.client.Watch(query).view, channel)
-	return stopResolver(cancel), nil
+	r := &serviceResolver{
+		view: b.client.Watch(query).view, channel: channel, configs: b.configs,
+		stop: cancel, lateAt: time.Now().Add(firstListTimeout),
+	}
+	go r.run(ctx)
+	return r, nil
 }
-
-type stopResolver context.CancelFunc
-
-func (stopResolver) ResolveNow(resolver.ResolveNowOptions) {}
-func (stop stopResolver) Close()                           { stop() }
 
 func queryOf(target resolver.Target) (Query, error) {
 	query := Query{Service: strings.ToLower(target.Endpoint())}
@@ -76,60 +84,81 @@ func queryOf(target resolver.Target) (Query, error) {
 	return query, nil
 }
 
-// resolve passes each list and call policy to the channel.
-func resolve(ctx context.Context, v *view, channel resolver.ClientConn) {
-	var last *table
-	var policy *wire.CallPolicy
-	var addresses []resolver.Address
-	for {
-		hadAddresses := len(addresses) > 0
-		v.mu.Lock()
-		changed, isNew := v.changed, v.currentTable() != last || v.policy != policy
-		if isNew {
-			last, policy, addresses = v.table, v.policy, nil
-			for _, e := range last.endpoints {
-				// A new endpoint gets a new connection, without the backoff of its predecessor.
-				identity := attributes.New(backendKey{}, backend{v, e})
-				addresses = append(addresses, resolver.Address{Addr: e.Addr(), Attributes: identity})
-			}
-		}
-		var err error
-		switch {
-		case v.ctx.Err() != nil:
-			isNew, addresses, err = true, nil, ErrClosed
-		case v.healthy == nil && isRejection(v.err):
-			err = fmt.Errorf("rollcall: watch %s: %v", v.name, v.err)
-		case v.healthy != nil && len(addresses) == 0:
-			err = v.noInstanceError()
-		}
-		v.mu.Unlock()
-		if isNew && (hadAddresses || len(addresses) > 0) {
-			config := channel.ParseServiceConfig(serviceConfig(policy))
-			// The only error is an empty list, which is explained below.
-			_ = channel.UpdateState(resolver.State{Addresses: addresses, ServiceConfig: config})
-		}
-		if err != nil {
-			if channel.ReportError(err); err == ErrClosed {
-				return
-			}
-		}
+// A serviceResolver passes each list and call policy to a channel.
+type serviceResolver struct {
+	view    *view
+	channel resolver.ClientConn
+	configs *methodConfigs
+	stop    context.CancelFunc
+	lateAt  time.Time // From then on, calls no longer wait for the first list.
+
+	mu           sync.Mutex
+	last         resolverInput
+	hadAddresses bool
+}
+
+type resolverInput struct {
+	table   *table
+	policy  *wire.CallPolicy
+	methods *map[string]grpc.MethodConfig
+}
+
+func (*serviceResolver) ResolveNow(resolver.ResolveNowOptions) {}
+func (r *serviceResolver) Close()                              { r.stop() }
+
+func (r *serviceResolver) run(ctx context.Context) {
+	r.configs.resolvers.Store(r, nil)
+	defer r.configs.resolvers.Delete(r)
+	for late := time.After(time.Until(r.lateAt)); ; {
 		select {
-		case <-changed:
-		case <-v.ctx.Done():
+		case <-r.update():
+		case <-late:
+		case <-r.view.ctx.Done():
+			r.update()
+			return
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func serviceConfig(policy *wire.CallPolicy) string {
-	method := `"name": [{}]`
-	if timeout := policy.GetTimeoutMs(); timeout > 0 {
-		method += fmt.Sprintf(`, "timeout": "%.3fs"`, milliseconds(timeout).Seconds())
+// update returns the signal of the next change.
+func (r *serviceResolver) update() <-chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	v := r.view
+	v.mu.Lock()
+	input, changed, err := resolverInput{v.currentTable(), v.policy, r.configs.entries.Load()}, v.changed, r.problem()
+	isNew := input != r.last || err == ErrClosed
+	var addresses []resolver.Address
+	if r.last = input; isNew && err == nil {
+		for _, e := range input.table.endpoints {
+			// A new endpoint gets a new connection, without the backoff of its predecessor.
+			identity := attributes.New(backendKey{}, backend{v, e})
+			addresses = append(addresses, resolver.Address{Addr: e.Addr(), Attributes: identity})
+		}
 	}
-	if attempts := policy.GetMaxAttempts(); attempts > 1 {
-		method += fmt.Sprintf(`, "retryPolicy": {"maxAttempts": %d, "retryableStatusCodes": ["UNAVAILABLE"],
-			"initialBackoff": "0.001s", "maxBackoff": "0.001s", "backoffMultiplier": 1}`, attempts)
+	v.mu.Unlock()
+	if r.hadAddresses = r.hadAddresses || len(addresses) > 0; isNew && r.hadAddresses {
+		config := serviceConfig(r.channel, input.policy, *input.methods)
+		// The only error is an empty list, which is explained below.
+		_ = r.channel.UpdateState(resolver.State{Addresses: addresses, ServiceConfig: config})
 	}
-	return fmt.Sprintf(`{"loadBalancingConfig": [{%q: {}}], "methodConfig": [{%s}]}`, balancerName, method)
+	if err != nil {
+		r.channel.ReportError(err)
+	}
+	return changed
+}
+
+// problem is the reason for having no address. It requires the view's lock.
+func (r *serviceResolver) problem() error {
+	switch v := r.view; {
+	case v.ctx.Err() != nil:
+		return ErrClosed
+	case v.healthy == nil && (isRejection(v.err) || !time.Now().Before(r.lateAt)):
+		return fmt.Errorf("rollcall: watch %s: %v", v.name, cmp.Or(v.err, errors.New("no response")))
+	case v.healthy != nil && len(v.currentTable().endpoints) == 0:
+		return v.noInstanceError()
+	}
+	return nil
 }

@@ -33,7 +33,8 @@ func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
 	}
 	mayResend := stream == nil && isIdempotent(request)
 	for {
-		response, wasSent, err := r.send(ctx, a, request, body)
+		attemptCtx, endAttempt := a.limitConnect(ctx)
+		response, wasSent, err := r.send(attemptCtx, a, request, body)
 		isUnavailable := err != nil ||
 			(response.StatusCode >= http.StatusBadGateway && response.StatusCode <= http.StatusGatewayTimeout)
 		var next *attempt
@@ -42,12 +43,13 @@ func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
 		}
 		if next == nil && err == nil {
 			response.Request = request
-			trackBody(ctx, cancel, a, response)
+			trackBody(ctx, func() { endAttempt(nil); cancel() }, a, response)
 			return response, nil
 		}
 		if err == nil && response.Body != nil {
 			_ = response.Body.Close()
 		}
+		endAttempt(nil)
 		a.release()
 		if a = next; a == nil {
 			cancel()
