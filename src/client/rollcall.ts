@@ -25,6 +25,7 @@ import {
   type ServiceSummary,
 } from './discovery/queries.ts';
 import { Service, type ServiceOptions } from './discovery/service.ts';
+import { UsedServices } from './discovery/used-services.ts';
 import { WatchStreams } from './discovery/watch-streams.ts';
 import { type Logger, createEventEmitter } from './core/events.ts';
 import type { RegistryApi } from './core/registry-api.ts';
@@ -84,7 +85,9 @@ export class Rollcall {
   readonly #streams: WatchStreams;
   readonly #cache: ServiceCache | undefined;
   readonly #provider: Provider;
-  readonly #services = new Map<string, ServiceEntry>();
+  /** For each watched service, by options. */
+  readonly #services = new WeakMap<object, Map<string, ServiceEntry>>();
+  readonly #used = new UsedServices();
   readonly #closed = new AbortController();
 
   constructor({ api, namespace, logger, cacheFile }: ClientParts) {
@@ -169,7 +172,7 @@ export class Rollcall {
     parseAffinity(options.affinity);
     const callerFor = (host: string): ServiceCaller | undefined =>
       isServiceName(host) && host !== 'localhost'
-        ? this.#entryFor(host, options).caller
+        ? this.#entryFor(host, options, 'request').caller
         : undefined;
     return new ServiceAgent({ ...options, callerFor });
   }
@@ -205,7 +208,11 @@ export class Rollcall {
     return { api: this.#api, closed: this.#closed.signal, defaultNamespace: this.#namespace };
   }
 
-  #entryFor(name: string, options: ServiceOptions): ServiceEntry {
+  #entryFor(
+    name: string,
+    options: ServiceOptions,
+    by: 'handle' | 'request' = 'handle',
+  ): ServiceEntry {
     this.#closed.signal.throwIfAborted();
     const { namespace = this.#namespace, tags = [], port, zone, protocol = 'http' } = options;
     const policy = parsePolicyName(options.policy ?? 'balanced');
@@ -214,20 +221,16 @@ export class Rollcall {
       timeoutMs: limitOption('timeoutMs', options.timeoutMs, POLICY_LIMITS.timeout_ms),
       maxAttempts: limitOption('maxAttempts', options.maxAttempts, POLICY_LIMITS.max_attempts),
     };
-    const key = JSON.stringify([
-      namespace,
-      name,
-      limits,
-      tags,
-      port,
-      zone,
-      protocol,
-      policy,
-      affinity,
-    ]);
-    const known = this.#services.get(key);
-    if (known !== undefined) return known;
+    const key = JSON.stringify([limits, tags, port, zone, protocol, policy, affinity]);
     const watched = this.#streams.service(validNamespace(namespace), validService(name));
+    const unused = this.#used.use(watched, by);
+    if (unused !== undefined) {
+      this.#streams.release(unused);
+      this.#cache?.delete(unused);
+    }
+    const entries = this.#services.get(watched) ?? new Map<string, ServiceEntry>();
+    const known = entries.get(key);
+    if (known !== undefined) return known;
     this.#cache?.add(watched);
     const { runtime } = this.#api;
     const view = new FilteredView(watched, { tags, port }, runtime);
@@ -242,7 +245,7 @@ export class Rollcall {
     });
     const parts = { view, caller, api: this.#api, tags, closed: this.#closed.signal };
     const entry = { service: new Service(parts), caller };
-    this.#services.set(key, entry);
+    this.#services.set(watched, entries.set(key, entry));
     return entry;
   }
 

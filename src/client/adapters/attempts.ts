@@ -57,14 +57,23 @@ export class Attempts {
    * Retrying a request that was never sent does not use the retry budget.
    */
   another(wasSent: boolean): Picked | undefined {
-    const { picker, budget, now, key, maxUnsent = MAX_RETRIES } = this.#parts;
-    const maxRetries = (this.#parts.maxAttempts() || MAX_RETRIES + 1) - 1;
-    if (this.#tried.size > (wasSent ? maxRetries : Math.max(maxRetries, maxUnsent)))
-      return undefined;
+    const { picker, budget, now, key } = this.#parts;
+    if (!this.#isBelowLimit(wasSent)) return undefined;
     const picked = picker.pick(this.#tried, key);
     if (picked === undefined) return undefined;
     if (!wasSent || budget.take(now())) return this.recordAttempt(picked);
     picked.cancel();
     return undefined;
+  }
+
+  /** Whether an unsent request could move to an instance that is not known to fail. */
+  get hasAlternative(): boolean {
+    return this.#isBelowLimit(false) && this.#parts.picker.hasUsable(this.#tried);
+  }
+
+  #isBelowLimit(wasSent: boolean): boolean {
+    const { maxAttempts, maxUnsent = MAX_RETRIES } = this.#parts;
+    const maxRetries = (maxAttempts() || MAX_RETRIES + 1) - 1;
+    return this.#tried.size <= (wasSent ? maxRetries : Math.max(maxRetries, maxUnsent));
   }
 }

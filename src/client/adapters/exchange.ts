@@ -2,6 +2,7 @@
 // requests are retried here, where even a one-shot body is still unread.
 import { formatAddress } from '../../shared/lib/address.ts';
 import type { Picked } from '../balancer/picked.ts';
+import { afterConnectLimit } from './connect-limit.ts';
 import {
   type Dispatcher,
   type DispatchRequest as Request,
@@ -11,6 +12,7 @@ import {
 import { closeWhenIdle } from './idle-connections.ts';
 import { isTimeout } from './is-timeout.ts';
 import { type FetchHandler, observeHandler } from './fetch-handler.ts';
+import { isConnecting, observeConnections } from './pending-connections.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -31,6 +33,10 @@ export interface ExchangeParts {
   readonly pickForRedirect: (previous: Picked) => Picked | undefined;
   /** Picks another instance for an unsent request; undefined if no retry is possible. */
   readonly pickAnother: () => Picked | undefined;
+  /** See `Attempts.hasAlternative`. */
+  readonly hasAlternative: () => boolean;
+  /** Infinity if only the application's signal limits the call. */
+  readonly remainingMs: () => number;
 }
 
 /** The dispatcher of one call of the built-in `fetch`, including the redirects that it follows. */
@@ -72,21 +78,35 @@ export class Exchange implements Dispatcher {
     };
     const given = dispatcher ?? globalDispatcher(handler);
     const origin = honouringNoProxy(given, `${protocol}://${service}`, routed.origin);
-    return given.dispatch({ ...routed, origin }, this.#observe(request, handler));
+    observeConnections();
+    return given.dispatch({ ...routed, origin }, this.#observe(request, handler, routed.origin));
   }
 
-  #observe(request: Request, handler: FetchHandler): FetchHandler {
+  #observe(request: Request, handler: FetchHandler, origin: string): FetchHandler {
     const picked = this.#picked;
+    // undici cannot cancel a request that has no connection, so it is aborted if it gets one.
+    let isAbandoned = false;
+    const cancelLimit = afterConnectLimit(this.#parts.remainingMs(), () => {
+      if (this.wasSent || !isConnecting(origin) || !this.#parts.hasAlternative()) return;
+      picked.fail();
+      isAbandoned = this.#retry(request, handler);
+      if (isAbandoned) picked[Symbol.dispose]();
+    });
     return observeHandler(handler, {
-      onSent: () => {
+      onSend: () => {
+        cancelLimit();
+        if (isAbandoned) return false;
         this.wasSent = true;
         if (this.#parts.dispatcher === undefined) closeWhenIdle();
+        return true;
       },
       onStatus: (status) => {
         if (status >= 200) this.#onResponse(picked, status);
       },
       onEnd: () => picked[Symbol.dispose](),
       onFailure: (error) => {
+        cancelLimit();
+        if (isAbandoned) return true;
         this.#onError(picked, error);
         return !this.wasSent && this.#retry(request, handler);
       },

@@ -28,9 +28,13 @@ interface ControllerHandler {
 
 export type FetchHandler = LegacyHandler | ControllerHandler;
 
+type Abort = (reason: Error) => void;
+const ABANDONED = 'the request has moved to another instance';
+
 /** Notified before fetch's own handler. */
 export interface Observer {
-  onSent(): void;
+  /** Returns false to abort the request before its first byte, which fetch does not see. */
+  onSend(): boolean;
   onStatus(status: number): void;
   onEnd(): void;
   /** Returns true if the request is being retried, which hides the error from fetch. */
@@ -74,7 +78,7 @@ class LegacyWrapper implements LegacyHandler {
   }
 
   onConnect(abort: unknown, context: unknown): unknown {
-    this.#observer.onSent();
+    if (!this.#observer.onSend()) return (abort as Abort)(new Error(ABANDONED));
     return this.#handler.onConnect(abort, context);
   }
 
@@ -116,7 +120,8 @@ class ControllerWrapper implements ControllerHandler {
   }
 
   onRequestStart(controller: unknown, context: unknown): unknown {
-    this.#observer.onSent();
+    if (!this.#observer.onSend())
+      return (controller as { abort: Abort }).abort(new Error(ABANDONED));
     return this.#handler.onRequestStart(controller, context);
   }
 

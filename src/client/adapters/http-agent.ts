@@ -5,6 +5,7 @@ import { Agent, type AgentOptions, ClientRequest, type IncomingMessage } from 'n
 import type { Socket } from 'node:net';
 import type { Picked } from '../balancer/picked.ts';
 import type { ServiceCaller } from './caller.ts';
+import { afterConnectLimit } from './connect-limit.ts';
 import { isTimeout } from './is-timeout.ts';
 import { IDLE_TIMEOUT_MS } from './idle-timeout.ts';
 
@@ -70,43 +71,82 @@ export class ServiceAgent extends Agent {
   addRequest(request: ClientRequest, target: Target): void {
     const caller = this.#callerFor(target.host ?? '');
     if (caller === undefined) return addRequest.call(this, request, target);
-    const connect = (picked: Picked): void => {
-      if (request.destroyed) {
-        picked.cancel();
-        return failRequest(request);
-      }
-      const hasOwnTimeout =
-        (target.timeout ?? this.#timeoutMs) !== undefined || request.listenerCount('timeout') > 0;
-      if (!hasOwnTimeout && caller.timeoutMs > 0) limitDuration(request, caller.timeoutMs);
-      trackOutcome(request, picked);
-      // The Host header is already set to the service name.
-      const { host, port } = picked;
-      addRequest.call(this, request, { ...target, host, port });
+    const stop = new AbortController();
+    // A request emits no event when it is destroyed before it has a socket.
+    request.destroy = (error) => {
+      destroy.call(request, error);
+      if (request.socket === null) stop.abort();
+      return request;
     };
-    pickUnlessDestroyed(request, caller)
-      .then(connect)
-      .catch((error: unknown) => failRequest(request, error));
+    this.#route(request, target, caller, stop.signal).catch((error: unknown) =>
+      failRequest(request, error),
+    );
   }
-}
 
-/**
- * Waits for an instance. Wraps `destroy` to cancel the wait, because a request emits no event when
- * it is destroyed before it has a socket.
- */
-async function pickUnlessDestroyed(request: ClientRequest, caller: ServiceCaller): Promise<Picked> {
-  const stop = new AbortController();
-  request.destroy = (error) => {
-    stop.abort();
-    return destroy.call(request, error);
-  };
-  try {
+  async #route(
+    request: ClientRequest,
+    target: Target,
+    caller: ServiceCaller,
+    destroyed: AbortSignal,
+  ): Promise<void> {
     // Wait a microtask: the affinity header may be set just after `http.request` has returned.
     if (caller.hasAffinity) await Promise.resolve();
     const key = caller.keyOf((name) => [request.getHeader(name) ?? []].flat().join('; '));
-    return await caller.first(stop.signal, key);
-  } finally {
-    Reflect.deleteProperty(request, 'destroy');
+    const first = await caller.first(destroyed, key);
+    if (request.destroyed) {
+      first.cancel();
+      return failRequest(request);
+    }
+    const ownMs = target.timeout ?? this.#timeoutMs;
+    const hasOwnTimeout = ownMs !== undefined || request.listenerCount('timeout') > 0;
+    if (!hasOwnTimeout && caller.timeoutMs > 0) limitDuration(request, caller.timeoutMs);
+    const deadlineMs = performance.now() + ((hasOwnTimeout ? ownMs : caller.timeoutMs) || Infinity);
+    const attempts = caller.tries(undefined, key);
+    const connect = (picked: Picked): void => {
+      // A request can take only one socket, so it gets a new one once no retry can follow.
+      request.onSocket = (socket: Socket | undefined, error?: unknown) => {
+        const use = (failure?: unknown): void => {
+          trackOutcome(request, picked);
+          onSocket.call(request, socket, failure);
+        };
+        if (!socket?.connecting || request.destroyed || !attempts.hasAlternative) return use(error);
+        awaitConnection(socket, deadlineMs - performance.now(), destroyed, (failure) => {
+          // The request or the agent was destroyed.
+          if (socket.destroyed && failure === undefined) request.destroy();
+          const isFailed = failure !== undefined || (socket.connecting && attempts.hasAlternative);
+          const next = isFailed && !request.destroyed ? attempts.another(false) : undefined;
+          if (next === undefined) return use(failure);
+          socket.on('error', () => undefined).destroy();
+          picked.fail(failure);
+          picked[Symbol.dispose]();
+          connect(next);
+        });
+      };
+      // The Host header is already set to the service name.
+      addRequest.call(this, request, { ...target, host: picked.host, port: picked.port });
+    };
+    connect(attempts.recordAttempt(first));
   }
+}
+
+/** Calls back once: when the socket connects or fails, or at the connect limit. `signal` closes it. */
+function awaitConnection(
+  socket: Socket,
+  remainingMs: number,
+  signal: AbortSignal,
+  callback: (error?: Error) => void,
+): void {
+  const settle = (error?: Error): void => {
+    cancelLimit();
+    socket.off('connect', settle).off('error', settle).off('close', onClose);
+    signal.removeEventListener('abort', onAbort);
+    callback(error);
+  };
+  const onAbort = (): void => void socket.destroy();
+  const onClose = (): void => settle();
+  const cancelLimit = afterConnectLimit(remainingMs, settle);
+  socket.on('connect', settle).on('error', settle).on('close', onClose);
+  signal.addEventListener('abort', onAbort);
 }
 
 function limitDuration(request: ClientRequest, timeoutMs: number): void {

@@ -1,11 +1,13 @@
 // A gRPC channel that load-balances each call over one real channel per instance. grpc-js has no
 // stable API for balancing policies, but accepts a custom channel.
 import { setMaxListeners } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   type ChannelCredentials,
   type ChannelInterface,
   type ChannelOptions,
   connectivityState,
+  type Metadata,
   type StatusObject,
   status,
 } from '@grpc/grpc-js';
@@ -35,6 +37,8 @@ interface Subchannel {
   readonly channel: ChannelInterface;
   /** The number of calls in flight. */
   calls: number;
+  /** When the channel last began to connect. */
+  dialedAtMs: number;
 }
 
 interface Connecting {
@@ -86,11 +90,7 @@ export class ServiceChannel implements ChannelInterface {
     const ready = caller.hasAffinity ? undefined : this.#pickConnected().ready;
     if (ready !== undefined) return this.#begin(ready, args);
     return new PendingCall({
-      pick: (signal, metadata) =>
-        this.#firstReady(
-          signal,
-          caller.keyOf((name) => metadata.get(name).join('; ')),
-        ),
+      pick: (signal, metadata) => this.#firstReady(signal, metadata, Number(args[1])),
       begin: (picked) => this.#begin(picked, this.#withTimeout(args)),
       trailers: new this.#grpc.Metadata(),
       deadline: args[1],
@@ -149,15 +149,17 @@ export class ServiceChannel implements ChannelInterface {
    * Picks instances until one is connected, so that calls neither wait for a handshake nor fail on
    * a server that is gone.
    */
-  #pickConnected(key?: string): ConnectivityScan {
+  #pickConnected(key?: string, affinityMs = 0): ConnectivityScan {
     const tried = new Set<string>();
     const connecting: Connecting[] = [];
     for (;;) {
       const picked = this.#parts.caller.picker.pick(tried, key);
       if (picked === undefined) return { ready: undefined, connecting };
       tried.add(keyOf(picked.instance));
-      const { channel } = this.#subchannel(picked.instance);
+      const subchannel = this.#subchannel(picked.instance);
+      const { channel } = subchannel;
       const state = channel.getConnectivityState(true);
+      if (state === connectivityState.IDLE) subchannel.dialedAtMs = performance.now();
       if (state === connectivityState.READY) return { ready: picked, connecting };
       if (state === connectivityState.TRANSIENT_FAILURE) {
         picked.fail(UNREACHABLE_ERROR);
@@ -166,7 +168,8 @@ export class ServiceChannel implements ChannelInterface {
         picked.cancel();
         connecting.push({ channel, state });
         // A call with an affinity key waits for the instance that the key maps to.
-        if (key !== undefined) return { ready: undefined, connecting };
+        if (performance.now() < subchannel.dialedAtMs + affinityMs)
+          return { ready: undefined, connecting };
       }
     }
   }
@@ -175,14 +178,22 @@ export class ServiceChannel implements ChannelInterface {
    * Waits for the first connected instance. If none can connect, returns one anyway, so that its
    * channel fails the call with the connection error.
    */
-  async #firstReady(signal: AbortSignal, key: string | undefined): Promise<Picked> {
+  async #firstReady(signal: AbortSignal, metadata: Metadata, deadline: number): Promise<Picked> {
+    const { caller } = this.#parts;
+    const key = caller.keyOf((name) => metadata.get(name).join('; '));
+    const { waitForReady = false } = metadata.getOptions();
+    const affinityMs = key === undefined ? 0 : Math.min(AFFINITY_MS, (deadline - Date.now()) / 2);
     for (;;) {
-      const fallback = await this.#parts.caller.first(signal, key);
-      const { ready, connecting } = this.#pickConnected(key);
-      if (ready === undefined && connecting.length === 0) return fallback;
+      if (waitForReady) await caller.ready({ signal });
+      const fallback = await caller.first(signal, key);
+      const { ready, connecting } = this.#pickConnected(key, affinityMs);
+      if (ready === undefined && connecting.length === 0 && !waitForReady) return fallback;
       fallback.cancel();
       if (ready !== undefined) return ready;
-      await Promise.race(connecting.map(nextStateChange));
+      // The list may change meanwhile.
+      await (connecting.length > 0
+        ? Promise.race(connecting.map(nextStateChange))
+        : delay(POLL_MS));
       signal.throwIfAborted();
     }
   }
@@ -215,9 +226,9 @@ export class ServiceChannel implements ChannelInterface {
     });
   }
 
-  #callTo(picked: Picked, [method, deadline, , parent, flags]: CallArguments): ChannelCall {
+  #callTo(picked: Picked, args: CallArguments): ChannelCall {
     const subchannel = this.#subchannel(picked.instance);
-    const call = subchannel.channel.createCall(method, deadline, undefined, parent, flags);
+    const call = subchannel.channel.createCall(...args);
     subchannel.calls += 1;
     const start = call.start.bind(call);
     call.start = (metadata, listener) =>
@@ -248,7 +259,11 @@ export class ServiceChannel implements ChannelInterface {
       'grpc.max_reconnect_backoff_ms': MAX_BACKOFF_MS,
       ...options,
     };
-    const subchannel = { channel: new this.#grpc.Channel(address, credentials, merged), calls: 0 };
+    const subchannel = {
+      channel: new this.#grpc.Channel(address, credentials, merged),
+      calls: 0,
+      dialedAtMs: performance.now(),
+    };
     this.#subchannels.set(address, subchannel);
     this.#coveringInstances = undefined;
     return subchannel;
@@ -273,12 +288,14 @@ export class ServiceChannel implements ChannelInterface {
 }
 
 const POLL_MS = 50;
+/** Longer than the connect limit of HTTP, because it includes the TLS and HTTP/2 handshakes. */
+const AFFINITY_MS = 2000;
 /** Caps the reconnect backoff, which is up to two minutes by default in grpc-js. */
 const MAX_BACKOFF_MS = 5000;
 
 const nextStateChange = ({ channel, state }: Connecting): Promise<void> =>
   new Promise((resolve) =>
-    channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => resolve()),
+    channel.watchConnectivityState(state, Date.now() + POLL_MS, () => resolve()),
   );
 
 const UNREACHABLE_ERROR = Object.assign(new Error('no connection'), { code: 'ECONNREFUSED' });

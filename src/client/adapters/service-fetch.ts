@@ -58,6 +58,7 @@ async function send(
   const given = init.dispatcher as Dispatcher | undefined;
   let picked = record(parts.attempts.recordAttempt(await parts.pickFirst(signal)));
   signal = withTimeout(signal, parts.timeoutMs());
+  const deadlineMs = performance.now() + (parts.timeoutMs() || Infinity);
   for (;;) {
     const { headers } = progress;
     const exchange = new Exchange(picked, {
@@ -68,6 +69,8 @@ async function send(
       dispatcher: given,
       pickForRedirect,
       pickAnother,
+      hasAlternative: () => parts.attempts.hasAlternative,
+      remainingMs: () => deadlineMs - performance.now(),
     });
     // The cast is safe because fetch calls only the dispatcher's `dispatch` method.
     const dispatcher = exchange as object as NonNullable<RequestInit['dispatcher']>;

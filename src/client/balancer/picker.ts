@@ -62,6 +62,14 @@ export class Picker {
     return endpoint === undefined ? undefined : new Picked(endpoint, this.#listener, nowMs);
   }
 
+  /** Whether an instance whose `keyOf` is not in `tried` has a breaker that allows a request. */
+  hasUsable(tried: ReadonlySet<string>): boolean {
+    const nowMs = this.#parts.runtime.now();
+    return this.#all.some(
+      (one) => one.breaker.allowsRequest(nowMs) && !tried.has(keyOf(one.instance)),
+    );
+  }
+
   /** For a follow-up request: the same instance as `picked` while it is listed, else another. */
   pickAgain({ instance }: Picked): Picked | undefined {
     const endpoint = this.#endpoints.get(keyOf(instance));

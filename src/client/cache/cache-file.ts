@@ -72,6 +72,11 @@ export class CacheFile {
     };
   }
 
+  /** Leaves the saved entry as it is. */
+  untrack(key: string): void {
+    this.#sources.delete(key);
+  }
+
   /** Resolves once the latest state is saved. */
   async close(): Promise<void> {
     this.#closed.abort();

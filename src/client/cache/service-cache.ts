@@ -24,9 +24,14 @@ export class ServiceCache {
   add(service: WatchedService): void {
     if (this.#services.has(service)) return;
     this.#services.add(service);
-    const key = `instances ${service.namespace}/${service.name}`;
+    const key = keyOf(service);
     service.listen(this.#file.track(key, () => entryOf(service)));
     void this.#restoreLater(service, key);
+  }
+
+  delete(service: WatchedService): void {
+    this.#services.delete(service);
+    this.#file.untrack(keyOf(service));
   }
 
   setOutage(isOutage: boolean): void {
@@ -47,6 +52,8 @@ export class ServiceCache {
     if (saved !== undefined) service.restore(saved.value, saved.confirmedMs);
   }
 }
+
+const keyOf = ({ namespace, name }: WatchedService): string => `instances ${namespace}/${name}`;
 
 function entryOf(service: WatchedService): ReturnType<CacheSource> {
   const { rejection, revision, watchStatus, records, onProbation } = service;

@@ -20,9 +20,10 @@ interface Stream extends WatchStatus {
   isConnected: boolean;
   lastMessageMs: number;
   readonly namespace: string;
-  readonly services: readonly WatchedService[];
+  /** The selector may also name services that were released since. */
+  services: readonly WatchedService[];
   /** The streams to retire once this one has delivered a snapshot. */
-  readonly replaces: readonly Stream[];
+  replaces: readonly Stream[];
   /**
    * A merged stream has taken over. This stream stays open only to keep drains pending while their
    * instances are in use.
@@ -93,6 +94,20 @@ export class WatchStreams {
     if (this.#requested.length === 0) queueMicrotask(() => this.#openRequested());
     this.#requested.push(service);
     return service;
+  }
+
+  /** Stops updating the service. Its stream ends with its last service, or by a merge. */
+  release(service: WatchedService): void {
+    this.#services.delete(`${service.namespace}/${service.name}`);
+    this.#requested = this.#requested.filter((one) => one !== service);
+    service.markOffline();
+    for (const stream of this.#streams) {
+      if (!stream.services.includes(service)) continue;
+      stream.services = stream.services.filter((one) => one !== service);
+      if (stream.services.length > 0) continue;
+      this.#retire(stream);
+      this.#openRequested();
+    }
   }
 
   close(): void {
@@ -234,6 +249,7 @@ export class WatchStreams {
   /** After a stream's first snapshot: retires the streams that it replaces, and merges further. */
   #onFirstSnapshot(stream: Stream): void {
     for (const replaced of stream.replaces) this.#retire(replaced);
+    stream.replaces = [];
     this.#openRequested();
     if (this.#mergeable(stream.namespace).length >= MERGE_THRESHOLD) this.#merge(stream.namespace);
     else if (!this.#isMergeScheduled) void this.#mergeLater();
@@ -312,7 +328,7 @@ export class WatchStreams {
     const isAuthError = error.status === 'UNAUTHENTICATED' || error.permission === 'read';
     const pauseMs = isAuthError ? AUTH_BACKOFF_MS : REJECTED_BACKOFF_MS;
     await this.#api.runtime.sleep(pauseMs, this.#closed.signal);
-    this.#open([only]);
+    if (this.#services.get(`${only.namespace}/${only.name}`) === only) this.#open([only]);
   }
 }
 

@@ -38,16 +38,20 @@ describe('the agent', () => {
     agent.destroy();
   });
 
-  test('reports an error, and picks another instance next time', async () => {
+  test('retries a refused connection, and reports the error of the last instance', async () => {
     await using one = await named('one');
-    await using client = fixed({ payment: [one.address, await deadPort()], empty: [] });
+    await using client = fixed({
+      payment: [one.address, await deadPort()],
+      dead: [await deadPort(), await deadPort()],
+      empty: [],
+    });
     const agent = client.httpAgent({ policy: 'round-robin' });
     const results = [];
     for (let call = 0; call < 6; call += 1) {
       results.push(await fetchText('http://payment/', agent).catch((error) => error.code));
     }
-    expect(results.filter((result) => result === 'ECONNREFUSED')).toHaveLength(1);
-    expect(results.filter((result) => result === 'one')).toHaveLength(5);
+    expect(results).toEqual(Array(6).fill('one'));
+    await expect(fetchText('http://dead/', agent)).rejects.toThrow('ECONNREFUSED');
     await expect(fetchText('http://empty/', agent)).rejects.toThrow('no instance of empty');
     agent.destroy();
   });

@@ -1,4 +1,6 @@
 // Watch multiplexing against a real node: few streams, one connection, and lossless merges.
+import { once } from 'node:events';
+import { get } from 'node:http';
 import { describe, expect, test } from 'vitest';
 import { status } from '@grpc/grpc-js';
 import { rollcall, type Service } from '../../../../src/client/sdk.ts';
@@ -49,6 +51,20 @@ describe('services', () => {
     expect(peak).toBeLessThan(64);
     await client.close();
     await relay[Symbol.asyncDispose]();
+  });
+
+  test('that only requests have named are limited to the 1024 most recent', async () => {
+    await untilWatches(0);
+    await using client = rollcall({ endpoints: env.address });
+    const agent = client.httpAgent();
+    const held = client.service('u0');
+    const call = (nth: number) => once(get(`http://u${nth}/`, { agent }), 'error');
+    for (let from = 0; from < 2048; from += 128)
+      await Promise.all(Array.from({ length: 128 }, (_, nth) => call(from + nth)));
+    await untilWatches(1024 / 64 + 1);
+    expect(client.service('u0')).toBe(held);
+    await client.service('u1').ready({ min: 0 });
+    await until('a live list', () => held.freshness.live);
   });
 
   test('keep the list of one that may no longer be read, while the others follow', async () => {
