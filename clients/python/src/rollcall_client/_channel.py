@@ -20,7 +20,6 @@ from typing import TypeVar
 from urllib.parse import unquote
 
 from google.protobuf.message import DecodeError, Message
-from grpc import StatusCode
 from h2 import events
 from h2.connection import H2Connection
 from h2.errors import ErrorCodes
@@ -29,12 +28,29 @@ from h2.exceptions import H2Error
 from ._config import split_address
 from ._errors import RollcallError, UnavailableError, connect_error, from_status
 from ._process import park_if_forked
+from ._status import StatusCode
 
 _PREFIX = struct.Struct(">BI")
+_FRAME_HEADER_BYTES = 9
+_GOAWAY = 7
+_CLOSING = "the node is closing the connection"
 _WINDOW_BYTES = 4 << 20
 _MAX_MESSAGE_BYTES = 64 << 20
 _WOULD_BLOCK = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
 _CODES = {str(code.value[0]).encode(): code for code in StatusCode}
+_HTTP_CODES = {
+    "400": StatusCode.INTERNAL,
+    "401": StatusCode.UNAUTHENTICATED,
+    "403": StatusCode.PERMISSION_DENIED,
+    "404": StatusCode.UNIMPLEMENTED,
+    **dict.fromkeys(("429", "502", "503", "504"), StatusCode.UNAVAILABLE),
+}
+_RESET_CODES: dict[int, StatusCode] = {
+    ErrorCodes.REFUSED_STREAM: StatusCode.UNAVAILABLE,
+    ErrorCodes.CANCEL: StatusCode.CANCELLED,
+    ErrorCodes.ENHANCE_YOUR_CALM: StatusCode.RESOURCE_EXHAUSTED,
+    ErrorCodes.INADEQUATE_SECURITY: StatusCode.PERMISSION_DENIED,
+}
 
 Response = TypeVar("Response", bound=Message)
 Metadata = Sequence[tuple[str, str]]
@@ -78,7 +94,9 @@ class Channel:
         self._reader: int | None = None
         self._calls: dict[int, Call] = {}
         self._unsent = bytearray()
+        self._received = bytearray()
         self._is_ready = False
+        self._is_closing = False
         self._failure = ""
         self._h2 = H2Connection()
         self._h2.initiate_connection()
@@ -108,7 +126,7 @@ class Channel:
         with self._changed:
             if self._reader is None:
                 self._read()
-            return not self._failure
+            return not (self._failure or self._is_closing)
 
     def unary(
         self, method: str, request: Message, kind: type[Response], timeout: float, meta: Metadata
@@ -116,9 +134,10 @@ class Channel:
         limit = ("grpc-timeout", f"{max(1, round(timeout * 1000))}m")
         call = self.start(method, request, [*meta, limit], is_unary=True)
         try:
-            response = self.receive(call, kind, timeout)
-            # Awaits the trailers, because a node limits the rate of stream resets.
-            self._wait(lambda: response is None or bool(call.end), time.monotonic() + 0.1)
+            self._wait(lambda: bool(call.end), time.monotonic() + timeout)
+            if call.end and call.headers.get(b"grpc-status") != b"0":
+                raise call.end
+            response = self.receive(call, kind, 0) if call.end else None
         finally:
             self.cancel(call)
         if response is None:
@@ -129,8 +148,8 @@ class Channel:
         headers = [(":method", "POST"), *self._origin, (":path", f"/rollcall.v1.{method}")]
         headers += [("content-type", "application/grpc"), ("te", "trailers"), *meta]
         with self._changed:
-            if self._failure:
-                raise connect_error(self.address, self._failure)
+            if self._failure or self._is_closing:
+                raise connect_error(self.address, self._failure or _CLOSING)
             try:
                 call = Call(self._h2.get_next_available_stream_id(), is_unary)
                 self._h2.send_headers(call.stream_id, headers)
@@ -226,8 +245,13 @@ class Channel:
                 data = self._socket.recv(65536)
                 if not data:
                     raise ConnectionError("the connection was closed")
-                for event in self._h2.receive_data(data):
-                    self._handle(event)
+                self._received += data
+                while frame := _take_frame(self._received):
+                    if frame[3] == _GOAWAY:
+                        self._handle_goaway(frame[_FRAME_HEADER_BYTES:])
+                    else:
+                        for event in self._h2.receive_data(frame):
+                            self._handle(event)
         except _WOULD_BLOCK:
             self._flush()
         except (OSError, H2Error) as error:
@@ -250,12 +274,18 @@ class Channel:
         except (OSError, H2Error) as error:
             self._fail(str(error) or repr(error))
 
+    def _handle_goaway(self, payload: bytes) -> None:
+        """Accepted calls continue. h2 must not see this frame, or it rejects all that follow."""
+        self._is_closing = True
+        last_accepted = int.from_bytes(payload[:4], "big") & 0x7FFFFFFF
+        for stream_id in [one for one in self._calls if one > last_accepted]:
+            self._calls.pop(stream_id).end = connect_error(self.address, _CLOSING)
+        if payload[4:8] != bytes(4):  # The error code.
+            raise ConnectionError(_CLOSING)
+
     def _handle(self, event: events.Event) -> None:
         if isinstance(event, events.RemoteSettingsChanged):
             self._is_ready = True
-        elif isinstance(event, events.ConnectionTerminated):
-            # h2 accepts no frame after GOAWAY. Every call is safe to retry.
-            raise ConnectionError("the node is closing the connection")
         elif isinstance(event, events.DataReceived):
             self._h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
         call = self._calls.get(getattr(event, "stream_id", 0))
@@ -267,16 +297,23 @@ class Channel:
             call.partial += event.data
             _split_messages(call)
         elif isinstance(event, events.StreamEnded | events.StreamReset):
-            call.end = self._end_of(call.headers)
+            call.end = self._end_of(call.headers, event)
             del self._calls[call.stream_id]
 
-    def _end_of(self, headers: dict[bytes, bytes]) -> RollcallError:
-        code = _CODES.get(headers.get(b"grpc-status", b""), StatusCode.OK)
-        if code is not StatusCode.OK:
-            return from_status(code, unquote(headers.get(b"grpc-message", b"")), self.address)
+    def _end_of(self, headers: dict[bytes, bytes], event: events.Event) -> RollcallError:
         status = unquote(headers.get(b":status", b"200"))
-        detail = "" if status == "200" else f" with HTTP status {status}"
-        return UnavailableError(f"{self.address} ended the stream{detail}", StatusCode.UNAVAILABLE)
+        if b"grpc-status" in headers:
+            code = _CODES.get(headers[b"grpc-status"], StatusCode.UNKNOWN)
+            details = unquote(headers.get(b"grpc-message", b""))
+        elif status == "200" and isinstance(event, events.StreamReset):
+            code = _RESET_CODES.get(event.error_code, StatusCode.INTERNAL)
+            details = "the stream was reset"
+        else:
+            code = _HTTP_CODES.get(status, StatusCode.UNKNOWN)
+            details = f"HTTP status {status} without a gRPC status"
+        if code is StatusCode.OK:
+            return UnavailableError(f"{self.address} ended the stream", StatusCode.UNAVAILABLE)
+        return from_status(code, details, self.address)
 
     def _fail(self, reason: str) -> None:
         with self._changed:
@@ -285,6 +322,15 @@ class Channel:
                 call.end = from_status(StatusCode.UNAVAILABLE, reason, self.address)
             self._calls.clear()
             self._wake()
+
+
+def _take_frame(received: bytearray) -> bytes | None:
+    end = _FRAME_HEADER_BYTES + int.from_bytes(received[:3], "big")
+    if len(received) < end:
+        return None
+    frame = bytes(received[:end])
+    del received[:end]
+    return frame
 
 
 def _split_messages(call: Call) -> None:

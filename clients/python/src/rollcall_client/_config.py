@@ -121,6 +121,7 @@ def read_tls(tls: TLS) -> tuple[bytes, bytes]:
 def load_tls(tls: TLS) -> ssl.SSLContext:
     ca, identity = read_tls(tls)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # An intermediate CA needs no root.
     context.set_alpn_protocols(["h2"])
     context.load_verify_locations(cadata=ca.decode("ascii", "ignore"))
     if not identity:

@@ -2,8 +2,7 @@
 
 import logging
 
-# The only use of grpcio: applications compare `RollcallError.code` with its members.
-from grpc import StatusCode
+from ._status import StatusCode
 
 log = logging.getLogger("rollcall_client")
 

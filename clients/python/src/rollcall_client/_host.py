@@ -5,10 +5,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from ipaddress import ip_address
 
-from grpc import StatusCode
-
 from ._config import split_address
 from ._errors import RejectedError, log
+from ._status import StatusCode
 
 
 def is_wildcard(host: str) -> bool:

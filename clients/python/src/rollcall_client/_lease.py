@@ -7,8 +7,6 @@ import time
 from contextlib import suppress
 from operator import attrgetter
 
-from grpc import StatusCode
-
 from . import _wire_pb2 as wire
 from ._checks import CheckStatus, parse_check_status, reported_name, unsupported_field
 from ._client_name import note_registration
@@ -24,6 +22,7 @@ from ._errors import (
 )
 from ._host import advertised_host
 from ._nodes import ATTEMPT_TIMEOUT, Nodes
+from ._status import StatusCode
 
 # Also the time for which a node waits in one call.
 DRAIN_TIMEOUT = 15.0

@@ -7,7 +7,6 @@ import time
 from dataclasses import dataclass
 
 from google.protobuf.message import Message
-from grpc import StatusCode
 
 from . import _wire_pb2 as wire
 from ._channel import Channel, Metadata, Response
@@ -26,6 +25,7 @@ from ._errors import (
     was_never_sent,
 )
 from ._process import park_if_forked
+from ._status import StatusCode
 
 # A node reports a missing quorum within 2 s, so one that takes longer than this is stuck.
 ATTEMPT_TIMEOUT = 3.0

@@ -93,7 +93,7 @@ const THIS_RELEASE = Object.entries({
   'a write keeps its request id across retries, and only then': registration.requestIds,
   'a watch resumes at its token, and never shows a partial state': discovery.interruptedReset,
   'a client watches more services than one connection allows': discovery.manyWatches,
-  'a node is rejected until the CA file trusts it': settings.untrustedNode,
+  'a node is rejected until the CA file has its intermediate CA': settings.untrustedNode,
   'environment variables apply, and invalid ones are named': settings.environment,
   'the stub examples register on every run': examples.stubs,
   'gunicorn workers each watch with a preloaded client': examples.gunicorn,

@@ -61,9 +61,11 @@ export const lostPermission: Scenario = async (setup) => {
   await clients.list([]);
 };
 
+/** The nodes' CA is an intermediate whose root nobody has. `credentials` covers a root CA. */
 export const untrustedNode: Scenario = async (setup) => {
   using certificates = new Certificates();
   using other = new Certificates();
+  certificates.makeIntermediate();
   await using fixture = await Fixture.start(setup, { certificates });
   using clients = fixture.drivers({
     ROLLCALL_TLS_CA: other.path('ca.crt'),
@@ -78,6 +80,7 @@ export const untrustedNode: Scenario = async (setup) => {
     copyFileSync(certificates.path('ca.crt'), other.path('ca.crt'));
   };
   await Promise.all([clients.register('pay'), rotate()]);
+  await clients.watch('pay', clients.names);
 };
 
 export const environment: Scenario = async (setup) => {
