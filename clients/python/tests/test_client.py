@@ -10,8 +10,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import grpc
-
 from rollcall_client import (
     TLS,
     Client,
@@ -69,12 +67,16 @@ class ClientTest(unittest.TestCase):
         with socket.socket() as refusing:
             refusing.bind(("127.0.0.1", 0))
             with Client(f"127.0.0.1:{refusing.getsockname()[1]}") as client:
-                codes: list[object] = []
+                codes: list[Any] = []
                 while len(codes) < 200 or not codes[-1]:
                     with self.assertRaises(UnavailableError) as raised:
                         client.watch("a").instances(0.001)
                     codes.append(raised.exception.code)
-                self.assertIs(codes[-1], grpc.StatusCode.UNAVAILABLE)
+                self.assertEqual(repr(codes[-1]), "<StatusCode.UNAVAILABLE: (14, 'unavailable')>")
+                with suppress(ImportError):  # The oldest environment has no grpcio.
+                    import grpc
+
+                    self.assertIs(codes[-1], grpc.StatusCode.UNAVAILABLE)
                 self.assertEqual(sum("watch" in one.name for one in threading.enumerate()), 1)
 
     def test_closing_a_watch_leaves_an_equal_one_open(self) -> None:

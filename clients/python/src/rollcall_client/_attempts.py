@@ -2,7 +2,8 @@
 
 import re
 import time
-from collections.abc import Collection, Container
+from collections.abc import Collection, Container, Iterator
+from contextlib import closing, contextmanager
 
 from ._balancer import Picked, pick
 from ._client import Client
@@ -12,6 +13,7 @@ from ._service import Service
 IDLE_TIMEOUT = 1.0
 CONNECT_TIMEOUT = 5.0
 
+_FAILOVER_CONNECT_TIMEOUT = 0.5
 _DEFAULT_ATTEMPTS = 3
 _IDEMPOTENT_METHODS = ("GET", "HEAD", "OPTIONS", "PUT", "DELETE")
 _UNAVAILABLE_STATUSES = (502, 503, 504)
@@ -27,13 +29,23 @@ class Router:
         self._client = client
         self._services = {service.name: service for service in services}
 
-    def service(self, host: str, port: int | None) -> Service | None:
-        """None for a host that bypasses the registry."""
-        if port not in (None, 80, 443) or not _SERVICE_NAME.fullmatch(host):
-            return None
-        return self._services.get(host) or self._services.setdefault(
-            host, self._client._watch(host)
-        )
+    @contextmanager
+    def service(self, name: str) -> Iterator[Service]:
+        """After the block, only a picked instance is certain to keep the watch open."""
+        if name in self._services:
+            yield self._services[name]
+            return
+        with closing(self._client._watch(name)) as service:
+            service._watch.outlives_users = True
+            yield service
+
+
+def is_service(host: str, port: int | None) -> bool:
+    return port in (None, 80, 443) and bool(_SERVICE_NAME.fullmatch(host))
+
+
+def shortest(*timeouts: float | None) -> float | None:
+    return min((one for one in timeouts if one is not None), default=None)
 
 
 def is_idempotent(method: str, headers: Container[str]) -> bool:
@@ -66,6 +78,15 @@ class Attempts:
         name = self.picked.instance.service
         return f"{name} timed out after {self._timeout:g} s, the timeout of its call policy"
 
+    def connect_limit(self, time_left: float | None) -> float | None:
+        """Leaves time for another instance. None if this is the last one to try."""
+        view, tried = self.picked.view, {*self._tried, self.picked.instance.address}
+        with view.monitor:
+            has_other = any(one.address not in tried for one in view.instances)
+        if not has_other or len(tried) >= self._max_attempts(was_sent=False):
+            return None
+        return shortest(_FAILOVER_CONNECT_TIMEOUT, time_left and time_left / 2)
+
     def retries_status(self, status: int) -> bool:
         if status >= 500 and status != 501:
             self.picked.fail()
@@ -77,12 +98,14 @@ class Attempts:
         self.picked.fail(error)
         return not (was_sent and is_timeout) and self._advance(was_sent)
 
+    def _max_attempts(self, was_sent: bool) -> int:
+        limit = self.picked.view.policy.max_attempts or _DEFAULT_ATTEMPTS
+        return limit if was_sent else max(limit, _DEFAULT_ATTEMPTS)
+
     def _advance(self, was_sent: bool) -> bool:
         view = self.picked.view
         self._tried.add(self.picked.instance.address)
-        limit = view.policy.max_attempts or _DEFAULT_ATTEMPTS
-        if not was_sent:
-            limit = max(limit, _DEFAULT_ATTEMPTS)
+        limit = self._max_attempts(was_sent)
         if len(self._tried) >= limit or self.has_expired or (was_sent and not self._may_resend):
             return False
         with view.monitor:

@@ -12,6 +12,7 @@ from ._view import Instance, View
 
 _UNREACHABLE = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH)
 _MAX_CAUSES = 32
+_MAX_CANCELLATIONS = 3
 
 
 def causes(error: BaseException | None) -> Iterator[BaseException]:
@@ -30,8 +31,13 @@ def is_unreachable(error: BaseException | None) -> bool:
     return False
 
 
+def is_cancellation(error: BaseException) -> bool:
+    """As by asyncio or gevent, whose deadlines look the same."""
+    return not isinstance(error, Exception | GeneratorExit | KeyboardInterrupt | SystemExit)
+
+
 class Picked:
-    """A request in flight. Without a call of ``succeed`` or ``fail``, it counts as cancelled."""
+    """A request in flight. Releasing it records no outcome."""
 
     def __init__(self, view: View, instance: Instance) -> None:
         self.instance = instance
@@ -52,11 +58,25 @@ class Picked:
         with view.monitor:
             breaker = view.breakers.get(self.instance.id)
             if breaker and not self._has_failed:
+                breaker.cancellations = 0
                 breaker.record(False, time.monotonic())
                 if breaker.opened_at and self._began > breaker.opened_at:
                     del view.breakers[self.instance.id]
 
+    def cancel(self) -> None:
+        """Several cancellations without a response in between all count as failures."""
+        with self.view.monitor:
+            if self._has_failed or not (breaker := self._breaker()):
+                return
+            breaker.cancellations += 1
+            if breaker.cancellations == _MAX_CANCELLATIONS:
+                for _ in range(_MAX_CANCELLATIONS - 1):
+                    breaker.record(True, time.monotonic())
+            if breaker.cancellations >= _MAX_CANCELLATIONS:
+                self.fail(TimeoutError())
+
     def fail(self, error: BaseException | None = None) -> None:
+        """Without an error, the instance has responded."""
         view, key, now = self.view, self.instance.id, time.monotonic()
         with view.monitor:
             if self._has_failed:
@@ -64,10 +84,10 @@ class Picked:
             self._has_failed = True
             if self.instance.probation:
                 view.end_probation(key)
-            record = view.record_of(self.instance)
-            if not record.instance or record.generation != self._generation:
+            if not (breaker := self._breaker()):
                 return
-            breaker = view.breakers.setdefault(key, Breaker())
+            if error is None:
+                breaker.cancellations = 0
             breaker.record(True, now)
             # Other failures eject at most half, because a shared dependency may be at fault.
             ejected = sum(bool(one.opened_at) for one in view.breakers.values())
@@ -87,6 +107,12 @@ class Picked:
                 if self._probed:
                     self._probed.probed_at = None
                 self.view.release(self.instance)
+
+    def _breaker(self) -> Breaker | None:
+        record = self.view.record_of(self.instance)
+        if not record.instance or record.generation != self._generation:
+            return None
+        return self.view.breakers.setdefault(self.instance.id, Breaker())
 
 
 def pick(view: View, tried: Collection[str] = ()) -> Picked | None:

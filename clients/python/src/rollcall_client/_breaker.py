@@ -19,6 +19,7 @@ class Breaker:
     def __init__(self) -> None:
         self.opened_at: float | None = None
         self.probed_at: float | None = None
+        self.cancellations = 0  # Since the last response.
         self._cooldown = 0.0
         self._in_a_row = 0
         self._outcomes: Counter[tuple[int, bool]] = Counter()  # By second and failure.

@@ -54,4 +54,5 @@ class SavedList:
             with view.monitor:
                 self._version, instances = view.version, view.instances
             self._saved_at = time.monotonic()
-            self._file.save(self._key, instances if view.is_readable else None, view.confirmed_at)
+            is_kept = view.is_readable and (instances or not view.is_retired)
+            self._file.save(self._key, instances if is_kept else None, view.confirmed_at)

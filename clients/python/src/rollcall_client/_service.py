@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Collection, Iterator
 from contextlib import suppress
 
 from . import _wire_pb2 as wire
-from ._balancer import Picked, causes, is_unreachable, pick
+from ._balancer import Picked, causes, is_cancellation, is_unreachable, pick
 from ._errors import ClosedError, NoInstanceError, RejectedError, UnavailableError
 from ._process import PerProcess
 from ._runtime import Runtime
 from ._view import Instance, View
-from ._watch import Watch
+from ._watch import User, Watch
 
 LIST_TIMEOUT = 10
 
@@ -33,7 +33,8 @@ class Service:
         self._namespace = selector.namespace
         self._port_name = port_name
         self._runtime = runtime
-        self._watches = PerProcess(lambda: runtime.get().acquire(selector, port_name))
+        self._user = user = User()
+        self._watches = PerProcess(lambda: runtime.get().acquire(selector, port_name, user))
         self._closed = False
 
     @property
@@ -81,7 +82,8 @@ class Service:
         """Returns a context manager that draws an instance by weight, or raises NoInstanceError.
 
         Finish the request inside the block: a drain of the instance waits until it is left. A
-        connection error or timeout that leaves the block counts for its circuit breaker.
+        connection error or timeout that leaves the block counts for its circuit breaker, as do
+        repeated cancellations.
         """
         return Pick(self, timeout)
 
@@ -92,7 +94,7 @@ class Service:
             was_closed, self._closed = self._closed, True
         if not was_closed and (watch := self._watches.peek()):
             watch.view.monitor.notify_all()
-            runtime.release(watch)
+            runtime.release(watch, self._user)
 
     async def aclose(self) -> None:
         await asyncio.to_thread(self.close)
@@ -148,8 +150,8 @@ class Service:
         detail = f" in namespace {namespace}{port}" if self._view.is_readable else denial
         return NoInstanceError(f"no healthy instance of {name}{detail}")
 
-    def _pick(self) -> Picked:
-        if picked := pick(self._view):
+    def _pick(self, avoided: Collection[str] = ()) -> Picked:
+        if picked := pick(self._view, avoided) or pick(self._view):
             return picked
         raise self._no_instance()
 
@@ -188,6 +190,8 @@ class Pick:
         elif isinstance(error, Exception):
             with picked.view.monitor:
                 picked.view.end_probation(picked.instance.id, only_if_lost=True)
+        elif is_cancellation(error):
+            picked.cancel()
         picked.release()
 
     async def __aenter__(self) -> Instance:

@@ -73,6 +73,7 @@ class View:
         self.confirmed_at = -float("inf")
         self.error: RollcallError | None = None
         self.is_readable = True
+        self.is_retired = False  # Its watch ended for lack of use.
         self.policy = wire.CallPolicy()
         self.budget = RetryBudget()
         self.healthy: dict[str, Update] = {}
@@ -96,6 +97,10 @@ class View:
     @property
     def has_list(self) -> bool:
         return self.confirmed_at > -float("inf")
+
+    @property
+    def has_requests(self) -> bool:
+        return bool(self._in_flight)
 
     def record_of(self, instance: Instance) -> Update:
         return self.healthy.get(instance.id) or Update(None)

@@ -4,16 +4,16 @@ import base64
 import math
 import threading
 import time
+import weakref
 from collections.abc import Callable
 from contextlib import suppress
-
-from grpc import StatusCode
 
 from . import _wire_pb2 as wire
 from ._errors import DENIALS, RejectedError, RollcallError, UnavailableError, depends_on_node, log
 from ._nodes import ATTEMPT_TIMEOUT, Connection, Nodes, retry_delay
 from ._process import is_uwsgi_master, park_if_forked
 from ._saved_list import SavedList
+from ._status import StatusCode
 from ._threads import background_thread
 from ._view import Update, View
 
@@ -80,6 +80,10 @@ class _Stream:
         self._nodes.release(self.connection)
 
 
+class User:
+    """Keeps a watch open until it is released or garbage-collected."""
+
+
 class Watch:
     """Shared by the equal queries of one process."""
 
@@ -88,7 +92,10 @@ class Watch:
     ) -> None:
         self.view = View(port_name, self._interrupt)
         self.closed = False
-        self.users = 0
+        self.users: weakref.WeakSet[User] = weakref.WeakSet()
+        self.used_at = time.monotonic()
+        self.outlives_users = False  # An adapter is a user only until it has picked an instance.
+        self.on_step: Callable[[], None] = lambda: None  # Runs every few seconds, or more often.
         self._nodes = nodes
         self._saved = saved
         self._restore_at = time.monotonic() + _RESTORE_AFTER
@@ -153,6 +160,7 @@ class Watch:
             park_if_forked(self._nodes.owner)
             try:
                 self._step(deadline)
+                self.on_step()
             except Exception as error:
                 log.exception("watch of %s failed, retrying", self._selector.services[0])
                 self._disconnect()

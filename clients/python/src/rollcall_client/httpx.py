@@ -4,14 +4,25 @@ import weakref
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, Generic, TypeVar
+from urllib.request import getproxies, proxy_bypass
 
 import httpx
 
-from ._attempts import CONNECT_TIMEOUT, IDLE_TIMEOUT, Attempts, Router, is_idempotent
+from ._attempts import (
+    CONNECT_TIMEOUT,
+    IDLE_TIMEOUT,
+    Attempts,
+    Router,
+    is_idempotent,
+    is_service,
+    shortest,
+)
+from ._balancer import is_cancellation
 from ._client import Client
-from ._errors import RollcallError
+from ._errors import RollcallError, log
 from ._process import PerProcess
 from ._service import LIST_TIMEOUT, Service
+from ._view import View
 
 __all__ = ["AsyncTransport", "Transport"]
 
@@ -29,18 +40,38 @@ class _Routing(Generic[Pool]):
     def __init__(self, client: Client, *services: Service, **options: Any) -> None:
         self._router = Router(client, services)
         self._options = {"limits": _LIMITS, **options}
-        self._pools: PerProcess[dict[str | None, Pool]] = PerProcess(dict)
-        self._pool("")  # Validates the options.
+        self._pools: PerProcess[dict[object, Pool]] = PerProcess(dict)
+        has_route = options.get("proxy") or options.get("uds")
+        self._proxies = getproxies() if options.get("trust_env", True) and not has_route else {}
+        self._pool("http", proxy=None)  # Validates the options.
 
-    def _pool(self, key: str | None) -> Pool:
-        """None is for the hosts that bypass the registry, which alone use a proxy."""
+    def _pool(self, key: object, **overrides: Any) -> Pool:
         pools = self._pools.get()
-        options = self._options if key is None else {**self._options, "proxy": None}
-        return pools.get(key) or pools.setdefault(key, self._create_pool(**options))
+        return pools.get(key) or pools.setdefault(
+            key, self._create_pool(**self._options | overrides)
+        )
 
-    def _pool_for(self, url: httpx.URL) -> Pool:
+    def _instance_pool(self, url: httpx.URL, view: View) -> Pool:
         # Services may share an address, but a TLS connection is verified for one name only.
-        return self._pool(url.host if url.scheme == "https" else "")
+        return self._pool(view if url.scheme == "https" else "http", proxy=None)
+
+    def _other_pool(self, url: httpx.URL) -> Pool:
+        """httpx ignores the environment's proxies once a client has a transport."""
+        proxy = self._proxies.get(url.scheme) or self._proxies.get("all")
+        if proxy and not proxy_bypass(f"{url.host}:{url.port or ''}"):
+            if self._options.get("trust_env"):
+                proxy = proxy if "://" in proxy else f"http://{proxy}"
+                return self._pool(proxy, proxy=proxy)
+            self._proxies = {}
+            remedy = "pass trust_env=True to the transport to use it, or False to ignore it"
+            log.warning("calling %s without the environment's proxy: %s", url.host, remedy)
+        return self._pool(None)
+
+    def _retired_pools(self) -> Iterator[Pool]:
+        pools = self._pools.get()
+        for key in list(pools):
+            if isinstance(key, View) and key.is_retired and (pool := pools.pop(key, None)):
+                yield pool
 
 
 class Transport(_Routing[httpx.HTTPTransport], httpx.BaseTransport):
@@ -50,21 +81,24 @@ class Transport(_Routing[httpx.HTTPTransport], httpx.BaseTransport):
 
     Args:
         services: Watches with a filter or a named port, to use for their names.
-        options: Those of ``httpx.HTTPTransport``, such as ``verify`` and ``limits``.
+        options: Those of ``httpx.HTTPTransport``, such as ``verify`` and ``limits``. With
+            ``trust_env=True``, other hosts are called through the environment's proxy.
     """
 
     _create_pool = httpx.HTTPTransport
 
     def handle_request(self, request: httpx.Request) -> httpx.Response:
-        service = self._router.service(request.url.host, request.url.port)
-        if not service:
-            return self._pool(None).handle_request(request)
+        if not is_service(request.url.host, request.url.port):
+            return self._other_pool(request.url).handle_request(request)
+        for pool in self._retired_pools():
+            pool.close()
         with _Exchange(request) as exchange:
-            service.instances(exchange.list_timeout)
-            exchange.begin(service)
+            with self._router.service(request.url.host) as service:
+                service.instances(exchange.list_timeout)
+                pool = self._instance_pool(request.url, exchange.begin(service))
             while True:
-                with exchange.attempt() as routed:
-                    response = self._pool_for(request.url).handle_request(routed)
+                with exchange.attempt(exchange.trace) as routed:
+                    response = pool.handle_request(routed)
                     if exchange.accepts(response):
                         return response
                     response.close()
@@ -80,15 +114,17 @@ class AsyncTransport(_Routing[httpx.AsyncHTTPTransport], httpx.AsyncBaseTranspor
     _create_pool = httpx.AsyncHTTPTransport
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
-        service = self._router.service(request.url.host, request.url.port)
-        if not service:
-            return await self._pool(None).handle_async_request(request)
+        if not is_service(request.url.host, request.url.port):
+            return await self._other_pool(request.url).handle_async_request(request)
+        for pool in self._retired_pools():
+            await pool.aclose()
         with _Exchange(request) as exchange:
-            await service.ainstances(exchange.list_timeout)
-            exchange.begin(service)
+            with self._router.service(request.url.host) as service:
+                await service.ainstances(exchange.list_timeout)
+                pool = self._instance_pool(request.url, exchange.begin(service))
             while True:
-                with exchange.attempt() as routed:
-                    response = await self._pool_for(request.url).handle_async_request(routed)
+                with exchange.attempt(exchange.atrace) as routed:
+                    response = await pool.handle_async_request(routed)
                     if exchange.accepts(response):
                         return response
                     await response.aclose()
@@ -117,22 +153,28 @@ class _Exchange:
         elif isinstance(error, RollcallError):
             raise httpx.ConnectError(str(error)) from error
 
-    def begin(self, service: Service) -> None:
+    def begin(self, service: Service) -> View:
         request = self._request
         is_buffered = isinstance(request.stream, httpx.ByteStream)
         may_resend = is_buffered and is_idempotent(request.method, request.headers)
         self._attempts = Attempts(service._pick(), may_resend, self._has_own_timeout)
         self._has_begun = True
+        return self._attempts.picked.view
 
     @contextmanager
-    def attempt(self) -> Iterator[httpx.Request]:
+    def attempt(self, trace: object) -> Iterator[httpx.Request]:
         """Suppresses an error that is to be retried."""
         request, attempts = self._request, self._attempts
         instance = attempts.picked.instance
-        extensions = {"sni_hostname": request.url.host, **request.extensions}
+        timeouts = self._timeouts
         if left := attempts.time_left:
-            timeout = httpx.Timeout(left, connect=min(left, CONNECT_TIMEOUT))
-            extensions["timeout"] = timeout.as_dict()
+            timeouts = httpx.Timeout(left, connect=min(left, CONNECT_TIMEOUT)).as_dict()
+        self._has_left_pool = False
+        self._handshake_timeout = timeouts.get("connect")
+        self._connect_limit = attempts.connect_limit(left)
+        connect = shortest(self._handshake_timeout, self._connect_limit)
+        extensions = {"sni_hostname": request.url.host, **request.extensions}
+        extensions.update(timeout={**timeouts, "connect": connect}, trace=trace)
         try:
             yield httpx.Request(
                 request.method,
@@ -148,6 +190,26 @@ class _Exchange:
             is_timeout = isinstance(error, httpx.TimeoutException)
             if not attempts.retries_error(error, was_sent=was_sent, is_timeout=is_timeout):
                 raise
+        except BaseException as error:
+            if is_cancellation(error) and self._has_left_pool:
+                attempts.picked.cancel()
+            raise
+
+    def trace(self, event: str, info: dict[str, Any]) -> Any:
+        """httpcore's trace extension, which gets the arguments of each step before it runs."""
+        self._has_left_pool = True
+        if event == "connection.start_tls.started":
+            info["timeout"] = self._handshake_timeout
+        elif event.endswith(".failed"):
+            self._failure = info["exception"]
+        elif event == "connection.retry.started" and self._connect_limit:
+            raise self._failure  # The option `retries` is for the last instance.
+        own = self._request.extensions.get("trace")
+        return own(event, info) if own else None
+
+    async def atrace(self, event: str, info: dict[str, Any]) -> None:
+        if own := self.trace(event, info):
+            await own
 
     def accepts(self, response: httpx.Response) -> bool:
         if self._attempts.retries_status(response.status_code):

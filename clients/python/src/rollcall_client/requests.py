@@ -2,21 +2,31 @@
 
 import time
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 from urllib.parse import urlsplit
 
 import requests
 from requests.adapters import BaseAdapter, HTTPAdapter
-from urllib3 import Timeout
-from urllib3.connection import HTTPConnection, HTTPSConnection
-from urllib3.exceptions import ConnectTimeoutError, NewConnectionError
+from urllib3 import Retry, Timeout
+from urllib3.exceptions import HTTPError, MaxRetryError
+from urllib3.util.request import set_file_position
 
-from ._attempts import CONNECT_TIMEOUT, IDLE_TIMEOUT, Attempts, Router, is_idempotent
+from ._attempts import (
+    CONNECT_TIMEOUT,
+    IDLE_TIMEOUT,
+    Attempts,
+    Router,
+    is_idempotent,
+    is_service,
+    shortest,
+)
+from ._balancer import is_cancellation
 from ._client import Client
 from ._errors import RollcallError
 from ._process import PerProcess
 from ._service import LIST_TIMEOUT, Service
+from ._urllib3 import Attempt, InstanceAdapter
 
 __all__ = ["Adapter", "Session"]
 
@@ -30,6 +40,8 @@ class Adapter(BaseAdapter):
         services: Watches with a filter or a named port, to use for their names.
         idle_timeout: The time after which an idle connection is no longer reused.
         pool_maxsize: The idle connections to keep for each instance.
+        max_retries: As for ``HTTPAdapter``. It replaces the retries of requests that were sent,
+            and each retry prefers another instance.
     """
 
     def __init__(
@@ -38,11 +50,13 @@ class Adapter(BaseAdapter):
         *services: Service,
         idle_timeout: float = IDLE_TIMEOUT,
         pool_maxsize: int = 100,
+        max_retries: Retry | int | None = 0,
     ) -> None:
         super().__init__()
         self._router = Router(client, services)
-        self._instances = PerProcess(lambda: _InstanceAdapter(idle_timeout, pool_maxsize))
+        self._instances = PerProcess(lambda: InstanceAdapter(idle_timeout, pool_maxsize))
         self._others = PerProcess(HTTPAdapter)
+        self.max_retries = max_retries
 
     def send(
         self,
@@ -54,44 +68,72 @@ class Adapter(BaseAdapter):
         proxies: Any = None,
     ) -> requests.Response:
         url = urlsplit(request.url or "")
-        service = self._router.service(url.hostname or "", url.port)
-        if not service:
-            return self._others.get().send(request, stream, timeout, verify, cert, proxies)
-        is_buffered = isinstance(request.body, bytes | bytearray | str | None)
-        may_resend = is_buffered and is_idempotent(request.method or "", request.headers)
-        routed = request.copy()
-        routed.headers.setdefault("Host", service.name)
-        routed.headers.pop("Proxy-Authorization", None)  # A redirect adds it for HTTP_PROXY.
-        wait = timeout[0] if isinstance(timeout, tuple) else timeout
-        try:
-            service.instances(wait if isinstance(wait, int | float) else LIST_TIMEOUT)
-            attempts = Attempts(service._pick(), may_resend, timeout is not None)
-        except RollcallError as error:
-            raise requests.ConnectionError(str(error), request=request) from error
-        try:
-            response = self._attempt(attempts, routed, timeout, verify=verify, cert=cert)
-        except BaseException:
-            attempts.picked.release()
-            raise
-        _release_after_body(response.raw, attempts)
-        # Redirects and authentication continue from these.
-        vars(response).update(request=request, connection=self)
-        return response
+        name, retries = url.hostname or "", self.max_retries
+        if not is_service(name, url.port):
+            others = self._others.get()
+            others.max_retries = Retry.from_int(retries) if retries else Retry(0, read=False)
+            return others.send(request, stream, timeout, verify, cert, proxies)
+        own = _parse_timeout(timeout)
+        tried: set[str] = set()
+
+        def call() -> requests.Response:
+            return self._call(name, request, own, tried, verify=verify, cert=cert)
+
+        return _retry(Retry.from_int(retries), request, call) if retries else call()
 
     def close(self) -> None:
         self._instances.get().close()
         self._others.get().close()
 
+    def _call(
+        self, name: str, request: Any, own: Timeout | None, tried: set[str], **tls: Any
+    ) -> requests.Response:
+        is_buffered = isinstance(request.body, bytes | bytearray | str | None)
+        is_safe = is_buffered and is_idempotent(request.method, request.headers)
+        routed = request.copy()
+        routed.headers.setdefault("Host", name)
+        routed.headers.pop("Proxy-Authorization", None)  # A redirect adds it for HTTP_PROXY.
+        wait = Timeout.resolve_default_timeout(own.connect_timeout) if own else None
+        try:
+            with self._router.service(name) as service:
+                service.instances(wait or LIST_TIMEOUT)
+                first = service._pick(tried)
+        except RollcallError as error:
+            raise requests.ConnectionError(str(error), request=request) from error
+        attempts = Attempts(first, is_safe and not self.max_retries, own is not None)
+        try:
+            response = self._attempt(attempts, routed, own, **tls)
+        except BaseException as error:
+            if is_cancellation(error):
+                attempts.picked.cancel()
+            attempts.picked.release()
+            raise
+        finally:
+            tried.add(attempts.picked.instance.address)
+        _release_after_body(response.raw, attempts)
+        # Redirects and authentication continue from these.
+        vars(response).update(request=request, connection=self)
+        return response
+
     def _attempt(self, attempts: Attempts, request: Any, own: Any, **tls: Any) -> requests.Response:
+        began = time.monotonic()
         while True:
-            request.instance, left = attempts.picked.instance, attempts.time_left
-            timeout: Any = Timeout(left, CONNECT_TIMEOUT, left) if own is None else own
+            left = attempts.time_left
+            timeout = own.clone() if own else Timeout(left, CONNECT_TIMEOUT, left)
+            if own and own.total:
+                timeout.total = left = max(0.001, began + own.total - time.monotonic())
+            connect = Timeout.resolve_default_timeout(timeout.connect_timeout)
+            tcp = shortest(connect, attempts.connect_limit(left))
+            attempt = Attempt(attempts.picked.instance, tcp, _send_timeout(timeout))
             try:
-                response = self._instances.get().send(request, timeout=timeout, **tls)
+                response = self._instances.get().send_attempt(
+                    attempt, request, timeout=timeout, **tls
+                )
             except (requests.ConnectionError, requests.Timeout) as error:
-                reason = getattr(error.args[0], "reason", None)
-                was_sent = not isinstance(reason, NewConnectionError | ConnectTimeoutError)
-                is_timeout = isinstance(error, requests.Timeout)
+                was_sent = not attempt.failed_to_connect
+                # A timeout while sending is wrapped in a ConnectionError.
+                errors = (error, *getattr(error.args[0], "args", ()))
+                is_timeout = any(isinstance(one, requests.Timeout | TimeoutError) for one in errors)
                 if not attempts.retries_error(error, was_sent=was_sent, is_timeout=is_timeout):
                     raise
             else:
@@ -110,48 +152,51 @@ class Session(requests.Session):
         self.mount("https://", adapter)
 
 
-class _Connection(HTTPConnection):
-    """Adds the idle timeout that urllib3 lacks."""
-
-    def __init__(self, *args: Any, idle_timeout: float, **options: Any) -> None:
-        super().__init__(*args, **options)
-        self._idle_timeout = idle_timeout
-        self._reusable_until = 0.0
-
-    def getresponse(self) -> Any:
-        response = super().getresponse()
-        self._reusable_until = time.monotonic() + self._idle_timeout
-        return response
-
-    @property
-    def is_connected(self) -> bool:
-        return time.monotonic() < self._reusable_until and super().is_connected
+def _parse_timeout(timeout: Any) -> Timeout | None:
+    if timeout is None or isinstance(timeout, Timeout):
+        return timeout
+    connect, read = timeout if isinstance(timeout, tuple) else (timeout, timeout)
+    return Timeout(connect=connect, read=read)
 
 
-class _TlsConnection(_Connection, HTTPSConnection):
-    pass
+def _send_timeout(timeout: Timeout) -> float | None:
+    """The read timeout, but no less than urllib3 allows, which is the connect timeout."""
+    started = timeout.clone()
+    started.start_connect()
+    connect, read = Timeout.resolve_default_timeout(started.connect_timeout), started.read_timeout
+    return None if connect is None or read is None else max(connect, read)
 
 
-class _InstanceAdapter(HTTPAdapter):
-    """Connects to ``request.instance``. The URL keeps the name, for cookies and redirects."""
-
-    def __init__(self, idle_timeout: float, pool_maxsize: int) -> None:
-        super().__init__(pool_connections=256, pool_maxsize=pool_maxsize)
-        self._idle_timeout = idle_timeout
-
-    def get_connection_with_tls_context(
-        self, request: Any, verify: Any, proxies: Any = None, cert: Any = None
-    ) -> Any:
-        origin, tls = self.build_connection_pool_key_attributes(request, verify, cert)
-        pool: Any = self.poolmanager.connection_from_host(
-            request.instance.host,
-            request.instance.port,
-            origin["scheme"],
-            {**tls, "server_hostname": origin["host"]},
-        )
-        pool.conn_kw["idle_timeout"] = self._idle_timeout
-        pool.ConnectionCls = _TlsConnection if origin["scheme"] == "https" else _Connection
-        return pool
+def _retry(retries: Retry, request: Any, call: Callable[[], requests.Response]) -> Any:
+    """Applies the application's retries here, because urllib3 would stay with one instance."""
+    method, url, position = request.method, request.url, None
+    while True:
+        position = set_file_position(request.body, position)
+        try:
+            response = call()
+        except (requests.ConnectionError, requests.Timeout) as error:
+            reason = error.args[0] if isinstance(error.args[0], HTTPError) else error
+            try:
+                retries = retries.increment(method, url, error=getattr(reason, "reason", reason))
+            except HTTPError as final:
+                if isinstance(final, MaxRetryError) and isinstance(error, requests.ReadTimeout):
+                    raise requests.ConnectionError(final, request=request) from error
+                raise error from error.__cause__
+            retries.sleep()
+            continue
+        raw: Any = response.raw
+        raw.retries = retries
+        if not retries.is_retry(method, raw.status, "Retry-After" in raw.headers):
+            return response
+        try:
+            retries = retries.increment(method, url, raw)
+        except MaxRetryError as final:
+            if not retries.raise_on_status:
+                return response
+            response.close()
+            raise requests.exceptions.RetryError(final, request=request) from final
+        response.close()
+        retries.sleep(raw)
 
 
 def _release_after_body(raw: Any, attempts: Attempts) -> None:

@@ -253,7 +253,7 @@ const oldCluster: Scenario = async (setup) => {
 
 const unitTests: Scenario = async ({ python }) => {
   using certificates = new Certificates();
-  certificates.issue('payment', { hosts: ['payment'] });
+  certificates.issue('payment', { hosts: ['payment', 'localhost'] });
   writeFileSync(certificates.path('guide.py'), codeBlock('guides/python.md', 'import FakeClient'));
   for (const programs of Object.values(python))
     await shell(
