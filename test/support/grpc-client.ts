@@ -13,6 +13,7 @@ import {
   type ClientUnaryCall,
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
+import { anchorsOf } from '../../src/shared/lib/trust.ts';
 import type { ProtoGrpcType as ClusterTypes } from '../../src/shared/schema/gen/cluster.ts';
 import type { ProtoGrpcType as RegistryTypes } from '../../src/shared/schema/gen/registry.ts';
 import type { ClusterClient } from '../../src/shared/schema/gen/rollcall/v1/Cluster.ts';
@@ -65,7 +66,7 @@ function optionsOf(address: string): ClientOptions {
 function credentialsFor(address: string): ChannelCredentials {
   const files = clientTlsFiles(address);
   if (files === undefined) return credentials.createInsecure();
-  return credentials.createSsl(files.ca, files.key, files.cert);
+  return credentials.createSsl(Buffer.from(anchorsOf(String(files.ca))), files.key, files.cert);
 }
 
 export function registryClient(address: string): RegistryClient & Disposable {

@@ -41,7 +41,7 @@ export const guides: Scenario = async (setup) => {
     [python, '-c', code('python', 'register(')],
     [python, join(repositoryRoot(), 'examples/fastapi/main.py')],
   ];
-  using watcher = new Driver('go', setup.drivers['go'] ?? [], env);
+  using watcher = new Driver('go', [join(setup.goModule, 'driver')], env);
   await watcher.send('watch', { service: 'payment' });
   for (const command of servers) {
     using server = new SpawnedProgram(command, { env });
