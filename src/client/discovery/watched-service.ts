@@ -336,5 +336,9 @@ function exclusionText(
     label: http == null ? name : http.path,
     failure: failures.find((one) => one.name === name)?.output,
   }));
-  return noTrafficReason(condition, checks);
+  // The registry adds checks of its own, such as that of a container's address.
+  const added = failures
+    .filter((one) => !record.checks.some(({ name }) => name === one.name))
+    .map(({ name, output }) => ({ label: name, failure: output }));
+  return noTrafficReason(condition, [...added, ...checks]);
 }

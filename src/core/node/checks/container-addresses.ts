@@ -35,6 +35,8 @@ const ROUND_MS = 200;
 const VISITS_PER_ROUND = 100;
 /** The interval for a follower, and for a container that this node has never resolved. */
 const BACKGROUND_MS = 5000;
+/** After a live restore, the engine responds before it knows all of its containers again. */
+const RESTORE_MS = 5000;
 const ABSENT = "the engine's DNS no longer lists the container at this address";
 
 /** What this node has learned about one registration since it started. */
@@ -62,6 +64,7 @@ export class ContainerAddresses implements Component, ContainerEvidence {
   #withheld: { readonly revision: number; readonly services: ReadonlySet<string> } | undefined;
   /** Spares queries the search for withheld services. */
   #isAllConfirmed = false;
+  #restoredAtMs = Number.NEGATIVE_INFINITY;
   #cursor: Iterator<InstanceRecord, void> | undefined;
   #cancelRound: (() => void) | undefined;
 
@@ -184,7 +187,11 @@ export class ContainerAddresses implements Component, ContainerEvidence {
     const { host } = decodeEndpoint(record.encoded);
     const answer = (await options.engineDns?.(addressOwnerOf(record) ?? '', host)) ?? 'foreign';
     // An engine that does not run assigns no address either.
-    if (answer === 'unavailable') return;
+    if (answer === 'unavailable') {
+      this.#restoredAtMs = clock.now() + RESTORE_MS;
+      return;
+    }
+    if (answer === 'absent' && clock.now() < this.#restoredAtMs) return;
     container.dueMs = clock.now() + BACKGROUND_MS;
     container.isGone = container.hasResolved && (answer === 'absent' || answer === 'reassigned');
     container.hasResolved = answer === 'resolves' || container.isGone;

@@ -70,7 +70,9 @@ test('without its agent, a container is a last resort until its name is gone', a
   const { after, engine } = await start('resolves');
   expect(await after(2 * TTL_MS)).toEqual(ALL('last resort'));
   expect(await after(10_000, 'unavailable')).toEqual(ALL('last resort'));
-  expect(await after(300, 'absent')).toEqual(ALL('unhealthy'));
+  // A restarted engine learns the names of its containers one by one.
+  expect(await after(4000, 'absent')).toEqual(ALL('last resort'));
+  expect(await after(1500)).toEqual(ALL('unhealthy'));
   engine.lookups = 0;
   await after(10_000);
   expect(engine.lookups).toBe(0);
@@ -163,12 +165,12 @@ test.for(['web', 'front'])(
       if (entry !== undefined) counts.push(entry.endpoints.healthy.length);
       else cache.whenReady({ kind: 'service', key: service, namespace: 'default', service }, query);
     };
-    for (const answer of ['resolves', 'unavailable', 'absent', 'reassigned', 'resolves'] as const) {
+    for (const answer of ['absent', 'resolves', 'unavailable', 'reassigned', 'resolves'] as const) {
       await after(0, answer);
       query();
       await after(20);
     }
-    expect(counts).toEqual([1, 1, 0, 0, 1]);
+    expect(counts).toEqual([0, 1, 1, 0, 1]);
   },
 );
 
