@@ -3,6 +3,7 @@ package rollcall
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http/httptrace"
 	"sync"
 	"time"
@@ -18,7 +19,7 @@ func (a *attempt) limitConnect(parent context.Context) (context.Context, context
 	ctx, cancel := context.WithCancelCause(parent)
 	var decided sync.Once
 	onConnected := func() { decided.Do(func() {}) }
-	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+	return httptrace.WithClientTrace(context.WithValue(ctx, attemptKey{}, ctx), &httptrace.ClientTrace{
 		ConnectStart: func(_, _ string) {
 			limit := connectLimit
 			if deadline, ok := ctx.Deadline(); ok {
@@ -39,4 +40,26 @@ func (a *attempt) limitConnect(parent context.Context) (context.Context, context
 		},
 		GotConn: func(httptrace.GotConnInfo) { onConnected() },
 	}), cancel
+}
+
+type attemptKey struct{}
+
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// endSlowDials ends a dial that limitConnect has abandoned. net/http would let it go on, and count
+// it against MaxConnsPerHost.
+func endSlowDials(dial dialFunc) dialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if attempt, ok := ctx.Value(attemptKey{}).(context.Context); ok {
+			// A dialer may tie its connection to ctx, so a dial that succeeds does not cancel it.
+			var cancel context.CancelCauseFunc
+			ctx, cancel = context.WithCancelCause(ctx)
+			defer context.AfterFunc(attempt, func() {
+				if context.Cause(attempt) == errSlowConnect {
+					cancel(errSlowConnect)
+				}
+			})()
+		}
+		return dial(ctx, network, address)
+	}
 }

@@ -105,15 +105,18 @@ func TestTransportLeavesAnInstanceThatDropsPackets(t *testing.T) {
 	registry.Put(rollcall.Instance{Service: "alone", Port: lost})
 	var dials atomic.Int32
 	ended := within(t, time.Hour)
-	dialer := net.Dialer{Control: func(_, address string, _ syscall.RawConn) error {
+	dialer := net.Dialer{ControlContext: func(ctx context.Context, _, address string, _ syscall.RawConn) error {
 		if strings.HasSuffix(address, fmt.Sprint(":", lost)) {
 			dials.Add(1)
-			<-ended.Done()
+			select {
+			case <-ctx.Done():
+			case <-ended.Done():
+			}
 		}
 		return nil
 	}}
-	web := http.Client{Transport: registry.Client().Transport(&http.Transport{DialContext: dialer.DialContext})}
-	for web.Timeout = time.Minute; dials.Load() == 0; {
+	web := http.Client{Transport: registry.Client().Transport(&http.Transport{DialContext: dialer.DialContext, MaxConnsPerHost: 1})}
+	for web.Timeout = time.Minute; dials.Load() < 2; {
 		equal(t, textOf(web.Post("http://pay/", "", io.MultiReader(strings.NewReader("ment")))), "payment")
 	}
 	_, err := web.Do(must(http.NewRequestWithContext(within(t, time.Second), "GET", "http://alone/", nil)))

@@ -140,6 +140,9 @@ func directTransport(base *http.Transport, service string) *http.Transport {
 	if t.DialContext == nil && t.Dial == nil {
 		t.DialContext = (&net.Dialer{Timeout: 10 * time.Second}).DialContext
 	}
+	if t.DialContext != nil {
+		t.DialContext = endSlowDials(t.DialContext)
+	}
 	t.TLSHandshakeTimeout = cmp.Or(t.TLSHandshakeTimeout, 10*time.Second)
 	t.MaxIdleConnsPerHost = cmp.Or(t.MaxIdleConnsPerHost, 100)
 	// Below that of servers such as gunicorn, which could close a connection as it is reused.
