@@ -2,7 +2,7 @@
 // node:http. Connections are pooled per instance, by host and port.
 import { errorMonitor } from 'node:events';
 import { Agent, type AgentOptions, ClientRequest, type IncomingMessage } from 'node:http';
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import type { Picked } from '../balancer/picked.ts';
 import type { ServiceCaller } from './caller.ts';
 import { afterConnectLimit } from './connect-limit.ts';
@@ -107,6 +107,8 @@ export class ServiceAgent extends Agent {
       request.onSocket = (socket: Socket | undefined, error?: unknown) => {
         const use = (failure?: unknown): void => {
           trackOutcome(request, picked);
+          if (socket?.destroyed && request.destroyed) return failRequest(request);
+          if (socket?.connecting) emitLookup(request, picked);
           onSocket.call(request, socket, failure);
         };
         if (!socket?.connecting || request.destroyed || !attempts.hasAlternative) return use(error);
@@ -149,6 +151,15 @@ function awaitConnection(
   signal.addEventListener('abort', onAbort);
 }
 
+/** For a host name, got starts its connect timeout only after this event. */
+function emitLookup(request: ClientRequest, { host }: Picked): void {
+  const family = isIP(host);
+  if (family === 0) return;
+  request.once('socket', (socket) =>
+    process.nextTick(() => socket.emit('lookup', null, host, family, request.host)),
+  );
+}
+
 function limitDuration(request: ClientRequest, timeoutMs: number): void {
   const timer = setTimeout(() => {
     const error = new Error(`the call exceeded its timeout of ${timeoutMs} ms`);
@@ -175,7 +186,7 @@ function trackOutcome(request: ClientRequest, picked: Picked): void {
   request.prependOnceListener('timeout', () => picked.fail());
   // Observes the error without handling it.
   request.once(errorMonitor, (error) => {
-    if (request.destroyed && !isTimeout(error)) picked.cancel();
+    if (request.destroyed && !isTimeout(error)) picked.interrupt();
     else picked.fail(error);
   });
   request.prependOnceListener('close', () => {

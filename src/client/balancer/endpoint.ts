@@ -17,6 +17,8 @@ export class Endpoint {
   /** The current record. */
   instance: Instance;
   inFlight = 0;
+  /** The requests that were interrupted since the last response. */
+  interruptions = 0;
   /** Hash of host and port, for session affinity. */
   readonly addressHash: number;
   readonly latency = new Latency();

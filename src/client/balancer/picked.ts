@@ -20,6 +20,8 @@ export interface Listener {
   now(): number;
 }
 
+const MAX_INTERRUPTIONS = 3;
+
 /** An instance picked for one request. Dispose of it when the request ends. */
 export class Picked implements Disposable {
   readonly #endpoint: Endpoint;
@@ -89,6 +91,15 @@ export class Picked implements Disposable {
     this.#end();
   }
 
+  /**
+   * Like `cancel`, where the cause may be the application's timeout. From the third in a row without a
+   * response, it counts as a failure.
+   */
+  interrupt(): void {
+    if (this.#isWaiting && ++this.#endpoint.interruptions >= MAX_INTERRUPTIONS) this.fail();
+    this.cancel();
+  }
+
   /** Ends the request. It counts as a success unless `fail` or `cancel` was called. */
   [Symbol.dispose](): void {
     if (this.#isWaiting) this.#succeed(this.#listener.now());
@@ -97,6 +108,7 @@ export class Picked implements Disposable {
 
   #succeed(nowMs: number): void {
     this.#stopWaiting(nowMs);
+    this.#endpoint.interruptions = 0;
     this.#breaker.recordSuccess(this.#startedAtMs, nowMs);
   }
 

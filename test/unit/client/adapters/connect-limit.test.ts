@@ -81,3 +81,27 @@ test.for(['request', 'agent'] as const)(
     expect(await once(call, 'error')).toMatchObject([{ code: 'ECONNRESET' }]);
   },
 );
+
+test("the application's own timeout keeps its error, and ejects an instance if it repeats", async () => {
+  await using one = await silentPort();
+  await using other = await silentPort();
+  await using client = fixed({ pay: [one.address, other.address] });
+  const agent = client.httpAgent(IN_TURN);
+  for (let sent = 0; sent < 12; sent++) {
+    const call = request('http://pay/', { agent }).end();
+    setImmediate(() => call.destroy(new Error('too slow')));
+    await expect(responseTo(call)).rejects.toThrow('too slow');
+  }
+  expect(client.service('pay', IN_TURN).explain()).toContain('1 open breaker');
+});
+
+test('a connecting socket reports its lookup, as for any host name', async () => {
+  await using lost = await silentPort();
+  await using client = fixed({ pay: [lost.address] });
+  const call = request('http://pay/', { agent: client.httpAgent() }).on('error', () => undefined);
+  const lookup = await new Promise((resolve) =>
+    call.once('socket', (socket) => resolve(once(socket, 'lookup'))),
+  );
+  call.destroy();
+  expect(lookup).toEqual([null, '127.0.0.1', 4, 'pay']);
+});
