@@ -117,6 +117,7 @@ describe.concurrent('this release', () => {
     'Java: the jar has no class or service that an application could also have',
     java.isolation,
   );
+  javaTest('Java: unused watches end, and start again', FULL, () => java.unusedWatches(setup));
   javaTest('Java: the API of every release exists', async () =>
     expect(removedSinceReleases('java', await java.surface())).toEqual({ e4e68b3: [] }),
   );

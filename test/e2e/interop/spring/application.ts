@@ -1,4 +1,5 @@
 // Builds and runs the Spring Boot application in programs/.
+import { hash } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { repositoryRoot } from '../../../support/repository-root.ts';
@@ -28,6 +29,14 @@ export const APPLICATIONS = {
   provider: ['rollcall', 'web'],
 } as const;
 
+/** The classes that compile only with one of these profiles. */
+const OPTIONAL_SOURCES: Readonly<Record<string, readonly Profile[]>> = {
+  OtherCallers: ['callers'],
+  OtherExchanges: ['callers'],
+  ServiceTls: ['callers', 'gateway'],
+  GatewayTls: ['gateway'],
+};
+
 /** Builds those applications, or finds them in the cache. */
 export async function installApplications(release = NEWEST): Promise<void> {
   for (const profiles of Object.values(APPLICATIONS)) await buildApplication(release, profiles);
@@ -40,10 +49,19 @@ export async function buildApplication(
 ): Promise<readonly string[]> {
   const jars = profiles.includes('rollcall') ? Object.values(await installJava()) : [];
   const poms = digestOf(CLIENTS, 'java/client/pom.xml', 'java/starter/pom.xml');
-  const name = ['boot', boot, cloud, ...profiles, digestOfSources(PROGRAMS) + poms].join('-');
+  const tls = codeBlock('guides/spring.md', 'class ServiceTls');
+  const digest = digestOfSources(PROGRAMS) + poms + hash('sha256', tls).slice(0, 8);
+  const name = ['boot', boot, cloud, ...profiles, digest].join('-');
   const directory = await cached(name, (cwd) => {
     cpSync(PROGRAMS, cwd, { recursive: true });
-    if (!profiles.includes('callers')) rmSync(join(cwd, 'src/main/java/interop/OtherCallers.java'));
+    const source = (type: string): string => join(cwd, `src/main/java/interop/${type}.java`);
+    const ofGuide = tls.replace(
+      '@Component',
+      '$& @org.springframework.context.annotation.Profile("tls")',
+    );
+    writeFileSync(source('ServiceTls'), `package interop;\n${ofGuide}`);
+    for (const [type, users] of Object.entries(OPTIONAL_SOURCES))
+      if (!users.some((profile) => profiles.includes(profile))) rmSync(source(type));
     const pom = readFileSync(join(cwd, 'pom.xml'), 'utf8')
       .replace('BOOT_VERSION', boot)
       .replace('CLOUD_VERSION', cloud)
@@ -58,6 +76,11 @@ export async function buildApplication(
   const path = [join(directory, 'target/classes'), ...jars, libraries].join(delimiter);
   return [...JAVA, '-cp', path, 'interop.Application'];
 }
+
+export const withJvmOptions = (options: string) => (): readonly string[] => [
+  'env',
+  `JDK_JAVA_OPTIONS=${options}`,
+];
 
 /** The lines of the block of properties that contains `text`. */
 export const propertiesIn = (page: string, text: string): readonly string[] =>

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { createServer, type ServerResponse } from 'node:http';
-import { listenLocally } from '../../../support/free-ports.ts';
+import { freePorts, listenLocally } from '../../../support/free-ports.ts';
 import { startBackend } from '../consul/cluster.ts';
 import { eventually } from '../eventually.ts';
 import { post } from './application.ts';
@@ -79,10 +79,21 @@ export const split: Scenario = async (deployment) => {
 
 export const discoveredRoutes: Scenario = async (deployment) => {
   using ledger = await startBackend('ledger');
-  await deployment.put(ledger.port, { service_name: 'ledger' });
-  const url = new URL('/ledger/entries', deployment.routes.get('Gateway'));
-  await eventually('the response of the new route', () => post(url.href), 'ledger');
-  return url.pathname;
+  using audit = await startBackend('audit');
+  const call = (service: string) => (): Promise<string> =>
+    post(new URL(`/${service}/entries`, deployment.routes.get('Gateway')).href);
+  await deployment.put(ledger.port, { service_name: 'ledger', lifecycle: 'STARTING' });
+  await deployment.put(audit.port, { service_name: 'audit' });
+  await eventually('the response of the new route', call('audit'), 'audit');
+  await assert.rejects(call('ledger'), /: 404/);
+  await deployment.admin.setStatus({
+    instance_id: `${ledger.port}`,
+    status: 'HEALTHY',
+    request_id: randomUUID(),
+  });
+  const startMs = performance.now();
+  await eventually('the response of the later route', call('ledger'), 'ledger');
+  return `a route ${Math.round(performance.now() - startMs)} ms after the service became healthy`;
 };
 
 export const zonePreference: Scenario = async (deployment) => {
@@ -99,5 +110,13 @@ export const zonePreference: Scenario = async (deployment) => {
   for (let sent = 0; sent < 20; sent++) assert.equal(await call(), 'a');
   await deployment.admin.deregister({ instance_id: `${near.port}`, request_id: 'zone', drain: {} });
   assert.equal(await call(), 'b');
-  return 'the first request after the drain went to the other zone';
+  const [closed = 0] = await freePorts(1);
+  await deployment.put(closed, { zone: 'a' });
+  await eventually(
+    'the closed port',
+    async () => (await post(`${url}/ports`)).includes(`${closed}`),
+    true,
+  );
+  assert.equal(await call(), 'b');
+  return 'the first request after a drain or a refusal went to the other zone';
 };

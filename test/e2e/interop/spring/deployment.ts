@@ -11,6 +11,7 @@ import {
   post,
   type Profile,
   type Release,
+  withJvmOptions,
 } from './application.ts';
 
 const CLIENT_TYPES = ['RestTemplate', 'RestClient', 'WebClient', 'WebClientFilter', 'OpenFeign'];
@@ -57,8 +58,12 @@ export class Deployment {
   }
 
   /** Resolves once the process runs, before the application has started. */
-  async addCaller(profiles: readonly Profile[], properties: readonly string[]): Promise<void> {
-    const caller = await this.launch(profiles, properties);
+  async addCaller(
+    profiles: readonly Profile[],
+    properties: readonly string[],
+    jvmOptions = '',
+  ): Promise<void> {
+    const caller = await this.launch(profiles, properties, withJvmOptions(jvmOptions));
     this.callers.push(caller);
     if (profiles.includes('gateway')) this.routes.set('Gateway', `${caller.url}/static`);
     else

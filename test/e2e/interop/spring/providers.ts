@@ -1,12 +1,16 @@
 // The startup, readiness and shutdown of an application with the starter.
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { tempDir } from '../../../support/disposable.ts';
 import { Certificates } from '../../../support/certificates.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { bodyOf } from '../../../support/spawned-program.ts';
-import { TIMEOUT_MS } from '../eventually.ts';
-import { post } from './application.ts';
+import { eventually, TIMEOUT_MS } from '../eventually.ts';
+import { post, propertiesIn } from './application.ts';
 import type { Scenario } from './deployment.ts';
-import { consulAddress } from './traffic.ts';
+import { offer, ok, serve } from './exchange.ts';
+import { consulAddress, duringOutage } from './traffic.ts';
 
 const PHASE_TIMEOUT = 'spring.lifecycle.timeout-per-shutdown-phase';
 
@@ -14,6 +18,8 @@ export const lifecycle: Scenario = async (deployment) => {
   const fields = ['id=own', 'zone=a', 'tags=x,y', 'metadata.team=shop', 'ttl=2m'];
   const provider = await deployment.provider(
     ...[...fields, 'check-path=/actuator/health'].map((field) => `rollcall.instance.${field}`),
+    'spring.cloud.consul.discovery.service-name=orders',
+    'management.endpoint.health.show-details=always',
     'rollcall.drain-timeout=2m',
     `${PHASE_TIMEOUT}=2m`,
   );
@@ -31,6 +37,10 @@ export const lifecycle: Scenario = async (deployment) => {
     ],
     ['own', 'a', ['x', 'y'], { team: 'shop' }, 120_000, '/actuator/health'],
   );
+  assert.match(provider.output, /service-name is ignored: use rollcall.instance.service/);
+  const health = async (): Promise<string> =>
+    (await fetch(`${provider.url}/actuator/health`)).text();
+  await eventually('the discovery indicator', async () => /"services":/.test(await health()), true);
   await post(`${provider.url}/readiness/REFUSING_TRAFFIC`);
   await deployment.lists();
   await post(`${provider.url}/readiness/ACCEPTING_TRAFFIC`);
@@ -56,15 +66,51 @@ export const secureServer: Scenario = async (deployment) => {
     `server.ssl.certificate-private-key=${certificates.path('pay.key')}`,
     `management.server.port=${managementPort}`,
     'management.server.address=127.0.0.1',
-    'rollcall.instance.check-path=/actuator/health',
+    'management.server.base-path=/manage',
+    ...propertiesIn('guides/spring.md', 'check-actuator'),
   );
   await deployment.lists(provider);
   const { instances } = await deployment.admin.listInstances({ selector: { services: ['pay'] } });
   assert.deepEqual(
     instances.map(({ metadata, checks: [one] }) => [metadata, one?.http?.port, one?.http?.tls]),
-    [[{ secure: 'true' }, managementPort, true]],
+    [[{ secure: 'true', 'management.port': `${managementPort}` }, managementPort, true]],
   );
   return 'the check passes';
+};
+
+export const startInOutage: Scenario = async (deployment) => {
+  using directory = tempDir('spring-cache');
+  using backend = await serve(ok);
+  await offer(deployment, backend);
+  const file = join(directory.path, 'lists');
+  const shared = [`rollcall.cache-file=${file}`, 'rollcall.instance.service=cart'];
+  const first = await deployment.provider(...shared);
+  await first.prints('set rollcall.instance.check-actuator');
+  await post(`${first.url}/call/RestTemplate/saved`);
+  await first.stop();
+  assert.ok(existsSync(file));
+  const [second, readyMs] = await duringOutage(deployment, async () => {
+    const started = await deployment.provider(
+      `rollcall.cache-file=${file}`,
+      'server.servlet.context-path=/api',
+      'management.endpoint.health.probes.enabled=true',
+      'rollcall.instance.check-path=/actuator/health',
+    );
+    const [startMs, url] = [performance.now(), `${started.url}/api`];
+    await eventually(
+      'readiness',
+      async () => (await fetch(`${url}/actuator/health/readiness`)).ok,
+      true,
+    );
+    const elapsedMs = Math.round(performance.now() - startMs);
+    assert.equal(started.count('registration continues'), 0);
+    assert.equal(await post(`${url}/call/RestTemplate/restored`), 'ok');
+    await started.prints('registration continues');
+    return [started, elapsedMs] as const;
+  });
+  await second.prints('registered pay');
+  await deployment.lists(backend, second);
+  return `ready after ${readyMs} ms`;
 };
 
 export const idleExit: Scenario = async (deployment) => {

@@ -1,6 +1,7 @@
 // Spring Boot applications with the starter, and with Spring Cloud Consul as its guide sets it up.
 // The scenarios of a group share their callers, because a JVM starts slowly.
 import { afterAll, afterEach, beforeAll, describe, type TestOptions } from 'vitest';
+import { Certificates } from '../../../support/certificates.ts';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import { Cluster } from '../consul/cluster.ts';
 import {
@@ -12,6 +13,9 @@ import {
 } from './application.ts';
 import * as callers from './callers.ts';
 import { Deployment, type Scenario } from './deployment.ts';
+import * as differential from './differential.ts';
+import { EXCHANGE_ROUTES } from './exchange.ts';
+import * as failures from './failures.ts';
 import * as providers from './providers.ts';
 import * as traffic from './traffic.ts';
 
@@ -27,6 +31,7 @@ const GATEWAY = [
   'routes[0].uri=lb://PAY',
   'routes[0].predicates[0]=Path=/static/**',
   'routes[0].filters[0]=StripPrefix=1',
+  ...EXCHANGE_ROUTES,
 ].map((property) => `spring.cloud.gateway.server.webflux.${property}`);
 
 /** Returns the function that declares a scenario of the group. */
@@ -57,13 +62,23 @@ for (const release of RELEASES) {
     add('a drain waits for a request until it ends, fails or is cancelled', callers.completions);
     add('replacements fail no request', traffic.replacements);
     add('readiness sets the status, and the drain precedes the shutdown', providers.lifecycle);
+    add('a GET moves after a 503, and a POST after a refusal', failures.retries);
+    add('calls to a service and to an address end alike', differential.sameOutcomes);
+    add("calls use the JVM's proxy", differential.proxies, FULL);
+    add('a timeout closes the connection', differential.cancellation, FULL);
+    add('a processed POST or stream is not repeated', failures.processedRequests, FULL);
+    add('an instance that fails or hangs is avoided', failures.ejection, FULL);
+    add('the call policy limits attempts and time', failures.callPolicy, FULL);
+    add('calls leave a host that drops packets within their 3 s', failures.lostHost, FULL);
+    add('a killed provider fails only requests in flight', traffic.killedProvider(false), FULL);
     add('a 10 % split gets 8 to 12 % of the requests', callers.split, FULL);
-    add('a gateway gets a route for a new service', callers.discoveredRoutes, FULL);
+    add('a gateway gets a route once a service is healthy', callers.discoveredRoutes, FULL);
     add('zone preference applies, without a cache', callers.zonePreference, FULL);
     add('a check follows TLS and the management port', providers.secureServer, FULL);
     add('an idle provider exits within 2 s', providers.idleExit, FULL);
     add('a drain that exceeds its phase logs one warning', providers.longDrain, FULL);
     add('another starter or an invalid setting fails the startup', providers.failedStartups, FULL);
+    add('a start in an outage is ready, and uses the cache file', providers.startInOutage, FULL);
     add('applications serve, start and stop in an outage of two minutes', traffic.outage, FULL);
   });
 
@@ -75,7 +90,23 @@ for (const release of RELEASES) {
       ),
     );
     add('a drain waits for a request and its retries', callers.completions);
-    add('a killed provider fails no request', traffic.killedProvider);
+    add('a status that the settings omit is not retried', failures.ownSettings);
+    add('a killed provider fails no request', traffic.killedProvider(true));
+  });
+
+  describe(`Boot ${release.boot}, TLS and default Spring Retry`, FULL, () => {
+    let ca: Certificates;
+    const add = group(release, async (deployment) => {
+      ca = new Certificates();
+      const options = await differential.trustOptions(ca);
+      const properties = [SHOP, 'spring.profiles.active=tls'];
+      await deployment.addCaller([...APPLICATIONS.caller, 'retry'], properties, options);
+      await deployment.addCaller(APPLICATIONS.gateway, [...properties, ...GATEWAY], options);
+    });
+    afterAll(() => ca[Symbol.dispose]());
+    add('a GET moves after a 503, and a POST after a refusal', failures.retries);
+    add('a processed POST or stream is not repeated', failures.processedRequests);
+    add('a certificate may name the service', (one) => differential.tlsNames(one, ca));
   });
 
   describe(`Boot ${release.boot}, Spring Cloud Consul`, FULL, () => {

@@ -16,6 +16,7 @@ const PACE_MS = 100;
 class Traffic implements AsyncDisposable {
   readonly failures: string[] = [];
   sent = 0;
+  inFlight = 0;
   readonly #deployment: Deployment;
   readonly #served = new Set<string>();
   readonly #loops: readonly Promise<void>[];
@@ -32,10 +33,12 @@ class Traffic implements AsyncDisposable {
   async #loop(type: string, url: string): Promise<void> {
     while (!this.#isStopped) {
       this.sent++;
+      this.inFlight++;
       await post(url).then(
         (body) => this.#served.add(`${type} ${body}`),
         (error: unknown) => this.failures.push(messageOf(error)),
       );
+      this.inFlight--;
       await delay(PACE_MS);
     }
   }
@@ -49,13 +52,13 @@ class Traffic implements AsyncDisposable {
     return eventually(`the clients that have not reached ${body}`, missing, [], callers[0]);
   }
 
-  async expectNoFailure(): Promise<string> {
+  async expectFailures(limit: number): Promise<string> {
     await this[Symbol.asyncDispose]();
     const logged = this.#deployment.callers.flatMap(
       ({ output }) => output.match(/ERROR.*/g)?.slice(-3) ?? [],
     );
     const summary = `${this.failures.length} of ${this.sent} requests failed`;
-    assert.equal(this.failures.length, 0, [summary, this.failures[0], ...logged].join('\n'));
+    assert.ok(this.failures.length <= limit, [summary, this.failures[0], ...logged].join('\n'));
     return summary;
   }
 
@@ -80,7 +83,7 @@ async function replace(
     await stop(providers.shift() ?? next, round);
     await traffic.reaches(next.port);
   }
-  return await traffic.expectNoFailure();
+  return await traffic.expectFailures(0);
 }
 
 /** In the full form, the leader is frozen during the first and the fourth drain. */
@@ -124,7 +127,10 @@ export const recipeReplacements: Scenario = (deployment) =>
     (provider) => provider.stop(),
   );
 
-async function duringOutage<T>({ cluster }: Deployment, action: () => Promise<T>): Promise<T> {
+export async function duringOutage<T>(
+  { cluster }: Deployment,
+  action: () => Promise<T>,
+): Promise<T> {
   const { processes } = cluster;
   await Promise.all(processes.nodes.map((node) => node.kill()));
   try {
@@ -171,17 +177,22 @@ export const outage: Scenario = async (deployment) => {
   assert.ok(stopMs >= 5000 && stopMs < 8000, `a provider stopped after ${stopMs} ms`);
   await traffic.reaches(late.port);
   await traffic.reaches(old.port);
-  return `${await traffic.expectNoFailure()}; a provider stopped after ${stopMs} ms`;
+  return `${await traffic.expectFailures(0)}; a provider stopped after ${stopMs} ms`;
 };
 
-export const killedProvider: Scenario = async (deployment) => {
-  using survivor = await startBackend('survivor');
-  await deployment.put(survivor.port);
-  const provider = await deployment.provider();
-  await deployment.lists(survivor, provider);
-  await using traffic = new Traffic(deployment, 20);
-  await traffic.reaches(provider.port);
-  provider.kill('SIGKILL');
-  await deployment.lists(survivor);
-  return await traffic.expectNoFailure();
-};
+export const killedProvider =
+  (retriesAll: boolean): Scenario =>
+  async (deployment) => {
+    using survivor = await startBackend('survivor');
+    await deployment.put(survivor.port);
+    const provider = await deployment.provider();
+    await deployment.lists(survivor, provider);
+    await using traffic = new Traffic(deployment, 20);
+    await traffic.reaches(provider.port);
+    provider.kill('SIGKILL');
+    const startedBefore = traffic.sent - traffic.inFlight;
+    await provider.exited();
+    const inFlight = traffic.sent - startedBefore;
+    await deployment.lists(survivor);
+    return `${await traffic.expectFailures(retriesAll ? 0 : inFlight)}; ${inFlight} were in flight`;
+  };

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -15,6 +16,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import local.rollcall.Call;
 import local.rollcall.Check;
 import local.rollcall.Definition;
 import local.rollcall.Instance;
@@ -36,6 +38,8 @@ final class Driver {
       List<String> tags,
       String port,
       String host,
+      String method,
+      String path,
       String checkHost) {}
 
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
@@ -70,6 +74,9 @@ final class Driver {
       case "hold" -> held = watched.pick();
       case "release" -> held.close();
       case "close" -> client.close();
+      case "call" -> {
+        return call(command);
+      }
       default -> {
         return query(command.op);
       }
@@ -142,6 +149,43 @@ final class Driver {
       }
     }
     return counts;
+  }
+
+  private Map<String, Object> call(Command command) throws IOException {
+    Call call = client.watch(command.service).call();
+    String[] response = null;
+    IOException failure;
+    do {
+      try (Pick pick = call.pick()) {
+        response = send(command, pick.instance(), call.remaining().orElse(TIMEOUT));
+        call.respond(Integer.parseInt(response[0]));
+        failure = null;
+      } catch (IOException e) {
+        call.fail(e);
+        failure = e;
+      }
+    } while (call.shouldRetry(Call.isIdempotent(command.method, null)).join());
+    if (failure != null) {
+      throw failure;
+    }
+    return Map.of("status", Integer.parseInt(response[0]), "body", response[1]);
+  }
+
+  /** Returns the status and the body. The JDK's HTTP clients would add retries of their own. */
+  private static String[] send(Command command, Instance to, Duration timeout) throws IOException {
+    String body = command.method.equals("POST") ? "x" : "";
+    String request =
+        "%s %s HTTP/1.0\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s"
+            .formatted(command.method, command.path, command.service, body.length(), body);
+    try (Socket socket = new Socket(to.host(), to.port())) {
+      socket.setSoTimeout((int) timeout.toMillis());
+      socket.getOutputStream().write(request.getBytes(StandardCharsets.UTF_8));
+      String text = new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+      if (text.isEmpty()) {
+        throw new IOException("the connection was closed");
+      }
+      return new String[] {text.split(" ")[1], text.split("\r\n\r\n", 2)[1]};
+    }
   }
 
   private String get() throws IOException {

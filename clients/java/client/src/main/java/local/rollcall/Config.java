@@ -44,6 +44,11 @@ public final class Config {
     return set("TLS_CA", ca).set("TLS_CERT", cert).set("TLS_KEY", key);
   }
 
+  /** Sets a file that keeps the lists for a start in an outage. Default: ROLLCALL_CACHE_FILE. */
+  public Config cacheFile(String path) {
+    return set("CACHE_FILE", path);
+  }
+
   private Config set(String name, String value) {
     values.put(name, value);
     return this;

@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import rollcall.client.Wire;
 
-/** The healthy instances of a watch, and those on probation. Not thread-safe. */
+/** The healthy instances of a watch, those on probation, and the state that calls share. */
 final class InstanceTable {
   /** Long enough for an instance to register again. */
   private static final long PROBATION_MS = 30_000;
@@ -27,7 +27,7 @@ final class InstanceTable {
     LOST
   }
 
-  private record Entry(Instance instance, State state, long sinceMs) {
+  private record Entry(Instance instance, Endpoint endpoint, State state, long sinceMs) {
     boolean isOnProbation() {
       return state != State.HEALTHY && state != State.LAST_RESORT;
     }
@@ -36,6 +36,12 @@ final class InstanceTable {
       return state == State.FAILING || state == State.EXPIRED;
     }
   }
+
+  // The lock of the service guards all fields.
+  final RetryBudget budget = new RetryBudget();
+  Wire.CallPolicy policy = Wire.CallPolicy.getDefaultInstance();
+  boolean hasPassedProbe;
+  long probesResumeMs = Long.MIN_VALUE;
 
   private final String port;
   private final Map<String, Entry> entries = new TreeMap<>();
@@ -70,6 +76,25 @@ final class InstanceTable {
         && entry.instance.port() == instance.port();
   }
 
+  /** An instance that has left gets one without a history. */
+  Endpoint endpoint(Instance instance) {
+    return contains(instance) ? entries.get(instance.id()).endpoint : new Endpoint(instance, 0);
+  }
+
+  /** Keeps half of the instances in use, because a shared dependency may be at fault. */
+  boolean canEject() {
+    long open = list().stream().filter(one -> endpoint(one).breaker.isOpen()).count();
+    return open < list().size() / 2;
+  }
+
+  void replace(List<Instance> instances) {
+    entries.clear();
+    for (Instance one : instances) {
+      entries.put(one.id(), new Entry(one, new Endpoint(one, 0), State.HEALTHY, connectedMs));
+    }
+    listed = null;
+  }
+
   /** Removes the instances that a complete state lacks. */
   void retain(List<Wire.Change> state, boolean hasLostState) {
     Map<String, Entry> missing = new HashMap<>(entries);
@@ -77,7 +102,7 @@ final class InstanceTable {
     missing.forEach(
         (id, entry) -> {
           if (hasLostState && !entry.isOnProbation()) {
-            entries.put(id, new Entry(entry.instance, State.LOST, connectedMs));
+            entries.put(id, new Entry(entry.instance, entry.endpoint, State.LOST, connectedMs));
           } else if (!hasLostState && entry.state != State.EXPIRED && entry.state != State.LOST) {
             entries.remove(id);
           }
@@ -95,11 +120,18 @@ final class InstanceTable {
       Instance instance = Instance.of(record, port);
       State state = record.getCondition().equals("last_resort") ? State.LAST_RESORT : State.HEALTHY;
       if (instance.port() != 0) {
-        entries.put(id, new Entry(instance, state, connectedMs));
+        boolean isSame =
+            before != null
+                && before.endpoint.generation == record.getGeneration()
+                && before.instance.address().equals(instance.address());
+        var endpoint = isSame ? before.endpoint : new Endpoint(instance, record.getGeneration());
+        endpoint.subset = record.getSubset();
+        entries.put(id, new Entry(instance, endpoint, state, connectedMs));
       }
     } else if (hasFailed && before != null && before.state != State.LAST_RESORT) {
       long sinceMs = before.isOnProbation() ? before.sinceMs : connectedMs;
-      entries.put(id, new Entry(before.instance, isPut ? State.FAILING : State.EXPIRED, sinceMs));
+      State state = isPut ? State.FAILING : State.EXPIRED;
+      entries.put(id, new Entry(before.instance, before.endpoint, state, sinceMs));
     }
     listed = null;
   }

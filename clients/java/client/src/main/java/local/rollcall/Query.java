@@ -1,8 +1,10 @@
 package local.rollcall;
 
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import rollcall.client.Wire;
 
 /** Selects instances of a service. All conditions must match. */
@@ -49,5 +51,12 @@ public final class Query {
   public Query port(String name) {
     port = Objects.requireNonNull(name, "port");
     return this;
+  }
+
+  /** Is the same for equal queries, and names their entry in the cache file. */
+  String key(String namespace) {
+    var sorted = selector.build().toBuilder().setNamespace(namespace).clearMetadata();
+    sorted.putAllMetadata(new TreeMap<>(selector.getMetadataMap()));
+    return "java " + Base64.getEncoder().encodeToString(sorted.build().toByteArray()) + " " + port;
   }
 }

@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * A local list of healthy instances, which keeps its contents while the registry is unavailable.
@@ -21,9 +22,11 @@ import java.util.function.Consumer;
 public final class Service {
   private static final long FIRST_LIST_MS = 10_000;
   private static final int MAX_IN_USE = 256;
+  private static final long UNUSED_MS = 10_000;
+  private static final long RESTART_MS = 3000;
 
   /** Later calls fail at once, so that an outage cannot block all threads of a server. */
-  private final long firstListDueMs = Tasks.nowMs() + FIRST_LIST_MS;
+  private long firstListDueMs = Tasks.nowMs() + FIRST_LIST_MS;
 
   private final String name;
   private final String description;
@@ -34,8 +37,16 @@ public final class Service {
   private RollcallException failure;
   private String missingPermission = "";
   private boolean closed;
+  private boolean fromCache;
 
-  Service(String name, String port) {
+  private final Function<Service, Thread> startWatch;
+  private Thread watch;
+  private boolean isOutdated;
+  private long usedMs;
+  private int waiting;
+
+  Service(String name, String port, Function<Service, Thread> startWatch) {
+    this.startWatch = startWatch;
     this.name = name;
     description = port.isEmpty() ? name : name + " with a port named " + port;
     table = new InstanceTable(port);
@@ -48,12 +59,27 @@ public final class Service {
    *     its start
    */
   public synchronized List<Instance> instances() {
-    await(firstListDueMs - Tasks.nowMs(), () -> true);
+    touch();
+    await(firstListDueMs - Tasks.nowMs(), () -> !isOutdated);
     return table.list();
+  }
+
+  /** Returns the list without blocking; empty while {@link #instances} would wait for it. */
+  public synchronized Optional<List<Instance>> peek() {
+    return confirmed == null || isOutdated ? Optional.empty() : Optional.of(table.list());
+  }
+
+  /** Starts a request that avoids failing instances. Blocks only until the first list. */
+  public synchronized Call call() {
+    if (confirmed == null) {
+      instances();
+    }
+    return new Call(this, table);
   }
 
   /** Waits until the service has an instance, or throws a {@link RollcallException}. */
   public synchronized Service ready(Duration timeout) {
+    touch();
     if (!await(Tasks.toMs(timeout), () -> !table.list().isEmpty())) {
       throw noInstance();
     }
@@ -62,19 +88,23 @@ public final class Service {
 
   /** Returns when the list was last known to be current; empty before the first list. */
   public synchronized Optional<Instant> confirmed() {
+    touch();
     return Optional.ofNullable(confirmed);
   }
 
   /** Draws one of {@link #instances} by weight, or throws a {@link RollcallException}. */
   public synchronized Pick pick() {
-    List<Instance> instances = instances();
+    return use(draw(instances()));
+  }
+
+  Instance draw(List<Instance> instances) {
     double point =
         ThreadLocalRandom.current().nextDouble()
             * instances.stream().mapToLong(Instance::weight).sum();
     for (Instance instance : instances) {
       point -= instance.weight();
       if (point <= 0) {
-        return use(instance);
+        return instance;
       }
     }
     throw noInstance();
@@ -95,15 +125,21 @@ public final class Service {
   }
 
   private boolean await(long timeoutMs, BooleanSupplier condition) {
-    final boolean isMet =
-        Tasks.await(
-            this,
-            timeoutMs,
-            () ->
-                closed
-                    || (confirmed == null
-                        ? failure != null && failure.isRejection()
-                        : condition.getAsBoolean()));
+    final boolean isMet;
+    waiting++;
+    try {
+      isMet =
+          Tasks.await(
+              this,
+              timeoutMs,
+              () ->
+                  closed
+                      || (confirmed == null
+                          ? failure != null && failure.isRejection()
+                          : condition.getAsBoolean()));
+    } finally {
+      waiting--;
+    }
     if (closed) {
       throw new RollcallException(Code.FAILED_PRECONDITION, "the client is closed");
     }
@@ -126,6 +162,56 @@ public final class Service {
         : new RollcallException(Code.PERMISSION_DENIED, missingPermission);
   }
 
+  /** Records a use, and starts the watch unless it is running. */
+  synchronized void touch() {
+    usedMs = Tasks.nowMs();
+    if (watch == null && !closed) {
+      firstListDueMs = Math.max(firstListDueMs, usedMs + RESTART_MS);
+      failure = null;
+      watch = startWatch.apply(this);
+    }
+  }
+
+  /** Ends an unused watch, unless it has instances, which a call may need during an outage. */
+  synchronized void suspendIfUnused() {
+    if (Tasks.nowMs() - usedMs >= UNUSED_MS
+        && waiting == 0
+        && inFlight.isEmpty()
+        && table.list().isEmpty()) {
+      isOutdated = true;
+      endWatch();
+    }
+  }
+
+  private void endWatch() {
+    if (watch != null) {
+      watch.interrupt();
+      watch = null;
+    }
+    List.copyOf(streams).forEach(this::detach);
+  }
+
+  /** Uses a list from the cache file, unless the registry has responded. */
+  synchronized void restore(Cache.Saved<Instance> saved) {
+    if (confirmed == null && (failure == null || !failure.isRejection())) {
+      fromCache = true;
+      table.replace(saved.list());
+      confirm(saved.confirmed());
+    }
+  }
+
+  synchronized void dropCached() {
+    if (fromCache) {
+      fromCache = false;
+      confirmed = null;
+      table.replace(List.of());
+    }
+  }
+
+  synchronized List<Instance> called() {
+    return List.copyOf(inFlight.keySet());
+  }
+
   synchronized void release(Instance instance) {
     if (inFlight.compute(instance, (key, count) -> count == 1 ? null : count - 1) == null
         && !table.contains(instance)) {
@@ -141,6 +227,7 @@ public final class Service {
 
   synchronized void confirm(Instant time) {
     confirmed = confirmed == null || time.isAfter(confirmed) ? time : confirmed;
+    isOutdated = false;
     notifyAll();
   }
 
@@ -172,7 +259,7 @@ public final class Service {
 
   synchronized void close() {
     closed = true;
-    List.copyOf(streams).forEach(this::detach);
+    endWatch();
     notifyAll();
   }
 

@@ -1,6 +1,7 @@
 package local.rollcall;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -16,6 +17,11 @@ final class Tasks {
     Thread thread = new Thread(task, "rollcall-" + name);
     thread.setDaemon(true);
     return thread;
+  }
+
+  static void later(String name, long delayMs, Runnable task) {
+    CompletableFuture.delayedExecutor(delayMs, TimeUnit.MILLISECONDS, Runnable::run)
+        .execute(() -> daemon(name, task).start());
   }
 
   static long nowMs() {

@@ -7,6 +7,7 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import rollcall.client.Wire;
 
 /** A thread that feeds a service from one stream after another. */
@@ -26,12 +27,27 @@ final class Watch {
   /** Leaves time to rotate a token. */
   private static final long REJECTION_DELAY_MS = 5000;
 
-  final Service service;
+  /** How long a registry may neither respond nor refuse before the cache file is used. */
+  private static final long RESTORE_MS = 3000;
+
+  /** Keeps the saved age accurate, and restores an entry that a concurrent write has lost. */
+  static final long SAVE_MS = 30_000;
+
+  /** Beyond this number, unused watches end. Names may come from untrusted input. */
+  private static final int MAX_KEPT = 32;
+
+  /** What the watches of one client share. */
+  record Shared(Nodes nodes, Cache cache, AtomicInteger running) {}
+
+  private final Service service;
+  private final Shared shared;
+  private final String key;
   private final Nodes nodes;
   private final Wire.Selector selector;
   private final String name;
   private final Thread thread;
   private WatchStream active;
+  private long saveAtMs = Tasks.nowMs();
   private long moveAtMs = Tasks.nowMs();
 
   // Of the last complete state.
@@ -44,25 +60,33 @@ final class Watch {
   private int denials;
   private Code logged;
 
-  Watch(Nodes nodes, Wire.Selector selector, String port) {
-    this.nodes = nodes;
+  Watch(Shared shared, Wire.Selector selector, String key, Service service) {
+    this.shared = shared;
+    this.key = key;
+    this.service = service;
+    nodes = shared.nodes;
     this.selector = selector;
     name = selector.getNamespace() + "/" + selector.getServices(0);
-    service = new Service(name, port);
     thread = Tasks.daemon("watch-" + name, this::run);
   }
 
-  Watch start() {
+  /** An interrupt of the returned thread ends the watch. */
+  Thread start() {
     thread.start();
-    return this;
+    if (shared.cache.isEnabled()) {
+      Tasks.later("cache", RESTORE_MS, this::restore);
+    }
+    return thread;
   }
 
-  void close() {
-    thread.interrupt();
-    service.close();
+  private void restore() {
+    if (service.peek().isEmpty()) {
+      shared.cache.load(key, Instance[].class).ifPresent(service::restore);
+    }
   }
 
   private void run() {
+    shared.running.incrementAndGet();
     try {
       while (!thread.isInterrupted()) {
         if (active == null) {
@@ -73,9 +97,14 @@ final class Watch {
         if (Tasks.nowMs() >= moveAtMs) {
           move();
         }
+        if (shared.running.get() > MAX_KEPT) {
+          service.suspendIfUnused();
+        }
       }
     } catch (InterruptedException e) {
       // The client was closed.
+    } finally {
+      shared.running.decrementAndGet();
     }
   }
 
@@ -162,10 +191,16 @@ final class Watch {
       return;
     }
     service.update(table -> apply(table, message));
-    service.confirm(Instant.now().minusMillis(ageMs(message)));
   }
 
   private void apply(InstanceTable table, Wire.WatchResponse last) {
+    service.dropCached();
+    if (active.inReset || active.buffer.isEmpty()) {
+      table.policy =
+          last.getCallPoliciesCount() == 0
+              ? Wire.CallPolicy.getDefaultInstance()
+              : last.getCallPolicies(0).getPolicy();
+    }
     if (ageMs(last) <= STALE_MS) {
       // A longer gap is an outage.
       table.advance(Math.min(Tasks.nowMs() - receivedMs, IDLE_MS));
@@ -188,6 +223,13 @@ final class Watch {
       active.buffer.clear();
       active.inReset = false;
       active.applied = last.getRevision();
+      saveAtMs = Tasks.nowMs();
+    }
+    Instant confirmed = Instant.now().minusMillis(ageMs(last));
+    service.confirm(confirmed);
+    if (shared.cache.isEnabled() && Tasks.nowMs() >= saveAtMs) {
+      saveAtMs = Tasks.nowMs() + SAVE_MS;
+      shared.cache.save(key, confirmed, table.list());
     }
     token = last.getResumeToken();
     revision = last.getRevision();
@@ -218,6 +260,12 @@ final class Watch {
           "the watch of " + name + " failed, keeping the last list: " + error.getMessage());
     }
     service.fail(error);
+    if (error.code == Code.UNAUTHENTICATED || error.code == Code.PERMISSION_DENIED) {
+      service.dropCached();
+      shared.cache.save(key, Instant.now(), null);
+    } else if (failures == nodes.count()) {
+      restore();
+    }
   }
 
   private static RollcallException notCurrent(WatchStream stream) {

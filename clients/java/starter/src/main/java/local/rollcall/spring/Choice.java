@@ -1,6 +1,8 @@
 package local.rollcall.spring;
 
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import local.rollcall.Call;
 import local.rollcall.Pick;
 import reactor.core.Disposable;
 import reactor.core.scheduler.Schedulers;
@@ -13,13 +15,15 @@ final class Choice extends RollcallServiceInstance {
   /** For code that calls LoadBalancerClient.choose itself, and reports no request. */
   private static final long UNREPORTED_MS = 1000;
 
+  private final Call call;
   private Pick pick;
   private Disposable expiry;
   private boolean started;
   private boolean cancelled;
 
-  Choice(RollcallServiceInstance chosen) {
+  Choice(RollcallServiceInstance chosen, Call call) {
     super(chosen.getServiceId(), chosen.service, chosen.instance);
+    this.call = call;
   }
 
   /** Returns false if the instance has left since the list was read. */
@@ -31,7 +35,7 @@ final class Choice extends RollcallServiceInstance {
 
   private synchronized void expire() {
     if (!started) {
-      complete(false);
+      release();
     }
   }
 
@@ -42,13 +46,26 @@ final class Choice extends RollcallServiceInstance {
     if (pick == null && !cancelled) {
       pick = service.use(instance);
     }
+    if (!cancelled) {
+      call.begin();
+    }
   }
 
-  synchronized void complete(boolean failed) {
+  synchronized boolean isInFlight() {
+    return started && pick != null;
+  }
+
+  synchronized void complete(Consumer<Call> report) {
     if (pick != null) {
-      if (failed) {
-        pick.fail();
-      }
+      // The client may have reported no start.
+      call.begin();
+      report.accept(call);
+    }
+    release();
+  }
+
+  private void release() {
+    if (pick != null) {
       pick.close();
       pick = null;
     }
@@ -56,6 +73,9 @@ final class Choice extends RollcallServiceInstance {
 
   synchronized void cancel() {
     cancelled = true;
-    complete(false);
+    if (isInFlight()) {
+      call.cancel();
+    }
+    release();
   }
 }

@@ -8,12 +8,16 @@ import local.rollcall.Rollcall;
 import local.rollcall.RollcallException;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
+import org.springframework.boot.availability.ApplicationAvailabilityBean;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.ReadinessState;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.cloud.client.discovery.event.InstanceRegisteredEvent;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.SmartLifecycle;
-import org.springframework.core.env.Environment;
+import reactor.core.publisher.Flux;
+import reactor.core.scheduler.Schedulers;
 
 /** Registers the application once it is ready, and drains it while its server still serves. */
 final class RegistrationLifecycle
@@ -22,19 +26,23 @@ final class RegistrationLifecycle
   private static final String PHASE_TIMEOUT = "spring.lifecycle.timeout-per-shutdown-phase";
 
   /** The first call of a JVM with little CPU takes several seconds. */
-  private static final Duration STARTUP_WAIT = Duration.ofSeconds(20);
+  private static final Duration STARTUP_WAIT = Duration.ofSeconds(18);
+
+  /** Precedes that wait, so that a rejected instance is normally never reported as ready. */
+  private static final Duration READINESS_WAIT = Duration.ofSeconds(2);
 
   private final Rollcall client;
   private final RollcallProperties properties;
-  private final Environment environment;
+  private final ApplicationContext context;
   private volatile boolean running;
   private boolean ready;
   private Registration registration;
 
-  RegistrationLifecycle(Rollcall client, RollcallProperties properties, Environment environment) {
+  RegistrationLifecycle(
+      Rollcall client, RollcallProperties properties, ApplicationContext context) {
     this.client = client;
     this.properties = properties;
-    this.environment = environment;
+    this.context = context;
   }
 
   /** Higher phases stop first. The web server's graceful shutdown has DEFAULT_PHASE - 1024. */
@@ -51,7 +59,7 @@ final class RegistrationLifecycle
   @Override
   public void start() {
     running = true;
-    register();
+    register(() -> {});
   }
 
   @Override
@@ -64,31 +72,58 @@ final class RegistrationLifecycle
         registration.setStatus(ready ? Lifecycle.SERVING : Lifecycle.DRAINING);
       }
     }
-    register();
+    // Spring's own listener comes after this one.
+    var availability = context.getBeanProvider(ApplicationAvailabilityBean.class);
+    register(() -> availability.forEach(bean -> bean.onApplicationEvent(event)));
   }
 
-  private void register() {
+  private void register(Runnable reportReadiness) {
     Registration created;
     synchronized (this) {
       if (!running || !ready || registration != null) {
         return;
       }
-      Definition definition = properties.toDefinition(environment);
+      Definition definition = properties.toDefinition(context);
       if (definition == null) {
         LOG.info("not registering: there is no web server, and rollcall.instance.port is not set");
         return;
       }
       created = registration = client.register(definition);
     }
+    RollcallException failure = await(created, READINESS_WAIT);
+    if (failure != null) {
+      reportReadiness.run();
+      failure = await(created, STARTUP_WAIT);
+    }
+    if (failure == null) {
+      announce(created);
+      return;
+    }
+    LOG.warn("registration continues in the background: " + failure.getMessage());
+    Flux.interval(Duration.ofSeconds(1), Schedulers.boundedElastic())
+        .takeWhile(tick -> running)
+        .filter(tick -> created.generation() != 0)
+        .next()
+        .subscribe(tick -> announce(created));
+  }
+
+  /** Returns null once the instance is registered. */
+  private RollcallException await(Registration created, Duration timeout) {
     try {
-      LOG.info("registered " + created.ready(STARTUP_WAIT).id());
+      created.ready(timeout);
+      return null;
     } catch (RollcallException e) {
       // A rollout must not replace registered instances with ones that cannot register.
       if (e.isRejection() && running) {
         throw e;
       }
-      LOG.warn("registration continues in the background: " + e.getMessage());
+      return e;
     }
+  }
+
+  private void announce(Registration created) {
+    LOG.info("registered " + created.id());
+    context.publishEvent(new InstanceRegisteredEvent<>(this, created));
   }
 
   @Override
@@ -103,8 +138,8 @@ final class RegistrationLifecycle
       return;
     }
     Duration drain = properties.drainTimeout();
-    Duration phase =
-        Binder.get(environment).bind(PHASE_TIMEOUT, Duration.class).orElse(Duration.ofSeconds(30));
+    Binder binder = Binder.get(context.getEnvironment());
+    Duration phase = binder.bind(PHASE_TIMEOUT, Duration.class).orElse(Duration.ofSeconds(30));
     try {
       if (leaving.deregister(drain.compareTo(phase) < 0 ? drain : phase)) {
         LOG.info("drained " + leaving.id());

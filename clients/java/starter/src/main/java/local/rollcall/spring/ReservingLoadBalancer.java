@@ -1,14 +1,19 @@
 package local.rollcall.spring;
 
-import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import local.rollcall.Call;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.loadbalancer.DefaultResponse;
 import org.springframework.cloud.client.loadbalancer.Request;
 import org.springframework.cloud.client.loadbalancer.Response;
 import org.springframework.cloud.loadbalancer.core.ReactorServiceInstanceLoadBalancer;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Reserves the instance that a load balancer chooses, so that no drain ends before the request. */
+/**
+ * Steers a load balancer away from failing instances, and reserves the one that it chooses, so that
+ * no drain ends before the request.
+ */
 @SuppressWarnings("rawtypes") // Spring declares Request without its type.
 final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer {
   /** An application's own supplier may keep offering an instance that has left. */
@@ -22,25 +27,59 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
 
   @Override
   public Mono<Response<ServiceInstance>> choose(Request request) {
+    CallScope blocking = CallScope.CURRENT.get();
     return Mono.deferContextual(
-        context -> choose(request, context.getOrEmpty(CancellationScope.class), 1));
+        context -> choose(request, context.getOrDefault(CallScope.class, blocking), 1));
   }
 
-  private Mono<Response<ServiceInstance>> choose(
-      Request request, Optional<CancellationScope> scope, int attempt) {
+  private Mono<Response<ServiceInstance>> choose(Request request, CallScope outer, int round) {
     return delegate
         .choose(request)
         .flatMap(
             response -> {
-              if (!(response.getServer() instanceof RollcallServiceInstance instance)) {
+              if (!(response.getServer() instanceof RollcallServiceInstance first)) {
                 return Mono.just(response);
               }
-              Choice choice = new Choice(instance);
-              if (!choice.reserve() && attempt < MAX_CHOICES) {
-                choice.cancel();
-                return choose(request, scope, attempt + 1);
+              var scope = outer != null && outer.owns(first.service) ? outer : new CallScope();
+              return Flux.fromIterable(scope.callOf(first.service).alternatives(first.instance))
+                  .concatMap(group -> chooseAmong(request, Candidates.of(first.service, group)))
+                  .next()
+                  .defaultIfEmpty(first)
+                  .flatMap(chosen -> reserve(request, scope, chosen, round));
+            });
+  }
+
+  /** The future subscribes at once, and keeps what follows the choice out of the restriction. */
+  private Mono<RollcallServiceInstance> chooseAmong(Request request, Candidates group) {
+    return Mono.deferContextual(
+            context ->
+                Mono.fromFuture(
+                    group.during(() -> delegate.choose(request).contextWrite(context).toFuture())))
+        .mapNotNull(Response::getServer)
+        .ofType(RollcallServiceInstance.class)
+        .filter(group::include)
+        // An application's own load balancer may reject all of these instances.
+        .onErrorComplete();
+  }
+
+  private Mono<Response<ServiceInstance>> reserve(
+      Request request, CallScope scope, RollcallServiceInstance chosen, int round) {
+    Call call = scope.callOf(chosen.service);
+    CompletableFuture<Boolean> selected = call.select(chosen.instance);
+    // A blocking caller's next choice stays on its thread, whose state a supplier may read.
+    boolean blocks = CallScope.CURRENT.get() == scope;
+    return (blocks ? Mono.just(selected.join()) : Mono.fromFuture(selected, true))
+        .flatMap(
+            isReachable -> {
+              if (!isReachable) {
+                return choose(request, scope, round);
               }
-              scope.ifPresent(one -> one.add(choice));
+              Choice choice = new Choice(chosen, call);
+              if (!choice.reserve() && round < MAX_CHOICES) {
+                choice.cancel();
+                return choose(request, scope, round + 1);
+              }
+              scope.add(choice);
               return Mono.just(new DefaultResponse(choice));
             });
   }

@@ -11,6 +11,7 @@ import org.springframework.cloud.client.CommonsClientAutoConfiguration;
 import org.springframework.cloud.client.ConditionalOnDiscoveryEnabled;
 import org.springframework.cloud.client.ReactiveCommonsClientAutoConfiguration;
 import org.springframework.cloud.loadbalancer.annotation.LoadBalancerClients;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.env.Environment;
@@ -27,7 +28,8 @@ public class RollcallAutoConfiguration {
       "org.springframework.web.reactive.function.client.WebClient";
 
   @Bean
-  static StarterConflictCheck rollcallStarterConflictCheck() {
+  static StarterConflictCheck rollcallStarterConflictCheck(Environment environment) {
+    OtherProperties.warn(environment);
     return new StarterConflictCheck();
   }
 
@@ -37,9 +39,14 @@ public class RollcallAutoConfiguration {
   }
 
   @Bean
-  @ConditionalOnClass(name = WEB_CLIENT)
-  static BeanPostProcessor rollcallCancellationPostProcessor() {
-    return new CancellationPostProcessor();
+  static ClientPostProcessor rollcallClientPostProcessor(Environment environment) {
+    return new ClientPostProcessor(new RetrySettings(environment));
+  }
+
+  @Bean
+  @ConditionalOnClass(name = "org.springframework.web.client.RestClient")
+  static BeanPostProcessor rollcallInterceptorChain() {
+    return new InterceptorChain.Installer();
   }
 
   @Bean
@@ -71,7 +78,7 @@ public class RollcallAutoConfiguration {
       name = {"rollcall.register", "spring.cloud.service-registry.auto-registration.enabled"},
       matchIfMissing = true)
   RegistrationLifecycle rollcallRegistration(
-      Rollcall client, RollcallProperties properties, Environment environment) {
-    return new RegistrationLifecycle(client, properties, environment);
+      Rollcall client, RollcallProperties properties, ApplicationContext context) {
+    return new RegistrationLifecycle(client, properties, context);
   }
 }

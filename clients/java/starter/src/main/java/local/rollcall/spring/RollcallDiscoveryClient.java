@@ -2,11 +2,15 @@ package local.rollcall.spring;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
+import local.rollcall.Instance;
 import local.rollcall.Rollcall;
 import local.rollcall.RollcallException;
 import local.rollcall.Service;
@@ -28,8 +32,12 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
 
   private final Rollcall client;
   private final ApplicationEventPublisher events;
-  private final Set<String> watched = ConcurrentHashMap.newKeySet();
-  private volatile List<String> names = List.of();
+
+  /** Omits names that are not registered, of which there may be any number. */
+  private final Map<String, Service> watched = new ConcurrentHashMap<>();
+
+  private volatile Map<String, Long> catalog = Map.of();
+  private volatile boolean isFailing;
   private volatile Disposable polling;
 
   RollcallDiscoveryClient(Rollcall client, ApplicationEventPublisher events) {
@@ -63,20 +71,21 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
     service
         .instances()
         .forEach(one -> instances.add(new RollcallServiceInstance(serviceId, service, one)));
-    watched.add(name);
-    return instances;
+    boolean exists = !instances.isEmpty() || catalog.containsKey(name);
+    watched.compute(name, (key, before) -> exists ? service : null);
+    return Candidates.among(instances);
   }
 
   /** Returns whether {@link #getInstances} responds without blocking. */
   boolean hasList(String serviceId) {
-    return watched.contains(toLabel(serviceId));
+    return client.watch(toLabel(serviceId)).peek().isPresent();
   }
 
   /** The first call starts polling, so that a gateway gets routes for new services. */
   @Override
   public synchronized List<String> getServices() {
     if (polling == null) {
-      names = readNames();
+      readCatalog();
       polling =
           Flux.interval(REFRESH)
               .onBackpressureDrop()
@@ -86,23 +95,34 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
               .retry()
               .subscribe();
     }
-    return names;
+    // A service whose instances are on probation keeps its route.
+    Set<String> names = new TreeSet<>(localLists().keySet());
+    names.addAll(catalog.keySet());
+    return List.copyOf(names);
   }
 
+  /** The value includes the local lists, which may change later than the catalog. */
   private void refresh() {
-    names = readNames();
-    events.publishEvent(new HeartbeatEvent(this, names));
+    readCatalog();
+    events.publishEvent(new HeartbeatEvent(this, List.of(catalog, localLists())));
   }
 
-  private List<String> readNames() {
+  private Map<String, List<Instance>> localLists() {
+    Map<String, List<Instance>> lists = new HashMap<>();
+    watched.forEach((name, service) -> lists.put(name, service.peek().orElse(List.of())));
+    lists.values().removeIf(List::isEmpty);
+    return lists;
+  }
+
+  private void readCatalog() {
     try {
-      List<String> all = new ArrayList<>(client.services(REFRESH));
-      // A service whose instances are on probation keeps its route.
-      watched.stream().filter(name -> !client.watch(name).instances().isEmpty()).forEach(all::add);
-      return all.stream().distinct().sorted().toList();
+      catalog = client.catalog(REFRESH);
+      isFailing = false;
     } catch (RollcallException e) {
-      LOG.warn("cannot list the services, keeping the last list: " + e.getMessage());
-      return names;
+      if (!isFailing) {
+        LOG.warn("cannot list the services, keeping the last list: " + e.getMessage());
+      }
+      isFailing = true;
     }
   }
 

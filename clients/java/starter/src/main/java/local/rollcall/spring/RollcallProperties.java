@@ -8,9 +8,11 @@ import java.util.Map;
 import local.rollcall.Check;
 import local.rollcall.Config;
 import local.rollcall.Definition;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.context.ApplicationContext;
 import org.springframework.core.env.Environment;
 
 /**
@@ -27,6 +29,7 @@ record RollcallProperties(
     String tlsCa,
     String tlsCert,
     String tlsKey,
+    String cacheFile,
     @DefaultValue("15s") Duration drainTimeout,
     @DefaultValue InstanceProperties instance) {
 
@@ -43,6 +46,7 @@ record RollcallProperties(
       @DefaultValue List<String> tags,
       @DefaultValue Map<String, String> metadata,
       @DefaultValue Map<String, Integer> ports,
+      Boolean checkActuator,
       String checkPath) {}
 
   Config toConfig() {
@@ -51,11 +55,13 @@ record RollcallProperties(
         .endpointOrder(endpointOrder)
         .namespace(namespace)
         .token(token.isBlank() ? tokenFile : token)
+        .cacheFile(cacheFile)
         .tls(tlsCa, tlsCert, tlsKey);
   }
 
   /** Returns null for an application without a port. */
-  Definition toDefinition(Environment environment) {
+  Definition toDefinition(ApplicationContext context) {
+    Environment environment = context.getEnvironment();
     Integer serverPort = environment.getProperty("local.server.port", Integer.class);
     Integer port = instance.port != null ? instance.port : serverPort;
     if (port == null || port < 0) {
@@ -72,6 +78,8 @@ record RollcallProperties(
     Binder binder = Binder.get(environment);
     InetAddress bound = binder.bind("server.address", InetAddress.class).orElse(null);
     boolean secure = usesTls(binder, "server.ssl", false);
+    Integer managementPort = environment.getProperty("local.management.port", Integer.class);
+    boolean hasOwnPort = managementPort != null && !managementPort.equals(serverPort);
     Definition definition =
         new Definition(RollcallDiscoveryClient.toLabel(name), new InetSocketAddress(bound, port))
             .id(instance.id)
@@ -84,16 +92,36 @@ record RollcallProperties(
             .tags(instance.tags)
             .ports(instance.ports)
             .metadata(secure ? Map.of("secure", "true") : Map.of())
+            .metadata(hasOwnPort ? Map.of("management.port", "" + managementPort) : Map.of())
             .metadata(instance.metadata);
-    if (instance.checkPath != null) {
-      Check check = Check.http(instance.checkPath);
-      Integer managementPort = environment.getProperty("local.management.port", Integer.class);
-      if (managementPort != null && !managementPort.equals(serverPort)) {
+    if (hasCheck(context.containsBean("healthEndpoint"))) {
+      var path = HealthPath.of(binder, hasOwnPort, context.containsBean("servletContext"));
+      Check check = Check.http(path.resolve(instance.checkPath));
+      if (hasOwnPort) {
         check.port(managementPort);
       }
       definition.check(usesTls(binder, "management.server.ssl", secure) ? check.tls() : check);
     }
     return definition;
+  }
+
+  private boolean hasCheck(boolean hasActuator) {
+    if (instance.checkPath != null) {
+      return true;
+    }
+    if (instance.checkActuator == null && hasActuator) {
+      LogFactory.getLog(RollcallProperties.class)
+          .warn(
+              "the instance stays healthy while Actuator reports DOWN: set"
+                  + " rollcall.instance.check-actuator to true, or to false if that is intended");
+    }
+    boolean isWanted = Boolean.TRUE.equals(instance.checkActuator);
+    if (isWanted && !hasActuator) {
+      throw new IllegalStateException(
+          "rollcall.instance.check-actuator needs the health endpoint:"
+              + " add spring-boot-starter-actuator");
+    }
+    return isWanted;
   }
 
   private static boolean usesTls(Binder binder, String prefix, boolean fallback) {

@@ -27,7 +27,8 @@ final class RollcallReactiveDiscoveryClient implements ReactiveDiscoveryClient {
   public Flux<ServiceInstance> getInstances(String serviceId) {
     Flux<ServiceInstance> list =
         Flux.defer(() -> Flux.fromIterable(delegate.getInstances(serviceId)));
-    return delegate.hasList(serviceId) ? list : list.subscribeOn(Schedulers.boundedElastic());
+    return Flux.defer(
+        () -> delegate.hasList(serviceId) ? list : list.subscribeOn(Schedulers.boundedElastic()));
   }
 
   @Override

@@ -29,11 +29,15 @@ final class WeightedLoadBalancer implements ReactorServiceInstanceLoadBalancer {
 
   @Override
   public Mono<Response<ServiceInstance>> choose(Request request) {
-    return source.get().get(request).next().map(this::select);
+    return source.get().get(request).next().map(Candidates::among).map(this::select);
   }
 
   private Response<ServiceInstance> select(List<ServiceInstance> instances) {
-    double fraction = (position.addAndGet(STEP) >>> 11) * 0x1p-53;
+    // A second choice takes no step, which would skew the first ones.
+    double fraction =
+        Candidates.areRestricted()
+            ? ThreadLocalRandom.current().nextDouble()
+            : (position.addAndGet(STEP) >>> 11) * 0x1p-53;
     double point = fraction * instances.stream().mapToLong(WeightedLoadBalancer::weightOf).sum();
     for (ServiceInstance instance : instances) {
       point -= weightOf(instance);

@@ -1,0 +1,270 @@
+package local.rollcall;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import rollcall.client.Wire;
+
+/**
+ * The attempts of one request, with circuit breakers, the retry rules and the call policy. For each
+ * attempt, {@link #pick} an instance, report the outcome, and ask {@link #shouldRetry}. Another
+ * load balancer replaces pick with {@link #alternatives}, {@link #select} and {@link #begin}.
+ */
+public final class Call {
+  private static final int ATTEMPTS = 3;
+  private static final long CONNECT_MS = 500;
+  private static final long PROBE_PAUSE_MS = 300_000;
+  private static final Set<String> IDEMPOTENT = Set.of("GET", "HEAD", "OPTIONS", "PUT", "DELETE");
+
+  /** Its lock guards all fields. */
+  private final Service service;
+
+  private final InstanceTable table;
+  private final Wire.CallPolicy policy;
+  private final long deadlineMs;
+  private final Set<String> tried = new HashSet<>();
+  private int attempts;
+  private boolean wasSent;
+  private boolean hasFailedProbe;
+  private boolean hasNoAlternative;
+
+  // Of the latest attempt.
+  private Instance instance;
+  private Endpoint endpoint;
+  private long beganMs;
+  private boolean isTrial;
+  private boolean isOpen;
+  private CompletableFuture<Outcome> outcome = completedFuture(Outcome.UNRELATED);
+
+  Call(Service service, InstanceTable table) {
+    this.service = service;
+    this.table = table;
+    policy = table.policy;
+    deadlineMs =
+        Tasks.nowMs() + (policy.getTimeoutMs() > 0 ? policy.getTimeoutMs() : Tasks.FOREVER_MS);
+    table.budget.recordRequest();
+  }
+
+  /** Returns whether an HTTP request may be processed twice. The header's value may be null. */
+  public static boolean isIdempotent(String method, String idempotencyKey) {
+    return IDEMPOTENT.contains(method) || idempotencyKey != null;
+  }
+
+  /** Returns what is left of the call policy's timeout, at least 1 ms; empty without one. */
+  public Optional<Duration> remaining() {
+    return policy.getTimeoutMs() == 0
+        ? Optional.empty()
+        : Optional.of(Duration.ofMillis(Math.max(1, deadlineMs - Tasks.nowMs())));
+  }
+
+  /** Begins an attempt on an instance drawn by weight, or throws a {@link RollcallException}. */
+  public Pick pick() {
+    while (true) {
+      Pick pick;
+      synchronized (service) {
+        Instance drawn = service.draw(service.instances());
+        List<List<Instance>> better = alternatives(drawn);
+        pick = service.use(better.isEmpty() ? drawn : service.draw(better.get(0)));
+      }
+      if (select(pick.instance()).join()) {
+        begin();
+        return pick;
+      }
+      pick.close();
+    }
+  }
+
+  /**
+   * Returns the groups of instances that are preferable to a chosen one, best first. Its own subset
+   * comes first, so that a failure does not shift traffic to a canary.
+   */
+  public List<List<Instance>> alternatives(Instance chosen) {
+    synchronized (service) {
+      Endpoint own = table.endpoint(chosen);
+      boolean isUntried = !tried.contains(chosen.address());
+      if (isUntried && own.breaker.allows()) {
+        return List.of();
+      }
+      List<Instance> allowed = allowed().toList();
+      return Stream.of(
+              allowed.stream().filter(one -> table.endpoint(one).subset.equals(own.subset)),
+              allowed.stream(),
+              isUntried ? Stream.<Instance>empty() : untried())
+          .map(Stream::toList)
+          .filter(group -> !group.isEmpty())
+          .distinct()
+          .toList();
+    }
+  }
+
+  /**
+   * Sets the instance of the next attempt. While another is possible, one that has not responded
+   * lately must accept a connection within 500 ms. If the result is false, choose again.
+   */
+  public CompletableFuture<Boolean> select(Instance chosen) {
+    synchronized (service) {
+      instance = chosen;
+      endpoint = table.endpoint(chosen);
+      isTrial = endpoint.breaker.takeTrial();
+      hasNoAlternative = !tried.add(chosen.address());
+      if (endpoint.isReachable()
+          || Tasks.nowMs() < table.probesResumeMs
+          || !canMove(attempts + 1, false)
+          || allowed().findAny().isEmpty()) {
+        return completedFuture(true);
+      }
+      return probe().thenApply(this::admit);
+    }
+  }
+
+  private boolean admit(Outcome probed) {
+    synchronized (service) {
+      if (probed.isUnsent()) {
+        attempts++;
+        hasFailedProbe = true;
+        record(instance, endpoint, isTrial, probed);
+      }
+      table.hasPassedProbe |= !probed.isUnsent();
+      return !probed.isUnsent();
+    }
+  }
+
+  /** Begins an attempt on the selected instance. */
+  public void begin() {
+    synchronized (service) {
+      if (!isOpen) {
+        isOpen = true;
+        attempts++;
+        beganMs = Tasks.nowMs();
+      }
+    }
+  }
+
+  /** Reports the HTTP status of the attempt. Only its first report counts. */
+  public void respond(int status) {
+    synchronized (service) {
+      end(Outcome.of(status));
+      endpoint.setReachable(true);
+      if (hasFailedProbe && !table.hasPassedProbe) {
+        hasFailedProbe = false;
+        endpoint.probe(CONNECT_MS).thenAccept(this::validateProbes);
+      }
+    }
+  }
+
+  /** Behind an HTTP proxy, or on a slow network, even an instance that responds fails a probe. */
+  private void validateProbes(Outcome probed) {
+    synchronized (service) {
+      if (probed.isUnsent()) {
+        table.probesResumeMs = Tasks.nowMs() + PROBE_PAUSE_MS;
+        table.list().forEach(one -> table.endpoint(one).breaker.close());
+      }
+    }
+  }
+
+  /** Reports that the attempt has ended with an error before its response. */
+  public void fail(Throwable error) {
+    end(Outcome.of(error));
+  }
+
+  /** Reports a cancellation before the response. Only a series of them counts as a failure. */
+  public void cancel() {
+    end(Outcome.CANCELLED);
+  }
+
+  /**
+   * Decides whether another instance gets the request.
+   *
+   * @param repeatable whether it is idempotent, and its body can be sent again
+   */
+  public CompletableFuture<Boolean> shouldRetry(boolean repeatable) {
+    synchronized (service) {
+      CompletableFuture<Outcome> last = outcome;
+      outcome = completedFuture(Outcome.UNRELATED);
+      return last.thenApply(result -> allowsRetry(result, repeatable));
+    }
+  }
+
+  private boolean allowsRetry(Outcome result, boolean repeatable) {
+    synchronized (service) {
+      if (result.isUnsent()) {
+        return (repeatable || !wasSent) && canMove(attempts, false);
+      }
+      return result == Outcome.UNAVAILABLE
+          && repeatable
+          && canMove(attempts, true)
+          && table.budget.take();
+    }
+  }
+
+  private boolean canMove(int made, boolean resends) {
+    int limit = policy.getMaxAttempts() > 0 ? policy.getMaxAttempts() : ATTEMPTS;
+    return made < (resends ? limit : Math.max(limit, ATTEMPTS))
+        && !hasNoAlternative
+        && Tasks.nowMs() < deadlineMs
+        && untried().findAny().isPresent();
+  }
+
+  private Stream<Instance> untried() {
+    return table.list().stream().filter(one -> !tried.contains(one.address()));
+  }
+
+  private Stream<Instance> allowed() {
+    return untried().filter(one -> table.endpoint(one).breaker.allows());
+  }
+
+  private CompletableFuture<Outcome> probe() {
+    return endpoint.probe(Math.min(CONNECT_MS, (deadlineMs - Tasks.nowMs()) / 2));
+  }
+
+  private void end(Outcome reported) {
+    synchronized (service) {
+      if (!isOpen) {
+        return;
+      }
+      isOpen = false;
+      // The application's own retry may select another instance before the probe ends.
+      Instance target = instance;
+      Endpoint state = endpoint;
+      boolean wasTrial = isTrial;
+      hasNoAlternative |= reported == Outcome.UNREACHABLE && !canMove(attempts, false);
+      // The failed connection may have been to the target of a redirect.
+      CompletableFuture<Outcome> confirmed =
+          reported == Outcome.UNREACHABLE && !hasNoAlternative
+              ? probe().thenApply(probed -> probed.isUnsent() ? probed : Outcome.UNAVAILABLE)
+              : completedFuture(reported);
+      outcome = confirmed.thenApply(result -> record(target, state, wasTrial, result));
+    }
+  }
+
+  private Outcome record(Instance target, Endpoint state, boolean wasTrial, Outcome result) {
+    synchronized (service) {
+      wasSent |= !result.isUnsent();
+      Breaker breaker = state.breaker;
+      if (result == Outcome.SUCCEEDED) {
+        breaker.recordSuccess(beganMs);
+      } else if (result != Outcome.UNRELATED) {
+        boolean isOverLimit;
+        if (result == Outcome.CANCELLED) {
+          isOverLimit = breaker.recordCancellation(policy.getEjectionFailures());
+        } else {
+          isOverLimit = breaker.recordFailure(policy.getEjectionFailures());
+          state.setReachable(false);
+          service.update(all -> all.endProbation(target));
+        }
+        if (breaker.isOpen()
+            ? wasTrial && (isOverLimit || result != Outcome.CANCELLED)
+            : result == Outcome.UNREACHABLE || (isOverLimit && table.canEject())) {
+          breaker.open(policy.getEjectionMs());
+        }
+      }
+      return result;
+    }
+  }
+}

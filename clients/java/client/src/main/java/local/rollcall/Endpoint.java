@@ -1,0 +1,58 @@
+package local.rollcall;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+
+/** What calls have learned about one generation of an instance. Its service's lock guards it. */
+final class Endpoint {
+  /** For this long, a response or a connection shows that the instance is reachable. */
+  private static final long REACHABLE_MS = 250;
+
+  private static final Executor PROBES =
+      Executors.newCachedThreadPool(task -> Tasks.daemon("probe", task));
+
+  final Breaker breaker = new Breaker();
+  final long generation;
+  String subset = "";
+  private final String host;
+  private final int port;
+  private volatile long reachableUntilMs = Long.MIN_VALUE;
+  private CompletableFuture<Outcome> probe;
+
+  Endpoint(Instance instance, long generation) {
+    host = instance.host();
+    port = instance.port();
+    this.generation = generation;
+  }
+
+  boolean isReachable() {
+    return Tasks.nowMs() < reachableUntilMs;
+  }
+
+  void setReachable(boolean reachable) {
+    reachableUntilMs = reachable ? Tasks.nowMs() + REACHABLE_MS : Long.MIN_VALUE;
+  }
+
+  /** Tests whether the instance accepts a TCP connection. Concurrent calls share one. */
+  CompletableFuture<Outcome> probe(long timeoutMs) {
+    if (probe == null || probe.isDone()) {
+      probe = CompletableFuture.supplyAsync(() -> connect(timeoutMs), PROBES);
+    }
+    return probe;
+  }
+
+  private Outcome connect(long timeoutMs) {
+    try (Socket socket = new Socket()) {
+      socket.connect(new InetSocketAddress(host, port), (int) Math.max(1, timeoutMs));
+      setReachable(true);
+      return Outcome.SUCCEEDED;
+    } catch (IOException e) {
+      return e instanceof SocketTimeoutException ? Outcome.SLOW_TO_CONNECT : Outcome.UNREACHABLE;
+    }
+  }
+}
