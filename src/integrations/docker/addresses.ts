@@ -14,7 +14,7 @@ export interface AddressSettings {
 }
 
 /** Translates a port of the container, which `label` names. Throws AddressError. */
-export type PortMapper = (label: string, port: number) => Binding;
+type PortMapper = (label: string, port: number) => Binding;
 
 export interface Addresses {
   readonly advertised: PortMapper;

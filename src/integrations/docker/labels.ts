@@ -8,7 +8,7 @@ import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthChec
 import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { type Container, SIGNALS, signalNumber } from './container.ts';
 
-export const SERVICE_LABEL = 'rollcall.service';
+const SERVICE_LABEL = 'rollcall.service';
 export const NETWORK_LABEL = 'rollcall.network';
 export const CHECK_LABEL = 'rollcall.check';
 export const PORT_LABEL = 'rollcall.port';
