@@ -12,7 +12,7 @@ export interface Exchange {
   readonly origin?: string;
   readonly sizeBytes?: number;
   /** `limited` allows 3 s, and `retried` makes three attempts, by the client's own settings. */
-  readonly mode?: 'plain' | 'limited' | 'retried' | 'streamed' | 'secure';
+  readonly mode?: 'plain' | 'limited' | 'retried' | 'streamed' | 'multipart' | 'secure';
 }
 
 export const POST: Exchange = { method: 'POST', sizeBytes: 5 };
@@ -66,6 +66,7 @@ export interface Backend extends Disposable {
   readonly port: number;
   /** For each request, its method, size and the header that the application adds. */
   readonly received: string[];
+  stopListening(): void;
 }
 
 export type Respond = (response: ServerResponse, backend: Backend) => unknown;
@@ -83,7 +84,12 @@ export async function serve(
 ): Promise<Backend> {
   const [port = 0] = await freePorts(1);
   const received: string[] = [];
-  const backend = { port, received, [Symbol.dispose]: () => server.close().closeAllConnections() };
+  const backend = {
+    port,
+    received,
+    stopListening: () => server.close(),
+    [Symbol.dispose]: () => server.close().closeAllConnections(),
+  };
   const server: Server = create((request, response) => {
     buffer(request).then(
       ({ length }) => {

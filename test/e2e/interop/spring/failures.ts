@@ -63,6 +63,11 @@ export const ownSettings = forEachType(async (deployment, type) => {
 
 const crash: Respond = (_, backend) => backend[Symbol.dispose]();
 
+const redirectAndStop: Respond = (response, backend) => {
+  backend.stopListening();
+  response.writeHead(303, { location: '/receipt', connection: 'close' }).end();
+};
+
 export const processedRequests = forEachType(async (deployment, type) => {
   const [closed] = await freePorts(1);
   const redirect: Respond = (response) =>
@@ -72,7 +77,10 @@ export const processedRequests = forEachType(async (deployment, type) => {
     [{ method: 'POST' }, crash],
     [POST, redirect],
     [{ method: 'POST' }, redirect],
+    [POST, redirectAndStop],
   ];
+  if (type === 'WebClient')
+    cases.push([{ method: 'PUT', sizeBytes: 5, mode: 'multipart' }, status(503)]);
   if (/WebClient|Gateway/.test(type))
     cases.push([{ method: 'PUT', sizeBytes: 5, mode: 'streamed' }, status(503)]);
   for (const [request, respond] of cases) {
@@ -84,6 +92,22 @@ export const processedRequests = forEachType(async (deployment, type) => {
   }
 });
 
+export const discardedResponses: Scenario = async (deployment) => {
+  let count = 0;
+  const allowed = 'access-control-allow-origin';
+  const respond: Respond = (response) =>
+    count++ % 2 === 0 ? response.writeHead(502, { [allowed]: '*' }).write('x') : response.end('ok');
+  using a = await serve(respond);
+  using b = await serve(respond);
+  await offer(deployment, a, b);
+  assert.equal(await exchange(deployment, 'RestTemplate', {}), '200 ok');
+  assert.equal(await exchange(deployment, 'WebClient', { method: 'PUT', sizeBytes: 5 }), '200 ok');
+  const headers = { origin: 'http://shop.example' };
+  const response = await fetch(`${deployment.routes.get('Gateway')}/cors`, { headers });
+  assert.deepEqual([await response.text(), response.headers.get(allowed)], ['ok', '*']);
+  return 'its endless body delays no retry, and a gateway keeps its own headers';
+};
+
 export const ejection = forEachType(async (deployment, type) => {
   for (const respond of [status(500), () => undefined]) {
     using good = await serve(ok);
@@ -94,6 +118,18 @@ export const ejection = forEachType(async (deployment, type) => {
     assert.deepEqual(await failuresOf(deployment, type, request), []);
   }
 });
+
+const echoContext: Respond = (response) => response.end(response.req.headers['x-context']);
+
+async function assertThreadContext(deployment: Deployment): Promise<void> {
+  using a = await serve(echoContext);
+  using b = await serve(echoContext);
+  await offer(deployment, a, b);
+  // WebClient comes first, because a new instance gets a probe.
+  for (const type of ['WebClient', 'RestClient'])
+    for (const path of ['/first', '/second'])
+      assert.equal(await exchange(deployment, type, { path }), `200 ${path} ${path} true`);
+}
 
 export const callPolicy: Scenario = async (deployment) => {
   const { cluster } = deployment;
@@ -120,6 +156,7 @@ export const callPolicy: Scenario = async (deployment) => {
     for (const result of await sendAll(POST)) assert.match(result, /^error .*(Timeout|504)/);
     const elapsedMs = Math.round(performance.now() - startMs);
     assert.ok(elapsedMs < 30_000);
+    await assertThreadContext(deployment);
     return `a timeout of 3 s ended all calls after ${elapsedMs} ms`;
   } finally {
     await cluster.rollcall('policy pay --off');

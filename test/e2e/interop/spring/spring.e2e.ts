@@ -27,6 +27,7 @@ const RELEASES = [
 const SHOP = 'spring.application.name=shop';
 const GATEWAY = [
   'discovery.locator.enabled=true',
+  'globalcors.cors-configurations.[/static/cors].allowed-origins=*',
   'routes[0].id=static',
   'routes[0].uri=lb://PAY',
   'routes[0].predicates[0]=Path=/static/**',
@@ -64,11 +65,12 @@ for (const release of RELEASES) {
     add('readiness sets the status, and the drain precedes the shutdown', providers.lifecycle);
     add('a GET moves after a 503, and a POST after a refusal', failures.retries);
     add('calls to a service and to an address end alike', differential.sameOutcomes);
+    add('a discarded response has no effect', failures.discardedResponses, FULL);
     add("calls use the JVM's proxy", differential.proxies, FULL);
     add('a timeout closes the connection', differential.cancellation, FULL);
     add('a processed POST or stream is not repeated', failures.processedRequests, FULL);
     add('an instance that fails or hangs is avoided', failures.ejection, FULL);
-    add('the call policy limits attempts and time', failures.callPolicy, FULL);
+    add('the call policy limits attempts and time, and keeps context', failures.callPolicy, FULL);
     add('calls leave a host that drops packets within their 3 s', failures.lostHost, FULL);
     add('a killed provider fails only requests in flight', traffic.killedProvider(false), FULL);
     add('a 10 % split gets 8 to 12 % of the requests', callers.split, FULL);

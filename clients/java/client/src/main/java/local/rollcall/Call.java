@@ -37,6 +37,7 @@ public final class Call {
   // Of the latest attempt.
   private Instance instance;
   private Endpoint endpoint;
+  private long selection;
   private long beganMs;
   private boolean isTrial;
   private boolean isOpen;
@@ -111,6 +112,7 @@ public final class Call {
     synchronized (service) {
       instance = chosen;
       endpoint = table.endpoint(chosen);
+      selection = ++endpoint.selections;
       isTrial = endpoint.breaker.takeTrial();
       hasNoAlternative = !tried.add(chosen.address());
       if (endpoint.isReachable()
@@ -129,8 +131,10 @@ public final class Call {
         attempts++;
         hasFailedProbe = true;
         record(instance, endpoint, isTrial, probed);
+      } else {
+        table.hasPassedProbe = true;
+        endpoint.lastAccepted = Math.max(endpoint.lastAccepted, selection);
       }
-      table.hasPassedProbe |= !probed.isUnsent();
       return !probed.isUnsent();
     }
   }
@@ -151,6 +155,7 @@ public final class Call {
     synchronized (service) {
       end(Outcome.of(status));
       endpoint.setReachable(true);
+      endpoint.lastAccepted = Math.max(endpoint.lastAccepted, selection);
       if (hasFailedProbe && !table.hasPassedProbe) {
         hasFailedProbe = false;
         endpoint.probe(CONNECT_MS).thenAccept(this::validateProbes);
@@ -234,7 +239,9 @@ public final class Call {
       Endpoint state = endpoint;
       boolean wasTrial = isTrial;
       hasNoAlternative |= reported == Outcome.UNREACHABLE && !canMove(attempts, false);
-      // The failed connection may have been to the target of a redirect.
+      // The failed connection may have been to the target of a redirect. That may be the instance
+      // itself, if it has stopped during this attempt.
+      wasSent |= state.lastAccepted >= selection || !service.contains(target);
       CompletableFuture<Outcome> confirmed =
           reported == Outcome.UNREACHABLE && !hasNoAlternative
               ? probe().thenApply(probed -> probed.isUnsent() ? probed : Outcome.UNAVAILABLE)

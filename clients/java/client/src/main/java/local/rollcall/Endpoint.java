@@ -19,6 +19,13 @@ final class Endpoint {
   final Breaker breaker = new Breaker();
   final long generation;
   String subset = "";
+
+  /** Numbers the attempts on this instance. */
+  long selections;
+
+  /** The highest number of an attempt that has passed its probe or received a response. */
+  long lastAccepted;
+
   private final String host;
   private final int port;
   private volatile long reachableUntilMs = Long.MIN_VALUE;

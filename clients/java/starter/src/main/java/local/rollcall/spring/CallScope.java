@@ -2,6 +2,7 @@ package local.rollcall.spring;
 
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,11 +53,20 @@ final class CallScope {
         if (!scope.shouldRetry(repeatable).join()) {
           return response;
         }
-        response.close();
+        // Some clients first read the rest of the body, which may never arrive.
+        Background.run(() -> discard(response));
       }
     } finally {
       CURRENT.set(outer);
       scope.close();
+    }
+  }
+
+  private static void discard(Closeable response) {
+    try {
+      response.close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 

@@ -4,6 +4,10 @@ import static org.springframework.cloud.gateway.support.ServerWebExchangeUtils.C
 import static org.springframework.cloud.gateway.support.ServerWebExchangeUtils.GATEWAY_REQUEST_URL_ATTR;
 
 import java.net.URI;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.springframework.cloud.gateway.filter.GatewayFilterChain;
 import org.springframework.cloud.gateway.filter.GlobalFilter;
@@ -40,11 +44,13 @@ record GatewayAdapter(GlobalFilter balancer, RetrySettings settings) implements 
     boolean repeatable =
         settings.isRepeatable(url, method, headers.getFirst(RetrySettings.KEY_HEADER))
             && hasNoBody(exchange.getRequest());
+    Map<String, List<String>> own = new HashMap<>();
+    exchange.getResponse().getHeaders().forEach((name, all) -> own.put(name, new ArrayList<>(all)));
     return CallScope.reactive(
         scope ->
             scope.limit(
                 scope.retrying(
-                    repeatable, attempt(scope, exchange, chain), none -> reset(exchange, url)),
+                    repeatable, attempt(scope, exchange, chain), none -> reset(exchange, url, own)),
                 timeout ->
                     new ResponseStatusException(
                         HttpStatus.GATEWAY_TIMEOUT, timeout.getMessage(), timeout)));
@@ -74,11 +80,13 @@ record GatewayAdapter(GlobalFilter balancer, RetrySettings settings) implements 
         && (length == 0 || (length < 0 && WITHOUT_BODY.contains(request.getMethod().name())));
   }
 
-  private static void reset(ServerWebExchange exchange, URI url) {
+  private static void reset(ServerWebExchange exchange, URI url, Map<String, List<String>> own) {
     if (exchange.getAttributes().remove(CLIENT_RESPONSE_CONN_ATTR) instanceof Disposable open) {
       open.dispose();
     }
     ServerWebExchangeUtils.reset(exchange);
+    // That also removes the gateway's own values of the headers that the instance has sent.
+    own.forEach((name, all) -> exchange.getResponse().getHeaders().put(name, new ArrayList<>(all)));
     exchange.getAttributes().put(GATEWAY_REQUEST_URL_ATTR, url);
   }
 }

@@ -9,6 +9,7 @@ import org.springframework.cloud.client.loadbalancer.Response;
 import org.springframework.cloud.loadbalancer.core.ReactorServiceInstanceLoadBalancer;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 /**
  * Steers a load balancer away from failing instances, and reserves the one that it chooses, so that
@@ -66,8 +67,8 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
       Request request, CallScope scope, RollcallServiceInstance chosen, int round) {
     Call call = scope.callOf(chosen.service);
     CompletableFuture<Boolean> selected = call.select(chosen.instance);
-    // A blocking caller's next choice stays on its thread, whose state a supplier may read.
-    boolean blocks = CallScope.CURRENT.get() == scope;
+    // Suppliers and later filters may read the state of the caller's thread.
+    boolean blocks = !Schedulers.isInNonBlockingThread();
     return (blocks ? Mono.just(selected.join()) : Mono.fromFuture(selected, true))
         .flatMap(
             isReachable -> {

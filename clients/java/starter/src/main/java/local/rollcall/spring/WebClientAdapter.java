@@ -27,14 +27,18 @@ record WebClientAdapter(ExchangeFilterFunction balancer, RetrySettings settings)
         settings.isRepeatable(request.url(), request.method().name(), key)
             && (request.body().equals(BodyInserters.empty())
                 || VALUE_BODY.isInstance(request.body()));
-    Mono<ClientResponse> attempt = Mono.defer(() -> balancer.filter(request, next));
+    boolean repeatsValue = repeatable && VALUE_BODY.isInstance(request.body());
     return CallScope.reactive(
-        scope ->
-            scope.limit(
-                scope.retrying(repeatable, attempt, WebClientAdapter::discard),
-                timeout ->
-                    new WebClientRequestException(
-                        timeout, request.method(), request.url(), request.headers())));
+        scope -> {
+          ClientRequest sent =
+              repeatsValue ? StreamDetector.observe(request, scope::forbidRetries) : request;
+          Mono<ClientResponse> attempt = Mono.defer(() -> balancer.filter(sent, next));
+          return scope.limit(
+              scope.retrying(repeatable, attempt, WebClientAdapter::discard),
+              timeout ->
+                  new WebClientRequestException(
+                      timeout, request.method(), request.url(), request.headers()));
+        });
   }
 
   private static void discard(ClientResponse response) {

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.MDC;
 import org.springframework.cloud.client.loadbalancer.LoadBalanced;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -21,6 +22,7 @@ import org.springframework.core.NestedExceptionUtils;
 import org.springframework.http.HttpMethod;
 import org.springframework.http.client.ClientHttpResponse;
 import org.springframework.http.client.JdkClientHttpRequestFactory;
+import org.springframework.http.client.MultipartBodyBuilder;
 import org.springframework.http.client.SimpleClientHttpRequestFactory;
 import org.springframework.http.client.reactive.ReactorClientHttpConnector;
 import org.springframework.web.bind.annotation.PostMapping;
@@ -28,6 +30,8 @@ import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.client.NoOpResponseErrorHandler;
 import org.springframework.web.client.RestClient;
 import org.springframework.web.client.RestTemplate;
+import org.springframework.web.context.request.RequestContextHolder;
+import org.springframework.web.reactive.function.client.ClientRequest;
 import org.springframework.web.reactive.function.client.WebClient;
 import reactor.core.publisher.Flux;
 
@@ -52,6 +56,8 @@ class OtherExchanges {
     @RequestLine("GET")
     Response send();
   }
+
+  private static final ThreadLocal<String> INHERITED = new InheritableThreadLocal<>();
 
   private final ApplicationContext context;
   private final Map<Duration, JdkClientHttpRequestFactory> factories = new ConcurrentHashMap<>();
@@ -81,6 +87,8 @@ class OtherExchanges {
 
   @PostMapping("/exchange")
   String exchange(Exchange one) {
+    MDC.put("path", one.url.getPath());
+    INHERITED.set(one.url.getPath());
     try {
       return switch (one.type) {
         case "RestTemplate" -> restTemplate(one);
@@ -113,7 +121,12 @@ class OtherExchanges {
     Thread caller = Thread.currentThread();
     return (one.isDirect() ? RestClient.builder() : context.getBean("restBuilder", RestClient.Builder.class))
         .clone()
-        .requestFactory(factory)
+        .requestFactory((url, method) -> {
+          // The interceptors of Apache HttpClient and OkHttp run on this thread too.
+          var request = factory.createRequest(url, method);
+          request.getHeaders().add("X-Context", threadContext());
+          return request;
+        })
         .build()
         .mutate()
         // It follows the load balancer, and supplies the body, so every attempt needs it.
@@ -134,10 +147,15 @@ class OtherExchanges {
       var http = context.getBean(ServiceTls.class).secure(reactor.netty.http.client.HttpClient.create());
       builder.clientConnector(new ReactorClientHttpConnector(http));
     }
+    builder.filter((sent, next) -> next.exchange(ClientRequest.from(sent).header("X-Context", threadContext()).build()));
     builder.codecs(codecs -> codecs.defaultCodecs().maxInMemorySize(-1));
     var request = builder.build().method(one.httpMethod()).uri(one.url).header("X-Own", "1");
     if (one.mode.equals("streamed")) {
       request.body(Flux.just(new byte[1], new byte[one.size - 1]), byte[].class);
+    } else if (one.mode.equals("multipart")) {
+      var parts = new MultipartBodyBuilder();
+      parts.asyncPart("file", Flux.just(new byte[one.size]), byte[].class);
+      request.bodyValue(parts.build());
     } else if (one.size > 0) {
       request.bodyValue(new byte[one.size]);
     }
@@ -165,6 +183,10 @@ class OtherExchanges {
       InputStream body = response.body() == null ? InputStream.nullInputStream() : response.body().asInputStream();
       return response.status() + " " + new String(body.readAllBytes());
     }
+  }
+
+  private static String threadContext() {
+    return MDC.get("path") + " " + INHERITED.get() + " " + (RequestContextHolder.getRequestAttributes() != null);
   }
 
   private static String describe(ClientHttpResponse response) throws IOException {
