@@ -35,7 +35,8 @@ const shortenTestRegistry: Plugin = {
   generateBundle(_options, bundle) {
     for (const chunk of Object.values(bundle)) {
       if (chunk.type !== 'chunk' || !chunk.fileName.endsWith('test-registry.js')) continue;
-      const options = { compress: false, mangle: { toplevel: false } };
+      const compress = { target: 'es2023', keepNames: { function: true, class: true } };
+      const options = { compress, mangle: { toplevel: false } };
       const { code } = minifySync(chunk.fileName, chunk.code, options);
       chunk.code = code.replaceAll(/(?<=[;}])(?=function\*? ?[\w$]+\()/g, '\n');
     }
@@ -81,6 +82,7 @@ export const sdkBundle: RolldownOptions = {
   transform: { target: 'es2023' },
   plugins: [requireTracing, minifyMsgpackr, shortenTestRegistry, packageFiles],
   logLevel: 'warn',
+  experimental: { attachDebugInfo: 'none' },
   output: {
     dir: 'dist',
     format: 'cjs',
