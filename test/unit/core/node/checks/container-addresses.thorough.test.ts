@@ -114,6 +114,9 @@ test('nodes outside the network wait for the agent, or take the word of the lead
   await write(put(cluster.node('n1').registry, { name: 'front', failover: ['web'] }));
   await restart();
   expect(await after(5000)).toEqual(ALL('withheld'));
+  // A follower that finds a leader is current before its first round.
+  await restart(cluster.followers().slice(0, 1));
+  expect(await after(2000)).toEqual(ALL('withheld'));
   const node = cluster.node('n1');
   for (const services of [['web'], ['other', 'front']])
     expect(() => requireKnownServices({ node }, undefined, { ...WEB, services })).toThrow(
@@ -121,7 +124,7 @@ test('nodes outside the network wait for the agent, or take the word of the lead
     );
   await agentReports();
   expect(await after(300)).toEqual(ALL('healthy'));
-  await restart([cluster.leader() ?? '']);
+  await restart(cluster.followers().slice(0, 1));
   expect(await after(3000)).toEqual(ALL('healthy'));
 });
 
