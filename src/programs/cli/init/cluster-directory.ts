@@ -13,6 +13,7 @@ import { basename, join } from 'node:path';
 import { yamlLibrary } from '../../../shared/input/yaml-library.ts';
 import { DEFAULT_CLUSTER } from '../../../shared/config/address-lists.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
+import { printable } from '../../../shared/lib/printable.ts';
 import { clusterOf } from '../../../shared/net/tls/subject.ts';
 import { CA_NAME, certificatePaths, readCa } from '../certificate-files.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
@@ -23,6 +24,7 @@ import {
   LEAF_DAYS,
   nodeHosts,
 } from '../make-certificates.ts';
+import { addedConfig, type ExistingNode } from './added-config.ts';
 import {
   BALANCER_FILE,
   balancerOf,
@@ -53,12 +55,13 @@ const SERVICE_FILES = [
   ['install.sh', INSTALL_SCRIPT],
 ] as const;
 
-const nodesIn = (path: string): readonly PlannedNode[] =>
+const nodesIn = (path: string): readonly ExistingNode[] =>
   readdirSync(path).flatMap((host) => {
     const file = join(path, host, CONFIG_FILE);
     if (!existsSync(file)) return [];
-    const settings = yamlLibrary().parse(readFileSync(file, 'utf8')) as { node_id: string };
-    return { host, id: settings.node_id };
+    const config = readFileSync(file, 'utf8');
+    const settings = yamlLibrary().parse(config) as { node_id: unknown };
+    return { host, id: String(settings.node_id), config };
   });
 
 /** Undefined unless `certs` is the CA's directory of `rollcall init`, and that has the node. */
@@ -103,7 +106,7 @@ export class ClusterDirectory {
     await createCaFiles(this.#certs, cluster, CA_DAYS, this.#context);
     await this.#issue('client', OPERATOR, []);
     const nodes = numbered(hosts, 0);
-    for (const node of nodes) await this.#writeHost(node, nodes);
+    for (const node of nodes) await this.#writeHost(node, configOf(cluster, node, nodes));
     writeNew(join(this.#path, SETTINGS_FILE), operatorSettings(this.#path, nodes));
     writeNew(join(this.#path, BALANCER_FILE), balancerOf(nodes));
     return nodes;
@@ -127,7 +130,12 @@ export class ClusterDirectory {
     // The certificate of a removed node stays, so its id is not used again.
     const used = readdirSync(this.#certs).map((file) => Number(/^n(\d+)\./.exec(file)?.[1] ?? 0));
     const nodes = numbered(hosts, Math.max(...used));
-    for (const node of nodes) await this.#writeHost(node, members);
+    for (const node of nodes) {
+      const { text, source, differing } = addedConfig(node, members);
+      await this.#writeHost(node, text);
+      const warning = `warning: the hosts differ in ${differing.join(', ')}: check ${node.host}/${CONFIG_FILE}, which has the settings of ${source}`;
+      if (differing.length > 0) this.#context.warn(printable(warning));
+    }
     return nodes;
   }
 
@@ -155,23 +163,21 @@ export class ClusterDirectory {
     });
   }
 
-  /** Returns the cluster id. */
-  async #issue(kind: 'node' | 'client', name: string, hosts: readonly string[]): Promise<string> {
+  async #issue(kind: 'node' | 'client', name: string, hosts: readonly string[]): Promise<void> {
     const issuer = readCa(this.#certs);
     const subject = { cluster: clusterOf(issuer.certificate) ?? DEFAULT_CLUSTER, kind, name };
     await createLeafFiles(
       { directory: this.#certs, issuer, subject, hosts, days: LEAF_DAYS, replace: false },
       this.#context,
     );
-    return subject.cluster;
   }
 
-  async #writeHost(node: PlannedNode, members: readonly PlannedNode[]): Promise<void> {
-    const cluster = await this.#issue('node', node.id, nodeHosts(node.id, [node.host]));
+  async #writeHost(node: PlannedNode, config: string): Promise<void> {
+    await this.#issue('node', node.id, nodeHosts(node.id, [node.host]));
     const directory = join(this.#path, node.host);
     mkdirSync(directory, { mode: 0o700 });
     copyCertificates(this.#certs, node.id, directory);
-    writeNew(join(directory, CONFIG_FILE), configOf(cluster, node, members));
+    writeNew(join(directory, CONFIG_FILE), config);
     for (const [name, text] of SERVICE_FILES) writeNew(join(directory, name), text);
   }
 }

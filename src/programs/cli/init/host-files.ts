@@ -31,15 +31,26 @@ export const endpointsOf = (nodes: readonly PlannedNode[]): readonly string[] =>
 export const balancerOf = (nodes: readonly PlannedNode[]): string =>
   `${haproxyConfig(nodes.map(({ host }) => ({ host, port: PORTS.client, probePort: PORTS.probes })))}\n`;
 
-/** A node that is one of `members` forms a cluster with them. Any other node joins them. */
+/** On the host itself, its name often resolves to a loopback address. */
+export const listenHost = (host: string): string => (isIP(host) === 0 ? '0.0.0.0' : host);
+
+export const joinOf = (members: readonly PlannedNode[]): string =>
+  endpointsOf(members).slice(-MAX_JOIN_ADDRESSES).join(',');
+
+export const tlsSettings = (id: string): Readonly<Record<string, string>> => ({
+  tls_ca: `${INSTALLED}/${CA_NAME}.crt`,
+  tls_cert: `${INSTALLED}/${id}.crt`,
+  tls_key: `${INSTALLED}/${id}.key`,
+});
+
+/** The configuration of one of the `members` of a new cluster. */
 export function configOf(
   cluster: string,
   node: PlannedNode,
   members: readonly PlannedNode[],
 ): string {
   const { id, host } = node;
-  // On the host itself, its name often resolves to a loopback address.
-  const bound = isIP(host) === 0 ? '0.0.0.0' : host;
+  const bound = listenHost(host);
   const initial = members.map((one) => `${one.id}=${addressOf(one.host, 'peer')}`);
   // Each setting is one line, which the restore procedure relies on.
   const settings = yamlLibrary().stringify(
@@ -56,12 +67,10 @@ export function configOf(
       advertise_client: addressOf(host, 'client'),
       advertise_peer: addressOf(host, 'peer'),
       advertise_http: addressOf(host, 'http'),
-      ...(members.includes(node) && { initial_members: initial.join(',') }),
-      join: endpointsOf(members).slice(-MAX_JOIN_ADDRESSES).join(','),
+      initial_members: initial.join(','),
+      join: joinOf(members),
       autopilot: true,
-      tls_ca: `${INSTALLED}/${CA_NAME}.crt`,
-      tls_cert: `${INSTALLED}/${id}.crt`,
-      tls_key: `${INSTALLED}/${id}.key`,
+      ...tlsSettings(id),
     },
     { lineWidth: 0 },
   );

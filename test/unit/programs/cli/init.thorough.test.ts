@@ -1,6 +1,6 @@
 // `rollcall init`: its files are valid, private and never overwritten.
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../../support/cli-run.ts';
@@ -40,6 +40,36 @@ test('a second run changes nothing, and an added node gets an unused id', async 
   expect(read('d/rollcall.yaml')).toMatch(/node_id: n4[^]*join: a:7400,b:7400\n/);
   expect(read('d/rollcall.yaml')).not.toContain('initial_members');
   expect(read('a/n1.key') + read('certs/ca.key')).toBe(before);
+});
+
+function edit(host: string, change: (text: string) => string): void {
+  writeFileSync(join(dir, host, 'rollcall.yaml'), change(read(`${host}/rollcall.yaml`)));
+}
+
+test('an added node has the settings of the existing hosts, and none of a new cluster', async () => {
+  await init('10.0.0.1 b fd00::3');
+  const own = 'listen_consul: 127.0.0.1:8500\nconsul_version: 1.10\nlimits:\n  max_instances: 7\n';
+  // The files of 0.4.0 end with this setting.
+  for (const host of ['10.0.0.1', 'b', 'fd00::3'])
+    edit(host, (text) =>
+      text.replace(/(?<=allow_remote_admin: true\n)[^]*/, own).replace(':7453', ':53'),
+    );
+  expect(await init('--add 10.0.0.4 fd00::5')).toMatchObject({ exitCode: 0, err: '' });
+  const expected = read('10.0.0.1/rollcall.yaml')
+    .replace(/^initial_members.*\n/m, '')
+    .replaceAll(/(?<!join: )10\.0\.0\.1/g, '10.0.0.4')
+    .replaceAll('n1', 'n4');
+  expect(read('10.0.0.4/rollcall.yaml')).toBe(expected);
+  expect(read('fd00::5/rollcall.yaml')).toContain('listen_dns: "[fd00::5]:53"');
+});
+
+test('where hosts differ, an added node follows the majority, and is no replica', async () => {
+  await init('a b c');
+  edit('a', (text) => `${text}log_level: debug\n`);
+  edit('b', (text) => `${text}replica: true\nreplaces_lost_cluster: true\n`);
+  expect((await init('--add d')).err).toMatch(/differ in log_level: .* settings of b$/);
+  expect(read('d/rollcall.yaml')).not.toMatch(/^(log_level|replica|replaces_lost_cluster):/m);
+  expect(read('d/rollcall.yaml')).toContain('protect_services: true');
 });
 
 test.for([
