@@ -17,14 +17,9 @@ import { diagnostics } from './handlers/diagnostics.ts';
 import { listEmptyServices, retireService } from './handlers/empty-services.ts';
 import { explain } from './handlers/explain.ts';
 import { grantHistory } from './handlers/grant-history.ts';
+import { rotateGrant } from './handlers/grant-rotation.ts';
 import { listGrants } from './handlers/grant-list.ts';
-import {
-  bootstrap,
-  changeGrant,
-  createGrant,
-  revokeGrant,
-  rotateGrant,
-} from './handlers/grants.ts';
+import { bootstrap, changeGrant, createGrant, revokeGrant } from './handlers/grants.ts';
 import { history } from './handlers/history.ts';
 import { getInstance } from './handlers/instance.ts';
 import { addMember, promoteMember, removeMember, transferLeadership } from './handlers/members.ts';

@@ -56,6 +56,13 @@ test('docs/operations/access.md: enable access control, rotate tokens and replac
   ]);
 
   await run('create a team', 'admin.token');
+  await shell(
+    'rollcall token create stolen --allow read:shop/cart --out stolen.token',
+    'shop.token',
+  );
+  await run('end a leak', 'admin.token');
+  await expect(shell('rollcall services', 'stolen.token')).rejects.toThrow(/revoked/);
+  await shell('mv shop.token.new shop.token');
   await run('issue a token');
   const cart = 'rollcall register -n shop --service cart --host 127.0.0.1 --port 1';
   await shell(cart, 'cart.token');

@@ -171,7 +171,7 @@ export async function submitAsClient(
   context: CallContext,
   { command, requestId, fingerprint }: WriteIdentity,
   caller: Caller,
-  submit: (options: WriteOptions) => Promise<ApplyResult>,
+  submit: (options: WriteOptions, principal: Principal) => Promise<ApplyResult>,
 ): Promise<{ readonly result: ApplyResult; readonly principal: Principal }> {
   const isBootstrap = command.kind === 'makeGrant' && command.purpose !== 'create';
   const submitAs = async (principal: Principal) => {
@@ -187,7 +187,7 @@ export async function submitAsClient(
       signal,
       deadline,
     };
-    return { result: await submit(options), principal };
+    return { result: await submit(options, principal), principal };
   };
   // A client that creates the first grant, or replaces a lost one, has no grant.
   if (isBootstrap) return submitAs({ name: caller.origin().actor, grant: undefined });

@@ -5,11 +5,12 @@ import { ruleText } from '../../shared/input/access-rules.ts';
 
 const MAX_LENGTH = 500;
 
-export function describeGrantChange({ before, after, issued }: GrantChange): string {
+export function describeGrantChange({ before, after, issued, revoked }: GrantChange): string {
   const effect =
     after !== undefined && isSameGrant(before, after) ? 'changed the expiry of' : 'revoked';
   const cascade = issued === undefined ? '' : `; also ${effect} ${issued.join(', ')}`;
-  const summary = describeChanges(before, after) + cascade;
+  const leak = revoked === undefined ? '' : `; leaked, so also revoked ${revoked.join(', ')}`;
+  const summary = describeChanges(before, after) + leak + cascade;
   return summary.length > MAX_LENGTH ? `${summary.slice(0, MAX_LENGTH)}…` : summary;
 }
 

@@ -50,6 +50,7 @@ export async function grantHistory(
       ...change,
       before: change.before && grantMessage(change.before),
       after: change.after && grantMessage(change.after),
+      byPreviousToken: change.byPreviousToken === true,
       what: describeGrantChange(change),
     })),
     nextPageToken: hasMore

@@ -1,13 +1,14 @@
-// Handlers that create, change, rotate and revoke grants. Tokens are generated here and appear only
+// Handlers that create, change and revoke grants. Tokens are generated here and appear only
 // in the response; the Raft log stores their digests.
 import { timingSafeEqual } from 'node:crypto';
-import { ADOPTION_LEVEL } from '../../shared/model/command-levels.ts';
+import { ADOPTION_LEVEL, GRANT_AUTHORS_LEVEL } from '../../shared/model/command-levels.ts';
 import { ruleText } from '../../shared/input/access-rules.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import {
   type ChangeGrant,
   fingerprintOf,
+  type GrantChange,
   type GrantFields,
   isDnsRule,
   isExpired,
@@ -25,7 +26,7 @@ import type { CallContext, Caller } from '../auth/caller.ts';
 import { impactOf, mayManage } from './grant-impact.ts';
 import { rejectionOf } from './grant-errors.ts';
 import { digestOfToken, TOKEN_BYTES, deriveToken, formatToken } from '../auth/credentials.ts';
-import { authorizeRead, resolvePrincipal, submitAsClient } from '../auth/principal.ts';
+import { authorizeRead, type Principal, submitAsClient } from '../auth/principal.ts';
 import type { ChangeGrantInput, CreateGrantInput, InputOf } from '../validation/request-types.ts';
 import {
   checkDnsRules,
@@ -33,7 +34,6 @@ import {
   parseGrant,
   parseGrantChange,
   parseGrantName,
-  parseRotation,
 } from '../validation/grant.ts';
 import { staleRead } from '../validation/request.ts';
 import { checkText } from '../../shared/model/values/text.ts';
@@ -154,44 +154,6 @@ export async function changeGrant(
   return { ...responseOf(granted, ''), impact };
 }
 
-export async function rotateGrant(
-  context: CallContext,
-  input: InputOf<'RotateGrantRequest'>,
-  caller: Caller,
-): Promise<GrantResponse> {
-  const { name, expiresAtMs, overlapMs } = parseRotation(
-    input,
-    context.limits,
-    context.clock.unixNow(),
-  );
-  requireAdminHost(context, caller);
-  const { requestId, secret, keepToken } = input;
-  if (keepToken && overlapMs === 0) await preventLockout(context, name, caller);
-  const token = keepToken ? '' : newToken(context, name, input);
-  const digest = keepToken ? '' : digestOfToken(token);
-  const fields = { kind: 'changeGrant', name, rules: undefined } as const;
-  const stable = { digest: secret === '' && !keepToken ? 'random' : digest, overlapMs };
-  const fingerprint = fingerprintOf({ ...fields, expiresAtMs: rawExpiry(input), token: stable });
-  const command = { ...fields, expiresAtMs, token: { digest, overlapMs } };
-  const granted = await submitGrant(context, command, { requestId, fingerprint }, caller);
-  if (keepToken || !hasOtherToken(granted, digest)) return responseOf(granted, token);
-  throw new RegistryError(
-    'alreadyExists',
-    `name: the grant has the token of an earlier attempt or of another rotation: if that token is lost, rotate ${name} again`,
-    { field: 'name' },
-  );
-}
-
-/** A client that ends the overlap of its own token may have lost the new one. */
-async function preventLockout(context: CallContext, name: string, caller: Caller): Promise<void> {
-  const { grant } = await resolvePrincipal(context, caller);
-  if (grant?.name !== name || !usesPreviousToken(grant)) return;
-  throw new RegistryError(
-    'failedPrecondition',
-    `overlap: would invalidate the token of this request: use the new token of ${name}, or rotate again if it is lost`,
-  );
-}
-
 export async function revokeGrant(
   context: CallContext,
   input: InputOf<'RevokeGrantRequest'>,
@@ -205,18 +167,26 @@ export async function revokeGrant(
   const impact = await impactOf(context, name, [], caller);
   const { result, principal } = await submitAsClient(
     context,
-    { command, requestId },
+    { command, requestId, fingerprint: fingerprintOf(command) },
     caller,
-    (options) => context.node.writes.execute(command, options),
+    (options, client) => context.node.writes.execute(audited(context, command, client), options),
   );
   if (result.kind !== 'revoked') throw rejectionOf(result, principal);
   await waitForMembers(context, result.revision);
   if (!result.existed) return { ...result, impact: undefined, issued: [] };
-  const query = { name, sinceMs: 0, beforeRevision: result.revision + 1, limit: 1 };
-  const [change] = context.node.registry.grants.changes(query);
-  const issued = change?.revision === result.revision ? (change.issued ?? []) : [];
-  return { ...result, impact, issued };
+  return { ...result, impact, issued: changeAt(context, result.revision)?.issued ?? [] };
 }
+
+export function changeAt({ node }: CallContext, revision: Revision): GrantChange | undefined {
+  const query = { name: '', sinceMs: 0, beforeRevision: revision + 1, limit: 1 };
+  return node.registry.grants.changes(query).find((change) => change.revision === revision);
+}
+
+/** Marks the command of a previous token for the audit log. */
+const audited = <Body>({ node }: CallContext, command: Body, { grant }: Principal): Body =>
+  grant && usesPreviousToken(grant) && node.status().commandLevel >= GRANT_AUTHORS_LEVEL
+    ? { ...command, byPreviousToken: true }
+    : command;
 
 /** Request fields for a new grant. An undefined `credential` means a new token. */
 interface GrantRequest extends Omit<CreateGrantInput, 'name' | 'allow' | 'networks' | 'proof'> {
@@ -251,7 +221,7 @@ async function create(
   );
 }
 
-const newToken = (
+export const newToken = (
   { secrets }: CallContext,
   name: string,
   { requestId, secret }: Pick<GrantRequest, 'requestId' | 'secret'>,
@@ -264,26 +234,28 @@ interface Granted {
   readonly grant: GrantFields;
 }
 
-const hasOtherToken = ({ grant: { credential } }: Granted, digest: string): boolean =>
+export const hasOtherToken = ({ grant: { credential } }: Granted, digest: string): boolean =>
   credential.kind === 'token' && credential.digest !== digest;
 
-const responseOf = ({ revision, grant }: Granted, token: string): GrantResponse => ({
+export const responseOf = ({ revision, grant }: Granted, token: string): GrantResponse => ({
   revision,
   grant: grantMessage(grant),
   token,
   impact: undefined,
   otherAdmins: [],
+  revoked: [],
+  derived: [],
 });
 
 /** The expiry as requested. Unlike the computed expiry time, it is the same for every attempt. */
-const rawExpiry = ({
+export const rawExpiry = ({
   expiresInMs,
   expiresAtMs = 0,
 }: Pick<CreateGrantInput, 'expiresInMs' | 'expiresAtMs'>): number => expiresAtMs || expiresInMs;
 
 const tokenCredential = (digest: string): Credential => ({ kind: 'token', digest });
 
-async function submitGrant(
+export async function submitGrant(
   context: CallContext,
   command: MakeGrant | ChangeGrant,
   request: { readonly requestId: string; readonly fingerprint: string },
@@ -294,7 +266,7 @@ async function submitGrant(
     context,
     { command, ...request },
     caller,
-    (options) => node.writes.execute(command, options),
+    (options, client) => node.writes.execute(audited(context, command, client), options),
   );
   if (result.kind !== 'granted') throw rejectionOf(result, principal);
   const { revision } = result;
@@ -325,7 +297,7 @@ async function isAccessEnabled({ node }: CallContext, caller: Caller): Promise<b
 }
 
 /** While access control is off, being on the node's host is sufficient authorization. */
-function requireAdminHost(context: CallContext, caller: Caller): void {
+export function requireAdminHost(context: CallContext, caller: Caller): void {
   if (context.node.registry.grants.enabled || isAdminHost(context, caller)) return;
   throw new AccessError(
     'permission_denied',

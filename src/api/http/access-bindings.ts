@@ -12,6 +12,7 @@ import {
   readText,
 } from '../../shared/model/values/fields.ts';
 import { readMilliseconds } from '../../shared/model/values/duration.ts';
+import { readTimestamp, unixTimeOf } from '../../shared/input/timestamp.ts';
 import { bind, type Bindings } from './binding.ts';
 import type { HandlerContext } from './call.ts';
 import { HISTORY_PAGE, readCount, sinceMs } from './parameters.ts';
@@ -108,6 +109,11 @@ export const accessBindings: Bindings = {
           readMilliseconds,
           'How long previous tokens stay valid, such as 1h; 0 invalidates them. Default: 24h.',
         ],
+        leaked_since: [
+          readTimestamp,
+          'For a leaked token: invalidates it, and revokes the grants that it created, rotated or widened since this time, such as 2h.',
+        ],
+        dry_run: [readBoolean, 'Changes nothing, and lists the affected grants.'],
         keep_token: [readBoolean, 'Creates no token, and changes only the overlap.'],
         expires: [expiryReader(context), 'New lifetime or expiry date. Default: unchanged.'],
         ...SECRET,
@@ -116,6 +122,9 @@ export const accessBindings: Bindings = {
         const { body } = call;
         const fields = {
           ...body,
+          leaked_since_ms:
+            body.leaked_since &&
+            Math.max(1, unixTimeOf(body.leaked_since, context.clock.unixNow())),
           no_overlap: body.overlap_ms === 0,
           ...expiryFields(body.expires),
         };

@@ -6,9 +6,11 @@ import { invalidArgument } from '../../shared/model/registry-error.ts';
 import { adoptedTokenIn, hasToken, TOKEN_AS_NAME_ERROR } from '../../shared/model/token-text.ts';
 import {
   isDnsRule,
+  type ChangeGrant,
   type MakeGrant,
   type Credential,
   type Rule,
+  type TokenChange,
 } from '../../core/registry/index.ts';
 import { parseRules } from '../../shared/input/access-rules.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
@@ -102,9 +104,23 @@ export function parseRotation(
   input: InputOf<'RotateGrantRequest'>,
   limits: ApiLimits,
   unixMs: number,
-): { readonly name: string; readonly expiresAtMs: number | undefined; readonly overlapMs: number } {
+): Pick<ChangeGrant, 'name' | 'expiresAtMs'> & Omit<TokenChange, 'digest'> {
   const name = parseGrantName(input.name);
   checkIdempotency(input, limits);
+  const { leakedSinceMs } = input;
+  if (leakedSinceMs > 0) {
+    if (leakedSinceMs > unixMs)
+      throw invalidArgument(
+        'leaked_since_ms',
+        'is in the future: use the earliest time of the leak',
+      );
+    if (input.keepToken || (input.overlapMs > 0 && !input.noOverlap))
+      throw invalidArgument(
+        'leaked_since_ms',
+        'invalidates all tokens: remove keep_token and overlap_ms',
+      );
+    return { name, expiresAtMs: parseExpiryMs(input, unixMs), overlapMs: 0, leakedSinceMs };
+  }
   const overlapMs = input.noOverlap ? 0 : input.overlapMs || DEFAULT_OVERLAP_MS;
   if (overlapMs > MAX_OVERLAP_MS) throw invalidArgument('overlap_ms', 'is more than 30 days');
   return { name, expiresAtMs: parseExpiryMs(input, unixMs), overlapMs };

@@ -121,3 +121,4 @@ export { noSuchInstance, noSuchInstanceAt, rejectionError } from './rejection-er
 export type * from './access/grant-command.ts';
 export { manages, MAX_ISSUED_RULES } from './access/delegation.ts';
 export { MAX_PREVIOUS_TOKENS, overlapEndMs, usesPreviousToken } from './access/rotation.ts';
+export { derivedGrants } from './access/leak.ts';

@@ -51,6 +51,26 @@ export function warnOfOtherAdmins(names: readonly string[], context: CliContext)
   context.warn(printable(`other grants still have full access: ${names.join(', ')}; ${remedy}`));
 }
 
+/** A revocation cascades only to issued grants, and those of an administrator are not issued. */
+export function warnOfCreatedGrants(
+  before: readonly Grant__Output[],
+  revoked: readonly string[],
+  context: CliContext,
+): void {
+  for (const name of revoked) {
+    const kept = before.filter(
+      (one) => one.created_by === name && one.issuer === '' && !revoked.includes(one.name),
+    );
+    if (kept.length === 0) continue;
+    const remedy = `if its token has leaked, create ${name} again with all:*, and run ${context.command} token rotate ${name} --leaked-since TIME`;
+    context.warn(
+      printable(
+        `these grants from ${name} stay valid: ${kept.map((one) => one.name).join(', ')}; ${remedy}`,
+      ),
+    );
+  }
+}
+
 /** Explains how to recover if no remaining grant can create tokens. */
 export function warnIfNoAdminLeft(
   before: readonly Grant__Output[],

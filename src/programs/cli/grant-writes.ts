@@ -31,6 +31,8 @@ interface CreatedGrant {
   readonly result: GrantResponse__Output;
   /** The success message for the user. */
   readonly message: string;
+  /** Further lines, which follow the message. */
+  readonly notes?: readonly string[];
 }
 
 /** Prints only the token to stdout, so that `> file` captures it. Other messages go to stderr. */
@@ -42,14 +44,14 @@ export async function createAndPrint(
   const { out, json = false } = flags;
   const file = out === undefined ? undefined : openSecretFile('--out', out);
   try {
-    const { result, message } = await withClient(flags, context, 'write', send);
+    const { result, message, notes = [] } = await withClient(flags, context, 'write', send);
     const { token } = result;
     if (token !== '') file?.write(`${token}\n`);
     if (json) context.print(jsonLine(file === undefined ? result : { ...result, token: '' }));
     else if (token !== '' && file === undefined) context.print(token);
     const where = out === undefined ? 'shown only once' : `in ${out}`;
-    if (!json)
-      context.warn(printable(token === '' ? message : `${message}; the token is ${where}`));
+    const summary = token === '' ? message : `${message}; the token is ${where}`;
+    if (!json) for (const line of [summary, ...notes]) context.warn(printable(line));
   } finally {
     file?.close();
   }

@@ -33,7 +33,7 @@ export const addHistoryOptions = (command: Command): Command =>
       DEFAULT_LIMIT,
     );
 
-function timestampArgument(text: string): Timestamp {
+export function timestampArgument(text: string): Timestamp {
   const found = parseTimestamp(text);
   if (found === undefined) throw new InvalidArgumentError(`It ${timestampProblem(text)}.`);
   return found;
@@ -77,7 +77,7 @@ export async function fetchHistory<Entry>(
   // A --since in the future is only a warning: it may have been copied from a response, and the
   // nodes' clocks may be ahead of the local clock.
   const isFuture = entries.length === 0 && since_ms > nowMs;
-  if (isFuture) context.warn(futureTimeMessage(since_ms, nowMs));
+  if (isFuture) context.warn(futureTimeMessage('--since', since_ms, nowMs));
   return { page: { ...page, entries }, isFuture };
 }
 
@@ -99,8 +99,8 @@ export function warnIfIncomplete(
   }
 }
 
-const futureTimeMessage = (sinceMs: number, nowMs: number): string =>
-  `--since: ${timeText(sinceMs)} is in the future; it is now ${timeText(nowMs)}. Times without a zone are UTC: add an offset after the date, as in 10:00+01:00, or use 2h for the last two hours.`;
+export const futureTimeMessage = (flag: string, sinceMs: number, nowMs: number): string =>
+  `${flag}: ${timeText(sinceMs)} is in the future; it is now ${timeText(nowMs)}. Times without a zone are UTC: add an offset after the date, as in 10:00+01:00, or use 2h for the last two hours.`;
 
 /** Formats a time with second precision, in a form that `--since` accepts. */
 export const timeText = (ms: string | number): string =>

@@ -98,6 +98,8 @@ export const FAILURE_BODY_LEVEL = 20;
 
 /** A last resort follows probes and any later claim to its address, and mirrors keep its rank. */
 export const EVIDENCE_LEVEL = 21;
+/** Grants record their authors, a rotation can revoke by them, and teams own their audit entries. */
+export const GRANT_AUTHORS_LEVEL = 21;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 21;

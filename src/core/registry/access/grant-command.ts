@@ -2,8 +2,13 @@
 import type { Rule } from './access-rule.ts';
 import type { Credential } from './grant.ts';
 
+export interface Audited {
+  /** The client sent a previous token of its grant. Since level 21. */
+  readonly byPreviousToken?: boolean;
+}
+
 /** Creates a grant for clients that present `credential`. Since level 6. */
-export interface MakeGrant {
+export interface MakeGrant extends Audited {
   readonly kind: 'makeGrant';
   readonly name: string;
   readonly credential: Credential;
@@ -26,7 +31,7 @@ export interface MakeGrant {
 }
 
 /** Since level 6. */
-export interface ChangeGrant {
+export interface ChangeGrant extends Audited {
   readonly kind: 'changeGrant';
   readonly name: string;
   /** Undefined means unchanged. */
@@ -42,10 +47,12 @@ export interface TokenChange {
   readonly digest: string;
   /** How long from now the previous tokens stay valid. */
   readonly overlapMs: number;
+  /** Also revokes the grants derived from this one since this time (Unix). Since level 21. */
+  readonly leakedSinceMs?: number;
 }
 
 /** Since level 6. */
-export interface RevokeGrant {
+export interface RevokeGrant extends Audited {
   readonly kind: 'revokeGrant';
   readonly name: string;
 }

@@ -44,6 +44,14 @@ export interface Grant {
   readonly issuer?: string | undefined;
   /** Absent if the token was never replaced. */
   readonly rotation?: Rotation | undefined;
+  /** Oldest first. Absent until a change adds access, and below level 21. */
+  readonly authors?: readonly Author[] | undefined;
+}
+
+/** A principal that created a grant or added access to it, and when it last did (Unix). */
+export interface Author {
+  readonly name: string;
+  readonly atMs: number;
 }
 
 export interface Rotation {

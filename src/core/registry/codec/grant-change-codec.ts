@@ -3,6 +3,8 @@
 // without secrets.
 import {
   binary,
+  flag,
+  independent,
   list,
   maybe,
   optional,
@@ -38,12 +40,17 @@ export interface GrantChange {
   readonly after: GrantFields | undefined;
   /** The grants that it issued, and that were revoked with it or got its new expiry. */
   readonly issued?: readonly string[] | undefined;
+  /** The grants that were revoked because its token had leaked. */
+  readonly revoked?: readonly string[] | undefined;
+  readonly byPreviousToken?: boolean | undefined;
 }
 
 interface StoredFields extends Omit<GrantChange, 'revision' | 'before' | 'after'> {
   readonly before: Uint8Array | undefined;
   readonly after: Uint8Array | undefined;
 }
+
+const names = refine(list(text), ({ length }) => length > 0, 'empty');
 
 const stored = versioned<StoredFields>('grant change', {
   name: text,
@@ -52,7 +59,9 @@ const stored = versioned<StoredFields>('grant change', {
   from: text,
   before: maybe(binary),
   after: maybe(binary),
-  issued: optional(refine(list(text), ({ length }) => length > 0, 'empty')),
+  issued: optional(names),
+  revoked: independent(names),
+  byPreviousToken: independent(flag),
 });
 
 export const storeGrantChange = (change: GrantChange): Uint8Array =>
@@ -77,15 +86,6 @@ function withoutSecrets(grant: GrantFields): GrantFields {
     requestId: '',
     rotation: rotation && { ...rotation, previous },
   };
-}
-
-/** The fields that queries filter on. */
-export type GrantChangeFilterFields = Pick<GrantChange, 'revision' | 'name' | 'atMs' | 'issued'>;
-
-/** Throws MalformedArrayError on invalid input. */
-export function loadGrantChangeHead(key: string, value: Uint8Array): GrantChangeFilterFields {
-  const { name, atMs, issued } = stored.load(value);
-  return { revision: revisionOf(key), name, atMs, issued };
 }
 
 /** Throws MalformedArrayError. */

@@ -16,6 +16,7 @@ import {
 import { PERMISSIONS, type Rule } from '../access/access-rule.ts';
 import {
   apiViewOf,
+  type Author,
   type Credential,
   type Grant,
   type PreviousToken,
@@ -67,6 +68,7 @@ const storedGrant = versioned<Omit<GrantFields, 'name'>>('grant', {
   rotation: independent(
     struct<Rotation>('rotation', { atMs: uint, previous: list(previousToken) }),
   ),
+  authors: independent(list(struct<Author>('author', { name: text, atMs: uint }))),
 });
 
 export const storeGrant = (grant: GrantFields): Uint8Array => storedGrant.store(grant);

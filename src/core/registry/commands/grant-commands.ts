@@ -5,6 +5,7 @@ import {
   DELEGATION_LEVEL,
   DNS_RULE_LEVEL,
   GRANTS_LEVEL,
+  GRANT_AUTHORS_LEVEL,
   GRANT_CHANGES_LEVEL,
   NODE_RULE_LEVEL,
   REPORTED_CHECKS_LEVEL,
@@ -15,6 +16,8 @@ import {
   type Codec,
   convert,
   enumeration,
+  flag,
+  independent,
   list,
   optional,
   struct,
@@ -32,12 +35,14 @@ import {
   whyNotIssued,
 } from '../access/delegation.ts';
 import type {
+  Audited,
   ChangeGrant,
   GrantRejection,
   MakeGrant,
   RevokeGrant,
   TokenChange,
 } from '../access/grant-command.ts';
+import { derivedGrants, withAuthor } from '../access/leak.ts';
 import { MAX_PREVIOUS_TOKENS, rotated } from '../access/rotation.ts';
 import { appendGrantChange } from '../access/grant-changes.ts';
 import { apiViewOf, type Grant, isExpired, isOperator } from '../access/grant.ts';
@@ -64,9 +69,10 @@ export const makeGrant: CommandSpec<MakeGrant> = {
       expiresAtMs: uint,
       requestId: text,
       purpose: enumeration({ create: 0, bootstrap: 1, rebootstrap: 2 }),
+      byPreviousToken: optional(flag),
     },
   ],
-  level: ({ rules }) => levelOfRules(rules),
+  level: (body) => Math.max(levelOfRules(body.rules), levelOfAudit(body)),
   sizeBytes: ({ rules }) => 256 * (2 + rules.length),
   needsDiskSpace: true,
   needsNoGrant: ({ purpose }) => purpose !== 'create',
@@ -93,7 +99,12 @@ export const makeGrant: CommandSpec<MakeGrant> = {
     const issued = before === undefined ? [] : revokeIssued(state, name);
     putGrant(state, grant);
     if (body.purpose === 'bootstrap') enableAccessControl(state, createdAtMs);
-    return commitGrant(state, header, { name, before, issued }, { kind: 'granted', revision: at });
+    return commitGrant(
+      state,
+      header,
+      { ...body, before, issued },
+      { kind: 'granted', revision: at },
+    );
   },
 };
 
@@ -107,7 +118,11 @@ const newExpiry: Codec<number | undefined> = {
   encode: (expiresAtMs) => (expiresAtMs === undefined ? [] : [expiresAtMs]),
   decode: (wire, what) => list(uint).decode(asList(wire, what).slice(0, 1), what)[0],
 };
-const tokenChange = struct<TokenChange>('token change', { digest: text, overlapMs: uint });
+const tokenChange = struct<TokenChange>('token change', {
+  digest: text,
+  overlapMs: uint,
+  leakedSinceMs: optional(uint),
+});
 
 export const changeGrant: CommandSpec<ChangeGrant> = {
   authorize: (state, grant, { name, rules = [] }) =>
@@ -115,37 +130,51 @@ export const changeGrant: CommandSpec<ChangeGrant> = {
   canSeeResult: isOperator,
   codec: [
     10,
-    { name: text, rules: newRules, expiresAtMs: newExpiry, token: optional(tokenChange) },
+    {
+      name: text,
+      rules: newRules,
+      expiresAtMs: newExpiry,
+      token: optional(tokenChange),
+      byPreviousToken: independent(flag),
+    },
   ],
-  level: ({ rules = [], token }) => Math.max(levelOfRules(rules), token ? ROTATION_LEVEL : 0),
+  level: (body) => Math.max(levelOfRules(body.rules ?? []), levelOfToken(body), levelOfAudit(body)),
   sizeBytes: ({ rules = [] }) => 256 * (2 + rules.length),
   needsDiskSpace: true,
   apply(state, header, body, at) {
     const before = findGrant(state, body.name);
     if (before === undefined) return unchanged({ kind: 'notFound', revision: state.revision });
-    const { name, rules = before.rules, expiresAtMs = before.expiresAtMs } = body;
+    const { rules = before.rules, expiresAtMs = before.expiresAtMs } = body;
     const current = body.token ? rotated(before, body.token, header.unixTimeMs, at) : before;
     const grant = { ...current, rules, view: apiViewOf(rules), expiresAtMs };
     const why = whyNotChanged(state, body, grant);
     if (why !== undefined) return unchanged({ kind: 'notGranted', revision: state.revision, why });
-    putGrant(state, grant);
+    const author = { name: header.actor, atMs: header.unixTimeMs };
+    putGrant(state, state.level < GRANT_AUTHORS_LEVEL ? grant : withAuthor(before, grant, author));
+    const revoked = revokeDerived(state, before, body.token?.leakedSinceMs);
     const issued = followExpiry(state, before, expiresAtMs);
-    return commitGrant(state, header, { name, before, issued }, { kind: 'granted', revision: at });
+    return commitGrant(
+      state,
+      header,
+      { ...body, before, issued, revoked },
+      { kind: 'granted', revision: at },
+    );
   },
 };
 
 export const revokeGrant: CommandSpec<RevokeGrant> = {
   authorize: (state, grant, { name }) => denyRules(state, grant, findGrant(state, name), []),
   canSeeResult: isOperator,
-  codec: [11, { name: text }],
-  level: () => GRANTS_LEVEL,
+  codec: [11, { name: text, byPreviousToken: optional(flag) }],
+  level: levelOfAudit,
   sizeBytes: () => 256,
   needsDiskSpace: false,
-  apply(state, header, { name }, at) {
+  apply(state, header, body, at) {
+    const { name } = body;
     const before = findGrant(state, name);
     const existed = before !== undefined && dropGrant(state, name);
     if (!existed) return unchanged({ kind: 'revoked', revision: state.revision, existed });
-    const change = { name, before, issued: revokeIssued(state, name) };
+    const change = { ...body, before, issued: revokeIssued(state, name) };
     return commitGrant(state, header, change, { kind: 'revoked', revision: at, existed });
   },
 };
@@ -154,6 +183,22 @@ const findGrant = ({ grants }: RegistryState, name: string): Grant | undefined =
   grants.byName.get(name)?.grant;
 
 const unchanged = (result: ApplyResult): ApplyOutcome => ({ result, group: undefined });
+
+function levelOfAudit({ byPreviousToken }: Audited): number {
+  return byPreviousToken === undefined ? GRANTS_LEVEL : GRANT_AUTHORS_LEVEL;
+}
+
+function levelOfToken({ token }: ChangeGrant): number {
+  if (token === undefined) return GRANTS_LEVEL;
+  return token.leakedSinceMs === undefined ? ROTATION_LEVEL : GRANT_AUTHORS_LEVEL;
+}
+
+function revokeDerived(state: RegistryState, leaked: Grant, sinceMs?: number): readonly string[] {
+  if (sinceMs === undefined) return [];
+  const names = derivedGrants([...state.grants.byNumber.values()], leaked, sinceMs);
+  for (const name of names) dropGrant(state, name);
+  return names;
+}
 
 function levelOfRules(rules: readonly Rule[]): number {
   if (rules.some(isDelegateRule)) return DELEGATION_LEVEL;
@@ -209,14 +254,20 @@ function isTokenInUse({ level, grants }: RegistryState, { name, credential }: Ma
 function commitGrant(
   state: RegistryState,
   { unixTimeMs: atMs, actor, from }: CommandHeader,
-  { name, before, issued = [] }: Pick<GrantChange, 'name' | 'before' | 'issued'>,
+  fields: Pick<GrantChange, 'name' | 'before' | 'issued' | 'revoked' | 'byPreviousToken'>,
   result: ApplyResult,
 ): ApplyOutcome {
+  const { name, before, issued = [], revoked = [], byPreviousToken } = fields;
   const { revision } = result;
   if (state.level >= GRANT_CHANGES_LEVEL) {
     const change = { revision, name, atMs, actor, from, before, after: findGrant(state, name) };
-    const entry = issued.length === 0 ? change : { ...change, issued };
-    appendGrantChange(state.grants.auditLog, state.tracker, entry);
+    const entry = {
+      ...change,
+      ...(issued.length > 0 && { issued }),
+      ...(revoked.length > 0 && { revoked }),
+      byPreviousToken,
+    };
+    appendGrantChange(state.grants.auditLog, state.tracker, entry, state.level);
   }
   state.revision = revision;
   return { result, group: { revision, changes: [] } };

@@ -29,7 +29,7 @@ export function addTokenHistory(token: Command, context: CliContext): void {
   const command = token
     .command('history')
     .summary('show the audit log of grant changes')
-    .argument('[name]', 'only this grant', normalizeName)
+    .argument('[name]', 'only this grant and those that it issued', normalizeName)
     .option('--name <name>', 'same as the name argument', normalizeName);
   addClientOptions(addHistoryOptions(command), { namespace: false }).action(
     async (nameArg: string | undefined, flags: HistoryFlags) => {
@@ -46,7 +46,7 @@ export function addTokenHistory(token: Command, context: CliContext): void {
         if (entries.length > 0) {
           const rows = entries.map((one) => [
             timeText(one.at_ms),
-            one.actor,
+            one.by_previous_token ? `${one.actor} (previous token)` : one.actor,
             one.from,
             one.name,
             one.what,

@@ -25,6 +25,7 @@ import {
   visibleGrants,
   warnIfNoAdminLeft,
   warnOfAnonymousAdmins,
+  warnOfCreatedGrants,
   warnOfOtherAdmins,
 } from '../admin-grants.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
@@ -322,6 +323,7 @@ async function revokeAll(
       if (flags.json !== true && (isNetworkGrant || !isUnused(result.impact)))
         for (const line of impactLines(name, result.impact)) context.warn(line);
     }
+    warnOfCreatedGrants(before, names, context);
     warnIfNoAdminLeft(before, names, context);
     if (unknown.length === 0) return;
     // Fail on unknown names, so that a typo does not leave a leaked token valid unnoticed. Listing

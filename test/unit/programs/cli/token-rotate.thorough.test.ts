@@ -80,3 +80,49 @@ test('a team lists only its own grants, and a revocation names them', async () =
   });
   expect((await rollcall('token history cart')).out).toContain('also revoked cart');
 });
+
+test('the procedure for a leak ends and lists what a previous token issued', async () => {
+  await using env = await start();
+  const { rollcall } = env;
+  const leaked = (await rollcall('token create shop --allow all,delegate:shop/*')).out;
+  await rollcall('token create cart --allow register:shop/cart', leaked);
+  expect((await rollcall('token rotate shop')).err).toMatch(/stay valid: cart; .*--leaked-since/);
+  const issued = (await rollcall('token create shop-ci --allow all:shop/*', leaked)).out;
+  const rotated = (await rollcall('token rotate cart', leaked)).out;
+  const history = (await rollcall('token history shop')).out;
+  expect(history).toMatch(/shop \(previous token\) .* shop-ci +created/);
+  expect(history).toMatch(/shop \(previous token\) .* cart +rotated/);
+  expect(history).toMatch(/shop +127\S+ +cart +created/);
+  const exitCodes = () =>
+    Promise.all(
+      [leaked, issued, rotated].map(async (one) => (await rollcall('services', one)).exitCode),
+    );
+
+  const procedure = 'token rotate shop --leaked-since 1h';
+  expect((await rollcall(`${procedure} --dry-run`)).err).toContain('would revoke shop-ci');
+  expect((await rollcall(`${procedure} --dry-run`, issued)).err).toContain('requires operate:*');
+  expect((await rollcall(`${procedure} --overlap 1h`)).err).toContain('remove --overlap');
+  expect((await rollcall('token rotate shop --leaked-since 2099-01-01')).err).toContain('future');
+  expect(await exitCodes()).toEqual([0, 0, 0]);
+  const { out, err } = await rollcall(procedure);
+  expect(err).toContain('revoked cart\nrevoked shop-ci');
+  expect(await exitCodes()).toEqual([1, 1, 1]);
+  expect((await rollcall('services', out)).exitCode).toBe(0);
+  expect((await rollcall('token history cart')).out).toContain('leaked, so also revoked cart');
+});
+
+test('a revoked administrator names its grants, and a retried leak returns the same list', async () => {
+  await using env = await start();
+  const { rollcall } = env;
+  const leaked = (await rollcall('token create ops --allow all:*')).out;
+  await rollcall('token create hidden --allow read:*', leaked);
+  expect((await rollcall('token revoke ops')).err).toContain('from ops stay valid: hidden');
+  await rollcall('token create ops --allow all:*');
+  const body = { secret: 's'.repeat(32), leaked_since: '1h' };
+  const headers = { authorization: `Bearer ${env.admin}`, 'idempotency-key': 'a' };
+  const first = await env.http.send('POST', '/v1/tokens/ops/rotate', body, headers);
+  expect(first.json).toMatchObject({ revoked: ['hidden'], derived: [] });
+  expect((await env.http.send('POST', '/v1/tokens/ops/rotate', body, headers)).json).toEqual(
+    first.json,
+  );
+});
