@@ -107,3 +107,17 @@ func TestProbationFollowsOnlyFailures(t *testing.T) {
 	s.ageRetained(1)
 	want(t, len(s.currentTable().endpoints), 0)
 }
+
+func TestProbationCanBeDisabled(t *testing.T) {
+	client, err := New(Config{Endpoints: []string{"127.0.0.1:1"}, IgnoreEnvironment: true, DisableProbation: true})
+	want(t, err, nil)
+	defer client.Close()
+	s := client.Watch(Query{Service: "pay"})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.apply(true, []*wire.Change{put("a", 1), put("b", 1)})
+	s.apply(false, []*wire.Change{{Kind: wire.Change_REMOVE, Instance: &wire.Instance{InstanceId: "a"}, Reason: "ttl_expired"}})
+	s.markLost()
+	s.apply(true, nil)
+	want(t, len(s.currentTable().endpoints), 0)
+}

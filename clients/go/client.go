@@ -30,14 +30,15 @@ var (
 
 // A Client is a connection to a cluster. One is enough for a process.
 type Client struct {
-	namespace string
-	log       *slog.Logger
-	nodes     *nodes
-	cache     *cache
-	watchCtx  context.Context
-	stopWatch context.CancelFunc
-	watches   sync.WaitGroup
-	close     func() error
+	namespace   string
+	healthyOnly bool
+	log         *slog.Logger
+	nodes       *nodes
+	cache       *cache
+	watchCtx    context.Context
+	stopWatch   context.CancelFunc
+	watches     sync.WaitGroup
+	close       func() error
 
 	mu            sync.Mutex
 	closed        bool
@@ -57,6 +58,7 @@ func New(config Config) (*Client, error) {
 	}
 	c := &Client{
 		namespace:     config.Namespace,
+		healthyOnly:   config.DisableProbation,
 		log:           config.Logger,
 		nodes:         nodes,
 		registrations: map[*Registration]struct{}{},

@@ -34,6 +34,8 @@ type Config struct {
 	CacheFile string
 	// IgnoreEnvironment disables the environment variables.
 	IgnoreEnvironment bool
+	// DisableProbation lists and calls only the instances that the registry reports as healthy.
+	DisableProbation bool
 }
 
 func (c Config) withDefaults() (Config, error) {

@@ -20,7 +20,8 @@ type view struct {
 	namespace, name, port, key string
 	ctx                        context.Context
 	stop                       context.CancelFunc
-	users                      int // Guarded by the client's lock.
+	users                      int  // Guarded by the client's lock.
+	healthyOnly                bool // Nothing is retained.
 
 	mu         sync.Mutex
 	healthy    map[string]*endpoint // Nil before the first complete state.
@@ -112,7 +113,7 @@ func (v *view) applyChange(change *wire.Change, wasHealthy *endpoint) {
 	}
 	if e != nil {
 		v.table = nil
-		if isFailure(change) && !e.lastResort {
+		if isFailure(change) && !e.lastResort && !v.healthyOnly {
 			e.Probation, v.retained[id] = true, e
 		}
 	}
@@ -129,7 +130,11 @@ func isFailure(change *wire.Change) bool {
 
 // markLost keeps the instances that the next complete state lacks, because it comes from a
 // registry that has lost its state.
-func (v *view) markLost() { maps.Copy(v.retained, v.healthy) }
+func (v *view) markLost() {
+	if !v.healthyOnly {
+		maps.Copy(v.retained, v.healthy)
+	}
+}
 
 func (v *view) ageRetained(elapsed time.Duration) {
 	for _, e := range v.retained {

@@ -55,6 +55,7 @@ class Client:
             Default: ROLLCALL_TOKEN, or ROLLCALL_TOKEN_FILE.
         tls: Default: ROLLCALL_TLS_CA, ROLLCALL_TLS_CERT and ROLLCALL_TLS_KEY.
         cache_file: Keeps the lists for a start during an outage. Default: ROLLCALL_CACHE_FILE.
+        probation: False lists and calls only the instances that the registry reports as healthy.
     """
 
     def __init__(
@@ -66,6 +67,7 @@ class Client:
         token: str | Path | None = None,
         tls: TLS | None = None,
         cache_file: str | Path | None = None,
+        probation: bool = True,
     ) -> None:
         token = token or env("TOKEN") or env("TOKEN_FILE")
         known = Endpoints(parse_endpoints(endpoints), is_random_order(endpoint_order))
@@ -78,7 +80,7 @@ class Client:
         def create_runtime() -> Runtime:
             close_inherited()
             file = CacheFile(path) if path else None
-            return Runtime(Nodes(known, tls, source), file, self._runtime.inherited())
+            return Runtime(Nodes(known, tls, source), file, self._runtime.inherited(), probation)
 
         self._namespace = namespace or env("NAMESPACE") or "default"
         self._runtime: PerProcess[Runtime] = PerProcess(create_runtime)

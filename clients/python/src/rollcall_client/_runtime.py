@@ -22,13 +22,16 @@ _SWEEP_INTERVAL = 1.0
 
 
 class Runtime:
-    def __init__(self, nodes: Nodes, file: CacheFile | None, parent: Runtime | None) -> None:
+    def __init__(
+        self, nodes: Nodes, file: CacheFile | None, parent: Runtime | None, probation: bool = True
+    ) -> None:
         self.nodes = nodes
         self.lock = threading.RLock()
         self.registrations: set[Registration] = set()
         self.watches: dict[str, Watch] = {}
         self._is_closed: bool = bool(parent and parent._is_closed)
         self._file = file
+        self._probation = probation
         self._swept_at = 0.0
         self._inherited: dict[str, Watch] = parent.watches if parent else {}
 
@@ -44,6 +47,7 @@ class Runtime:
                 saved = SavedList(key, self._file, parent.view if parent else None)
                 self.watches[key] = self._create_watch(selector, port_name, saved)
                 self.watches[key].on_step = self._sweep
+                self.watches[key].view.has_probation = self._probation
             watch = self.watches[key]
             watch.users.add(user)
             watch.used_at = time.monotonic()

@@ -73,6 +73,7 @@ class View:
         self.confirmed_at = -float("inf")
         self.error: RollcallError | None = None
         self.is_readable = True
+        self.has_probation = True
         self.is_retired = False  # Its watch ended for lack of use.
         self.policy = wire.CallPolicy()
         self.budget = RetryBudget()
@@ -120,7 +121,7 @@ class View:
                 self.healthy[key] = update
             if not update.instance or update.generation != before.generation:
                 self.breakers.pop(key, None)
-            if not update.has_failed:
+            if not (update.has_failed and self.has_probation):
                 self._probations.pop(key, None)
             elif before.instance and (key in gone or not before.is_last_resort):
                 instance = replace(before.instance, probation=True)

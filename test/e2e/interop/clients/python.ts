@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import { Certificates } from '../../../support/certificates.ts';
 import { condaInstall } from '../../../support/conda.ts';
 import { freePorts } from '../../../support/free-ports.ts';
@@ -220,6 +220,20 @@ const mainReturns: Scenario = async (setup) => {
   await exitsCleanly(program);
 };
 
+const noProbation: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using program = start(fixture, 'python -m no_probation');
+  const lists = (expected: string): Promise<void> =>
+    vi.waitFor(() => {
+      program.stdin.write('\n');
+      assert.ok(program.output.includes(expected), program.output);
+    }, 60_000);
+  await fixture.put('payment', 'a');
+  await lists('[[False], [False]]');
+  await fixture.put('payment', 'a', { ttl_ms: 2000 });
+  await lists('[[True], []]');
+};
+
 const checks: Scenario = async (setup) => {
   using certificates = new Certificates();
   await using fixture = await Fixture.start(setup);
@@ -274,6 +288,7 @@ const ON_BOTH = {
 export const SCENARIOS = {
   'Python: the tests of the adapters, the fake and invalid input pass': unitTests,
   'Python: forked children connect, and leave the parent alone': forks,
+  'Python: without probation, an expired instance is not listed': noProbation,
   ...ON_BOTH,
 };
 
