@@ -6,7 +6,7 @@ import {
   PROTECTION_LEVEL,
 } from '../../shared/model/command-levels.ts';
 import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
-import { mapInSteps } from '../../shared/lib/time-slicing.ts';
+import { mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
 import {
@@ -41,11 +41,14 @@ import { forceOf, toError } from './registrations.ts';
 import { readOptions } from './lists.ts';
 
 type Response = MessageOf<'DefinitionResponse'>;
+type Traffic = MessageOf<'DefinitionStatus'>['traffic'];
+type Status = DefinitionStatus & { readonly traffic?: Traffic };
 /** The result of a successful put or delete. */
 type Written = Extract<ApplyResult, { readonly kind: 'definitionWritten' }>;
 
 /** A definition has at most 16 KiB, so a full page stays below the default message limit. */
 const MAX_PAGE_SIZE = 100;
+const MAX_VERSIONS = 100;
 const LEGACY_LIMIT = { default: 500, max: 20_000 };
 /** A write waits for its follow-up entries at most this long, and this part of its deadline. */
 const MAX_WAIT_MS = 10_000;
@@ -104,8 +107,17 @@ export async function putDefinition(
   return response(
     revision,
     { definition: withEffectivePolicy(definition, existing), version },
-    status,
+    { ...status, traffic: dryRun ? await node.slicer.run(trafficOf(context, command)) : [] },
   );
+}
+
+/** Costs as much as the preview, so it starts in another slice. */
+function* trafficOf({ node }: CallContext, command: PutDefinition): Steps<Traffic> {
+  yield Infinity;
+  return node.registry.definitions
+    .previewTraffic(command)
+    .toSorted((one, other) => other.before + other.after - one.before - one.after)
+    .slice(0, MAX_VERSIONS);
 }
 
 function newestFeature({ protection, callPolicy }: Definition): readonly [number, string] {
@@ -305,11 +317,7 @@ function throwIfRejected(result: ApplyResult, principal: Principal, context: Cal
   throw new RegistryError('failedPrecondition', messages[why], { condition });
 }
 
-const response = (
-  revision: number,
-  found: VersionedDefinition,
-  status: DefinitionStatus,
-): Response => ({
+const response = (revision: number, found: VersionedDefinition, status: Status): Response => ({
   revision,
   definition: definitionMessage(found, status),
   healthy: status.healthy,
@@ -318,7 +326,7 @@ const response = (
 
 const definitionMessage = (
   { definition, version }: VersionedDefinition,
-  status: DefinitionStatus,
+  status: Status,
 ): MessageOf<'Definition'> => ({
   ...definition,
   callPolicy: definition.callPolicy,
@@ -329,7 +337,7 @@ const definitionMessage = (
     percent,
   })),
   version,
-  status,
+  status: { traffic: [], ...status },
 });
 
 function protectionFields(

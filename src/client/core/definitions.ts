@@ -9,12 +9,15 @@ import type { RegistryClient } from './registry-client.ts';
 import { backoffMs } from './retry.ts';
 import { hasSettings } from '../../shared/model/call-policy.ts';
 import { hasProtection, hasRules } from '../../shared/model/definition-rules.ts';
+import type { VersionShare } from '../../shared/model/split-traffic.ts';
 
 export interface DefinitionUpdate {
   readonly namespace: string;
   readonly name: string;
   /** Returns the new definition, given the stored one. It is called again after a conflict. */
   readonly modify: (stored: Definition) => Definition;
+  /** Runs before `modify`, and rejects to leave the definition unchanged. */
+  readonly check?: (stored: Definition, client: RegistryClient) => Promise<void>;
 }
 
 export interface UpdateResult {
@@ -22,6 +25,8 @@ export interface UpdateResult {
   readonly outcome: 'created' | 'updated' | 'unchanged' | 'removed' | 'absent';
   readonly before: Definition__Output | undefined;
   readonly response: DefinitionResponse__Output;
+  /** Empty without a split, and from nodes before 0.6.0. */
+  readonly traffic: readonly VersionShare[];
 }
 
 export interface UpdateOptions {
@@ -55,12 +60,13 @@ export async function updateDefinition(
 
 async function attemptUpdate(
   client: RegistryClient,
-  { namespace, name, modify }: DefinitionUpdate,
+  { namespace, name, modify, check }: DefinitionUpdate,
   { dryRun, force = false, newRequestId }: UpdateOptions,
 ): Promise<UpdateResult> {
   const found = await findDefinition(client, namespace, name);
   const before = found?.definition ?? undefined;
   const version = before?.version ?? '0';
+  await check?.(before ?? {}, client);
   const definition = { ...modify(before ?? {}), namespace, name, version, status: null };
   const hadPolicy = hasSettings(before?.call_policy);
   // Only an empty policy removes the stored one, and only a cluster that has one is sure to accept it.
@@ -69,8 +75,16 @@ async function attemptUpdate(
   const hadProtection = hasProtection(before ?? {});
   if (!hasProtection(definition)) definition.protect = hadProtection ? 'DEFAULT' : 'UNSPECIFIED';
   else if (!hadProtection) await requireSupport(client, definition, 'protected services');
-  if (!hasRules(definition)) {
-    if (found === undefined) return { outcome: 'absent', before, response: NO_DEFINITION };
+  if (!hasRules(definition) && found === undefined)
+    return { outcome: 'absent', before, response: NO_DEFINITION, traffic: [] };
+  const put = { definition, force, if_absent: before === undefined };
+  // A delete has no dry run, but a put without rules has the same effect.
+  const preview =
+    dryRun || definition.split?.length || before?.split.length
+      ? await client.definitions.put({ ...put, dry_run: true }).catch(rethrowAsNotApplied)
+      : NO_DEFINITION;
+  const traffic = preview.definition?.status?.traffic ?? [];
+  if (!hasRules(definition) && found !== undefined) {
     const request = {
       namespace,
       name,
@@ -80,18 +94,14 @@ async function attemptUpdate(
       force,
       request_id: newRequestId(),
     };
-    // A delete has no dry run, but a put without rules has the same effect.
-    if (dryRun)
-      await client.definitions.put({ definition, force, dry_run: true }).catch(rethrowAsNotApplied);
     const response = dryRun ? found : await client.definitions.delete(request);
-    return { outcome: 'removed', before, response };
+    return { outcome: 'removed', before, response, traffic };
   }
-  const request = { definition, force, if_absent: before === undefined };
-  const response = await (dryRun
-    ? client.definitions.put({ ...request, dry_run: true }).catch(rethrowAsNotApplied)
-    : client.definitions.put({ ...request, request_id: newRequestId() }));
+  const response = dryRun
+    ? preview
+    : await client.definitions.put({ ...put, request_id: newRequestId() });
   const change = response.definition?.version === version ? 'unchanged' : 'updated';
-  return { outcome: before === undefined ? 'created' : change, before, response };
+  return { outcome: before === undefined ? 'created' : change, before, response, traffic };
 }
 
 /** An older node would ignore the setting and report success. */

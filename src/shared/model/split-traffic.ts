@@ -44,3 +44,37 @@ export function overloadWarnings(definition: Split): readonly string[] {
         `the subset ${subset} has ${size} of ${healthy} healthy instances, but gets ${Math.round(100 * share)}% of the traffic: change the split or add instances`,
     );
 }
+
+/** Fractions of a service's traffic, from 0 to 1. */
+export interface VersionShare {
+  readonly version: string;
+  readonly before: number;
+  readonly after: number;
+}
+
+const versionText = (version: string): string =>
+  version === '' ? 'no version' : `version ${version}`;
+
+/** Says 0% and 100% only if that is exact. */
+export function shareText(share: number): string {
+  const percent = Math.round(100 * share);
+  if (percent === 0 && share > 0) return '<1%';
+  return percent === 100 && share < 1 - 1e-9 ? '>99%' : `${percent}%`;
+}
+
+export const trafficLines = (traffic: readonly VersionShare[]): readonly string[] =>
+  traffic
+    .toSorted((one, other) => (one.version < other.version ? -1 : 1))
+    .map(
+      ({ version, before, after }) =>
+        `${versionText(version)}: ${shareText(before)} -> ${shareText(after)}`,
+    );
+
+/** A version without traffic may have been rolled back. */
+export const returnWarnings = (traffic: readonly VersionShare[]): readonly string[] =>
+  traffic
+    .filter(({ before, after }) => before === 0 && after > 0)
+    .map(
+      ({ version, after }) =>
+        `${version === '' ? 'instances without a version' : versionText(version)} had 0% of the traffic, and will get ${shareText(after)}`,
+    );

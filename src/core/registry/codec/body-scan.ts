@@ -88,16 +88,20 @@ export function metadataValueOf(record: Body, key: string): string {
   return value?.length ? new protobuf.Reader(value).skip(1).string() : '';
 }
 
+const VERSION = 9;
 const ZONE = 11;
 
-export function zoneOf(record: InstanceRecord): string {
-  let zone = '';
+function textOf(record: InstanceRecord, wanted: number): string {
+  let text = '';
   scanBody(record, (field, start, end) => {
-    if (field === ZONE) zone = protobuf.util.utf8.read(record.encoded, start, end);
-    return field < ZONE;
+    if (field === wanted) text = protobuf.util.utf8.read(record.encoded, start, end);
+    return field < wanted;
   });
-  return zone;
+  return text;
 }
+
+export const versionOf = (record: InstanceRecord): string => textOf(record, VERSION);
+export const zoneOf = (record: InstanceRecord): string => textOf(record, ZONE);
 
 export interface Ports {
   readonly port: number;

@@ -1,4 +1,5 @@
 // Applies, previews and rejects the commands that put and delete service definitions.
+import type { VersionShare } from '../../../shared/model/split-traffic.ts';
 import { FOLLOW_UP_LEVEL, UNIQUE_VERSIONS_LEVEL } from '../../../shared/model/command-levels.ts';
 import { NO_POLICY } from '../../../shared/model/call-policy.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
@@ -29,6 +30,7 @@ import {
 import * as legacy from './legacy/put.ts';
 import { DEFINITION_CHANGED, RecordWriter } from './record-writer.ts';
 import { Resolver } from './resolver.ts';
+import { versionShares } from './version-shares.ts';
 import { DEFAULT_SCALE } from './weights.ts';
 
 export type DefinitionCommand = PutDefinition | DeleteDefinition;
@@ -135,6 +137,15 @@ const rejected = (
   why: Rejection,
   existing?: StoredDefinition,
 ): ApplyResult => ({ kind: 'definitionRejected', revision, why, version: existing?.version ?? 0 });
+
+/** Empty unless the service has a split before or after the put. */
+export function previewTraffic(state: RegistryState, body: PutDefinition): readonly VersionShare[] {
+  const { namespace, name, split } = body.definition;
+  const before = findStored(state.definitions, namespace, name)?.definition.split ?? [];
+  if (state.level < FOLLOW_UP_LEVEL || split.length + before.length === 0) return [];
+  const stored = checkPut(state, body, { actor: '', unixTimeMs: 0 });
+  return typeof stored === 'string' ? [] : versionShares(state, stored, body.scan);
+}
 
 /** The result that a put would have once it is complete. */
 export function previewPut(state: RegistryState, body: PutDefinition, author: Author): ApplyResult {

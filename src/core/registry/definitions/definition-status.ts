@@ -49,18 +49,26 @@ export function currentStatus(
 }
 
 /** `scan` must name every selected instance. */
+export function previewMembership(
+  state: RegistryState,
+  stored: StoredDefinition,
+  scan: Scan,
+): Membership {
+  const { catalog } = state;
+  const { definition } = stored;
+  return new Membership(
+    state,
+    { stored, sources: new FailoverSources(state), allowance: Number.POSITIVE_INFINITY },
+    selectedEntries(catalog, definition, scan).filter((one) => lacksCopy(catalog, definition, one)),
+  );
+}
+
 export function previewStatus(
   state: RegistryState,
   stored: StoredDefinition,
   scan: Scan,
 ): DefinitionStatus {
-  const { catalog } = state;
-  const { definition } = stored;
-  const membership = new Membership(
-    state,
-    { stored, sources: new FailoverSources(state), allowance: Number.POSITIVE_INFINITY },
-    selectedEntries(catalog, definition, scan).filter((one) => lacksCopy(catalog, definition, one)),
-  );
+  const membership = previewMembership(state, stored, scan);
   const { members, shares } = membership;
   const getsTraffic = (member: Member): boolean => isServing(member, shares);
   return {

@@ -1,4 +1,5 @@
 // Read access to the service definitions, for the node and the APIs.
+import type { VersionShare } from '../../../shared/model/split-traffic.ts';
 import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
@@ -10,7 +11,7 @@ import { checkAccess } from '../commands/command-table.ts';
 import { isProtected, mayProtect } from '../protection/protection-state.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { InstanceRecord } from '../types.ts';
-import { previewPut } from './apply-definition.ts';
+import { previewPut, previewTraffic } from './apply-definition.ts';
 import { type Usage, usageOf } from './capacity.ts';
 import { dependentsOf, findDefined, findStored, sortedServices } from './defined-services.ts';
 import { currentStatus, isLimited } from './definition-status.ts';
@@ -71,6 +72,8 @@ export interface DefinitionTable {
     body: PutDefinition,
     author: Pick<CommandHeader, 'actor' | 'unixTimeMs' | 'grant'>,
   ): ApplyResult;
+  /** The effect on each version of a put that `preview` has accepted. */
+  previewTraffic(body: PutDefinition): readonly VersionShare[];
 }
 
 export function definitionTable(state: RegistryState): DefinitionTable {
@@ -136,6 +139,7 @@ export function definitionTable(state: RegistryState): DefinitionTable {
     },
     preview: (body, author) =>
       checkAccess(state, body, author.grant) ?? previewPut(state, body, author),
+    previewTraffic: (body) => previewTraffic(state, body),
   };
 }
 

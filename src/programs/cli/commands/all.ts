@@ -40,7 +40,7 @@ const COMMANDS: Readonly<Record<string, Readonly<Record<string, () => Promise<Ad
   },
   'Traffic:': {
     define: async () => (await import('./definitions.ts')).addDefine,
-    split: async () => (await import('./definitions.ts')).addSplit,
+    split: async () => (await import('./split.ts')).addSplit,
     failover: async () => (await import('./definitions.ts')).addFailover,
     policy: async () => (await import('./definitions.ts')).addPolicy,
     protect: async () => (await import('./protect.ts')).addProtect,

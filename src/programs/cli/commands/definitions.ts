@@ -1,5 +1,4 @@
-// `rollcall define`, `split`, `failover`, `policy`, `definitions` and `undefine`: manage service
-// definitions.
+// `rollcall define`, `failover`, `policy`, `definitions` and `undefine`: manage service definitions.
 import type { Command } from 'commander';
 import {
   ClientError,
@@ -33,7 +32,6 @@ import {
   membersFromFlags,
   type PolicyFlags,
   policyFromFlags,
-  subsetsOf,
   updatesFromFile,
   type UserUpdate,
   withUserPath,
@@ -50,6 +48,7 @@ import { FORCE_HELP } from '../options/force-option.ts';
 import { withForceFlag } from '../output/field-names.ts';
 import { definitionHealth } from '../service-health.ts';
 import { jsonLine } from '../output/json-output.ts';
+import { returnWarnings, trafficLines } from '../../../shared/model/split-traffic.ts';
 import { POLICY_LIMITS, PROTOCOLS } from '../../../shared/model/call-policy.ts';
 
 export interface WriteFlags extends ClientFlags {
@@ -62,7 +61,7 @@ interface RuleFlags extends WriteFlags {
   readonly minHealthy?: number;
 }
 
-const addWriteOptions = (command: Command): Command =>
+export const addWriteOptions = (command: Command): Command =>
   addClientOptions(
     command
       .option('--dry-run', 'show the result without changing anything')
@@ -113,29 +112,6 @@ function defineUpdates(
   throw new ConfigError(
     'specify --file, or a name with --select, --from or --port, for example: rollcall define payment --select app=payment',
   );
-}
-
-export function addSplit(program: Command, context: CliContext): void {
-  const command = program
-    .command('split')
-    .summary("split a service's traffic by version")
-    .description(
-      'Give versions of a service a fixed percentage of its traffic, and the other instances the ' +
-        'rest. Replaces the previous split.',
-    )
-    .argument('<name>', 'service name', normalizeName)
-    .argument('[version=percent...]', 'a version and its percentage, such as v2=10')
-    .option('--off', 'remove the split');
-  addWriteOptions(command).action((name: string, shares: readonly string[], flags: RuleFlags) => {
-    if (flags.off === true ? shares.length > 0 : shares.length === 0) {
-      throw new ConfigError(
-        'specify either percentages or --off, for example: rollcall split payment v2=10',
-      );
-    }
-    const split = subsetsOf(shares);
-    const update = flagUpdate(name, flags.namespace ?? '', (stored) => ({ ...stored, split }));
-    return applyUpdates([update], flags, context);
-  });
 }
 
 export function addFailover(program: Command, context: CliContext): void {
@@ -319,24 +295,29 @@ function permissionHint({ permission, resource }: ClientError, { source }: UserU
 
 function resultText(
   update: UserUpdate,
-  { outcome, response }: UpdateResult,
+  { outcome, response, traffic }: UpdateResult,
   dryRun: boolean,
 ): string {
   const name = printable(qualifiedName(update));
   if (outcome === 'absent') return `${name}: has no definition`;
   const state = dryRun ? `${outcome} (dry run)` : outcome;
-  if (outcome === 'removed' || response.definition === null) return `${name}: definition ${state}`;
-  return definitionDetails(response.definition, state);
+  const details =
+    outcome === 'removed' || response.definition === null
+      ? `${name}: definition ${state}`
+      : definitionDetails(response.definition, state);
+  return [details, ...trafficLines(traffic).map((line) => `  traffic    ${printable(line)}`)].join(
+    '\n',
+  );
 }
 
 async function warningsOf(
   client: RegistryClient,
   { fileVersion = '0', source }: UserUpdate,
-  { outcome, before, response: { definition, healthy } }: UpdateResult,
+  { outcome, before, traffic, response: { definition, healthy } }: UpdateResult,
 ): Promise<readonly string[]> {
   const emptied =
     before?.status?.healthy && healthy === 0 ? ['no instance gets its traffic now'] : [];
-  if (definition === null || outcome === 'removed') return emptied;
+  if (definition === null || outcome === 'removed') return [...emptied, ...returnWarnings(traffic)];
   const isOutdated =
     outcome === 'updated' && fileVersion !== '0' && fileVersion !== before?.version;
   const losesPolicy = source !== '' && before?.call_policy && !definition.call_policy;
@@ -350,6 +331,7 @@ async function warningsOf(
       ? [`the file has version ${fileVersion}, and replaces version ${before?.version}`]
       : []),
     ...(await definitionWarnings(client, definition)),
-    ...replacedSubsetWarnings(before?.split ?? [], definition.split),
+    ...replacedSubsetWarnings(before?.split ?? [], definition.split, traffic),
+    ...returnWarnings(traffic),
   ];
 }

@@ -1,8 +1,13 @@
 // Finds the parts of a service definition that have no effect yet, or that overload instances.
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
+import { nearestWord } from '../../../shared/lib/nearest-word.ts';
 import { DATACENTER_KEY } from '../../../shared/model/mirror-status.ts';
 import { selectorText } from '../../../shared/model/rule-text.ts';
-import { overloadWarnings } from '../../../shared/model/split-traffic.ts';
+import {
+  overloadWarnings,
+  shareText,
+  type VersionShare,
+} from '../../../shared/model/split-traffic.ts';
 import type { Definition__Output as Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
 import type { Instance__Output as Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../../../shared/schema/gen/rollcall/v1/Selector.ts';
@@ -15,7 +20,7 @@ type MatchesNone = (selector: Selector, isWanted?: (one: Instance) => boolean) =
 const MAX_PAGES = 10;
 
 /** Returns 'unknown' if the search fails or is cut short: a warning must not fail the command. */
-async function findInstance(
+export async function findInstance(
   client: RegistryClient,
   selector: Selector,
   isWanted: (one: Instance) => boolean,
@@ -54,15 +59,18 @@ export async function definitionWarnings(
 export function replacedSubsetWarnings(
   before: Definition['split'],
   after: Definition['split'],
+  traffic: readonly VersionShare[],
 ): readonly string[] {
   const rest = after.reduce((left, { percent }) => left - percent, 100);
   if (rest === 0 || subsetsNotIn(before, after).length === 0) return [];
   return subsetsNotIn(after, before)
     .filter(({ percent }) => percent < rest)
-    .map(
-      ({ selector, percent }) =>
-        `${selectorText(selector)} had ${percent}% and is no longer in the split, so it shares the remaining ${rest}%`,
-    );
+    .map(({ selector, percent }) => {
+      const text = `${selectorText(selector)} had ${percent}% and is no longer in the split, so it shares the remaining ${rest}%`;
+      const share = traffic.find(({ version }) => version !== '' && version === selector?.version);
+      if (share === undefined || share.after <= share.before) return text;
+      return `${text}: its traffic rises from ${shareText(share.before)} to ${shareText(share.after)}. To stop it, use --rollback ${share.version}`;
+    });
 }
 
 function subsetsNotIn(other: Definition['split'], split: Definition['split']): Definition['split'] {
@@ -129,6 +137,22 @@ async function targetWarning(
   return `${found.instance_id} is registered under this name, so it keeps its port ${found.port} instead of ${target}`;
 }
 
+/** Suggests only another spelling: v2 is one edit from v1, but is no typo of it. */
+export async function similarVersionHint(
+  client: RegistryClient,
+  service: Selector,
+  version: string,
+): Promise<string> {
+  const isSimilar = (one: Instance): boolean =>
+    one.version !== version &&
+    digitsOf(one.version) === digitsOf(version) &&
+    (digitsOf(version) !== '' || nearestWord(version, [one.version]) !== undefined);
+  const found = await findInstance(client, service, isSimilar);
+  return typeof found === 'string' ? '' : `: did you mean ${found.version}?`;
+}
+
+const digitsOf = (version: string): string => version.replaceAll(/\D/g, '');
+
 /** Points out an instance that has the version only in its metadata, which a split does not read. */
 async function versionHint(
   client: RegistryClient,
@@ -138,7 +162,7 @@ async function versionHint(
   if (version === '') return '';
   const selector = { ...service, metadata: { version } };
   const found = await findInstance(client, selector, (one) => one.version !== version);
-  if (typeof found === 'string') return '';
+  if (typeof found === 'string') return similarVersionHint(client, service, version);
   return `: ${found.instance_id} has ${version} only as metadata.version, so register it with the field version`;
 }
 

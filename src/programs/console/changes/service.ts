@@ -1,7 +1,11 @@
 // Previews and makes changes to a service: its split, and its retirement. Both use compare-and-swap.
 import { hasRules } from '../../../shared/model/definition-rules.ts';
 import type { SelectorFields } from '../../../shared/model/rule-text.ts';
-import { overloadWarnings, splitTraffic } from '../../../shared/model/split-traffic.ts';
+import {
+  overloadWarnings,
+  returnWarnings,
+  splitTraffic,
+} from '../../../shared/model/split-traffic.ts';
 import { ApiError } from '../api-client/request.ts';
 import type { Session } from '../api-client/session.ts';
 import type { Service } from '../model/catalogue.ts';
@@ -76,7 +80,7 @@ export async function previewSplit(
 }
 
 function splitEffect(definition: Definition): Omit<Preview, 'apply'> {
-  const { healthy, active_failover: failover } = definition.status;
+  const { healthy, active_failover: failover, traffic: versions } = definition.status;
   const traffic = splitTraffic(definition);
   return {
     effect: [
@@ -95,6 +99,8 @@ function splitEffect(definition: Definition): Omit<Preview, 'apply'> {
     warnings: [
       ...(healthy === 0 ? [`no instance will be left for ${definition.name}`] : []),
       ...(failover.length > 0 ? [`traffic fails over to ${failover.join(', ')}`] : []),
+      // Nodes before 0.6.0 omit the versions.
+      ...returnWarnings(versions ?? []),
       ...overloadWarnings(definition),
     ],
   };

@@ -35,6 +35,8 @@ test('each command changes only its own part, and a Definition file replaces all
       '  split      version v2: 10%, 1 healthy',
       '  split      others: 90%, 1 healthy',
       '  failover   west, below 2 healthy instances',
+      '  traffic    version v1: 90% -> 90%',
+      '  traffic    version v2: 10% -> 10%',
     ].join('\n'),
     err: expect.stringContaining('no instance is registered under the failover service west'),
   });
@@ -129,7 +131,7 @@ test('--off removes its part, and the definition with its last part', async () =
   await env.cli('failover pay west --min-healthy 2');
   await env.cli('failover pay --off');
   expect(await env.stored()).toMatchObject([{ split: [{}], failover: [], min_healthy: 1 }]);
-  expect((await env.cli('split pay --off')).out).toBe('pay: definition removed');
+  expect((await env.cli('split pay --off')).out).toMatch(/^pay: definition removed\n/);
   expect(await env.stored()).toEqual([]);
   expect(await env.cli('undefine pay')).toMatchObject({
     exitCode: 0,
@@ -144,7 +146,9 @@ test('--dry-run shows the result and changes nothing', async () => {
   expect((await env.cli('define web --select app=pay --dry-run')).out).toMatch(
     /^web: created \(dry run\), 2 of 2 instances healthy/,
   );
-  expect((await env.cli('undefine pay --dry-run')).out).toBe('pay: definition removed (dry run)');
+  expect((await env.cli('undefine pay --dry-run')).out).toMatch(
+    /^pay: definition removed \(dry run\)\n/,
+  );
   expect(await env.stored()).toEqual(before);
 });
 
@@ -207,6 +211,7 @@ test('a part that matches nothing gets a warning', async () => {
     ['split web v3=10', 'no healthy instance matches version v3, so its 10% goes to the others'],
     ['split web v3=0', 'no instance matches version v3'],
     ['split web v1=0 v2=0', 'version v1 has 0%, and no other instance is healthy'],
+    ['split web v2=0', 'version v1 had 0% of the traffic, and will get 100%'],
     ['split web v2=0', ''],
     ['split web V2=0', 'v2 had 0% and is no longer in the split, so it shares the remaining 100%'],
     ['split pai v2=10', 'registered under its name. Did you mean pay?'],
