@@ -3,6 +3,7 @@
 // depend on other tenants.
 import type { ClientOptions } from '@grpc/grpc-js';
 import { decode, encode } from 'dns-packet';
+import { unaryCalls } from '../../../src/api/call-table.ts';
 import { DnsClients, networkViews } from '../../../src/integrations/dns/client-access.ts';
 import { Responder } from '../../../src/integrations/dns/responder.ts';
 import { ServiceCache } from '../../../src/integrations/dns/service-cache.ts';
@@ -11,6 +12,7 @@ import { DnsCounters } from '../../../src/integrations/dns/counters.ts';
 import type { FromThread, ToThread } from '../../../src/integrations/dns/thread-messages.ts';
 import { Zone } from '../../../src/integrations/dns/zone.ts';
 import { systemClock } from '../../../src/programs/server/system-clock.ts';
+import { defined } from '../../../src/shared/lib/assert.ts';
 import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
 import type { Clock } from '../../../src/core/ports/ports.ts';
 import type { RegistryNode } from '../../../src/core/ports/registry-node.ts';
@@ -18,6 +20,7 @@ import type { RegistryClient } from '../../../src/shared/schema/gen/rollcall/v1/
 import { rpc, withToken } from '../../support/grpc-client.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { queryOf } from '../../support/dns-client.ts';
+import type { HttpRoute } from './every-call.ts';
 import { call, failure } from './grpc/server-fixture.ts';
 import type { HttpFixture } from './http/http-fixture.ts';
 import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
@@ -41,6 +44,12 @@ const METHODS = [
   'history',
 ] as const;
 
+/** The path templates of the call table's reads, as in the OpenAPI document. */
+const READS = unaryCalls
+  .flatMap(({ routes }) => Object.keys(routes))
+  .filter((route) => route.startsWith('GET '))
+  .map((route) => route.replace('GET ', '').replaceAll(/:(\w+)/g, '{$1}'));
+
 export interface Exchange {
   readonly what: string;
   readonly result: unknown;
@@ -62,6 +71,7 @@ export class Tenant {
   readonly #registry: RegistryClient;
   readonly #rng: Rng;
   readonly #own: string;
+  readonly #other: string;
   readonly #namespaces: readonly string[];
   readonly #headers: Readonly<Record<string, string>>;
   readonly #watched: unknown[] = [];
@@ -79,6 +89,7 @@ export class Tenant {
   ) {
     this.#http = http;
     this.#own = own;
+    this.#other = other;
     this.#namespaces = [own, own, own, own, own, other, other, 'nowhere', ''];
     this.#headers = { authorization: `Bearer ${token}` };
     this.#rng = rngOf(seed);
@@ -105,14 +116,36 @@ export class Tenant {
       namespace,
       service_name: one(SERVICES),
       instance_id: id,
-      host: one(['10.0.0.1', '10.0.0.2']),
+      // The only service at the clients' address is their guessed name.
+      host: id === 'a' ? '127.0.0.1' : one(['10.0.0.1', '10.0.0.2']),
       port: 80,
+      ttl_ms: 600_000,
     };
     const number = random.integer(0, 2 * MAX_REQUEST_IDS);
     const requestId = number < MAX_REQUEST_IDS ? `r${number}` : '';
     return api < 6
       ? this.#callGrpc(one(METHODS), instance, requestId)
       : this.#callHttp(instance, requestId);
+  }
+
+  /** Sends every read of the call table, for its own namespace, the other tenant's and all. */
+  async readAll(routes: readonly HttpRoute[]): Promise<readonly Exchange[]> {
+    const { one } = this.#rng;
+    const exchanges: Exchange[] = [];
+    for (const template of READS) {
+      const route = routes.find(({ method, path }) => method === 'GET' && path === template);
+      const names = defined(route, template).parameters.map(({ name }) => name);
+      const path = template.replace('{instance_id}', one(IDS)).replace(/{\w+}/, one(SERVICES));
+      for (const namespace of names.includes('namespace') ? [this.#own, this.#other, '*'] : ['']) {
+        const query = Object.entries({ namespace, diagnose: 'true' }).filter(([name]) =>
+          names.includes(name),
+        );
+        exchanges.push(
+          await this.#send('GET', `/v1${path}?${new URLSearchParams(query).toString()}`),
+        );
+      }
+    }
+    return exchanges;
   }
 
   /** Makes one random read through the Consul-compatible API. */
@@ -212,6 +245,7 @@ export class Tenant {
   ): Promise<Exchange> {
     const { namespace, instance_id, service_name } = instance;
     const query = namespace === '' ? '' : `?namespace=${String(namespace)}`;
+    const [service, grant] = [String(service_name), `${this.#own}-${String(instance_id)}`];
     const routes: readonly (readonly [string, string, unknown?])[] = [
       ['POST', '/v1/register', instance],
       ['POST', '/v1/register/batch', [instance]],
@@ -229,12 +263,24 @@ export class Tenant {
       ['GET', '/v1/history?namespace=*&page_size=5'],
       ['GET', `/v1/history?namespace=${String(namespace)}&id=${String(instance_id)}`],
       ['GET', `/v1/history?namespace=${String(namespace)}&service=${String(service_name)}`],
+      ['GET', `/v1/services/${service}/instances?namespace=*`],
+      ['PUT', `/v1/definitions/virtual${query}`, { selector: { services: ['pay'] } }],
+      ['PUT', `/v1/definitions/${service}${query}`, { failover: ['web'], protect: 'on' }],
+      ['DELETE', `/v1/definitions/${service}${query}`],
+      ['DELETE', `/v1/empty-services/${service}${query}`],
+      ['POST', '/v1/protection/preview', { instances: [{ namespace, instance_id }] }],
+      ['POST', '/v1/tokens', { name: grant, allow: `read:${this.#own}/${service}` }],
+      ['DELETE', `/v1/tokens/${grant}`],
       ['GET', '/v1/prometheus/sd'],
       ['GET', '/v1/cluster'],
       ['GET', '/v1/tokens'],
       ['GET', '/metrics'],
     ];
     const [method, path, body] = this.#rng.one(routes);
+    return this.#send(method, path, body, requestId);
+  }
+
+  async #send(method: string, path: string, body?: unknown, requestId = ''): Promise<Exchange> {
     const key = requestId === '' ? {} : { 'idempotency-key': requestId };
     const { status, text } = await this.#http.send(method, path, body, {
       ...this.#headers,
@@ -325,11 +371,11 @@ function resolveDns(node: RegistryNode, name: string, type: 'A' | 'SRV' | 'TXT')
 
 /** Only the presence of these fields is recorded. */
 const VOLATILE =
-  /^(?:(?:min_)?revision|generations?|resume_token|next_page_token|\w*_?at_ms|last_heartbeat_ms|age_ms|\w*_index|term|log_bytes|state_bytes|disk_free_bytes|scrubbed_records|message)$/;
+  /^(?:(?:min_)?revision|generations?|resume_token|next_page_token|\w*_?at_ms|last_heartbeat_ms|age_ms|token|last_lookup_ms|observed_since_ms|\w*_index|term|log_bytes|state_bytes|disk_free_bytes|scrubbed_records|message)$/;
 
 function redact(result: unknown): unknown {
   if (typeof result === 'string') {
-    const noAges = result.replaceAll(/\d+ \w+ ago \([^)]*\)/g, 'once');
+    const noAges = result.replaceAll(/(?:[\d.]+ \w+ )+ago(?: \([^)]*\))?/g, 'once');
     return noAges.replaceAll(/\b(generation|is) \d+/g, '$1 N');
   }
   if (Array.isArray(result)) return result.map(redact);

@@ -5,6 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { until } from '../../support/poll.ts';
 import { startConsulFixture } from '../integrations/consul/api/consul-fixture.ts';
+import { everyRoute } from './every-call.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
 import { type Exchange, Tenant } from './tenant.ts';
@@ -27,10 +28,16 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
     expect(json, text).toHaveProperty('grant');
     return json['token'];
   };
-  const one = { own: 'one', other: 'default', token: await make('one', 'all:one/*'), seed: 1 };
+  const one = {
+    own: 'one',
+    other: 'default',
+    token: await make('one', 'all,delegate:one/*'),
+    seed: 1,
+  };
+  const admin = { authorization: `Bearer ${await make('admin', 'all:*')}` };
   await make('dns', 'read:one/*', { proof: 'network', networks: '127.0.0.1' });
   // The other tenant owns the default namespace, which the `consul.` DNS zone serves.
-  const two = hasOther ? await make('two', 'all:default/*') : undefined;
+  const two = hasOther ? await make('default', 'all,delegate:default/*') : undefined;
   await node.writes.execute(
     {
       kind: 'makeGrant',
@@ -50,17 +57,23 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
     two === undefined
       ? undefined
       : new Tenant(http, { own: 'default', other: 'one', token: two, seed: 2 });
+  const routes = await everyRoute(http.url);
   const calls: Exchange[] = [];
   for (let at = 0; at < CALLS; at++) {
     // A heartbeat in the millisecond of its registration reads like none.
     for (const startMs = Date.now(); Date.now() === startMs; ) await setImmediate();
     calls.push(await tenant.step());
     if (at % 5 === 0) calls.push(await tenant.readConsul(consul));
+    if (at % 100 === 99) calls.push(...(await tenant.readAll(routes)));
     await other?.step();
   }
+  other?.end();
+  // The lookups of a revoked grant stay in the table of callers.
+  if (hasOther)
+    expect((await http.send('DELETE', '/v1/tokens/default', undefined, admin)).status).toBe(200);
+  calls.push(...(await tenant.readAll(routes)));
   await tenant.sync('goodbye');
   tenant.end();
-  other?.end();
   return { calls, watched: tenant.watched };
 }
 

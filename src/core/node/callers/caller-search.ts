@@ -17,6 +17,7 @@ import { PeerRequests } from '../peers/peer-requests.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
+import { viewOfScopes } from '../../registry/index.ts';
 import { HostServices } from './host-services.ts';
 import { type BlockerSources, localBlockers, MAX_BLOCKERS } from './local-blockers.ts';
 import { LocalCallers } from './local-callers.ts';
@@ -88,7 +89,11 @@ export class CallerSearch implements CallerFinder, Component {
       }
       case 'callersRequest': {
         const page = await this.#run(
-          new LocalCallers(this.#node, frame, await this.#hosts.get()).read(),
+          new LocalCallers(
+            this.#node,
+            frame,
+            await this.#hosts.get(viewOfScopes(frame.mayRead)),
+          ).read(),
         );
         return page && reply({ kind: 'callersResponse', id, ...page });
       }

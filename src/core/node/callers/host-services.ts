@@ -1,4 +1,4 @@
-// Finds the only service at each address, to guess the name of a client that declares none.
+// Finds the only visible service at each address, to guess the name of a client without one.
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import { isCopyId } from '../../../shared/model/copy-id.ts';
 import { canonicalIp } from '../../../shared/model/endpoint.ts';
@@ -8,6 +8,7 @@ import {
   type ListPosition,
   type RuleScope,
   selectAll,
+  type View,
 } from '../../registry/index.ts';
 import type { Environment } from '../runtime/environment.ts';
 
@@ -22,27 +23,41 @@ const REUSE_MS_PER_INSTANCE = 0.5;
 
 export class HostServices {
   readonly #node: Context;
-  #scan: { revision: number; untilMs: number; result: Promise<ServicesByHost> } | undefined;
+  #scan:
+    | {
+        viewKey: string | undefined;
+        revision: number;
+        untilMs: number;
+        result: Promise<ServicesByHost>;
+      }
+    | undefined;
 
   constructor(node: Context) {
     this.#node = node;
   }
 
-  get(): Promise<ServicesByHost> {
+  get(view: View | undefined): Promise<ServicesByHost> {
     const { registry, clock, slicer } = this.#node;
     const { revision, instanceCount } = registry;
-    const last = this.#scan;
+    const viewKey = view?.key;
+    const last = this.#scan?.viewKey === viewKey ? this.#scan : undefined;
     if (last && (last.revision === revision || clock.now() < last.untilMs)) return last.result;
     const reuseMs = instanceCount > PAGE.count ? instanceCount * REUSE_MS_PER_INSTANCE : 0;
-    this.#scan = { revision, untilMs: clock.now() + reuseMs, result: slicer.run(this.#read()) };
+    this.#scan = {
+      viewKey,
+      revision,
+      untilMs: clock.now() + reuseMs,
+      result: slicer.run(this.#read(view)),
+    };
     return this.#scan.result;
   }
 
-  *#read(): Steps<ServicesByHost> {
+  *#read(view: View | undefined): Steps<ServicesByHost> {
     const hosts = new Map<string, RuleScope | undefined>();
+    const selector = { ...selectAll('*'), view };
     let after: ListPosition | undefined;
     do {
-      const { records, more } = this.#node.registry.list(selectAll('*'), after, PAGE);
+      const { records, more } = this.#node.registry.list(selector, after, PAGE);
       for (const { namespace, serviceName: service, instanceId, encoded } of records) {
         if (isCopyId(instanceId) || service === NODE_SERVICE) continue;
         const host = canonicalIp(decodeEndpoint(encoded).host);

@@ -59,7 +59,9 @@ export class LocalCallers {
       const target = this.#targetOf(entry);
       if (target === undefined) continue;
       const { client, seenMs } = entry;
-      if (entry.service === '*' && !this.#canRead(client, target)) continue;
+      // The lookup of one service was authorized when it was recorded.
+      const isWildcard = entry.namespace === '*' || entry.service === '*';
+      if (isWildcard && !this.#canRead(client, entry, target)) continue;
       const [drainsWait, idleMs] = [client.api === 'dns', this.#ageOf(seenMs)];
       this.#add(entry, client, { streams: 0, drainsWait, behindMs: 0, inUse: [], idleMs });
     }
@@ -76,7 +78,7 @@ export class LocalCallers {
       const target = this.#targetOf(scope);
       if (target === undefined) continue;
       client ??= user.client();
-      if (!this.#canRead(client, target)) continue;
+      if (!this.#canRead(client, scope, target)) continue;
       const isTracked = watcher !== undefined && this.#node.holders.isTracked(watcher);
       const shown = scope.isWildcard === true ? { namespace: '*', service: '*' } : scope;
       const before = counted.size;
@@ -98,9 +100,13 @@ export class LocalCallers {
     return canSee(this.#operable, namespace, service) ? { namespace, service } : undefined;
   }
 
-  #canRead({ principal }: KeyedClient, target: RuleScope): boolean {
+  #canRead({ principal }: KeyedClient, scope: RuleScope, target: RuleScope): boolean {
     const { grants } = this.#node.registry;
-    return !grants.enabled || mayLookUp(grants.byName(principal)?.view, target);
+    if (!grants.enabled) return true;
+    const grant = grants.byName(principal);
+    // What a revoked grant could read is unknown, so it may have been any part of the scope.
+    if (grant === undefined) return canSee(this.#readable, scope.namespace, scope.service);
+    return mayLookUp(grant.view, target);
   }
 
   /** A watch of several services must not reveal the instances of the others. */
@@ -117,7 +123,7 @@ export class LocalCallers {
   #add({ namespace, service }: RuleScope, client: KeyedClient, usage: Usage): void {
     const { name, principal, address, api, software } = client;
     const only = name === '' && software === '' ? this.#hosts.get(address) : undefined;
-    const guess = only && canSee(this.#readable, only.namespace, only.service) ? only.service : '';
+    const guess = only?.service ?? '';
     const { caller } = this.#query;
     if (caller !== '' && ![name, guess, principal, address].includes(caller)) return;
     const key = rowKey({ namespace, service }, client.key);

@@ -3,11 +3,12 @@ import { parseCopyId } from '../../../shared/model/copy-id.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { ALL_IN_USE } from '../../../shared/model/instances-in-use.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';
-import type { Registry, Selector } from '../../registry/index.ts';
+import { canSeeAnyIn, type Registry, type Selector } from '../../registry/index.ts';
 import { buildHistory, type InstanceHistory, type InstanceName } from './instance-history.ts';
 
 const coversNamespace = (selector: Selector, namespace: string): boolean =>
-  selector.namespace === '*' || selector.namespace === namespace;
+  (selector.namespace === '*' || selector.namespace === namespace) &&
+  canSeeAnyIn(selector.view, namespace);
 
 /**
  * Caches `originalsOf`, because every pending drain checks the same set of in-use ids that a

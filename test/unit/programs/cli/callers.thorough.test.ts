@@ -3,7 +3,7 @@ import { Metadata } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import type { ListCallersResponse__Output as Callers } from '../../../../src/shared/schema/gen/rollcall/v1/ListCallersResponse.ts';
 import { AdsClient } from '../../../support/ads-client.ts';
-import { rpc } from '../../../support/grpc-client.ts';
+import { rpc, withToken } from '../../../support/grpc-client.ts';
 import {
   call,
   instance,
@@ -133,4 +133,23 @@ test('DNS and list clients are guessed to be the only service at their address',
     ]);
   await register(env, 'cart', '127.0.0.1');
   expect(await callers(env, '--of shop')).toEqual([]);
+});
+
+test("another team's watcher of all namespaces neither delays a drain nor appears in it", async () => {
+  await using env = await startFixture();
+  await newestLevel(env.node);
+  await register(env, 'pay');
+  const bank = (await runAt(env.address, 'token create bank --allow all:bank/*')).out;
+  const environment = { ROLLCALL_TOKEN: (await runAt(env.address, 'token bootstrap')).out };
+  const rollcall = async (line: string) => (await runAt(env.address, line, { environment })).out;
+  const stream = env
+    .registry(withToken(bank))
+    .watch()
+    .on('error', () => undefined);
+  stream.write({ acknowledges: true, selector: { namespace: '*' } });
+  await new Promise((resolve) => stream.on('data', resolve));
+  stream.write({ partial: { in_use: ['pay-1@alias'] } });
+  await expect.poll(() => rollcall('callers -A'), POLL).toContain('using pay-1@alias');
+  const out = await rollcall('deregister pay-1 --drain 1s');
+  expect([out.includes('pay-1'), out.includes('bank')]).toEqual([true, false]);
 });
