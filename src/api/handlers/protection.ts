@@ -104,7 +104,7 @@ export async function previewRemoval(
   });
   const services = protection
     .emptiedWithout(records)
-    .filter(({ namespace, name }) => canSee(view, namespace, name))
-    .map((one) => ({ ...one, protected: protection.isProtected(one.namespace, one.name) }));
+    .filter(({ service }) => canSee(view, service.namespace, service.name))
+    .map(({ service, isRejected }) => ({ ...service, protected: isRejected }));
   return { revision, services };
 }

@@ -41,6 +41,11 @@ export interface CheckState {
   readonly ttlMs?: number;
   /** Set if the check has its own removal timeout. */
   readonly removal?: CheckRemoval;
+  /**
+   * The source address of the registration, if the check keeps failing responses and its client may
+   * not read those of every address. Since command level 21.
+   */
+  readonly registeredFrom?: string;
 }
 interface CheckRemoval {
   readonly afterMs: number;
@@ -144,6 +149,8 @@ export interface Change {
    */
   readonly reason: string;
   readonly actor: string;
+  /** Replaces the command's source address in the journal. */
+  readonly from?: string;
   /**
    * The previous revisions of the services of `before` and `after`; 0 if there is none. Set by
    * apply, so that ListServices can be served at an older revision.

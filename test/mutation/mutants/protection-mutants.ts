@@ -157,8 +157,8 @@ export const protectionMutants: readonly Mutant[] = [
     'the leader removes a running candidate',
     probed,
     'core/registry/protection/protection-table.ts',
-    'return isExtended ?',
-    'return false ?',
+    '(isExtended &&',
+    '(false &&',
   ),
   protection(
     'a restarted node trusts stored container addresses',

@@ -118,6 +118,11 @@ export interface StoredDefinition
    * of a namespace has this flag. Since command level 20.
    */
   readonly marksNamespace?: boolean | undefined;
+  /**
+   * Name patterns for the services of the namespace that the client of the last put could operate.
+   * Undefined: all. Since command level 21.
+   */
+  readonly operable?: readonly string[] | undefined;
 }
 
 export const { store: storeDefinition, load: loadDefinition } = versioned<StoredDefinition>(
@@ -134,6 +139,7 @@ export const { store: storeDefinition, load: loadDefinition } = versioned<Stored
     restore: optional(indexed(['unconfirmed', 'suspended'])),
     waitsFor: independent(indexed(['reserve', 'instance'])),
     marksNamespace: independent(flag),
+    operable: independent(list(text)),
   },
 );
 

@@ -1,5 +1,9 @@
 // The definition of a replicated command, and the steps that commands share when they are applied.
-import { FOLLOW_UP_LEVEL, JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
+import {
+  EVIDENCE_LEVEL,
+  FOLLOW_UP_LEVEL,
+  JOURNAL_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import type { Variant } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
@@ -93,8 +97,23 @@ export function commitWrite(
   const group: RevisionChanges =
     changes.length === own.length
       ? { revision: at, changes }
-      : { revision: at, changes, isDerived: true };
+      : { revision: at, changes: withoutForeignClient(state, own, changes), isDerived: true };
   return commit(state, header, group);
+}
+
+const namespaceOf = ({ before, after }: Change): string | undefined => (after ?? before)?.namespace;
+
+/** A reused address changes instances of other namespaces, whose readers must not learn the client. */
+function withoutForeignClient(
+  { level, grants }: RegistryState,
+  own: readonly Change[],
+  changes: readonly Change[],
+): readonly Change[] {
+  if (level < EVIDENCE_LEVEL || grants.access === undefined) return changes;
+  const written = new Set(own.map(namespaceOf));
+  return changes.map((one) =>
+    written.has(namespaceOf(one)) ? one : { ...one, actor: '', from: '' },
+  );
 }
 
 function withNodeChanges(

@@ -1,8 +1,14 @@
 // Applies, previews and rejects the commands that put and delete service definitions.
 import type { VersionShare } from '../../../shared/model/split-traffic.ts';
-import { FOLLOW_UP_LEVEL, UNIQUE_VERSIONS_LEVEL } from '../../../shared/model/command-levels.ts';
+import {
+  EVIDENCE_LEVEL,
+  FOLLOW_UP_LEVEL,
+  UNIQUE_VERSIONS_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { NO_POLICY } from '../../../shared/model/call-policy.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
+import { coversName } from '../../../shared/model/name-pattern.ts';
+import { effectiveGrant } from '../access/authorize.ts';
 import { sameBytes } from '../codec/body-scan.ts';
 import { encodeDefinition, type StoredDefinition } from '../codec/definition-codec.ts';
 import type { ApplyResult, CommandHeader, DeleteDefinition, PutDefinition } from '../command.ts';
@@ -34,7 +40,7 @@ import { versionShares } from './version-shares.ts';
 import { DEFAULT_SCALE } from './weights.ts';
 
 export type DefinitionCommand = PutDefinition | DeleteDefinition;
-type Author = Pick<CommandHeader, 'actor' | 'unixTimeMs'>;
+type Author = Pick<CommandHeader, 'actor' | 'grant' | 'unixTimeMs'>;
 type Rejection = Extract<ApplyResult, { readonly kind: 'definitionRejected' }>['why'];
 
 /** Returns the definition to store. */
@@ -50,8 +56,16 @@ function checkPut(
   const version = existing?.version ?? 0;
   if (ifVersion !== 0 && ifVersion !== version) return 'version';
   if (body.ifAbsent && existing !== undefined) return 'exists';
+  const operable = operableBy(state, author, definition);
   if (existing !== undefined && isSame(existing.definition, definition))
-    return { ...existing, incomplete: false, memberLimit, restore: undefined, waitsFor: undefined };
+    return {
+      ...existing,
+      incomplete: false,
+      memberLimit,
+      restore: undefined,
+      waitsFor: undefined,
+      operable,
+    };
   const exceeded = exceededLimit(state, definition, existing?.definition, memberLimit);
   if (exceeded !== undefined) return exceeded;
   const previous =
@@ -72,7 +86,23 @@ function checkPut(
         restore: existing.restore,
       }),
     isDeleted: false,
+    ...(operable && { operable }),
   };
+}
+
+function operableBy(
+  state: RegistryState,
+  author: Author,
+  { namespace, selector, failover }: Definition,
+): StoredDefinition['operable'] {
+  if (state.level < EVIDENCE_LEVEL || state.grants.access === undefined) return undefined;
+  if (selector === undefined && failover.length === 0) return undefined;
+  const patterns = effectiveGrant(state, author.grant)
+    ?.rules.filter(
+      (rule) => rule.permissions.includes('operate') && coversName(rule.namespace, namespace),
+    )
+    .map(({ service }) => service);
+  return patterns?.includes('*') ? undefined : patterns;
 }
 
 /** A put that asks for no more than the existing definition always passes. */

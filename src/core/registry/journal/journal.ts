@@ -104,12 +104,12 @@ interface JournalState {
 /** Appends the changes of one command. */
 export function appendToJournal(
   state: JournalState,
-  { unixTimeMs: atMs, from }: Pick<CommandHeader, 'unixTimeMs' | 'from'>,
+  { unixTimeMs: atMs, from: source }: Pick<CommandHeader, 'unixTimeMs' | 'from'>,
   changes: readonly Change[],
   at: Revision,
 ): void {
   const { journal } = state;
-  for (const { before, after, reason, actor, isReweight } of changes) {
+  for (const { before, after, reason, actor, from = source, isReweight } of changes) {
     if (isReweight) (journal.open.reweights ??= []).push(journal.open.entries.length);
     const record = after ?? before;
     assert(record !== undefined, 'a change must have a before or an after');

@@ -21,7 +21,13 @@ import { lacksCopy, selectedEntries } from '../definitions/selection.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { InstanceRecord } from '../types.ts';
 import { lastResortView } from './last-resort.ts';
-import { activeLastResort, isProtected, mayProtect, resolvable } from './protection-state.ts';
+import {
+  activeLastResort,
+  isProtected,
+  mayGuard,
+  mayProtect,
+  resolvable,
+} from './protection-state.ts';
 
 /** The number of instances that a result names. Results stay in the deduplication table. */
 const MAX_NAMED = 5;
@@ -31,34 +37,46 @@ const MAX_EXAMINED = 250_000;
 const isGuarded = (state: RegistryState): boolean =>
   state.level >= PROTECTION_LEVEL && mayProtect(state);
 
+export interface RemovalEffect {
+  readonly service: EmptiedService;
+  /** Whether the service's protection rejects the removal. */
+  readonly isRejected: boolean;
+}
+
 /** The services whose traffic goes only to these instances, sorted by namespace and name. */
 export function emptiedWithout(
   state: RegistryState,
   records: Iterable<InstanceRecord>,
-  isWanted: (service: ServiceEntry) => boolean,
-): readonly EmptiedService[] {
+  wanted: 'all' | 'rejected',
+): readonly RemovalEffect[] {
   const { catalog } = state;
   const leaving = new Set<InstanceEntry>();
   const losses = new Map<ServiceEntry, number>();
+  const guarding = new Set<ServiceEntry>();
   for (const { namespace, instanceId } of records) {
     const entry = findInstance(catalog, namespace, instanceId);
     if (entry === undefined || leaving.has(entry)) continue;
     leaving.add(entry);
     for (const { record } of [entry, ...copiesOf(catalog, namespace, instanceId)]) {
       const service = findService(catalog, namespace, record.serviceName);
-      if (service !== undefined && record.status === 'healthy')
-        losses.set(service, (losses.get(service) ?? 0) + 1);
+      if (service === undefined || record.status !== 'healthy') continue;
+      losses.set(service, (losses.get(service) ?? 0) + 1);
+      if (!guarding.has(service) && mayGuard(state, service.name, entry.record))
+        guarding.add(service);
     }
   }
   const wouldBeEmpty = emptinessTest(state, leaving);
+  const rejects = (service: ServiceEntry): boolean =>
+    guarding.has(service) && isProtected(state, service.namespace, service.name);
   return [...losses]
-    .filter(([service, count]) => count === countByStatus(service, 'healthy') && isWanted(service))
+    .filter(([service, count]) => count === countByStatus(service, 'healthy'))
     .map(([service]) => service)
+    .filter((service) => wanted === 'all' || rejects(service))
     .filter((service) => wouldBeEmpty(resolvable(state, service).stored))
-    .map(describe)
     .toSorted((one, other) =>
       `${one.namespace}/${one.name}` < `${other.namespace}/${other.name}` ? -1 : 1,
-    );
+    )
+    .map((service) => ({ service: describe(service), isRejected: rejects(service) }));
 }
 
 /** Returns the rejection of a command that takes these instances out of rotation, if any. */
@@ -67,9 +85,7 @@ export function guardRemoval(
   records: Iterable<InstanceRecord>,
 ): ApplyResult | undefined {
   if (!isGuarded(state)) return undefined;
-  const [service] = emptiedWithout(state, records, ({ namespace, name }) =>
-    isProtected(state, namespace, name),
-  );
+  const service = emptiedWithout(state, records, 'rejected')[0]?.service;
   return service && { kind: 'wouldEmpty', revision: state.revision, service };
 }
 
@@ -103,7 +119,9 @@ export function guardDefinition(
   if (definition.split.length + previous.length === 0) return undefined;
   for (const dependent of dependentsOf(definitions, namespace, name)) {
     const service = guarded(dependent.stored.definition.name);
-    if (service?.copies && wouldBeEmpty(dependent.stored)) return rejection(service);
+    if (!service?.copies || !mayGuard(state, service.name, { namespace, serviceName: name }))
+      continue;
+    if (wouldBeEmpty(dependent.stored)) return rejection(service);
   }
   return undefined;
 }

@@ -1,6 +1,7 @@
 // The replicated state of protected services (docs/adr/0078): the cluster's default, and a record
 // for each service that has a last resort.
 import { MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
+import { coversName } from '../../../shared/model/name-pattern.ts';
 import { DEFAULT_LAST_RESORT_MS } from '../../../shared/model/protection.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import { type Catalog, copiesOf } from '../catalog.ts';
@@ -89,9 +90,25 @@ export const servicesOf = ({ catalog }: State, record: InstanceRecord): readonly
   ),
 ];
 
+/**
+ * Whether the protection of the service `name` may constrain the instances of `source`. Any reader of
+ * a service can copy its instances, which must give it no control over them.
+ */
+export function mayGuard(
+  { definitions }: State,
+  name: string,
+  source: Pick<InstanceRecord, 'namespace' | 'serviceName'>,
+): boolean {
+  if (name === source.serviceName) return true;
+  const patterns = findStored(definitions, source.namespace, name)?.operable;
+  return patterns?.some((pattern) => coversName(pattern, source.serviceName)) ?? true;
+}
+
 export const isProtectedMember = (state: State, record: InstanceRecord): boolean =>
   mayProtect(state) &&
-  servicesOf(state, record).some((name) => isProtected(state, record.namespace, name));
+  servicesOf(state, record).some(
+    (name) => isProtected(state, record.namespace, name) && mayGuard(state, name, record),
+  );
 
 export const findLastResort = (
   { protection }: State,

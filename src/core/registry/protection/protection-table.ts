@@ -2,7 +2,6 @@
 import { instanceAddress } from '../../../shared/lib/address.ts';
 import { compareBytewise } from '../byte-order.ts';
 import { copiesOf, findService, isLastResort } from '../catalog.ts';
-import type { EmptiedService } from '../command.ts';
 import { definedServices } from '../definitions/defined-services.ts';
 import {
   candidateOf,
@@ -15,9 +14,9 @@ import { hostAndPort } from '../holder.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { CheckStatus, InstanceRecord } from '../types.ts';
 import { afterProbe, isMostOf } from './evidence.ts';
-import { emptiedWithout } from './guard.ts';
+import { emptiedWithout, type RemovalEffect } from './guard.ts';
 import { hasEndedFor } from './last-resort.ts';
-import { activeLastResort, isProtected, isProtectedMember } from './protection-state.ts';
+import { activeLastResort, isProtected, isProtectedMember, mayGuard } from './protection-state.ts';
 import { awaitsRestore, isUnknown } from './restore.ts';
 
 interface ServiceName {
@@ -80,7 +79,7 @@ export interface ProtectionTable {
   /** The services whose restored split is suspended. */
   suspended(): readonly ServiceName[];
   /** The services whose traffic goes only to these instances, protected or not. */
-  emptiedWithout(records: Iterable<InstanceRecord>): readonly EmptiedService[];
+  emptiedWithout(records: Iterable<InstanceRecord>): readonly RemovalEffect[];
 }
 
 /** `replacesLostCluster` is this node's setting. */
@@ -120,9 +119,11 @@ export const protectionTable = (
     if (failure === undefined) return false;
     const service = { namespace: record.namespace, name: record.serviceName };
     const isExtended = failure.extendedMs !== undefined && !hasEndedFor(state, service, failure);
-    return isExtended ? isCandidate(state, record) : getsTraffic(state, record);
+    const isInUse = getsTraffic(state, record, (name) => mayGuard(state, name, record));
+    return isInUse || (isExtended && isEligible(state, record));
   },
-  isCandidate: (record) => isCandidate(state, record),
+  isCandidate: (record) =>
+    candidateOf(record) !== undefined && (getsTraffic(state, record) || isEligible(state, record)),
   isNewFinding: (record, status) => afterProbe(state, record, status) !== undefined,
   isUnknown(namespace, name) {
     if (!this.awaitsRestore) return isUnknown(state, namespace, name);
@@ -140,7 +141,7 @@ export const protectionTable = (
         namespace: definition.namespace,
         name: definition.name,
       })),
-  emptiedWithout: (records) => emptiedWithout(state, records, () => true),
+  emptiedWithout: (records) => emptiedWithout(state, records, 'all'),
 });
 
 const byKey = (one: { readonly key: string }, other: { readonly key: string }): number =>
@@ -163,16 +164,20 @@ function lastResorts(state: RegistryState): readonly LastResortStatus[] {
     });
 }
 
-const getsTraffic = ({ catalog }: RegistryState, record: InstanceRecord): boolean =>
+const getsTraffic = (
+  { catalog }: RegistryState,
+  record: InstanceRecord,
+  counts: (service: string) => boolean = () => true,
+): boolean =>
   isLastResort(record) ||
-  [...copiesOf(catalog, record.namespace, record.instanceId)].some((copy) =>
-    isLastResort(copy.record),
+  [...copiesOf(catalog, record.namespace, record.instanceId)].some(
+    (copy) => isLastResort(copy.record) && counts(copy.record.serviceName),
   );
 
-function isCandidate(state: RegistryState, record: InstanceRecord): boolean {
+/** Whether the instance can still become a last resort. */
+function isEligible(state: RegistryState, record: InstanceRecord): boolean {
   const failure = candidateOf(record);
   if (failure === undefined) return false;
-  if (getsTraffic(state, record)) return true;
   // One that is outranked in a last resort returns if the others stop.
   const active = activeLastResort(state, { namespace: record.namespace, name: record.serviceName });
   const sinceMs = active?.stored.sinceMs ?? state.registryTimeMs;
