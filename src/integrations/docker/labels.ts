@@ -2,13 +2,15 @@
 // command or names another host.
 import { readCheckText } from '../../shared/input/check-definition.ts';
 import { MAX_WEIGHT } from '../../shared/model/instance/defaults.ts';
+import { MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
+import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
 import { integerReader, quoted, readName } from '../../shared/model/values/fields.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { type Container, SIGNALS, signalNumber } from './container.ts';
 
-const SERVICE_LABEL = 'rollcall.service';
+export const SERVICE_LABEL = 'rollcall.service';
 export const NETWORK_LABEL = 'rollcall.network';
 export const CHECK_LABEL = 'rollcall.check';
 export const PORT_LABEL = 'rollcall.port';
@@ -104,7 +106,7 @@ export function readLabels(container: Container): Labels {
   const tags = labels['rollcall.tags']?.split(',') ?? [];
   return {
     fields: {
-      service_name: read(SERVICE_LABEL, readName) ?? '',
+      service_name: read(SERVICE_LABEL, readServiceName) ?? '',
       namespace: read('rollcall.namespace', readName) ?? '',
       tags: tags.map((tag) => tag.trim()).filter(Boolean),
       version: labels['rollcall.version'] ?? '',
@@ -119,6 +121,15 @@ export function readLabels(container: Container): Labels {
     ]),
     check: read(CHECK_LABEL, (path, text) => readOwnCheck(path, text, port)),
   };
+}
+
+function readServiceName(path: string, text: string): string {
+  const name = readName(path, text);
+  if (name !== NODE_SERVICE && name !== MIRROR_SERVICE) return name;
+  throw new InputError(
+    path,
+    `${name} is reserved for the registry's own records: use another name`,
+  );
 }
 
 function checkSignal(path: string, text: string): void {

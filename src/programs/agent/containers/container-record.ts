@@ -15,12 +15,14 @@ import {
   isOneOff,
   PORT_LABEL,
   readLabels,
+  SERVICE_LABEL,
   valueWarnings,
   withLabelName,
 } from '../../../integrations/docker/labels.ts';
 import { formatAddress } from '../../../shared/lib/address.ts';
 import { isLoopback, rangeMatcher } from '../../../shared/lib/address-range.ts';
 import { ADDRESS_OWNER_KEY } from '../../../shared/model/address-owner.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import { InputError } from '../../../shared/model/values/input-error.ts';
 import { type HostService, hostService, type LocalCheck } from '../host-service.ts';
@@ -36,6 +38,8 @@ export interface ContainerSettings extends AddressSettings {
   readonly address: string;
   readonly namespace: string;
   readonly ttlMs: number;
+  /** Whether labels may name the service. */
+  readonly isAllowed: (namespace: string, service: string) => boolean;
 }
 
 export interface RecordSettings extends ContainerSettings {
@@ -126,6 +130,14 @@ function serviceOf(
   { advertised, probed, addressOwner }: Addresses,
 ): HostService {
   const { fields, port, ports, check } = readLabels(container);
+  const namespace = fields.namespace || settings.namespace || DEFAULT_NAMESPACE;
+  if (!settings.isAllowed(namespace, fields.service_name ?? '')) {
+    const problem = `${namespace}/${fields.service_name} is not allowed on this host`;
+    throw new InputError(
+      SERVICE_LABEL,
+      `${problem}: change the labels, or add it to --docker-only`,
+    );
+  }
   const address = advertised(PORT_LABEL, port);
   const named = ports.map(([name, own]) => {
     const label = `${PORT_LABEL}.${name}`;

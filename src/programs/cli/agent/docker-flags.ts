@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_ENGINE_URL, Engine } from '../../../integrations/docker/engine.ts';
+import { isSelected, type ServicePattern } from '../../../integrations/mirror/service-pattern.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { ContainerSettings } from '../../agent/containers/container-record.ts';
@@ -10,6 +11,7 @@ import type { CliContext } from '../context.ts';
 export interface DockerFlags {
   readonly docker?: string | true;
   readonly dockerNetwork?: string;
+  readonly dockerOnly?: readonly ServicePattern[];
   readonly host?: string;
   readonly namespace?: string;
   readonly ttlMs: number;
@@ -20,12 +22,13 @@ const CONTAINER_MARKERS = ['/.dockerenv', '/run/.containerenv'];
 
 /** Undefined without `--docker`. Throws ConfigError. */
 export function engineOf(
-  { docker, dockerNetwork }: DockerFlags,
+  { docker, dockerNetwork, dockerOnly }: DockerFlags,
   { environment }: CliContext,
 ): Engine | undefined {
   if (dockerNetwork === '') throw new ConfigError('--docker-network: is empty: name a network');
   if (docker === undefined) {
     if (dockerNetwork !== undefined) throw new ConfigError('--docker-network: requires --docker');
+    if (dockerOnly !== undefined) throw new ConfigError('--docker-only: requires --docker');
     return undefined;
   }
   const url = docker === true ? environment['DOCKER_HOST'] || DEFAULT_ENGINE_URL : docker;
@@ -76,5 +79,6 @@ export function containerSettings(
     network: flags.dockerNetwork,
     namespace: flags.namespace ?? '',
     ttlMs: flags.ttlMs,
+    isAllowed: (namespace, service) => isSelected(flags.dockerOnly ?? [], namespace, service),
   };
 }

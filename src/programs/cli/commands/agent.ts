@@ -15,6 +15,7 @@ import {
   normalizeName,
 } from '../options/client-options.ts';
 import { addOutputOptions, withOutputFormat } from '../options/output-option.ts';
+import { patternsArg } from '../options/service-patterns.ts';
 
 export function addOnlyAgent(program: Command, context: CliContext): void {
   // The agent allocates in short bursts, for which V8 would grow its heap by 30 MB.
@@ -42,6 +43,11 @@ export function addAgent(program: Command, context: CliContext): void {
     .option(
       '--docker-network <name>',
       "register the containers' addresses in this network, instead of published ports",
+    )
+    .option(
+      '--docker-only <pattern>',
+      'labels may name only NAMESPACE/SERVICE, where a trailing * matches any suffix; may be repeated',
+      patternsArg,
     )
     .option(
       '--host <host>',

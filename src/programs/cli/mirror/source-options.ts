@@ -7,7 +7,7 @@ import { MIB } from '../../../shared/model/limit-spec.ts';
 import { openTls } from '../../../shared/config/open-tls.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { DEFAULT_NAMESPACE, LABEL, suggestLabel } from '../../../shared/model/label.ts';
+import { LABEL, suggestLabel } from '../../../shared/model/label.ts';
 import type { ServicePattern } from '../../../integrations/mirror/service-pattern.ts';
 import { clientEvents } from '../../../shared/net/tls/client-events.ts';
 import { tlsPaths } from '../../../shared/net/tls/tls-paths.ts';
@@ -21,6 +21,7 @@ import {
   usesHttpProxy,
   type Warn,
 } from '../options/client-options.ts';
+import { patternsArg } from '../options/service-patterns.ts';
 
 export interface SourceFlags extends ClientFlags {
   readonly from: readonly string[];
@@ -35,8 +36,6 @@ const MAX_NAME_LENGTH = 32;
 /** Must cover confirming that the source is current (up to 6 s) and a takeover by the standby. */
 const MIN_STALE_AFTER_S = 10;
 const MAX_STALE_AFTER_S = 86_400;
-/** A DNS label, or the start of one followed by an asterisk. */
-const PATTERN = /^(?:[a-z0-9][a-z0-9-]{0,61})?\*$/;
 
 export function addSourceOptions(command: Command): Command {
   return command
@@ -74,18 +73,6 @@ export function mirrorNameArg(text: string): string {
     `It must be 1 to ${MAX_NAME_LENGTH} lower-case letters, digits and inner hyphens` +
       `${suggestion === undefined ? '' : `: use ${suggestion}`}.`,
   );
-}
-
-function patternsArg(text: string, previous: readonly ServicePattern[] = []) {
-  const patterns = normalizeNames(text).map((one): ServicePattern => {
-    const parts = one.split('/');
-    if (parts.length > 2 || !parts.every((part) => LABEL.test(part) || PATTERN.test(part))) {
-      throw new InvalidArgumentError('Use lower-case names, as in payment, shop/cart or shop/*.');
-    }
-    const [service = '', namespace = one === '*' ? '*' : DEFAULT_NAMESPACE] = parts.toReversed();
-    return { namespace, service };
-  });
-  return [...previous, ...patterns];
 }
 
 /**

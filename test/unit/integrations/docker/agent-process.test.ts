@@ -323,3 +323,15 @@ test.concurrent('warns of a mistyped service label, and ignores other containers
   await agent.prints('rollcall.service: is missing');
   expect(agent.count('skipped')).toBe(3);
 });
+
+test.concurrent('--docker-only skips the containers of other namespaces and services', async () => {
+  using host = await fixture('web', 'drained');
+  const { catalogue, engine } = host;
+  const labels = { 'rollcall.service': 'web', 'rollcall.port': '8080' };
+  engine.relabel('plain', { ...labels, 'rollcall.namespace': 'bank' });
+  const agent = host.start(`--docker-only=${catalogue.namespace}/w*`);
+  await catalogue.becomes('web', 'HEALTHY');
+  await until('both warnings', () => agent.count('skipped') === 2);
+  expect(agent.output).toContain('bank/web is not allowed on this host');
+  expect(await catalogue.instances()).toHaveLength(1);
+});

@@ -26,6 +26,7 @@ const SETTINGS: RecordSettings = {
   network: undefined,
   namespace: '',
   ttlMs: 30_000,
+  isAllowed: () => true,
   owner: 'owner',
   mayShareNetworks: false,
 };
@@ -65,6 +66,8 @@ test('labels become fields, and ports are translated to the published ones', asy
 test.each([
   ['service', 'Pay_ment'],
   ['service', ''],
+  ['service', 'rollcall-consul-node'],
+  ['service', 'rollcall-mirror'],
   ['namespace', 'a b'],
   ['port', ''],
   ['port', '70000'],
