@@ -11,6 +11,8 @@ export interface Probe {
   readonly timeoutMs: number;
   /** Allows loopback targets. True if all cluster members are on loopback addresses. */
   readonly loopback: boolean;
+  /** If set, a failing response is kept only from this address, or one that the node allows. */
+  readonly registeredFrom?: string | undefined;
 }
 
 export interface ProbeOutcome {

@@ -27,6 +27,7 @@ export class Attempt {
   #exchange: Exchange | undefined;
   /** The TCP connection was established. */
   #isReached = false;
+  #address = '';
   #isDone = false;
   /** A failure whose body is still being read. It replaces any later outcome, such as a timeout. */
   #failure: AttemptOutcome | undefined;
@@ -37,6 +38,11 @@ export class Attempt {
     this.#dueMs = startMs + timeoutMs;
     const leftMs = Math.max(0, Math.ceil(this.#dueMs - clock.now()));
     this.#cancelTimer = clock.after(leftMs, () => this.#timeOut());
+  }
+
+  /** The IP address that accepted the connection; '' until then. */
+  get address(): string {
+    return this.#address;
   }
 
   get outcome(): Promise<AttemptOutcome> {
@@ -60,6 +66,7 @@ export class Attempt {
       exchange.socket.once('connect', () => {
         if (isSelfConnection(exchange.socket)) this.fail(selfConnectionError());
         this.#isReached = true;
+        this.#address = exchange.socket.remoteAddress ?? '';
       });
       exchange.start({
         responded: (passed, output) =>

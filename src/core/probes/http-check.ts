@@ -3,12 +3,12 @@
 import { request } from 'node:http';
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { Duplex, type Readable } from 'node:stream';
-import { StringDecoder } from 'node:string_decoder';
 import { formatAddress } from '../../shared/lib/address.ts';
 import { isExpectedStatus } from '../../shared/lib/status-ranges.ts';
 import { printable } from '../../shared/lib/printable.ts';
 import { redactSecrets } from '../../shared/model/redact-secrets.ts';
 import type { HttpTarget } from '../registry/index.ts';
+import { wholeCharacters } from './body-rules.ts';
 import type { Connection, Connector, Destination } from './connection.ts';
 import { type Exchange, HTTP2_LIMITS, MAX_HEADER_BYTES, type ResultSink } from './exchange.ts';
 
@@ -180,8 +180,6 @@ function keepBody(output: string, response: Readable, maxBytes: number, sink: Re
     if (start.length === maxBytes) sink.responded(false, output);
   });
 }
-
-const wholeCharacters = (bytes: Buffer): string => new StringDecoder().write(bytes);
 
 function readResponse(
   head: ResponseHead,

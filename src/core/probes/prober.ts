@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import type { AddressRange } from '../../shared/lib/address-range.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { Probe, ProbeOutcome, Prober } from '../ports/prober.ts';
+import { type BodySettings, createBodyRules } from './body-rules.ts';
 import { Attempt, type AttemptOutcome } from './attempt.ts';
 import { Connector, type Destination } from './connection.ts';
 import type { Exchange } from './exchange.ts';
@@ -13,7 +14,7 @@ import { http2Exchange, httpExchange } from './http-check.ts';
 import { nextHop } from './redirects.ts';
 import { createTargetRules } from './target-rules.ts';
 
-export interface ProberOptions {
+export interface ProberOptions extends BodySettings {
   readonly clock: Clock;
   readonly lookup: Lookup;
   /** From --check-targets. By default, all but reserved addresses are allowed. */
@@ -37,6 +38,7 @@ export function createProber(options: ProberOptions): Prober {
   const hosts = new HostAddresses(clock, options.lookup);
   const connector = new Connector(clock);
   const denyReason = createTargetRules(options.checkTargets);
+  const keptBody = createBodyRules(options);
   return {
     probe(probe) {
       const startMs = clock.now();
@@ -67,7 +69,8 @@ export function createProber(options: ProberOptions): Prober {
     else hosts.find(host).then(connect, (error: unknown) => attempt.fail(error));
     const outcome = await attempt.outcome;
     if (!outcome.reached) hosts.evict(host);
-    return outcome;
+    if (outcome.body === undefined) return outcome;
+    return { ...outcome, body: keptBody(outcome.body, attempt.address, probe) || undefined };
   }
 
   function exchange(

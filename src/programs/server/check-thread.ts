@@ -6,7 +6,10 @@ import { createProber, type ProberOptions } from '../../core/probes/prober.ts';
 import { defined } from '../../shared/lib/assert.ts';
 import { systemClock } from './system-clock.ts';
 
-export type CheckThreadData = Pick<ProberOptions, 'checkTargets' | 'isLocal' | 'userAgent'>;
+export type CheckThreadData = Pick<
+  ProberOptions,
+  'checkTargets' | 'failureBodyBytes' | 'failureBodyTargets' | 'isLocal' | 'userAgent'
+>;
 
 const options = workerData as CheckThreadData;
 const prober = createProber({ ...options, clock: systemClock, lookup: systemLookup });

@@ -187,7 +187,7 @@ async function startNode(
   const version = softwareVersion();
   const { clusterUuid, replaces } = dataDir.identity;
   const threadData: CheckThreadData = {
-    checkTargets: config.checkTargets,
+    ...probeRules(config),
     isLocal: exposedEndpoints(endpoints).length === 0,
     userAgent: `rollcall/${version} (${self})`,
   };
@@ -350,4 +350,12 @@ function poolWarning(context: ServerProcess): readonly string[] {
   return [
     `UV_THREADPOOL_SIZE is ${given} in this process's environment: unset it, or set it to ${MIN_POOL_THREADS} or more.`,
   ];
+}
+
+function probeRules({
+  checkTargets,
+  failureBodyTargets,
+  limits,
+}: NodeConfig): Partial<CheckThreadData> {
+  return { checkTargets, failureBodyTargets, failureBodyBytes: limits.failureBodyBytes };
 }

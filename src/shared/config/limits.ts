@@ -1,10 +1,18 @@
 // All client-visible limits. This table defines the `--limit-…` flags, the file keys under
 // `limits:` and the ROLLCALL_LIMIT_… variables, whose names are derived from the camelCase keys.
 import { HOUR, KIB, type LimitSpec, MIB, SECOND } from '../model/limit-spec.ts';
+import { MAX_FAILURE_BODY_BYTES } from '../model/instance/defaults.ts';
 import { recordLimitSpecs } from '../model/instance/record-limits.ts';
 
 export const limitSpecs = {
   ...recordLimitSpecs,
+  failureBodyBytes: {
+    default: MAX_FAILURE_BODY_BYTES,
+    min: 0,
+    max: MAX_FAILURE_BODY_BYTES,
+    unit: 'bytes',
+    help: 'maximum part of a failing response that a check keeps; 0 keeps none',
+  },
   drainMinMs: {
     default: 1 * SECOND,
     min: 100,

@@ -77,6 +77,7 @@ export interface NodeConfig {
   readonly waitForListen: boolean;
   /** Allow-list for health check targets. If undefined, all but reserved addresses are allowed. */
   readonly checkTargets: readonly AddressRange[] | undefined;
+  readonly failureBodyTargets: readonly AddressRange[] | undefined;
   /** The range from which services get virtual addresses. */
   readonly virtualRange: Ipv4Range;
   /** What the node does if its Raft log is corrupt (docs/adr/0018). */
@@ -306,6 +307,7 @@ function buildConfig(
     replacesLostCluster: parsed.replaces_lost_cluster,
     waitForListen: parsed.wait_for_listen,
     checkTargets: parsed.check_targets,
+    failureBodyTargets: parsed.failure_body_targets,
     virtualRange: parsed.virtual_cidr,
     repair: parsed.repair,
     backups: backupSettingsOf(parsed, settings, nameOf, (name, path) =>

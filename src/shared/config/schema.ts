@@ -186,6 +186,14 @@ export const configSchema = z.strictObject({
       'By default, all but link-local, cloud metadata, non-unicast and IPv4-embedding IPv6 ' +
       'addresses are allowed, and loopback only if all members are on loopback',
   ),
+  failure_body_targets: withHelp(
+    addressRanges().optional(),
+    'RANGES',
+    'CIDR,…',
+    'ranges of IP addresses',
+    'with access control, addresses whose failing responses a check may keep even if it was ' +
+      'registered from elsewhere; use the same value on all nodes',
+  ),
   expiry_brake: withHelp(
     onOrOff().prefault('on'),
     'WORD',

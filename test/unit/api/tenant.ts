@@ -375,7 +375,7 @@ const VOLATILE =
 
 function redact(result: unknown): unknown {
   if (typeof result === 'string') {
-    const noAges = result.replaceAll(/(?:[\d.]+ \w+ )+ago(?: \([^)]*\))?/g, 'once');
+    const noAges = result.replaceAll(/\d+ \w+ ago(?: \([^)]*\))?/g, 'once');
     return noAges.replaceAll(/\b(generation|is) \d+/g, '$1 N');
   }
   if (Array.isArray(result)) return result.map(redact);

@@ -351,10 +351,12 @@ export class Checks implements Component {
 
   #probe(task: CheckTask): Promise<ProbeOutcome> {
     const host = hostOf(task);
-    const { port } = task.instance;
-    const { target, timeoutMs } = task.check;
+    const { port, record } = task.instance;
+    const { name, target, timeoutMs } = task.check;
+    const registeredFrom = record.health?.checks.find((one) => one.name === name)?.registeredFrom;
+    const loopback = this.#allowsLoopback();
     const prober = defined(this.#node.options.prober, 'only a node with a prober runs checks');
-    return prober.probe({ host, port, target, timeoutMs, loopback: this.#allowsLoopback() });
+    return prober.probe({ host, port, target, timeoutMs, loopback, registeredFrom });
   }
 
   /**

@@ -50,18 +50,23 @@ export const checkResultLayout: Layout<RecordedResult> = {
 
 const checkResult = struct<RecordedResult>('check result', checkResultLayout);
 const option = maybe(uint);
-const options = struct('check options', { ttlMs: option, afterMs: option, failingSinceMs: option });
+const options = struct('check options', {
+  ttlMs: option,
+  afterMs: option,
+  failingSinceMs: option,
+  registeredFrom: optional(text),
+});
 
 /**
  * [name, ...result, options]. The result is omitted if there is none. The options are omitted if
  * all are undefined; they require command level 12.
  */
 const check: Codec<CheckState> = {
-  encode({ name, result, ttlMs, removal }) {
+  encode({ name, result, ttlMs, removal, registeredFrom }) {
     const fields = result === undefined ? [name] : [name, ...checkResult.encode(result)];
-    if (ttlMs === undefined && removal === undefined) return fields;
+    if (ttlMs === undefined && removal === undefined && registeredFrom === undefined) return fields;
     const { afterMs, failingSinceMs } = removal ?? {};
-    return [...fields, options.encode({ ttlMs, afterMs, failingSinceMs })];
+    return [...fields, options.encode({ ttlMs, afterMs, failingSinceMs, registeredFrom })];
   },
   decode(wire, what) {
     const [name, ...rest] = asList(wire, what);
@@ -69,11 +74,12 @@ const check: Codec<CheckState> = {
     const result = rest.length > 0 ? checkResult.decode(rest) : undefined;
     const state = { name: asText(name, 'check name'), result };
     if (last === undefined) return state;
-    const { ttlMs, afterMs, failingSinceMs } = last;
+    const { ttlMs, afterMs, failingSinceMs, registeredFrom } = last;
     return {
       ...state,
       ...(ttlMs === undefined ? {} : { ttlMs }),
       ...(afterMs === undefined ? {} : { removal: { afterMs, failingSinceMs } }),
+      ...(registeredFrom === undefined ? {} : { registeredFrom }),
     };
   },
 };

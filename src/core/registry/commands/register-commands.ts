@@ -283,7 +283,7 @@ function createRegistration(
   const maintenance = hadMaintenance || isInherited;
   dropOverride(state, item.namespace, item.instanceId);
   const { lifecycle } = item;
-  let health = healthOfRegistration(state, before, item, header.unixTimeMs);
+  let health = healthOfRegistration(state, before, item, header);
   if (isUnverifiedClaim(state, header, item)) health = unverified(health);
   health = withRegisteredFailure(state, before, item, health);
   const record = {

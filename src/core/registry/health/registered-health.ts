@@ -1,13 +1,19 @@
 // Computes an instance's health after a registration, which decides the check results that it
 // keeps. These functions do not modify the state.
-import { PROTECTION_LEVEL, REPORTED_CHECKS_LEVEL } from '../../../shared/model/command-levels.ts';
+import {
+  EVIDENCE_LEVEL,
+  PROTECTION_LEVEL,
+  REPORTED_CHECKS_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { effectiveGrant } from '../access/authorize.ts';
+import { isOperator } from '../access/grant.ts';
 import { agentMaintenanceCheck } from '../agents/agents.ts';
 import { findService } from '../catalog.ts';
 import { sameBytes } from '../codec/body-scan.ts';
 import { decodeChecks, type EncodedCheck } from '../codec/instance-codec.ts';
 import { agentOf } from '../codec/origin-codec.ts';
-import type { RegisterItem } from '../command.ts';
+import type { CommandHeader, RegisterItem } from '../command.ts';
 import { withChecks } from './check-list.ts';
 import { restartRemovalTimer } from './health.ts';
 import { isProtectedMember } from '../protection/protection-state.ts';
@@ -20,10 +26,11 @@ export function healthOfRegistration(
   state: RegistryState,
   before: InstanceRecord | undefined,
   item: RegisterItem,
-  unixTimeMs: number,
+  header: CommandHeader,
 ): Health | undefined {
   if (item.checks === undefined && item.level === undefined) return undefined;
-  const checks = checkStates(state, before, item, unixTimeMs);
+  const { unixTimeMs } = header;
+  const checks = checkStates(state, before, item, header);
   if (state.agentMaintenance.size > 0 || findService(state.catalog, item.namespace, NODE_SERVICE)) {
     const agent = agentOf({ ttlMs: item.ttlMs, encoded: item.body, bodyLength: item.body.length });
     const node = findNode(state, { namespace: item.namespace, agent });
@@ -40,7 +47,7 @@ function checkStates(
   state: RegistryState,
   before: InstanceRecord | undefined,
   item: RegisterItem,
-  unixTimeMs: number,
+  header: CommandHeader,
 ): CheckState[] {
   if (item.checks === undefined) return [];
   if (before?.health === undefined && (item.level ?? 0) < REPORTED_CHECKS_LEVEL) {
@@ -48,7 +55,22 @@ function checkStates(
   }
   const now = decodeChecks(item.body);
   const kept = before === undefined ? undefined : keptResults(state, before, now);
-  return now.checks.map(({ check }) => stateOf(check, kept?.get(check.name), unixTimeMs));
+  return now.checks.map(({ check }) => {
+    const one = stateOf(check, kept?.get(check.name), header.unixTimeMs);
+    return restrictsBody(state, header, check) ? { ...one, registeredFrom: header.from } : one;
+  });
+}
+
+/** A tenant can register any address, and must not read the error pages of others that way. */
+function restrictsBody(
+  state: RegistryState,
+  header: CommandHeader,
+  { target }: HealthCheck,
+): boolean {
+  if (target.kind !== 'http' || target.failureBodyBytes === 0) return false;
+  if (state.level < EVIDENCE_LEVEL || state.grants.access === undefined) return false;
+  const grant = effectiveGrant(state, header.grant);
+  return grant === undefined || !isOperator(grant);
 }
 
 /** The results, by check name, that remain valid for the new registration. */

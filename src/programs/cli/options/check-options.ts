@@ -14,6 +14,7 @@ import {
   type CheckFieldType,
   kindOf,
 } from '../../../shared/model/instance/check-fields.ts';
+import { MAX_FAILURE_BODY_BYTES } from '../../../shared/model/instance/defaults.ts';
 
 export interface CheckFlags {
   readonly check?: readonly string[];
@@ -37,7 +38,9 @@ export function addCheckOptions(command: Command): Command {
   );
   for (const { type, flag } of FLAGS) {
     const [name, argument, help] = flag;
-    command.option(`${name} ${argument}`.trim(), help, PARSERS[type] as (text: string) => unknown);
+    const parser =
+      name === '--check-failure-body-bytes' ? integerArg(0, MAX_FAILURE_BODY_BYTES) : PARSERS[type];
+    command.option(`${name} ${argument}`.trim(), help, parser as (text: string) => unknown);
   }
   return command;
 }

@@ -16,7 +16,7 @@ import {
 } from '../values/text.ts';
 import { REDACTED, redactPath } from '../redact-secrets.ts';
 import { type CheckFieldName, type CheckPart, FIELDS_OF } from './check-fields.ts';
-import { fillCheckDefaults } from './defaults.ts';
+import { fillCheckDefaults, MAX_FAILURE_BODY_BYTES } from './defaults.ts';
 import type { RecordLimits } from './record-limits.ts';
 import {
   CHECK_STATUS_BY_NUMBER,
@@ -31,7 +31,6 @@ const MAX_STATUSES_BYTES = 128;
 const MAX_RAW_STATUSES_BYTES = 1024;
 const MAX_BODY_TEXT_BYTES = 1024;
 const MAX_REQUEST_BODY_BYTES = 4096;
-const MAX_FAILURE_BODY_BYTES = 512;
 const MAX_REDIRECTS = 10;
 /** A timeout may exceed the interval up to this value. */
 const LONG_TIMEOUT_MS = 60_000;

@@ -80,3 +80,5 @@ export const withDefaults = (
   checks,
   ttlMs: input.ttlMs || (input.permanent || checks.length > 0 ? 0 : defaultTtlMs(limits)),
 });
+
+export const MAX_FAILURE_BODY_BYTES = 512;

@@ -1,5 +1,6 @@
 // The part of a failing response that an HTTP check keeps, against real servers on loopback.
 import { expect, test } from 'vitest';
+import { createBodyRules } from '../../../../src/core/probes/body-rules.ts';
 import { EMPTY_HTTP_TARGET } from '../../../../src/core/registry/index.ts';
 import { httpInstance } from './instances.ts';
 import { probe } from './probe.ts';
@@ -28,3 +29,16 @@ test('a body that is cut off does not hide the status', async () => {
   });
   expect(await probe(port, target)).toMatchObject({ result: 'failed', output: '503' });
 });
+
+test.for([
+  [0, undefined, '10.0.0.1', 'failure_body_bytes is 0'],
+  [512, '', '10.0.0.1', 'not registered from'],
+  [512, '10.0.0.1', '', 'not registered from'],
+  [512, '10.0.0.1', '::ffff:10.0.0.1', 'down'],
+] as const)(
+  'limit %i, client "%s" and server "%s" give "%s"',
+  ([failureBodyBytes, registeredFrom, host, text]) => {
+    const sent = { host, port: 1, target, timeoutMs: 1, loopback: false, registeredFrom };
+    expect(createBodyRules({ failureBodyBytes })('down', host, sent)).toContain(text);
+  },
+);
