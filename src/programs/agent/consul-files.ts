@@ -124,14 +124,20 @@ function readService(
   if (own['connect']) warn(`${path}.connect: ignored, because the service mesh is not supported`);
   if (own['token']) warn(`${path}.token: ignored: the agent uses its own, from --token-file`);
   const service = readAgentService(path, others, 'file');
-  const checks = checksOf(own)
+  const listed = checksOf(own)
     .filter(([, item]) => !isRawMap(item) || Object.keys(item).length > 0)
     .map(([at, item], position, all) => {
       const check = readCheck(`${path}.${at}`, item);
       const id = check.id || `service:${service.id}${all.length === 1 ? '' : `:${position + 1}`}`;
-      return { ...check, id, serviceId: service.id };
+      return { at, isNumbered: !check.id, check: { ...check, id, serviceId: service.id } };
     });
-  return [{ ...service, checks }];
+  const numbered = listed.filter(({ isNumbered }) => isNumbered);
+  const hasBothKeys = new Set(listed.map(({ at }) => at.startsWith('checks'))).size > 1;
+  if (hasBothKeys && numbered.some(({ check }) => check.target.kind === 'reported')) {
+    const ids = numbered.map(({ at, check }) => `${at} is ${check.id}`).join(', ');
+    warn(`${path}: ${ids}, but 0.4.0 numbered check first: set the id of each TTL check`);
+  }
+  return [{ ...service, checks: listed.map(({ check }) => check) }];
 }
 
 function readCheck(path: string, value: RawValue): FileCheck {
