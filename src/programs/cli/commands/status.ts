@@ -23,6 +23,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { mirrorProblems, type MirrorSummary } from '../output/mirror-report.ts';
+import { nodeGrantReport } from '../output/node-grant-report.ts';
 import { protectionReport } from '../output/protection-report.ts';
 import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { warnOfAnonymousAdmins } from '../admin-grants.ts';
@@ -167,6 +168,7 @@ async function warnOfGrants(
   for (const { sentence } of expiringSoon(others, context.runtime.unixNow()))
     context.warn(printable(sentence));
   warnOfAnonymousAdmins(list.grants, context);
+  for (const line of await nodeGrantReport(client, list.grants)) context.warn(printable(line));
 }
 
 /** Uses only nodes that have responded and know a leader, so that an outage causes no more delay. */
