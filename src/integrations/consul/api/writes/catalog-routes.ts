@@ -57,6 +57,7 @@ import {
   storedNode,
 } from './node-writes.ts';
 import { putService, rejectReservedName } from './put-service.ts';
+import { removeFormerServices, servicesOfFormerName } from './stated-rename.ts';
 import { authorizeAll, type Plan, transact } from './transaction.ts';
 
 const TRUE = jsonResponse(true);
@@ -132,6 +133,10 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
     skipNodeUpdate && needsNode ? await existingNode(context, current, parsed) : undefined;
   const node = { ...(kept ?? parsed).node, ...(isKept && { name: parsed.node.name }) };
   const request = { ...parsed, node };
+  const outdated =
+    skipNodeUpdate && kept?.node !== parsed.node
+      ? []
+      : await context.node.slicer.run(servicesOfFormerName(context, current, node));
   const ownerOfService = (of: Owner): Owner =>
     serviceOwner(context, of, node.name, serviceId) ??
     (isElsewhere ? { ...of, agent: agentOfNode(node.name) } : of);
@@ -150,7 +155,7 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
   if (isKept && replacement && owner.agent !== named.agent)
     await transact(context, call, replacement);
   await restoreStatuses(context, call, owner, { serviceId: NODE_SERVICE, checks: nodeChecks });
-  if (serviceId === '') return;
+  if (serviceId === '') return removeFormerServices(context, call, outdated);
   const owners = { node: owner, service: ownerOfService(owner) };
   const copy = { ...node, taggedAddresses: undefined, isCopy: true };
   const onNode =
@@ -158,6 +163,8 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
     (kept?.scope &&
       atOwnAddress(context, owners.service, parsed, { node: copy, isTrusted: false }));
   await registerService(context, call, owners.service, onNode ?? request);
+  // Last, so that a service that moves with its node always has an instance.
+  await removeFormerServices(context, call, outdated);
 }
 
 /** A write with the permissions and the validation errors of the request's service. */
@@ -216,7 +223,7 @@ function atOwnAddress(
   const address = request.node.address || (follows ? earlier.body.host : '');
   if (address === '' && !isTrusted) {
     throw badRequest(
-      "Address: is missing: the node's author may have no permission on this service, so set the address",
+      "Address: is missing: the node's author may have no permission on this service, so set the address, or have an administrator register the node again, with ?bind if it is bound",
     );
   }
   const isNodes = address === '' || isSameAddress(address, onNode.node.address);

@@ -61,6 +61,6 @@ export async function planRemoval(
 }
 
 /** A client with permissions on only some services may remove those, and leaves the node. */
-function ignoreDenial(error: unknown): void {
+export function ignoreDenial(error: unknown): void {
   if (!(error instanceof AccessError)) throw error;
 }

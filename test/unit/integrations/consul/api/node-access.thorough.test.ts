@@ -2,10 +2,11 @@
 import { beforeEach, expect, test } from 'vitest';
 import { disposeAfterAll } from '../../../../support/hooks.ts';
 import { until } from '../../../../support/poll.ts';
+import { runAt } from '../../../programs/cli/live-cli.ts';
 import { NODES, nodeInstance, startAccessFixture } from './access-fixture.ts';
 
 const [DB, WEB] = ['127.0.0.11', '127.0.0.12'];
-const { api, registry, put, get, native } = disposeAfterAll(
+const { api, registry, put, get, native, tokens } = disposeAfterAll(
   await startAccessFixture({
     ledger: 'register,deregister:default/ledger',
     app: 'register:default/app',
@@ -201,6 +202,38 @@ test("a stored node's ID under a new name renames the node", async () => {
   expect([await names(), ledgers()]).toEqual([['newer'], [`${DB} healthy`]]);
   await put('admin', 'catalog/register?bind', { Node: 'web-1', Address: WEB });
   expect(await put('admin', 'catalog/register', { ...node, Node: 'web-1' })).toMatch(/^500/);
+});
+
+test("a stated node's ID under a new name removes the services that the client may remove", async () => {
+  const node = { ID: 'one', Node: 'old', Address: DB, Service };
+  await put('ledger', 'catalog/register', node);
+  const invalid = { ...node, Node: 'new', Service: { ...Service, Port: -1 } };
+  expect(await put('ledger', 'catalog/register', invalid)).toMatch(/^400/);
+  expect(await names()).toEqual(['old']);
+  await put('ledger', 'catalog/register', { ...node, Node: 'new', Address: WEB });
+  expect([await names(), ledgers()]).toEqual([['new'], [`${WEB} healthy`]]);
+
+  const foreign = { ...node, Service: { Service: 'app' } };
+  await expectDenied(() => put('app', 'catalog/register', foreign));
+  expect(await put('team', 'catalog/register', node)).toBe('200 true');
+  expect(await names()).toEqual(['new', 'old']);
+  await put('admin', 'catalog/register', { ...DB_1, ID: 'one' });
+  expect([await names(), ledgers()]).toEqual([['db-1'], []]);
+});
+
+test('status lists a name without an author until it is bound again, and the prefix grants', async () => {
+  const environment = { ROLLCALL_TOKEN: tokens.get('admin') ?? '' };
+  const notes = () =>
+    expect.poll(async () => (await runAt(api.env.address, 'status', { environment })).err, {
+      timeout: 30_000,
+    });
+  const request = { Node: 'web-1', SkipNodeUpdate: true, Service };
+  await native('admin', 'POST', 'register', nodeInstance(WEB, WEB, { node: { name: 'web-1' } }));
+  expect(await put('ledger', 'catalog/register', request)).toMatch(/^400 .*\?bind/);
+  await notes().toMatch(/\(apphosts, hosts, team\).* web-1 at 127.0.0.12\..*\n.*: prefix$/im);
+  await put('admin', 'catalog/register?bind', { Node: 'web-1', Address: WEB });
+  expect(await put('ledger', 'catalog/register', request)).toBe('200 true');
+  await notes().toMatch(/^(?![^]*web-1)[^]*: prefix/);
 });
 
 test('a grant for one node takes neither the name nor the ID of a server', async () => {
