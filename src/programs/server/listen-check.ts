@@ -95,7 +95,7 @@ export class AddressUnavailable extends ConfigError {}
 
 const TEMPORARY = new Set(['EADDRINUSE', 'EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN']);
 
-const bindError = (message: string, cause: unknown): ConfigError =>
+export const bindError = (message: string, cause: unknown): ConfigError =>
   TEMPORARY.has(errorCode(cause)) ? new AddressUnavailable(message) : new ConfigError(message);
 
 const BIND_ERROR_TEXTS: Readonly<Record<string, string>> = {

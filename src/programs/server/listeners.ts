@@ -6,7 +6,6 @@ import { sharedNamesGuard } from '../../integrations/consul/api/shared-names.ts'
 import { DnsCounters, dnsMetrics } from '../../integrations/dns/counters.ts';
 import { UnreadResponses } from '../../api/listener/unread-responses.ts';
 import { XdsCounters, xdsMetrics } from '../../integrations/xds/counters.ts';
-import { ConfigError } from '../../shared/config/config-error.ts';
 import type { NodeConfig } from '../../shared/config/load-config.ts';
 import { isLoopback } from '../../shared/lib/address-range.ts';
 import { type Address, formatAddress } from '../../shared/lib/address.ts';
@@ -20,7 +19,7 @@ import { readSecretFile } from '../../core/storage/data-dir/access-proof.ts';
 import type { Logger } from '../../shared/telemetry/logger.ts';
 import { listenAtHost } from '../../core/transport/host-listener.ts';
 import { diagnosticsOf } from './diagnostics.ts';
-import { checkListeners } from './listen-check.ts';
+import { bindError, checkListeners } from './listen-check.ts';
 import { type ListenerContext, type ListenerRow, LISTENERS } from './listener-table.ts';
 import { dnsConnections, fileBudget, openFileLimit } from './open-files.ts';
 import type { ActiveSettings } from './reload.ts';
@@ -96,7 +95,7 @@ export async function loadListeners(
         if (create === undefined) continue;
         const listener = await create(context);
         await listener.listen(listen).catch((error: unknown) => {
-          throw new ConfigError(`--listen-${name}: ${formatAddress(listen)}: ${messageOf(error)}`);
+          throw bindError(`--listen-${name}: ${formatAddress(listen)}: ${messageOf(error)}`, error);
         });
         open.push(listener);
       }

@@ -32,7 +32,8 @@ import {
   loadListeners,
   resolveEndpoints,
 } from './listeners.ts';
-import { waitForAddresses } from './listen-wait.ts';
+import { AddressUnavailable } from './listen-check.ts';
+import { waitUntilPasses } from './listen-wait.ts';
 import { logGrantExpiry } from './grant-expiry.ts';
 import { pollMembersWhileStale } from './member-poll.ts';
 import { trackValidity, openNodeTls, warnOfPlaintextListeners } from './node-tls.ts';
@@ -108,10 +109,13 @@ export async function runServer(
   // The node's timers are unref'd; this timer keeps the process alive from start to stop.
   const stopHeapBound = boundHeap(() => running?.node);
   try {
-    const tls = openNodeTls(config, log);
+    let tls: NodeTls | undefined;
     const active: ActiveSettings = new Map(settings.map((one) => [one.name, one]));
     context.onHangup(() => void reload({ active, readConfig, tlsFiles: tls?.files, log }));
-    if (config.waitForListen && !(await waitForAddresses(config, log, ended))) return EXIT.done;
+    const checks = [() => openNodeTls(config, log), () => resolveEndpoints(config)];
+    for (const check of config.waitForListen ? checks : [])
+      if (!(await waitUntilPasses(check, log, ended))) return EXIT.done;
+    tls = openNodeTls(config, log);
     running = await start(config, log, fatal, tls, active);
     announceReady(running, config, log);
     void notifyStarted(context.environment, (message) => log.warn(message));
@@ -122,10 +126,15 @@ export async function runServer(
     await stop(running, config, log);
     return EXIT.done;
   } catch (error) {
-    if (error instanceof ConfigError) throw error;
     // Another process took the peer port after it was checked.
-    if (isAddressTaken(error)) throw new ConfigError(`--listen-peer: ${messageOf(error)}`);
-    fatal(exitCodeOf(error) ?? EXIT.brokenInvariant, messageOf(error), error);
+    const cause = isAddressTaken(error)
+      ? new AddressUnavailable(`--listen-peer: ${messageOf(error)}`)
+      : error;
+    // The address was lost after the wait. The supervisor restarts the node, which waits again.
+    const isTemporary = config.waitForListen && cause instanceof AddressUnavailable;
+    if (cause instanceof ConfigError && !isTemporary) throw cause;
+    if (isTemporary) onFatal(EXIT.failed, cause.message, cause);
+    else fatal(exitCodeOf(error) ?? EXIT.brokenInvariant, messageOf(error), error);
     // `fatal` exits the process with its own code.
     return await new Promise<never>(() => undefined);
   } finally {

@@ -224,8 +224,8 @@ export const configSchema = z.strictObject({
     'BOOL',
     'flag',
     'true, false',
-    'wait while a listen address is not yet assigned, does not resolve or is in use, instead of ' +
-      'exiting with 2',
+    'wait while a listen address is not yet assigned, does not resolve or is in use, or a ' +
+      'certificate is not yet valid, instead of exiting with 2',
   ),
   repair: withHelp(
     oneOf(['auto', 'never']).prefault('auto'),

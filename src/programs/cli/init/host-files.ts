@@ -85,7 +85,7 @@ dns_when_outdated: fail
 consul_when_outdated: fail
 # The last instances of a service stay in use when all fail. Change it with rollcall protect --all.
 protect_services: true
-# At boot, the host may get its address after the node has started.
+# At boot, the host may get its address and the time after the node has started.
 wait_for_listen: true
 `;
 }
@@ -93,7 +93,7 @@ wait_for_listen: true
 export const SYSTEMD_UNIT = `[Unit]
 Description=Rollcall node
 Wants=network-online.target
-After=network-online.target
+After=network-online.target time-sync.target
 
 [Service]
 # Started means that the ports are open, not that there is a quorum. systemd-notify reports it.

@@ -177,7 +177,7 @@ function validateFiles({ ca, keyPair }: TlsPaths, raw: TlsContent, remedy?: stri
   const roots = withFileName(ca, () => certificatesIn(raw.ca));
   // An expired CA is harmless if another one is valid.
   const hasValidRoot = roots.some((one) => validityProblem(one) === undefined);
-  if (!hasValidRoot) assertWithinValidity(ca, roots[0]);
+  if (!hasValidRoot) assertWithinValidity(ca, roots.find(startsLater) ?? roots[0]);
   if (keyPair === undefined || raw.keyPair === undefined) return raw;
   const { cert, key } = raw.keyPair;
   const certificates = withFileName(keyPair.cert, () => certificatesIn(cert));
@@ -192,6 +192,11 @@ function validateFiles({ ca, keyPair }: TlsPaths, raw: TlsContent, remedy?: stri
   return { ca: raw.ca, keyPair: { cert: chain.join(''), key } };
 }
 
+/** The same files become valid once the clock is set, or with time. */
+export class NotYetValid extends Error {}
+
+const startsLater = ({ validFrom }: X509Certificate): boolean => Date.parse(validFrom) > Date.now();
+
 function assertWithinValidity(
   file: TlsFile,
   certificate: X509Certificate | undefined,
@@ -199,8 +204,9 @@ function assertWithinValidity(
 ): void {
   const problem = certificate && validityProblem(certificate);
   if (certificate === undefined || problem === undefined) return;
-  const advice = remedy && Date.parse(certificate.validTo) < Date.now() ? `: ${remedy}` : '';
-  throw new Error(`${fileLabel(file)} is not valid ${problem}${advice}`);
+  const message = `${fileLabel(file)} is not valid ${problem}`;
+  if (Date.parse(certificate.validTo) >= Date.now()) throw new NotYetValid(message);
+  throw new Error(remedy ? `${message}: ${remedy}` : message);
 }
 
 /** Returns the text to follow "is not valid" if the certificate is outside its validity period. */

@@ -150,3 +150,56 @@ test.concurrent('a node survives SIGHUP while it loads, and waits for its addres
   await node.printed('"ready"');
   expect(node.child.exitCode).toBeNull();
 });
+
+test.concurrent('a node waits for its certificate to start only with the flag, and not after its expiry', async ({
+  expect,
+}) => {
+  using certificates = new Certificates();
+  const addrs = await allocateAddresses(certificates.directory, 'n1');
+  const command = [
+    ...serverCommand(addrs),
+    ...certificates.serverFlags('n1'),
+    `--initial-members=n1=${addrs.peerAddress}`,
+  ];
+  certificates.issue('n1', { validMs: -60_000 });
+  await using expired = start([...command, '--wait-for-listen=true']);
+  expect(await expired.closed).toEqual([2, null]);
+  certificates.issue('n1', { fromMs: 1_800_000 });
+  await using plain = start(command);
+  expect(await plain.closed).toEqual([2, null]);
+
+  // The signal sets the clock.
+  const hook = certificates.path('hook.cjs');
+  writeFileSync(
+    hook,
+    "const { now } = Date; process.on('SIGUSR2', () => (Date.now = () => now() + 1_800_000));",
+  );
+  await using node = start([
+    ...command.toSpliced(1, 0, '--require', hook),
+    '--wait-for-listen=true',
+  ]);
+  await node.printed('waiting_for_clock');
+  node.child.kill('SIGUSR2');
+  await node.printed('"ready"');
+});
+
+test.concurrent('a node that loses its port after the wait exits with a code that restarts it', async ({
+  expect,
+}) => {
+  using certificates = new Certificates();
+  const addrs = await allocateAddresses(certificates.directory, 'n1');
+  // Keeps the socket with which the node has tested the address.
+  const hook = certificates.path('hook.cjs');
+  writeFileSync(
+    hook,
+    `const { prototype } = require('node:net').Server, { close } = prototype;
+    prototype.close = function (done) {
+      return this.address()?.port === ${addrs.clientAddress.split(':')[1]} && globalThis.tests++ ? done() : close.call(this, done);
+    };
+    globalThis.tests = 0;`,
+  );
+  const flags = [`--initial-members=n1=${addrs.peerAddress}`, '--wait-for-listen=true'];
+  await using node = start([...serverCommand(addrs).toSpliced(1, 0, '--require', hook), ...flags]);
+  expect(await node.closed).toEqual([1, null]);
+  expect(node.output()).toContain('--listen-client');
+});
