@@ -53,6 +53,7 @@ interface IssueFlags extends Flags {
 interface RenewFlags extends Flags, ClientFlags {
   readonly force?: true;
   readonly ssh?: true;
+  readonly sshUser?: string;
 }
 
 const CA_OPTION = [
@@ -105,6 +106,11 @@ export function addCerts(program: Command, context: CliContext): void {
   addRenew(certs, context);
 }
 
+function checkedUser(name: string): string {
+  if (/^\w[\w.@\\-]*$/.test(name)) return name;
+  throw new ConfigError('--ssh-user: must be a user name, such as ubuntu');
+}
+
 function addRenew(certs: Command, context: CliContext): void {
   const renew = certs
     .command('renew')
@@ -116,7 +122,8 @@ function addRenew(certs: Command, context: CliContext): void {
     .option(...CA_OPTION)
     .option('--days <n>', 'validity period in days', durationArg('days', 1, MAX_DAYS), LEAF_DAYS)
     .option('--force', 'also renew certificates that are not due')
-    .option('--ssh', 'where the API fails, as after an expiry, install as root over SSH');
+    .option('--ssh', 'where the API fails, as after an expiry, install as root over SSH')
+    .option('--ssh-user <name>', 'like --ssh, but log in as this user and run sudo', checkedUser);
   addClientOptions(renew, { namespace: false }).action(async (flags: RenewFlags) => {
     const directory = caDirectory(flags, context, [
       besideCa(flags.tlsCa, context),

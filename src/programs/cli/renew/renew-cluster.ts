@@ -39,7 +39,7 @@ const resultOf = (name: string, work: Promise<Outcome>): Promise<Result> =>
   );
 
 export async function renewCluster(
-  flags: ClientFlags & { readonly ssh?: true },
+  flags: ClientFlags & { readonly ssh?: true; readonly sshUser?: string },
   policy: RenewalPolicy,
   context: CliContext,
 ): Promise<void> {
@@ -62,9 +62,8 @@ export async function renewCluster(
   try {
     await withClient(flags, context, 'idempotent', async (client) => {
       const files = openTls(paths);
-      results.push(
-        ...(await renewMembers({ ...policy, context, client, files, usesSsh: flags.ssh === true })),
-      );
+      const sshUser = flags.sshUser ?? (flags.ssh && 'root');
+      results.push(...(await renewMembers({ ...policy, context, client, files, sshUser })));
     });
     if (caMs < context.runtime.unixNow() + policy.days * DAY_MS)
       results.push({ name: 'ca', error: caProblem });

@@ -17,7 +17,8 @@ export interface Renewal extends RenewalPolicy {
   readonly context: CliContext;
   readonly client: RegistryClient;
   readonly files: TlsFiles;
-  readonly usesSsh: boolean;
+  /** Undefined if SSH is not to be used. */
+  readonly sshUser: string | undefined;
 }
 
 export interface Target {
@@ -35,7 +36,7 @@ export interface Outcome {
 const POLL_MS = 250;
 
 export async function renewNode(target: Target, renewal: Renewal): Promise<Outcome> {
-  const { context, issuer, directory } = renewal;
+  const { context, issuer, directory, sshUser: user } = renewal;
   const { id, endpoint } = target;
   const wanted = await renewNodeFile(id, renewal, context);
   try {
@@ -48,7 +49,7 @@ export async function renewNode(target: Target, renewal: Renewal): Promise<Outco
     if (status === 'UNAUTHENTICATED' || status === 'PERMISSION_DENIED') throw cause;
     const path = certificatePaths(directory, id).certificate;
     if (status === 'INVALID_ARGUMENT') throw new Error(`it rejected ${path}: ${reason}`, { cause });
-    if (!renewal.usesSsh)
+    if (user === undefined)
       throw new Error(
         `${reason}. Repeat once the node runs. If its certificate has expired or it cannot install one, use --ssh, or copy ${path}`,
         {
@@ -56,7 +57,7 @@ export async function renewNode(target: Target, renewal: Renewal): Promise<Outco
         },
       );
     const { host } = splitAddress(endpoint);
-    const isRenewed = await installOverSsh({ id, host }, wanted, issuer.certificate, context);
+    const isRenewed = await installOverSsh({ id, host, user }, wanted, issuer.certificate, context);
     return { ...(await verifySoon(target, wanted, renewal)), isRenewed };
   }
   return { ...(await verifySoon(target, wanted, renewal)), isRenewed: true };

@@ -12,7 +12,7 @@ const TIMEOUT_MS = 120_000;
 
 /** Resolves with false if the host already has it. Starts a node whose certificate had expired. */
 export async function installOverSsh(
-  { id, host }: { readonly id: string; readonly host: string },
+  { id, host, user }: Readonly<Record<'id' | 'host' | 'user', string>>,
   next: X509Certificate,
   issuer: X509Certificate,
   { environment }: CliContext,
@@ -20,10 +20,19 @@ export async function installOverSsh(
   const ssh = (script: string, input = ''): Promise<string> =>
     new Promise((resolve, reject) => {
       const options = { env: environment, timeout: TIMEOUT_MS };
-      const child = execFile('ssh', [`root@${host}`, script], options, (error, stdout, stderr) => {
-        if (error === null) resolve(stdout);
-        else reject(new Error(`ssh root@${host}: ${stderr.trim() || (error.code ?? 'timed out')}`));
-      });
+      const command = user === 'root' ? script : `sudo -n sh -c ${shellWord(script)}`;
+      const child = execFile(
+        'ssh',
+        [`${user}@${host}`, command],
+        options,
+        (error, stdout, stderr) => {
+          if (error === null) resolve(stdout);
+          else
+            reject(
+              new Error(`ssh ${user}@${host}: ${stderr.trim() || (error.code ?? 'timed out')}`),
+            );
+        },
+      );
       child.stdin?.on('error', () => undefined).end(input);
     });
   const file = shellWord(`${id}.crt`);

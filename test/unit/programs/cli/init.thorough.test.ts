@@ -1,6 +1,6 @@
 // `rollcall init`: its files are valid, private and never overwritten.
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../../support/cli-run.ts';
@@ -98,4 +98,33 @@ test('the unit starts only the server, whose exit code can prevent a restart', a
   await init('a b c');
   expect(read('a/rollcall.service').match(/^Exec(?!Reload)\w+/gm)).toEqual(['ExecStart']);
   expect(read('a/rollcall.yaml')).toContain('wait_for_listen: true');
+});
+
+test('after a move of the directory, the error names the file to correct', async () => {
+  await init('a b c');
+  const variables = read('operator.env')
+    .replaceAll(dir, join(dir, 'former'))
+    .matchAll(/(\w+)='?([^'\n]*)/g);
+  const environment = Object.fromEntries([...variables].map((match) => match.slice(1)));
+  for (const line of ['status', `certs renew --dir ${dir}/certs`]) {
+    const { exitCode, err } = await runAt('', line, { environment });
+    expect([exitCode, err]).toEqual([2, expect.stringContaining('paths in its operator.env')]);
+  }
+});
+
+test('--ssh-user installs a certificate through sudo', async () => {
+  await init('127.0.0.2 b c');
+  cpSync(join(dir, '127.0.0.2/n1.crt'), join(dir, 'installed/n1.crt'));
+  const before = read('installed/n1.crt');
+  const ssh = `#!/bin/bash
+    sudo() { shift; "$@"; }
+    [[ $1 == admin@127.0.0.2 && $2 == 'sudo -n '* ]] && eval "\${2//\\/etc\\/rollcall/${dir}/installed}"`;
+  writeFileSync(join(dir, 'ssh'), ssh, { mode: 0o755 });
+  const environment = {
+    PATH: `${dir}:${process.env['PATH']}`,
+    ROLLCALL_TLS_CA: `${dir}/certs/ca.crt`,
+  };
+  const line = 'certs renew --force --days 400 --ssh-user admin --timeout-ms 100';
+  expect((await runAt('127.0.0.2:1', line, { environment })).err).toContain('is installed');
+  expect(read('installed/n1.crt')).not.toBe(before);
 });
