@@ -25,5 +25,7 @@ echo root:x:0:0::/root:/bin/sh >etc/passwd
 echo root:x:0: >etc/group
 printf '%s required pam_permit.so\n' auth account session >etc/pam.d/other
 pivot_root . old && umount -l old
+# As on a real host. LoadCredential= mounts from another namespace.
+mount --make-shared /run
 exec setpriv --bounding-set=-sys_module,-sys_time,-sys_boot,-sys_rawio,-syslog,-audit_control \
   env -i container=test /lib/systemd/systemd --unit=multi-user.target

@@ -59,7 +59,7 @@ export class Hosts {
   }
 
   setDay(day: number): void {
-    writeFileSync(join(this.#shared, 'next'), `+${day}d\n`);
+    writeFileSync(join(this.#shared, 'next'), `${day < 0 ? '' : '+'}${day}d\n`);
     renameSync(join(this.#shared, 'next'), join(this.#shared, 'clock'));
   }
 

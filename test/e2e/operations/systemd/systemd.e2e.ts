@@ -77,13 +77,11 @@ scenario('agent', async () => {
   const page = readFileSync(join(repositoryRoot(), 'docs/guides/agent.md'), 'utf8');
   const unit = /```ini\n([^]*?)```/
     .exec(page)?.[1]
-    ?.replace(
-      'rollcall.internal:7400',
-      '10.0.0.1:7400 ROLLCALL_TLS_CA=/etc/ca.crt ROLLCALL_TOKEN=/etc/token',
-    );
+    ?.replace('rollcall.internal:7400', '10.0.0.1:7400');
   await hosts.on(
     1,
-    `install -m 644 /etc/rollcall/ca.crt /etc; install -m 644 new-admin.token /etc/token
+    `install -m 644 /etc/rollcall/ca.crt /etc/rollcall-ca.crt
+    install -m 600 new-admin.token /etc/rollcall-agent.token
     echo '${unit?.replace('rollcall.d', '$& --enable-command-checks')}' >/etc/systemd/system/agent.service`,
   );
   await expect(hosts.on(1, 'systemctl start agent')).rejects.toMatchObject(failure('failed'));
@@ -95,6 +93,19 @@ scenario('agent', async () => {
   );
   await eventually(() => hosts.run('rollcall instances db')).toMatch(/\bhealthy/);
   return exposure('agent');
+});
+
+scenario('late clock', async () => {
+  hosts.setDay(-1);
+  await hosts.on(1, 'systemctl restart --no-block rollcall agent');
+  await eventually(() => hosts.on(1, 'journalctl -u rollcall')).toContain('waiting_for_clock');
+  await eventually(() => hosts.on(1, 'journalctl -u agent')).toContain('check the system clock');
+  hosts.setDay(0);
+  await eventually(() => hosts.on(1, 'systemctl is-active rollcall agent')).toBe(
+    'active\nactive\n',
+  );
+  await eventually(readiness).toEqual([200, 200, 200]);
+  return 'the node and the agent start once the clock is set';
 });
 
 scenario('renewal', async () => {
@@ -122,7 +133,7 @@ scenario('renewal', async () => {
 });
 
 scenario('expiry', async () => {
-  const client = 'systemd-run -E ROLLCALL_TOKEN=/etc/token';
+  const client = 'systemd-run -E ROLLCALL_TOKEN=/etc/rollcall-agent.token';
   await hosts.on(
     1,
     `${client} -u proxy rollcall proxy --listen 127.0.0.1:8000 --service web
@@ -140,6 +151,10 @@ scenario('expiry', async () => {
       failure('failed'),
     );
   await expect(step('renew the certificates')).rejects.toMatchObject(failure(/has expired.*--ssh/));
+  await hosts.run(
+    `ssh root@10.0.0.3 'cat >/etc/rollcall/n3.crt && sh /etc/rollcall/install.sh' <rollcall-cluster/certs/n3.crt`,
+  );
+  await hosts.on(3, 'systemctl is-active rollcall');
   const output = await step('recover from expiry');
   expect(await hosts.run('rollcall status --wait 60; rollcall services')).toContain('web');
   await eventually(readiness).toEqual([200, 200, 200]);
