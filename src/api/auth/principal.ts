@@ -3,7 +3,7 @@
 // state machine (`authorize` in registry/commands).
 import { TOKEN_REMEDY } from '../../shared/model/error-catalogue.ts';
 import type { ReadOptions, WriteOptions } from '../../core/ports/registry-node.ts';
-import { anonymousOwner, type Owner } from '../../shared/lib/fair-limit.ts';
+import { anonymousOwner, type Owner, teamOf } from '../../shared/lib/fair-limit.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import {
   type ApplyResult,
@@ -72,7 +72,7 @@ function toPrincipal(
     const problem = `the grant ${grant.name} permits only backups: send a token with other permissions`;
     throw new AccessError('permission_denied', problem);
   }
-  if (caller.socket !== undefined) connections.identify(caller.socket, grant.name);
+  if (caller.socket !== undefined) connections.identify(caller.socket, grant);
   return { name: grant.name, grant };
 }
 
@@ -81,7 +81,9 @@ export function ownerOf({ node, clock }: CallContext, caller: Caller): Owner {
   const nowMs = clock.unixNow();
   const { enabled, grant } = resolveGrant(node.registry.grants, credentialsOf(caller), nowMs);
   const isValid = enabled && grant !== undefined && !isDnsOnly(grant) && !isExpired(grant, nowMs);
-  return isValid ? { name: grant.name, isAnonymous: false } : anonymousOwner(caller.origin().from);
+  return isValid
+    ? { name: grant.name, issuer: grant.issuer, isAnonymous: false }
+    : anonymousOwner(caller.origin().from);
 }
 
 function unauthenticatedError(caller: Caller): AccessError {
@@ -184,6 +186,7 @@ export async function submitAsClient(
       actor,
       from: caller.origin().from,
       grant: grant?.number,
+      team: teamOf(grant),
       signal,
       deadline,
     };

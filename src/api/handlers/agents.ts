@@ -54,7 +54,8 @@ async function writeBatch(
   const { result, principal } = await submit(context, command, '', caller);
   if (result.kind === 'updated') return result;
   if (result.kind !== 'tooManyInstances') throw toError(result, principal);
-  const problem = `too many agents in maintenance mode, limit ${result.limit}`;
+  const scope = result.namespace === undefined ? '' : ` in the namespace ${result.namespace}`;
+  const problem = `too many agents in maintenance mode${scope}, limit ${result.limit}`;
   throw new RegistryError('resourceExhausted', `${problem}: see rollcall maintenance list`);
 }
 

@@ -1,5 +1,6 @@
 // Graceful drain: the change is applied at once, and the response waits until no watcher routes to
 // the instance.
+import { teamOf } from '../../shared/lib/fair-limit.ts';
 import { invalidArgument } from '../../shared/model/registry-error.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import type { Deregister, SetStatus } from '../../core/registry/index.ts';
@@ -56,8 +57,9 @@ export async function withDrain<Result extends { readonly revision: Revision }>(
 ): Promise<Result & { readonly watchersPending: number; readonly blockers: readonly string[] }> {
   if (drainMs === undefined) return { ...(await change()), watchersPending: 0, blockers: [] };
   const { node, clock } = context;
-  node.drains.admit();
   const principal = await resolvePrincipal(context, caller);
+  const team = teamOf(principal.grant);
+  node.drains.admit(team);
   const result = await change();
   const { namespace, instanceId } = command;
   const { revision } = result;
@@ -76,7 +78,7 @@ export async function withDrain<Result extends { readonly revision: Revision }>(
     latestMs < untilMs
       ? clock.after(Math.max(0, latestMs - clock.now()), () => void findBlockers())
       : undefined;
-  const watchersPending = await node.drains.wait(target, { ...options, untilMs });
+  const watchersPending = await node.drains.wait(target, { ...options, untilMs, team });
   cancel?.();
   const hasTimedOut = watchersPending > 0 && clock.now() >= untilMs;
   return { ...result, watchersPending, blockers: hasTimedOut ? await findBlockers() : [] };

@@ -1,5 +1,6 @@
 // The Explain handler: authorizes the client and gathers evidence of why an instance is or is not
 // listed.
+import { teamOf } from '../../shared/lib/fair-limit.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
 import { MAX_LABEL_BYTES } from '../../shared/model/label.ts';
 import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
@@ -44,6 +45,7 @@ export async function explain(
     caller,
   );
   const view = viewOf(principal);
+  const team = teamOf(principal.grant);
   const sources: ExplainSources = {
     registry: node.registry,
     view,
@@ -51,7 +53,7 @@ export async function explain(
     run: (steps) => runQuery(context, caller, steps),
     async changes(query, limit) {
       try {
-        return (await node.history({ ...query, sinceMs: 0, view }, Infinity, limit)).changes;
+        return (await node.history({ ...query, sinceMs: 0, view }, Infinity, limit, team)).changes;
       } catch (error) {
         // The explanation is still useful without the journal.
         if (error instanceof RegistryError) return [];

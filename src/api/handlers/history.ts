@@ -1,4 +1,5 @@
 // The paginated audit log of changes to instances and service definitions, newest first.
+import { teamOf } from '../../shared/lib/fair-limit.ts';
 import { JOURNAL_LEVEL } from '../../shared/model/command-levels.ts';
 import { definitionChangeText } from '../../core/explain/definition-text.ts';
 import { describeDiff } from '../../core/explain/difference.ts';
@@ -66,7 +67,12 @@ export async function history(
     pageToken === '' ? undefined : decodePageToken(pageToken, tokenScope, 1).position[0],
   );
   const definitionChanges = definitionChangesFor(registry, query, cursor);
-  const { changes: stored, more } = await node.history(query, cursor.position, pageSize);
+  const { changes: stored, more } = await node.history(
+    query,
+    cursor.position,
+    pageSize,
+    teamOf(principal.grant),
+  );
   const scope = secretScope(principal.grant);
   const changes = await node.slicer.run(
     mapInSteps(stored, (change) => {

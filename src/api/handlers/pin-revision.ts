@@ -1,5 +1,6 @@
 // Pins a revision, so that it can be read while later writes are applied. The past state comes from
 // the in-memory ring buffer if the revision is recent enough, and otherwise from the journal.
+import { teamOf } from '../../shared/lib/fair-limit.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { ReadOptions } from '../../core/ports/registry-node.ts';
@@ -43,7 +44,7 @@ export async function pinRevision(
     const { oldestRevision: oldest } = registry.journal;
     if (oldest === undefined || oldest > at)
       throw revisionTooOldError(field, at, oldest ?? registry.revision);
-    const pinned = await node.pinFromJournal(at, scope);
+    const pinned = await node.pinFromJournal(at, scope, teamOf(authorized.principal.grant));
     authorized = await authorizeRead(context, { ...options, ...staleRead() }, caller);
     // The pinned state covers only what the principal could see when it was read from the journal,
     // so start over if the visible scope has changed.

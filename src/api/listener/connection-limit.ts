@@ -1,7 +1,7 @@
 // A fair connection limit shared by several servers. A connection is anonymous until its first
 // authenticated request.
 import type { Server, Socket } from 'node:net';
-import { anonymousOwner, type Claim, FairLimit } from '../../shared/lib/fair-limit.ts';
+import { anonymousOwner, type Claim, FairLimit, type Owner } from '../../shared/lib/fair-limit.ts';
 
 /** Connections over the limit that may try to authenticate, and the time that they have for it. */
 const MAX_OVERFLOW = 128;
@@ -40,7 +40,7 @@ export class ConnectionLimit {
   }
 
   /** Counts the connection for a grant. Closes it if it exceeds the limit and the grant's share. */
-  identify(socket: Socket, grantName: string): void {
+  identify(socket: Socket, { name, issuer }: Pick<Owner, 'name' | 'issuer'>): void {
     if (this.#identified.has(socket)) return;
     this.#identified.add(socket);
     const key = keyOf(socket);
@@ -49,7 +49,7 @@ export class ConnectionLimit {
     this.#anonymous.delete(key);
     this.#settle(connection, {
       ...connection.claim,
-      owner: { name: grantName, isAnonymous: false },
+      owner: { name, issuer, isAnonymous: false },
     });
   }
 

@@ -103,12 +103,17 @@ class Node implements RegistryNode {
     return this.#parts.reads.read(options);
   }
 
-  history(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage> {
-    return this.#parts.history.read(query, beforePosition, max);
+  history(
+    query: JournalQuery,
+    beforePosition: number,
+    max: number,
+    team?: string,
+  ): Promise<HistoryPage> {
+    return this.#parts.history.read(query, beforePosition, max, team);
   }
 
-  pinFromJournal(at: Revision, scope: PinScope): Promise<PinnedRevision> {
-    return this.#parts.history.pin(at, scope);
+  pinFromJournal(at: Revision, scope: PinScope, team?: string): Promise<PinnedRevision> {
+    return this.#parts.history.pin(at, scope, team);
   }
 
   async lastHeartbeat(

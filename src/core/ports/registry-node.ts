@@ -167,6 +167,8 @@ export type RaftLimits = Pick<
 /** Defaults and ranges: shared/config/limits.ts. */
 export interface NodeLimits {
   readonly maxInstances: number;
+  /** The setting `reserve_shares`. */
+  readonly reserveShares?: boolean;
   /** Capacity of the deduplication table, which stores write results by request id. */
   readonly maxRememberedAnswers: number;
   /** The deduplication window: how long a write's result stays in that table. */
@@ -217,6 +219,8 @@ export interface WriteOptions extends CallOptions {
   readonly from: string;
   /** The number that identifies the client's grant, if it has one. */
   readonly grant?: Revision | undefined;
+  /** The `teamOf` that grant, for the limits on pending writes. */
+  readonly team?: string;
 }
 
 export type Consistency = 'linearizable' | 'bounded' | 'stale';
@@ -368,7 +372,7 @@ export interface DrainBarrier {
    * Checks that a drain is possible. Call it before the write that starts the drain. Throws
    * `unimplemented` if a member's version does not support drains, or `resourceExhausted`.
    */
-  admit(): void;
+  admit(team?: string): void;
   /**
    * Counts a watcher that knows no other node, until the returned function is called. If this node
    * stops before that, drains on the others wait for the watcher's return.
@@ -380,7 +384,7 @@ export interface DrainBarrier {
    */
   wait(
     target: DrainTarget,
-    options: { readonly untilMs: number; readonly signal?: AbortSignal },
+    options: { readonly untilMs: number; readonly signal?: AbortSignal; readonly team?: string },
   ): Promise<number>;
 }
 
@@ -421,13 +425,18 @@ export interface RegistryNode {
    * with `resourceExhausted` if there are too many concurrent queries, or with `behind` if the
    * journal on disk lags.
    */
-  history(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage>;
+  history(
+    query: JournalQuery,
+    beforePosition: number,
+    max: number,
+    team?: string,
+  ): Promise<HistoryPage>;
   /**
    * Like `WatchHub.pin`, for a revision that is too old for the watch ring buffer but still in the
    * journal. Rejects with `resourceExhausted` if too much has changed since that revision, or with
    * the retryable `behind`.
    */
-  pinFromJournal(at: Revision, scope: PinScope): Promise<PinnedRevision>;
+  pinFromJournal(at: Revision, scope: PinScope, team?: string): Promise<PinnedRevision>;
   /** Returns the exact time of the last heartbeat from the leader, or undefined on timeout. */
   lastHeartbeat(
     namespace: string,

@@ -5,13 +5,13 @@ import { isCopyId, parseCopyId } from '../../shared/model/copy-id.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import { type AddressIndex, indexAddress } from './address-index.ts';
 import { addressOwnerOf } from './codec/address-owner.ts';
-import { tagsOf } from './codec/body-scan.ts';
 import { agentOf } from './codec/origin-codec.ts';
 import { readCondition } from './codec/routing-fields.ts';
 import { candidateUntilMs, failureOf } from './health/instance-state.ts';
 import { maintenanceKey } from './holder.ts';
 import type { RecordHash } from './record-tracker.ts';
 import { cursorFrom, insert, remove, type SortedList, sortedList } from './sorted-list.ts';
+import { addTags, type TagCounts } from './tag-counts.ts';
 import type { InstanceRecord, Status } from './types.ts';
 
 /** An instance's slot in the catalogue. Each change replaces its record. */
@@ -49,13 +49,6 @@ export interface ServiceEntry {
   tags: TagCounts | undefined;
 }
 
-interface TagCounts {
-  /** How many instances carry each tag. */
-  readonly counts: Map<string, number>;
-  /** Instances with a higher id are not counted yet. */
-  lastId: string;
-}
-
 interface NamespaceEntry {
   readonly name: string;
   readonly instances: Map<string, InstanceEntry>;
@@ -68,6 +61,9 @@ interface NamespaceEntry {
   /** By the id of their original. The order differs between nodes. */
   readonly copies: Map<string, Set<InstanceEntry>>;
   copyCost: number;
+  /** As in Catalog. */
+  instanceCount: number;
+  instanceCost: number;
 }
 
 export interface Catalog {
@@ -89,6 +85,8 @@ export interface Catalog {
   candidatesUntilMs: number;
   /** The number of registered instances, excluding copies made by service definitions. */
   instanceCount: number;
+  /** Their `recordCost`. */
+  instanceCost: number;
   /** The `recordCost` of all copies. */
   copyCost: number;
   /** How often `copyCost` has fallen on this node. */
@@ -109,6 +107,7 @@ export function emptyCatalog(): Catalog {
     containers: new Set(),
     candidatesUntilMs: -1,
     instanceCount: 0,
+    instanceCost: 0,
     copyCost: 0,
     releases: 0,
   };
@@ -154,6 +153,8 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
       agents: new Map(),
       copies: new Map(),
       copyCost: 0,
+      instanceCount: 0,
+      instanceCost: 0,
     };
     catalog.namespaces.set(name, namespace);
     insert(catalog.sortedNamespaces, namespace);
@@ -163,7 +164,7 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
   moveToAgent(namespace, entry, '', agentOf(entry.record));
   const service = addToService(namespace, entry);
   if (isCopyId(instanceId)) indexCopy(catalog, namespace, entry, 1);
-  else indexOriginal(catalog, entry, 1);
+  else indexOriginal(catalog, namespace, entry, 1);
   return service;
 }
 
@@ -176,7 +177,7 @@ export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
   );
   namespace.instances.delete(record.instanceId);
   if (isCopyId(record.instanceId)) indexCopy(catalog, namespace, entry, -1);
-  else indexOriginal(catalog, entry, -1);
+  else indexOriginal(catalog, namespace, entry, -1);
   unindexMaintenance(catalog, entry);
   moveToAgent(namespace, entry, agentOf(record), '');
   removeFromService(namespace, entry);
@@ -202,9 +203,11 @@ export function replaceInstance(
   unindexMaintenance(catalog, entry);
   indexMaintenance(catalog, entry, record);
   if (entry.member !== undefined) entry.member = undefined;
-  if (isCopyId(record.instanceId)) {
-    addCopyCost(catalog, namespace, record, recordCost(record) - recordCost(entry.record));
-  } else if (record.generation !== entry.record.generation) {
+  const isCopy = isCopyId(record.instanceId);
+  const growth = recordCost(record) - recordCost(entry.record);
+  if (isCopy) addCopyCost(catalog, namespace, record, growth);
+  else addInstanceCost(catalog, namespace, growth);
+  if (!isCopy && record.generation !== entry.record.generation) {
     indexAddress(catalog.byAddress, entry, entry.record, -1);
     indexAddress(catalog.byAddress, entry, record, 1);
   }
@@ -243,13 +246,25 @@ function indexHealth(
   if (failure.isContested) catalog.contested[difference > 0 ? 'add' : 'delete'](entry);
 }
 
-function indexOriginal(catalog: Catalog, entry: InstanceEntry, difference: 1 | -1): void {
+function indexOriginal(
+  catalog: Catalog,
+  namespace: NamespaceEntry,
+  entry: InstanceEntry,
+  difference: 1 | -1,
+): void {
   catalog.instanceCount += difference;
+  namespace.instanceCount += difference;
+  addInstanceCost(catalog, namespace, difference * recordCost(entry.record));
   indexHealth(catalog, entry, entry.record, difference);
   indexAddress(catalog.byAddress, entry, entry.record, difference);
 }
 
-/** What a record counts towards the limits of service definitions: 1 per KiB. */
+function addInstanceCost(catalog: Catalog, namespace: NamespaceEntry, cost: number): void {
+  catalog.instanceCost += cost;
+  namespace.instanceCost += cost;
+}
+
+/** What a record counts towards shares and the limits of service definitions: 1 per KiB. */
 export const recordCost = ({ bodyLength }: Pick<InstanceRecord, 'bodyLength'>): number =>
   1 + (bodyLength >>> 10);
 
@@ -390,19 +405,6 @@ function countRecord(service: ServiceEntry, record: InstanceRecord, difference: 
   const { tags } = service;
   if (tags === undefined || record.instanceId > tags.lastId) return;
   addTags(tags.counts, record, difference);
-}
-
-/** Adds a record's tags to the counts, or subtracts them. */
-export function addTags(
-  counts: Map<string, number>,
-  record: InstanceRecord,
-  difference: 1 | -1,
-): void {
-  for (const label of tagsOf(record)) {
-    const count = (counts.get(label) ?? 0) + difference;
-    if (count === 0) counts.delete(label);
-    else counts.set(label, count);
-  }
 }
 
 /** Yields the instances of a service that have one of the statuses, by status and id. */

@@ -25,6 +25,8 @@ export interface RegistryLimits {
    */
   readonly maxRememberedAnswers: number;
   readonly rememberAnswersMs: number;
+  /** Whether a namespace is limited to its share (shares.ts). Since command level 21. */
+  readonly reserveShares?: boolean;
 }
 
 /** Set by the leader when it proposes the command. */
@@ -383,7 +385,13 @@ export type ApplyResult =
    * For `setAgentMaintenance`, too many agents are in maintenance mode. For `retireService`, the
    * limit is 0.
    */
-  | { readonly kind: 'tooManyInstances'; readonly revision: Revision; readonly limit: number }
+  /** With `namespace`, the limit is that namespace's share. */
+  | {
+      readonly kind: 'tooManyInstances';
+      readonly revision: Revision;
+      readonly limit: number;
+      readonly namespace?: string;
+    }
   /** A grant was created or changed. This result and all below require level 6. */
   | { readonly kind: 'granted'; readonly revision: Revision }
   | { readonly kind: 'revoked'; readonly revision: Revision; readonly existed: boolean }

@@ -202,10 +202,11 @@ export interface JournalIndex {
    * services.
    */
   hasMoves(): boolean;
-  /** The positions at which the oldest retained block and the block still being filled begin. */
-  readonly retainedFrom: number;
+  /** The positions at which the retained full blocks begin, in ascending order. */
+  closedBlocks(): readonly number[];
+  /** The position at which the block still being filled begins. */
   readonly openFrom: number;
-  /** Unix time of the oldest retained change; 0 if there is none. */
+  /** Unix time from which all changes are retained; 0 if there is none. */
   readonly oldestMs: number;
   /** The oldest revision that the journal can reconstruct; undefined if the journal is empty. */
   readonly oldestRevision: Revision | undefined;

@@ -1,6 +1,7 @@
 // Deduplication table (guarantee G4). A retried request_id gets the first result, within a window
-// bounded by registry time and entry count. Entries are evicted while commands are applied, oldest
-// first, so the table is identical on all nodes.
+// bounded by registry time and entry count. Entries are evicted while commands are applied, so the
+// table is identical on all nodes. A full table evicts from the team that has the most.
+import { largestGroup } from '../../shared/lib/owner-counts.ts';
 import { assert } from '../../shared/lib/assert.ts';
 import type { RegistryLimits } from './command.ts';
 import {
@@ -27,17 +28,29 @@ interface DeduplicationEntry extends RecordHash {
   readonly sequence: number;
   older: DeduplicationEntry | undefined;
   newer: DeduplicationEntry | undefined;
+  readonly team: TeamEntries;
+  olderOfTeam: DeduplicationEntry | undefined;
+  newerOfTeam: DeduplicationEntry | undefined;
+}
+
+/** A second list through the entries of one team. Those without a team share the name ''. */
+interface TeamEntries {
+  readonly name: string;
+  size: number;
+  oldest: DeduplicationEntry | undefined;
+  newest: DeduplicationEntry | undefined;
 }
 
 /** A map plus a doubly linked list in insertion order. */
 export interface DeduplicationTable {
   readonly byKey: Map<string, DeduplicationEntry>;
+  readonly teams: Map<string, TeamEntries>;
   oldest: DeduplicationEntry | undefined;
   newest: DeduplicationEntry | undefined;
 }
 
 export function emptyDeduplicationTable(): DeduplicationTable {
-  return { byKey: new Map(), oldest: undefined, newest: undefined };
+  return { byKey: new Map(), teams: new Map(), oldest: undefined, newest: undefined };
 }
 
 /** Returns the entry for `key` unless it has expired. */
@@ -72,12 +85,15 @@ export function storeResult(
   // The sequence number is derived from the newest entry. A separate counter could not be restored
   // after a restart with an empty table, so nodes would diverge.
   const sequence = (table.newest?.sequence ?? 0) + 1;
-  const { fingerprint, grant, serviceName, result, registryTimeMs } = fields;
-  const entry = { fingerprint, grant, serviceName, result, registryTimeMs, sequence };
+  const { fingerprint, grant, team, serviceName, result, registryTimeMs } = fields;
+  const entry = { fingerprint, grant, team, serviceName, result, registryTimeMs, sequence };
   const stored = storeDeduplicationEntry(entry);
-  append(table, key, stored, entry, addRecord(tracker, key, stored));
+  linkNewest(table, addEntry(table, key, stored, entry, addRecord(tracker, key, stored)));
   while (table.byKey.size > limits.maxRememberedAnswers && table.oldest !== undefined) {
-    evict(table, tracker, table.oldest);
+    // Searching the teams for each entry would block the event loop after the limit was lowered.
+    const isLast = table.byKey.size === limits.maxRememberedAnswers + 1;
+    const largest = isLast ? largestGroup(table.teams, table.oldest.team.name) : undefined;
+    evict(table, tracker, largest?.oldest ?? table.oldest);
   }
 }
 
@@ -115,10 +131,9 @@ export function deduplicationLoader(
   return {
     add(key, value) {
       const stored = new Uint8Array(value);
-      const { registryTimeMs, sequence } = loadDeduplicationEntry(stored);
-      const { hashA, hashB } = hashLoadedRecord(tracker, key, stored);
-      const links = { older: undefined, newer: undefined };
-      const entry = { key, stored, registryTimeMs, sequence, hashA, hashB, ...links };
+      const hash = hashLoadedRecord(tracker, key, stored);
+      const entry = addEntry(table, key, stored, loadDeduplicationEntry(stored), hash);
+      const { sequence } = entry;
       const number = Math.floor(sequence / BUCKET_SIZE);
       let bucket = buckets.get(number);
       if (bucket === undefined) {
@@ -128,7 +143,6 @@ export function deduplicationLoader(
       const at = sequence % BUCKET_SIZE;
       assert(bucket[at] === undefined, 'a sequence number must occur only once');
       bucket[at] = entry;
-      table.byKey.set(key, entry);
     },
     finish() {
       for (const number of [...buckets.keys()].toSorted((left, right) => left - right)) {
@@ -140,19 +154,33 @@ export function deduplicationLoader(
   };
 }
 
-function append(
+/** The caller links the entry. */
+function addEntry(
   table: DeduplicationTable,
   key: string,
   stored: Uint8Array,
   entry: StoredDeduplicationEntry,
   hash: RecordHash,
-): void {
-  const { registryTimeMs, sequence } = entry;
+): DeduplicationEntry {
+  const { registryTimeMs, sequence, team: name = '' } = entry;
   const { hashA, hashB } = hash;
-  const links = { older: undefined, newer: undefined };
-  const added = { key, stored, registryTimeMs, sequence, hashA, hashB, ...links };
-  linkNewest(table, added);
-  table.byKey.set(added.key, added);
+  const team = table.teams.get(name) ?? { name, size: 0, oldest: undefined, newest: undefined };
+  if (team.size++ === 0) table.teams.set(name, team);
+  const added = {
+    key,
+    stored,
+    registryTimeMs,
+    sequence,
+    hashA,
+    hashB,
+    team,
+    older: undefined,
+    newer: undefined,
+    olderOfTeam: undefined,
+    newerOfTeam: undefined,
+  };
+  table.byKey.set(key, added);
+  return added;
 }
 
 function linkNewest(table: DeduplicationTable, added: DeduplicationEntry): void {
@@ -160,6 +188,11 @@ function linkNewest(table: DeduplicationTable, added: DeduplicationEntry): void 
   if (table.newest === undefined) table.oldest = added;
   else table.newest.newer = added;
   table.newest = added;
+  const { team } = added;
+  added.olderOfTeam = team.newest;
+  if (team.newest === undefined) team.oldest = added;
+  else team.newest.newerOfTeam = added;
+  team.newest = added;
 }
 
 function evict(table: DeduplicationTable, tracker: RecordTracker, entry: DeduplicationEntry): void {
@@ -167,9 +200,15 @@ function evict(table: DeduplicationTable, tracker: RecordTracker, entry: Dedupli
   else entry.older.newer = entry.newer;
   if (entry.newer === undefined) table.newest = entry.older;
   else entry.newer.older = entry.older;
+  const { team, olderOfTeam, newerOfTeam } = entry;
+  if (olderOfTeam === undefined) team.oldest = newerOfTeam;
+  else olderOfTeam.newerOfTeam = newerOfTeam;
+  if (newerOfTeam === undefined) team.newest = olderOfTeam;
+  else newerOfTeam.olderOfTeam = olderOfTeam;
+  if (--team.size === 0) table.teams.delete(team.name);
   // A removed entry must not keep its neighbours from being garbage collected.
-  entry.older = undefined;
-  entry.newer = undefined;
+  entry.older = entry.olderOfTeam = undefined;
+  entry.newer = entry.newerOfTeam = undefined;
   table.byKey.delete(entry.key);
   deleteRecord(tracker, entry.key, entry, entry.stored);
 }

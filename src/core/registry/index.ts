@@ -122,3 +122,5 @@ export type * from './access/grant-command.ts';
 export { manages, MAX_ISSUED_RULES } from './access/delegation.ts';
 export { MAX_PREVIOUS_TOKENS, overlapEndMs, usesPreviousToken } from './access/rotation.ts';
 export { derivedGrants } from './access/leak.ts';
+export { type LimitUse, WARNING_FRACTION } from './limit-use.ts';
+export { reservesShares } from './shares.ts';

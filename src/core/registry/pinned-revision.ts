@@ -1,9 +1,9 @@
 // The state at an older revision, as an overlay on the present state. The overlay is built
 // incrementally, so one revision can be read across loop iterations while writes continue.
+import { addTags } from './tag-counts.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { singleStep, type Steps } from '../../shared/lib/time-slicing.ts';
 import { canSee, type View } from './access/view.ts';
-import { addTags } from './catalog.ts';
 import { insert, type SortedList, sortedList } from './sorted-list.ts';
 import type { Change, RevisionChanges, InstanceRecord } from './types.ts';
 

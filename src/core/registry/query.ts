@@ -1,11 +1,12 @@
 // Queries of the catalogue at a pinned revision: pages of instances, summaries of services, and
 // whether a selector matches only unhealthy instances. Each step visits a bounded number of records
 // and remembers a key, never a cursor, because the catalogue may change between steps.
+import { addTags } from './tag-counts.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import type { Steps } from '../../shared/lib/time-slicing.ts';
 import type { UndoOverlay, PinnedRevision } from './pinned-revision.ts';
 import { sortBytewise } from './byte-order.ts';
-import { addTags, countByStatus } from './catalog.ts';
+import { countByStatus } from './catalog.ts';
 import type { ListPosition, Page, PageLimit, ServicePosition, ServiceSummary } from './contract.ts';
 import type { RegistryState } from './registry-state.ts';
 import { matchesAttributes, selectAll, type Selector, STATUSES, statusesOf } from './selector.ts';

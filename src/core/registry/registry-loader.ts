@@ -45,6 +45,7 @@ export function emptyState(): RegistryState {
     dedup: emptyDeduplicationTable(),
     overrides: emptyOverrides(),
     agentMaintenance: new Map(),
+    agentFlagCounts: new Map(),
     agentSweepMs: 0,
     pendingNodes: new Set(),
     addresses: emptyAddresses(),

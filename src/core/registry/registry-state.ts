@@ -51,6 +51,8 @@ export interface RegistryState {
   agentMaintenance: Map<string, RecordHash & StoredAgentFlag>;
   /** No flag needs a sweep before this registry time. A cache that is not replicated. */
   agentSweepMs: number;
+  /** The number of entries in `agentMaintenance` by namespace. */
+  agentFlagCounts: Map<string, number>;
   /** The agents whose instances may lag behind their stored node. A hint that is not replicated. */
   pendingNodes: Set<string>;
   addresses: VirtualAddresses;

@@ -28,6 +28,7 @@ import { type DefinitionTable, definitionTable } from './definitions/definition-
 import { findRecord, isUnchanged } from './dry-run.ts';
 import { journalIndex } from './journal/journal-search.ts';
 import { markOpenBlockDirty } from './journal/journal.ts';
+import { type LimitUse, nearLimits } from './limit-use.ts';
 import { namesIn, visibleNames } from './names.ts';
 import { type PinnedRevision, pinFromChanges } from './pinned-revision.ts';
 import { type ProtectionTable, protectionTable } from './protection/protection-table.ts';
@@ -130,6 +131,8 @@ export interface Registry extends StateMachine {
    * catalogue may change between steps.
    */
   at(pinned: PinnedRevision): SteppedQueries;
+  /** The cluster-wide limits and the shares that are nearly used up. */
+  nearLimits(): readonly LimitUse[];
   readonly virtualIps: VirtualAddressTable;
   readonly agents: AgentTable;
   readonly grants: GrantTable;
@@ -213,7 +216,8 @@ export function createRegistry(
     services: (namespace, after, limit, undo, view) =>
       runSteps(at(pinFromChanges(undo)).services(namespace, after, limit, view)),
     at,
-    virtualIps: virtualAddressTable(state),
+    virtualIps: virtualAddressTable(state, limits),
+    nearLimits: () => nearLimits(state, limits),
     agents: agentTable(state),
     grants: grantTable(state),
     definitions: definitionTable(state),

@@ -53,7 +53,9 @@ export function rejectionError(result: ApplyResult, view?: View): RegistryError 
   if (result.kind === 'tooManyInstances') {
     return new RegistryError(
       'resourceExhausted',
-      `too many instances in the cluster, limit ${result.limit}`,
+      result.namespace === undefined
+        ? `too many instances in the cluster, limit ${result.limit}`
+        : `too many instances in the namespace ${result.namespace}, limit ${result.limit}, each counted once per KiB: deregister some, or raise max_instances`,
       { condition: 'instance_limit', retryAfterMs: TOO_MANY_INSTANCES_RETRY_MS },
     );
   }

@@ -1,7 +1,8 @@
 // Retried writes (guarantee G4). A write with a request_id is applied once, regardless of which
 // client retries it or with which token. A result never reveals a change that the client may not
 // see.
-import { FINGERPRINT_KEY_LEVEL } from '../../shared/model/command-levels.ts';
+import { teamOf } from '../../shared/lib/fair-limit.ts';
+import { SHARES_LEVEL, FINGERPRINT_KEY_LEVEL } from '../../shared/model/command-levels.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { canSee, type View } from './access/view.ts';
 import {
@@ -62,7 +63,10 @@ export function storeFirstResult(
   { result, serviceName }: { result: ApplyResult; serviceName: string | undefined },
 ): void {
   const { dedup, tracker, registryTimeMs } = state;
-  const entry = { fingerprint, grant, result, registryTimeMs, serviceName };
+  const client =
+    state.level < SHARES_LEVEL || grant === undefined ? undefined : effectiveGrant(state, grant);
+  const team = client && teamOf(client);
+  const entry = { fingerprint, grant, team, result, registryTimeMs, serviceName };
   const put = (key: string): void => storeResult(dedup, tracker, limits, key, entry);
   const sharedKey = deduplicationKey(kind, undefined, requestId);
   if (findResult(dedup, limits, sharedKey, registryTimeMs) === undefined) return put(sharedKey);

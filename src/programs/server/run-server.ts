@@ -245,7 +245,8 @@ async function startNode(
 
 /** The node options that come straight from the configuration. */
 function settingsOf(config: NodeConfig) {
-  const { heartbeatMs, electionMs, limits, holdCommandLevel, expiryBrake } = config;
+  const { heartbeatMs, electionMs, holdCommandLevel, expiryBrake } = config;
+  const limits = { ...config.limits, reserveShares: config.reserveShares };
   const { virtualRange, protectServices, replacesLostCluster } = config;
   const policies = {
     holdCommandLevel,

@@ -166,14 +166,14 @@ export const limitSpecs = {
     min: 1,
     max: 1_000_000,
     unit: 'count',
-    help: 'maximum pending writes per node; more get RESOURCE_EXHAUSTED',
+    help: 'maximum pending writes per node, shared by team; more get RESOURCE_EXHAUSTED',
   },
   maxPendingWriteBytes: {
     default: 64 * MIB,
     min: MIB,
     max: 1024 * MIB,
     unit: 'bytes',
-    help: "maximum total size of the instances in a node's pending writes; more get RESOURCE_EXHAUSTED",
+    help: "maximum total size of the instances in a node's pending writes, shared by team; more get RESOURCE_EXHAUSTED",
   },
   maxInstances: {
     default: 1_000_000,

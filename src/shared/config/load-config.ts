@@ -73,6 +73,7 @@ export interface NodeConfig {
   /** Remove instances gradually when many miss their heartbeats at once. */
   readonly expiryBrake: boolean;
   readonly protectServices: boolean;
+  readonly reserveShares: boolean;
   readonly replacesLostCluster: boolean;
   readonly waitForListen: boolean;
   /** Allow-list for health check targets. If undefined, all but reserved addresses are allowed. */
@@ -304,6 +305,7 @@ function buildConfig(
     autopilot: autopilotOf(parsed),
     expiryBrake: parsed.expiry_brake,
     protectServices: parsed.protect_services,
+    reserveShares: parsed.reserve_shares,
     replacesLostCluster: parsed.replaces_lost_cluster,
     waitForListen: parsed.wait_for_listen,
     checkTargets: parsed.check_targets,

@@ -211,6 +211,14 @@ export const configSchema = z.strictObject({
     'protect all services, unless the cluster already has a default: rollcall protect --all ' +
       "changes that later. The leader's value applies, so use the same on all nodes",
   ),
+  reserve_shares: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'limit each namespace to half of what the others leave of max_instances (counted per KiB), ' +
+      "the virtual addresses and the agents in maintenance mode. The leader's value applies",
+  ),
   replaces_lost_cluster: withHelp(
     flag().prefault(false),
     'BOOL',

@@ -100,6 +100,8 @@ export const FAILURE_BODY_LEVEL = 20;
 export const EVIDENCE_LEVEL = 21;
 /** Grants record their authors, a rotation can revoke by them, and teams own their audit entries. */
 export const GRANT_AUTHORS_LEVEL = 21;
+/** Bounded logs and tables keep a share for each namespace or team. */
+export const SHARES_LEVEL = 21;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 21;

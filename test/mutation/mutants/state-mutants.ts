@@ -11,8 +11,8 @@ export const stateMutants: readonly Mutant[] = [
     'the deduplication table is not persisted',
     simulation,
     'core/registry/deduplication.ts',
-    'append(table, key, stored, entry, addRecord(tracker, key, stored));',
-    'append(table, key, stored, entry, hashLoadedRecord(tracker, key, stored));',
+    'addEntry(table, key, stored, entry, addRecord(tracker, key, stored))',
+    'addEntry(table, key, stored, entry, hashLoadedRecord(tracker, key, stored))',
   ),
   deduplication(
     'only writes that changed something are deduplicated',

@@ -1,4 +1,5 @@
 // When each client last looked each service up on this node. Kept in memory only.
+import { addCount } from '../../../shared/lib/owner-counts.ts';
 import { type Claim, FairLimit, type Owner } from '../../../shared/lib/fair-limit.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import { MAX_LABEL_BYTES } from '../../../shared/model/label.ts';
@@ -53,6 +54,8 @@ class Pool {
   evictedMs = Number.NEGATIVE_INFINITY;
   /** The owners that were found to have their fair share in this second. */
   readonly #saturated = new Set<string>();
+  /** The grants of one issuer get half of the attempts, however many they are. */
+  readonly #attemptsByIssuer = new Map<string, number>();
   #attempts = 0;
   #resetAtMs = 0;
 
@@ -67,9 +70,16 @@ class Pool {
       this.#resetAtMs = nowMs + 1000;
       this.#attempts = 0;
       this.#saturated.clear();
+      this.#attemptsByIssuer.clear();
     }
-    const { name } = claim.owner;
-    if (this.#saturated.has(name) || ++this.#attempts > EVICTIONS_PER_SECOND) return false;
+    const { name, issuer } = claim.owner;
+    if (this.#saturated.has(name)) return false;
+    if (
+      issuer !== undefined &&
+      addCount(this.#attemptsByIssuer, issuer, 1) > EVICTIONS_PER_SECOND / 2
+    )
+      return false;
+    if (++this.#attempts > EVICTIONS_PER_SECOND) return false;
     if (this.limit.acquire(claim)) return true;
     this.#saturated.add(name);
     return false;
@@ -138,6 +148,7 @@ export class LookupTable implements LookupRecorder, Component {
       clients.values();
     const owner = this.#clients.get(client.key) ?? {
       name: client.principal || client.address,
+      issuer: this.#node.registry.grants.byName(client.principal)?.issuer,
       // DNS clients are always anonymous, and must not lose their share for it.
       isAnonymous: false,
       client,

@@ -1,6 +1,7 @@
 // The drain barrier: waits until no watcher on any node can still consider a drained instance
 // healthy. Each member counts its own watchers (pending-watchers.ts). Nothing is written to the
 // log, and a leader change does not affect a drain.
+import { ThresholdLimit } from '../../../shared/lib/dynamic-threshold.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { DrainResponse, Member } from '../../ports/peer-protocol.ts';
@@ -55,6 +56,7 @@ const ASSUMED_PENDING = 1;
 export class Barrier implements DrainBarrier, Component {
   readonly #node: Context;
   readonly #waiting = new Map<number, PendingDrain>();
+  readonly #limit = new ThresholdLimit(MAX_WAITING);
   #nextId: number;
   #nextPollMs = 0;
   #stopped = false;
@@ -68,7 +70,7 @@ export class Barrier implements DrainBarrier, Component {
    * Call before the write that takes the instance out of rotation. Throws if a connected member
    * does not support drains, or if too many drains are waiting.
    */
-  admit(): void {
+  admit(team = ''): void {
     const { peers } = this.#node;
     const outdated = this.#members().filter(
       (member) => peers.isConnected(member) && !peers.supports(member, DRAIN_REQUEST_FRAME),
@@ -77,7 +79,7 @@ export class Barrier implements DrainBarrier, Component {
       const message = `drain: requires a newer version on ${outdated.join(', ')}: upgrade first, or omit drain`;
       throw new RegistryError('unimplemented', message, { field: 'drain' });
     }
-    if (this.#waiting.size < MAX_WAITING) return;
+    if (this.#limit.fits(team)) return;
     throw new RegistryError(
       'resourceExhausted',
       `too many drains on this node, limit ${MAX_WAITING}`,
@@ -93,7 +95,7 @@ export class Barrier implements DrainBarrier, Component {
    */
   wait(
     target: DrainTarget,
-    { untilMs, signal }: Parameters<DrainBarrier['wait']>[1],
+    { untilMs, signal, team = '' }: Parameters<DrainBarrier['wait']>[1],
   ): Promise<number> {
     return new Promise((resolve) => {
       const id = this.#nextId++;
@@ -104,12 +106,14 @@ export class Barrier implements DrainBarrier, Component {
         untilMs,
         counts: new Map(),
         resendAtMs: 0,
-        done(pending) {
+        done: (pending) => {
+          this.#limit.adjust(team, -1);
           signal?.removeEventListener('abort', finish);
           resolve(pending);
         },
       };
       this.#waiting.set(id, drain);
+      this.#limit.adjust(team, 1);
       signal?.addEventListener('abort', finish, { once: true });
       if (this.#stopped || signal?.aborted === true) return finish();
       this.#queryAll(drain);

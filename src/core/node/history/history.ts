@@ -1,6 +1,7 @@
 // Reads the journal. Its index is in memory, and all but the newest entries are on disk. An entry
 // stores the instance as it was before the change. The state after the change comes from the
 // instance's next entry, or from the registry if there is none.
+import { ThresholdLimit } from '../../../shared/lib/dynamic-threshold.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { mapInSteps, type Steps } from '../../../shared/lib/time-slicing.ts';
@@ -50,7 +51,7 @@ interface FoundEntry {
 export class History {
   readonly #node: Context;
   readonly #services: JournalServices;
-  #activeReads = 0;
+  readonly #reads = new ThresholdLimit(MAX_CONCURRENT);
 
   constructor(node: Context) {
     this.#node = node;
@@ -61,8 +62,8 @@ export class History {
    * Returns up to `max` changes before `beforePosition`, newest first. Throws `resourceExhausted`,
    * or `behind` if a journal block was evicted from memory but is not on disk yet.
    */
-  read(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage> {
-    return this.#withReadLimit(() =>
+  read(query: JournalQuery, beforePosition: number, max: number, team = ''): Promise<HistoryPage> {
+    return this.#withReadLimit(team, () =>
       this.#read({ ...query, skipsReweights: true }, beforePosition, max),
     );
   }
@@ -71,20 +72,22 @@ export class History {
    * See RegistryNode.pinFromJournal. Later pages of a listing reuse the undo overlay built for the
    * first page.
    */
-  async pin(at: Revision, scope: PinScope): Promise<PinnedRevision> {
-    return this.#node.hub.pins.cached(at, scope) ?? this.#withReadLimit(() => this.#pin(at, scope));
+  async pin(at: Revision, scope: PinScope, team = ''): Promise<PinnedRevision> {
+    return (
+      this.#node.hub.pins.cached(at, scope) ?? this.#withReadLimit(team, () => this.#pin(at, scope))
+    );
   }
 
-  async #withReadLimit<T>(read: () => Promise<T>): Promise<T> {
-    if (this.#activeReads >= MAX_CONCURRENT) {
+  async #withReadLimit<T>(team: string, read: () => Promise<T>): Promise<T> {
+    if (!this.#reads.fits(team)) {
       const problem = `too many concurrent journal reads on this node, limit ${MAX_CONCURRENT}`;
       throw new RegistryError('resourceExhausted', problem, { retryAfterMs: RETRY_MS });
     }
-    this.#activeReads++;
+    this.#reads.adjust(team, 1);
     try {
       return await read();
     } finally {
-      this.#activeReads--;
+      this.#reads.adjust(team, -1);
     }
   }
 

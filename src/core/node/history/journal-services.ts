@@ -93,27 +93,27 @@ export class JournalServices {
   async #catchUp(): Promise<void> {
     const { journal } = this.#registry;
     // A snapshot has replaced the journal since the last scan.
-    if (journal.openFrom < this.#scannedUpTo) this.#forgetBelow(Infinity);
-    this.#forgetBelow(journal.retainedFrom);
-    for (let from = Math.max(this.#scannedUpTo, journal.retainedFrom); from < journal.openFrom; ) {
-      const to = Math.min(from + BLOCKS_PER_STEP * BLOCK_CHANGES, journal.openFrom);
-      const starts: number[] = [];
-      for (let first = from; first < to; first += BLOCK_CHANGES) starts.push(first);
-      const entries = await this.#load(starts);
-      for (const first of starts) this.#blocks.set(first, this.#servicesOf(entries, first));
-      this.#scannedUpTo = to;
-      from = to;
-    }
+    if (journal.openFrom < this.#scannedUpTo) this.#blocks.clear();
+    else if (journal.openFrom === this.#scannedUpTo) return;
+    do {
+      const { openFrom } = journal;
+      await this.#scan(journal.closedBlocks());
+      this.#scannedUpTo = openFrom;
+    } while (this.#scannedUpTo < journal.openFrom);
   }
 
-  #forgetBelow(position: number): void {
-    for (const first of this.#blocks.keys()) {
-      if (first >= position) return;
-      this.#blocks.delete(first);
+  /** Forgets the evicted blocks, and reads the new ones. */
+  async #scan(closed: readonly number[]): Promise<void> {
+    const retained = new Set(closed);
+    for (const first of this.#blocks.keys()) if (!retained.has(first)) this.#blocks.delete(first);
+    if (this.#blocks.size === 0 || this.#interned.size > closed.length * BLOCK_CHANGES)
+      this.#interned.clear();
+    const unread = closed.filter((first) => !this.#blocks.has(first));
+    for (let at = 0; at < unread.length; at += BLOCKS_PER_STEP) {
+      const starts = unread.slice(at, at + BLOCKS_PER_STEP);
+      const entries = await this.#load(starts);
+      for (const first of starts) this.#blocks.set(first, this.#servicesOf(entries, first));
     }
-    if (this.#blocks.size > 0) return;
-    this.#interned.clear();
-    this.#scannedUpTo = 0;
   }
 
   #servicesOf(entries: ReadonlyMap<number, JournalEntry>, first: number): readonly Services[] {

@@ -1,5 +1,6 @@
 // The write path: waiting for the outcome, forwarding to the leader, and the leader's checks before
 // proposing. request-tracker.ts handles retries and timeouts.
+import { ThresholdLimit } from '../../../shared/lib/dynamic-threshold.ts';
 import { LIVENESS_CHECK } from '../../../shared/model/condition.ts';
 import { JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type NodeId, type Revision, revision } from '../../../shared/lib/ids.ts';
@@ -49,25 +50,36 @@ const DEFAULT_PENDING_WRITE_BYTES = 64 << 20;
 export class Writes implements Writer, Component {
   readonly #node: Context;
   readonly tracker: RequestTracker<WriteCall, Applied>;
+  /** The pending writes of this node's clients. */
+  readonly #pending: ThresholdLimit;
+  readonly #pendingBytes: ThresholdLimit;
 
   constructor(node: Context) {
     this.#node = node;
+    const { maxPendingWrites, maxPendingWriteBytes = DEFAULT_PENDING_WRITE_BYTES } = node.limits;
+    this.#pending = new ThresholdLimit(maxPendingWrites);
+    this.#pendingBytes = new ThresholdLimit(maxPendingWriteBytes);
     this.tracker = new RequestTracker(node, {
       // A write with a request_id is idempotent.
       isIdempotent: ({ requestId }) => requestId !== '',
       hasPendingAttempt: ({ requestId }) => node.proposals.isPending(requestId),
-      bytesOf: ({ body }) => writeBytes(body),
       lostLeaderWaitFraction: 0.75,
       unknownMessage: OUTCOME_UNKNOWN,
       leaderChangedMessage: LEADER_CHANGED,
     });
   }
 
+  get pendingBytes(): number {
+    return this.#pendingBytes.total;
+  }
+
   /** Submits a write for a client of this node. */
   async execute(body: CommandBody, options: WriteOptions): Promise<ApplyResult> {
     throwIfStopping(this.#node);
     const { counters, registry, proposals } = this.#node;
-    const excess = this.#exceededLimit(body);
+    const { team = '' } = options;
+    const bytes = writeBytes(body);
+    const excess = this.#exceededLimit(team, bytes);
     if (excess !== undefined) {
       const code = proposals.isPending(options.requestId) ? 'outcomeUnknown' : 'resourceExhausted';
       counters.countWrite(code);
@@ -80,6 +92,8 @@ export class Writes implements Writer, Component {
     // `JOURNAL_LEVEL`.
     const from = registry.level < JOURNAL_LEVEL ? '' : options.from;
     return new Promise((resolve, reject) => {
+      this.#pending.adjust(team, 1);
+      this.#pendingBytes.adjust(team, bytes);
       const cancel = this.submit({
         origin: 'client',
         body,
@@ -89,7 +103,9 @@ export class Writes implements Writer, Component {
         from,
         grant,
         deadlineMs: options.deadline ?? Number.POSITIVE_INFINITY,
-        done(outcome) {
+        done: (outcome) => {
+          this.#pending.adjust(team, -1);
+          this.#pendingBytes.adjust(team, -bytes);
           signal?.removeEventListener('abort', cancel);
           counters.countWrite(outcome.kind === 'applied' ? 'applied' : outcome.code);
           if (outcome.kind === 'applied') resolve(outcome.result);
@@ -162,15 +178,12 @@ export class Writes implements Writer, Component {
   }
 
   /** Describes the pending-write limit that this write would exceed, if any. */
-  #exceededLimit(body: CommandBody): string | undefined {
-    const { maxPendingWrites, maxPendingWriteBytes = DEFAULT_PENDING_WRITE_BYTES } =
-      this.#node.limits;
-    const { clientCount, clientBytes } = this.tracker;
-    if (clientBytes + writeBytes(body) > maxPendingWriteBytes) {
-      return `pending writes on this node would exceed ${maxPendingWriteBytes} bytes: retry later`;
+  #exceededLimit(team: string, bytes: number): string | undefined {
+    if (!this.#pendingBytes.fits(team, bytes)) {
+      return `pending writes on this node would exceed ${this.#pendingBytes.limit} bytes: retry later`;
     }
-    if (clientCount < maxPendingWrites) return undefined;
-    return `too many pending writes on this node, limit ${maxPendingWrites}`;
+    if (this.#pending.fits(team)) return undefined;
+    return `too many pending writes on this node, limit ${this.#pending.limit}`;
   }
 
   #route(write: Write): void {

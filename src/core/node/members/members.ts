@@ -74,7 +74,6 @@ export class Members implements Component {
     this.tracker = new RequestTracker(node, {
       isIdempotent: () => true,
       hasPendingAttempt: () => false,
-      bytesOf: () => 0,
       lostLeaderWaitFraction: Number.POSITIVE_INFINITY,
       unknownMessage: OUTCOME_UNKNOWN,
       leaderChangedMessage: LEADER_CHANGED,

@@ -4,7 +4,12 @@
 import { assert } from '../../../shared/lib/assert.ts';
 import type { LogIndex, Term } from '../../../shared/lib/ids.ts';
 import type { Appended, Proposal, Rejection, RejectReason, Token } from '../../raft/index.ts';
-import { type ApplyResult, type CommandBody, encodeCommand } from '../../registry/index.ts';
+import {
+  type ApplyResult,
+  type CommandBody,
+  encodeCommand,
+  reservesShares,
+} from '../../registry/index.ts';
 import type { Write, WriteCall } from './write-call.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { RegistryTime } from '../runtime/registry-time.ts';
@@ -158,6 +163,7 @@ export class Proposals {
     const { core, registry, registryTime, clock, limits } = this.#node;
     const { body, fingerprint, requestId, actor, from, grant } = call;
     const { maxInstances, maxRememberedAnswers, rememberAnswersMs } = limits;
+    const reserveShares = reservesShares(registry, limits);
     const header = {
       registryTimeMs: registryTime.now(),
       unixTimeMs: clock.unixNow(),
@@ -165,7 +171,7 @@ export class Proposals {
       from,
       grant,
       requestId,
-      limits: { maxInstances, maxRememberedAnswers, rememberAnswersMs },
+      limits: { maxInstances, maxRememberedAnswers, rememberAnswersMs, reserveShares },
     };
     this.#batch.push({
       token,

@@ -33,7 +33,6 @@ export interface RetryPolicy<Call> {
   readonly isIdempotent: (call: Call) => boolean;
   /** Whether an earlier attempt of the same request is in this node's log without an outcome. */
   readonly hasPendingAttempt: (call: Call) => boolean;
-  readonly bytesOf: (call: Call) => number;
   /**
    * After the leader is lost, how long to wait for the next leader to commit its entries, as a
    * fraction of the quorum timeout.
@@ -88,7 +87,6 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   readonly #waiting = new Set<PendingRequest<Call>>();
   #nextId: number;
   #clientCount = 0;
-  #clientBytes = 0;
 
   constructor(node: Context, policy: RetryPolicy<Call>) {
     this.#node = node;
@@ -106,11 +104,6 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   }
   get fromPeersCount(): number {
     return this.#pending.size - this.#clientCount;
-  }
-
-  /** Bytes held in memory for this node's clients. */
-  get clientBytes(): number {
-    return this.#clientBytes;
   }
 
   /** Whether any request is waiting for a response or a timeout. */
@@ -351,7 +344,6 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   #count({ call }: PendingRequest<Call>, by: 1 | -1): void {
     if (call.origin !== 'client') return;
     this.#clientCount += by;
-    this.#clientBytes += by * this.#policy.bytesOf(call);
   }
 
   #shortenWait(request: PendingRequest<Call>): void {

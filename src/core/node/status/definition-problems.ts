@@ -1,13 +1,11 @@
 // Warns of service definitions that have reached a limit, or are close to one.
 import { FOLLOW_UP_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import type { Registry } from '../../registry/index.ts';
+import { type Registry, WARNING_FRACTION } from '../../registry/index.ts';
 
 type Subject = Pick<Registry, 'definitions' | 'level'>;
 
 /** The maximum number of services or namespaces that one message lists. */
 const MAX_NAMED = 5;
-/** The use of a limit from which the status warns. */
-const WARNING_FRACTION = 0.8;
 
 const named = (names: readonly string[]): string =>
   names.slice(0, MAX_NAMED).join(', ') +

@@ -45,7 +45,7 @@ export function nodeMetrics(node: Context): NodeMetrics {
     checks: { ...checks.counts, overdue: checks.overdue },
     waiting: {
       writes: writes.tracker.clientCount,
-      writeBytes: writes.tracker.clientBytes,
+      writeBytes: writes.pendingBytes,
       forwardedWrites: writes.tracker.fromPeersCount,
       heartbeats: router.waiting + leases.waiting,
       entries: applier.waiting,

@@ -1,6 +1,8 @@
 // Describes why this node is unhealthy, for Status and for requests that time out.
 import { certificateProblems } from './certificate-expiry.ts';
 import { definitionProblems } from './definition-problems.ts';
+import { limitProblem } from './limit-problem.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Leases } from '../leases/lease-table.ts';
 import type { OverloadGrace } from '../leases/overload-grace.ts';
@@ -36,6 +38,7 @@ interface Context
   readonly leases: Leases;
   readonly overloadGrace: OverloadGrace;
   readonly health: Health;
+  readonly hub: NodeWatchHub;
   readonly peers: Peers;
   readonly allocations: AddressAllocator;
   readonly labels: MemberLabels;
@@ -77,6 +80,7 @@ export class Problems {
       ...checks.problems(),
       ...this.#extendedTtls(),
       allocations.problem,
+      ...[...this.#node.registry.nearLimits(), ...this.#node.hub.nearLimits()].map(limitProblem),
       ...definitionProblems(this.#node.registry),
       health.stopping ? 'this node is stopping' : undefined,
       ...peers.problems(),

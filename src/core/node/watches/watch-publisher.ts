@@ -8,7 +8,14 @@ import { STALE_AFTER_MS } from '../../../shared/model/freshness.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { SlicedTask } from '../../../shared/lib/time-slicing.ts';
-import type { RevisionChanges, PinnedRevision, PinScope, Selector } from '../../registry/index.ts';
+import {
+  type LimitUse,
+  type RevisionChanges,
+  type PinnedRevision,
+  type PinScope,
+  type Selector,
+  WARNING_FRACTION,
+} from '../../registry/index.ts';
 import { FanOutQuota } from './fan-out-quota.ts';
 import { PinnedRevisions } from './pinned-revisions.ts';
 import { Subscriptions } from './subscriptions.ts';
@@ -127,6 +134,13 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
       partBytes: Math.min(limits.messageOutBytes ?? PART_BYTES, PART_BYTES),
       mergeBehind: limits.mergeBehind ?? DEFAULT_MERGE_BEHIND,
     };
+  }
+
+  nearLimits(): readonly LimitUse[] {
+    const { maxWatches: max } = this.#limits;
+    if (this.count < WARNING_FRACTION * max) return [];
+    const { name: owner = '', total: used = 0 } = this.#slots.largestTeam() ?? {};
+    return [{ resource: 'watches', total: this.count, max, owner, used }];
   }
 
   get count(): number {

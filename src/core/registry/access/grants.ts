@@ -29,6 +29,9 @@ import {
   deleteRecord,
 } from '../record-tracker.ts';
 
+/** All nodes must apply the same limit, so changing it requires a new command level. */
+export const MAX_GRANTS = 10_000;
+
 interface GrantEntry extends RecordHash {
   readonly grant: Grant;
   readonly stored: Uint8Array;

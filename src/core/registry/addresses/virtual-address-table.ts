@@ -1,5 +1,6 @@
 // Lookup of virtual addresses, by service and by address.
 import { ipv4Number, ipv4Text } from '../../../shared/lib/ipv4.ts';
+import type { RegistryLimits } from '../command.ts';
 import type { VirtualAddressTable, VirtualAddress } from '../contract.ts';
 import { addressKey, parseKey } from '../codec/record-codec.ts';
 import { findDefined } from '../definitions/defined-services.ts';
@@ -32,7 +33,10 @@ function asEntry(
   return { namespace, serviceName, address: ipv4Text(alloc.address), port, ports };
 }
 
-export function virtualAddressTable(state: RegistryState): VirtualAddressTable {
+export function virtualAddressTable(
+  state: RegistryState,
+  limits: RegistryLimits,
+): VirtualAddressTable {
   return {
     of: (namespace, serviceName) => findVirtualAddress(state, namespace, serviceName),
     hasAnyIn: (namespace) => state.addresses.perNamespace.has(namespace),
@@ -58,6 +62,6 @@ export function virtualAddressTable(state: RegistryState): VirtualAddressTable {
       const { range } = state.addresses;
       return range === undefined ? 0 : capacityOf(range.value);
     },
-    needsAllocationCommand: (range, nowMs) => needsAllocationCommand(state, range, nowMs),
+    needsAllocationCommand: (range, nowMs) => needsAllocationCommand(state, range, nowMs, limits),
   };
 }

@@ -1,6 +1,8 @@
 // Allocates a stable virtual address to each service (docs/adr/0024). The address is assigned on
 // the first registration and freed after a day of registry time without instances. Allocation runs
 // while commands are applied, so it is identical on all nodes. Requires command level 4.
+import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
+import { addCount } from '../../../shared/lib/owner-counts.ts';
 import { RETIREMENT_LEVEL, VIRTUAL_IP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import { type Ipv4Range, isWithin } from '../../../shared/lib/ipv4.ts';
@@ -27,14 +29,9 @@ import {
   replaceRecord,
   deleteRecord,
 } from '../record-tracker.ts';
-import {
-  cursorFrom,
-  insert,
-  firstItem,
-  remove,
-  type SortedList,
-  sortedList,
-} from '../sorted-list.ts';
+import { cursorFrom, insert, remove, type SortedList, sortedList } from '../sorted-list.ts';
+import type { CommandHeader, RegistryLimits } from '../command.ts';
+import { reservesShares } from '../shares.ts';
 import { hashRecord } from '../state-hash.ts';
 import type { Change, InstanceRecord } from '../types.ts';
 import { addressAt, capacityOf } from './virtual-range.ts';
@@ -123,7 +120,7 @@ export function updateAddresses(
   state: AddressState,
   changes: readonly Change[],
   at: Revision,
-  removedAtMs: number,
+  { unixTimeMs: removedAtMs, limits }: CommandHeader,
 ): void {
   if (state.level < VIRTUAL_IP_LEVEL) return;
   let last: InstanceRecord | undefined;
@@ -134,7 +131,7 @@ export function updateAddresses(
     // so it is recognized by having no `before`.
     if (after === undefined || (after.generation !== at && before !== undefined)) continue;
     // In a batch, further instances of the same service can only contribute named ports.
-    if (!isOfSameService(last, after) || hasNamedPorts(after)) onRegistered(state, after);
+    if (!isOfSameService(last, after) || hasNamedPorts(after)) onRegistered(state, after, limits);
     last = after;
   }
 }
@@ -166,13 +163,17 @@ function onRemoved(
   }
 }
 
-function onRegistered(state: AddressState, record: InstanceRecord): void {
+function onRegistered(state: AddressState, record: InstanceRecord, limits: RegistryLimits): void {
   const { addresses } = state;
   const key = addressKey(record.namespace, record.serviceName);
   const alloc = addresses.byService.get(key);
   if (alloc === undefined) {
-    if (isWaiting(addresses, key) || assignAddress(state, key, [portsOf(record)])) return;
-    insert(addresses.waiting, key);
+    if (isWaiting(addresses, key)) return;
+    if (
+      !mayAllocate(state, record.namespace, limits) ||
+      !assignAddress(state, key, [portsOf(record)])
+    )
+      insert(addresses.waiting, key);
     return;
   }
   if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, IN_USE);
@@ -260,20 +261,9 @@ function addAllocation(
   };
   addresses.byService.set(key, alloc);
   addresses.byAddress.set(address, alloc);
-  countInNamespace(addresses, alloc, 1);
+  addCount(addresses.perNamespace, parseKey(key).scope, 1);
   if (isInRange(addresses, address)) addresses.taken += 1;
   addresses.changes += 1;
-}
-
-function countInNamespace(
-  { perNamespace }: VirtualAddresses,
-  { key }: Allocation,
-  by: 1 | -1,
-): void {
-  const { scope } = parseKey(key);
-  const count = (perNamespace.get(scope) ?? 0) + by;
-  if (count === 0) perNamespace.delete(scope);
-  else perNamespace.set(scope, count);
 }
 
 function updateAllocation(
@@ -303,7 +293,7 @@ export function freeAddresses({ addresses, tracker, registryTimeMs }: AddressSta
     addresses.vacant.delete(alloc);
     addresses.byService.delete(alloc.key);
     addresses.byAddress.delete(address);
-    countInNamespace(addresses, alloc, -1);
+    addCount(addresses.perNamespace, parseKey(alloc.key).scope, -1);
     if (isInRange(addresses, address)) addresses.taken -= 1;
     addresses.changes += 1;
     freed += 1;
@@ -318,15 +308,38 @@ function isWaiting({ waiting }: VirtualAddresses, key: string): boolean {
   return cursorFrom(waiting, key, false)() === key;
 }
 
+function mayAllocate(state: AddressState, namespace: string, limits: RegistryLimits): boolean {
+  const { range, perNamespace, taken } = state.addresses;
+  if (range === undefined || !reservesShares(state, limits)) return true;
+  const own = perNamespace.get(namespace) ?? 0;
+  return own < shareOf(capacityOf(range.value), own, taken);
+}
+
+/** The first waiting service, from the key `from` on, whose namespace is below its share. */
+function nextWaiting(
+  state: AddressState,
+  limits: RegistryLimits,
+  from?: string,
+): string | undefined {
+  const { waiting } = state.addresses;
+  let key = cursorFrom(waiting, from, false)();
+  // '~' sorts after every service name.
+  while (key !== undefined && !mayAllocate(state, parseKey(key).scope, limits))
+    key = cursorFrom(waiting, addressKey(parseKey(key).scope, '~'), true)();
+  return key;
+}
+
 /** Whether `allocate` would change anything. */
 export function needsAllocationCommand(
-  { addresses }: Pick<AddressState, 'addresses'>,
+  state: AddressState,
   range: Ipv4Range,
   nowMs: number,
+  limits: RegistryLimits,
 ): boolean {
-  const { waiting, taken, vacant } = addresses;
+  const { addresses } = state;
+  const { taken, vacant } = addresses;
   if (!isSameRange(addresses.range?.value, range)) return true;
-  if (waiting.size > 0 && taken < capacityOf(range)) return true;
+  if (taken < capacityOf(range) && nextWaiting(state, limits) !== undefined) return true;
   const [oldest] = vacant;
   return oldest !== undefined && nowMs - oldest.emptyMs >= RETENTION_MS;
 }
@@ -338,13 +351,14 @@ const isSameRange = (one: Ipv4Range | undefined, other: Ipv4Range): boolean =>
  * Sets the range and assigns addresses to a bounded number of waiting services, in name order.
  * Returns the number assigned.
  */
-export function allocate(state: AddressState, range: Ipv4Range): number {
+export function allocate(state: AddressState, range: Ipv4Range, limits: RegistryLimits): number {
   const { addresses } = state;
   if (!isSameRange(addresses.range?.value, range)) setRange(state, range);
   const { waiting } = addresses;
   let assigned = 0;
+  let key: string | undefined;
   for (let scanned = 0; scanned < SCANNED_PER_COMMAND; ) {
-    const key = firstItem(waiting);
+    key = nextWaiting(state, limits, key);
     if (key === undefined) break;
     const instances = oldestFirst(state, key);
     if (!assignAddress(state, key, instances.map(portsOf))) break;

@@ -1,5 +1,6 @@
 // The stored maintenance flags of agents. From command level 14, the flag of an agent without
 // instances expires, so that it does not affect the next machine that gets the agent's address.
+import { addCount } from '../../../shared/lib/owner-counts.ts';
 import { AGENT_EXPIRY_LEVEL } from '../../../shared/model/command-levels.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import {
@@ -39,6 +40,8 @@ export function storeFlag(state: RegistryState, key: string, reason: string | un
   const emptySinceMs = isExpiring(state, key) ? state.registryTimeMs : undefined;
   if (old?.reason === reason && old?.emptySinceMs === emptySinceMs) return;
   if (old !== undefined) deleteRecord(tracker, key, old, storeAgentMaintenance(old));
+  const growth = Number(reason !== undefined) - Number(old !== undefined);
+  addCount(state.agentFlagCounts, parseKey(key).scope, growth);
   if (reason === undefined) return void flags.delete(key);
   const flag = { reason, emptySinceMs };
   flags.set(key, { ...addRecord(tracker, key, storeAgentMaintenance(flag)), ...flag });
@@ -76,5 +79,6 @@ export function sweepFlags(state: RegistryState): void {
 
 export function loadFlag(state: RegistryState, key: string, value: Uint8Array): void {
   const hash = hashLoadedRecord(state.tracker, key, value);
+  addCount(state.agentFlagCounts, parseKey(key).scope, 1);
   state.agentMaintenance.set(key, { ...hash, ...loadAgentMaintenance(value) });
 }

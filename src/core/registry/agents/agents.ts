@@ -1,13 +1,15 @@
 // Agents, the hosts that own instances (rollcall.v1.Origin), and their maintenance flags. While an
 // agent's flag is set, each of its instances has the additional failing check AGENT_MAINTENANCE,
 // including instances that register later.
+import { reservesShares } from '../shares.ts';
+import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
 import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
 import { AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
 import { findFlag, storeFlag } from './agent-flags.ts';
 import { instancesOfAgent } from '../catalog.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';
-import type { ApplyResult, FollowNode, SetAgentMaintenance } from '../command.ts';
+import type { ApplyResult, RegistryLimits, FollowNode, SetAgentMaintenance } from '../command.ts';
 import { withChecks } from '../health/check-list.ts';
 import { type HealthChanges } from '../health/health.ts';
 import type { RegistryState } from '../registry-state.ts';
@@ -18,7 +20,7 @@ import type { CheckState, Health, InstanceRecord } from '../types.ts';
 /** The number of instances that one command changes. Changing it requires a new command level. */
 export const AGENT_BATCH = 100;
 /** The number of agents in maintenance mode. Changing it requires a new command level. */
-const MAX_FLAGS = 10_000;
+export const MAX_FLAGS = 10_000;
 
 interface AgentInMaintenance {
   readonly namespace: string;
@@ -106,6 +108,7 @@ function outdatedInstances(
 export function checkAgentMaintenance(
   state: RegistryState,
   body: SetAgentMaintenance,
+  limits: RegistryLimits,
 ): ApplyResult | undefined {
   const { revision } = state;
   const flag = findFlag(state, agentKey(body.namespace, body.agent));
@@ -119,8 +122,13 @@ export function checkAgentMaintenance(
     const isDone = outdatedInstances(state, body).length === 0;
     return isDone ? { kind: 'updated', revision, count: 0 } : undefined;
   }
-  const isFull = current === undefined && state.agentMaintenance.size >= MAX_FLAGS;
-  return isFull ? { kind: 'tooManyInstances', revision, limit: MAX_FLAGS } : undefined;
+  if (current !== undefined) return undefined;
+  const { size } = state.agentMaintenance;
+  if (size >= MAX_FLAGS) return { kind: 'tooManyInstances', revision, limit: MAX_FLAGS };
+  const { namespace } = body;
+  const own = state.agentFlagCounts.get(namespace) ?? 0;
+  const limit = reservesShares(state, limits) ? shareOf(MAX_FLAGS, own, size) : MAX_FLAGS;
+  return own < limit ? undefined : { kind: 'tooManyInstances', revision, limit, namespace };
 }
 
 /** Stores the flag, and returns the new health of the instances that this command changes. */

@@ -2,6 +2,7 @@
 // with the required command level (command-level.ts), because a state machine cannot skip a command
 // that it does not understand.
 import {
+  SHARES_LEVEL,
   EXACT_TEXT_LEVEL,
   JOURNAL_LEVEL,
   NEWEST_LEVEL,
@@ -38,6 +39,9 @@ const escapeMark = (text: string): string =>
 const dropMarks = (text: string): string =>
   (isMarked(text) ? text.replace(/^\ufeff+/, '') || '\ufeff' : text).toWellFormed();
 
+/** No grant has this id, because revisions start at 1. */
+const NO_GRANT = 0;
+
 /**
  * Encodes the payload of a log entry for a cluster at `level`. Throws InvariantError if a header
  * time is not a whole number of milliseconds.
@@ -58,9 +62,10 @@ export function encodeCommand(command: Command, level = NEWEST_LEVEL): Uint8Arra
     limits.maxInstances,
     limits.maxRememberedAnswers,
     limits.rememberAnswersMs,
-    ...(from === '' && grant === undefined ? [] : [from]),
-    ...(grant === undefined ? [] : [grant]),
   ];
+  if (limits.reserveShares) fields.push(from, grant ?? NO_GRANT, 1);
+  else if (grant !== undefined) fields.push(from, grant);
+  else if (from !== '') fields.push(from);
   return pack(fields, level < EXACT_TEXT_LEVEL ? dropMarks : escapeMark);
 }
 
@@ -81,20 +86,23 @@ export function decodeCommand(bytes: Uint8Array): Command {
 
 function commandFromFields(array: Fields): Command {
   const level = requireKnownLevel(asUint(array[0], 'command level'), 'a log entry');
-  const fields = asFields(array, 10, 'command', level >= JOURNAL_LEVEL ? 12 : 10);
+  const maxLength = level >= SHARES_LEVEL ? 13 : level >= JOURNAL_LEVEL ? 12 : 10;
+  const fields = asFields(array, 10, 'command', maxLength);
   const { length } = fields;
+  const hasGrant = length === 12 || (length > 12 && fields[11] !== NO_GRANT);
   return {
     header: {
       registryTimeMs: asUint(fields[1], 'registry time'),
       unixTimeMs: asUint(fields[2], 'unix time'),
       actor: asText(fields[3], 'actor'),
       from: length > 10 ? asText(fields[10], 'origin') : '',
-      ...(length > 11 ? { grant: revision(asUint(fields[11], 'grant')) } : {}),
+      ...(hasGrant ? { grant: revision(asUint(fields[11], 'grant')) } : {}),
       requestId: asText(fields[4], 'request id'),
       limits: {
         maxInstances: asUint(fields[7], 'max instances'),
         maxRememberedAnswers: asUint(fields[8], 'deduplication table size'),
         rememberAnswersMs: asUint(fields[9], 'deduplication window'),
+        ...(length > 12 && { reserveShares: asUint(fields[12], 'reserved shares') > 0 }),
       },
     },
     fingerprint: asText(fields[5], 'fingerprint'),

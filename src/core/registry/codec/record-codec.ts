@@ -263,6 +263,8 @@ export interface StoredDeduplicationEntry {
    * command level 7.
    */
   readonly serviceName: string | undefined;
+  /** The `teamOf` that grant. Requires command level 21. */
+  readonly team?: string | undefined;
   readonly result: ApplyResult;
   /** When the result was produced. */
   readonly registryTimeMs: number;
@@ -278,6 +280,7 @@ export const { store: storeDeduplicationEntry, load: loadDeduplicationEntry } =
     result: resultCodec,
     grant: added(revisionField, undefined),
     serviceName: added(text, undefined),
+    team: independent(text),
   });
 
 /** Records that an instance was in maintenance when it was removed, and the time of removal. */

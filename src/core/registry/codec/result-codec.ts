@@ -63,7 +63,7 @@ export const resultCodec = union<ApplyResult>('result', {
   notFound: [5, { revision }],
   generationNotCurrent: [6, { revision, current: revision }],
   requestIdReused: [7, { revision }],
-  tooManyInstances: [8, { revision, limit: uint }],
+  tooManyInstances: [8, { revision, limit: uint, namespace: optional(text) }],
   taken: [9, { revision, holder }],
   updated: [10, { revision, count: uint }],
   granted: [11, { revision }],

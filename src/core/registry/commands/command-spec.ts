@@ -151,7 +151,7 @@ function commit(
   group: RevisionChanges,
 ): RevisionChanges {
   const { revision, changes } = group;
-  updateAddresses(state, changes, revision, header.unixTimeMs);
+  updateAddresses(state, changes, revision, header);
   updateFlags(state, changes);
   if (state.level >= JOURNAL_LEVEL) appendToJournal(state, header, changes, revision);
   state.revision = revision;

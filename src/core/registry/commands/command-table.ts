@@ -1,5 +1,10 @@
 // All replicated commands by kind. Each module exports only definitions, named after their kind.
-import { FIRST_LEVEL, GRANTS_LEVEL, JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
+import {
+  SHARES_LEVEL,
+  FIRST_LEVEL,
+  GRANTS_LEVEL,
+  JOURNAL_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { union } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { effectiveGrant } from '../access/authorize.ts';
@@ -43,6 +48,7 @@ export const requiredLevel = (body: CommandBody): number => specOf(body).level(b
 
 /** The minimum level for appending the command to the log, including its header fields. */
 export function levelOfCommand({ header, body }: Pick<Command, 'header' | 'body'>): number {
+  if (header.limits.reserveShares) return Math.max(requiredLevel(body), SHARES_LEVEL);
   if (header.grant !== undefined) return Math.max(requiredLevel(body), GRANTS_LEVEL);
   return Math.max(requiredLevel(body), header.from === '' ? FIRST_LEVEL : JOURNAL_LEVEL);
 }

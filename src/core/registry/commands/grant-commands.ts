@@ -46,16 +46,13 @@ import { derivedGrants, withAuthor } from '../access/leak.ts';
 import { MAX_PREVIOUS_TOKENS, rotated } from '../access/rotation.ts';
 import { appendGrantChange } from '../access/grant-changes.ts';
 import { apiViewOf, type Grant, isExpired, isOperator } from '../access/grant.ts';
-import { dropGrant, enableAccessControl, putGrant } from '../access/grants.ts';
+import { dropGrant, enableAccessControl, MAX_GRANTS, putGrant } from '../access/grants.ts';
 import type { GrantChange } from '../codec/grant-change-codec.ts';
 import { credentialCodec, rulesCodec } from '../codec/grant-codec.ts';
 import type { ApplyResult, CommandHeader } from '../command.ts';
 import type { ApplyOutcome } from '../contract.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { CommandSpec } from './command-spec.ts';
-
-/** All nodes must apply the same limit, so changing it requires a new command level. */
-const MAX_GRANTS = 10_000;
 
 export const makeGrant: CommandSpec<MakeGrant> = {
   authorize: (state, grant, { rules }) => denyRules(state, grant, undefined, rules),

@@ -212,8 +212,8 @@ export const setAgentMaintenance: CommandSpec<SetAgentMaintenance> = {
     if (allowsAllOf(grant, 'register', scope) || (mayEnd && reason === undefined)) return undefined;
     return deniedResult(state, 'register', `${namespace}/*`);
   },
-  dryRun(state, body) {
-    const result = checkAgentMaintenance(state, body);
+  dryRun(state, body, limits) {
+    const result = checkAgentMaintenance(state, body, limits);
     if (result !== undefined || body.reason === undefined || body.force) return result;
     return guardRemoval(state, instancesOfAgent(state.catalog, body.namespace, body.agent));
   },

@@ -1,4 +1,7 @@
 // The commands that register instances.
+import { reservesShares } from '../shares.ts';
+import { addCount } from '../../../shared/lib/owner-counts.ts';
+import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
 import {
   CHECK_OPTIONS_LEVEL,
   CHECK_RESULTS_LEVEL,
@@ -25,7 +28,7 @@ import { deniedResult, firstDefined } from '../access/authorize.ts';
 import { allows, type Grant } from '../access/grant.ts';
 import { canSeeInstance } from '../access/view.ts';
 import { setHealth } from '../health/apply-health.ts';
-import { findInstance, type InstanceEntry } from '../catalog.ts';
+import { findInstance, type InstanceEntry, recordCost } from '../catalog.ts';
 import { LIFECYCLE_NUMBER, lifecycleFromNumber } from '../codec/lifecycle.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import type {
@@ -181,7 +184,9 @@ function checkRegister(
   if (body.ifAbsent === true && record !== undefined && holdsId(state, record)) {
     return { kind: 'taken', revision: state.revision, holder: holderOf(record) };
   }
-  return checkCapacity(state, record === undefined ? 1 : 0, limits);
+  return (
+    checkCapacity(state, record === undefined ? 1 : 0, limits) ?? checkShares(state, [item], limits)
+  );
 }
 
 /** Protection keeps the record of an expired lease for its callers, not for its holder. */
@@ -208,13 +213,13 @@ function checkBatch(
       continue;
     }
     // The batch is not a no-op. Keep counting new instances only if it could exceed the limit.
-    if (hasCapacity) return undefined;
+    if (hasCapacity) break;
     if (record === undefined) added += 1;
   }
   if (generations.length === body.items.length) {
     return { kind: 'registered', revision: state.revision, generations };
   }
-  return checkCapacity(state, added, limits);
+  return checkCapacity(state, added, limits) ?? checkShares(state, body.items, limits);
 }
 
 function checkCapacity(
@@ -224,6 +229,30 @@ function checkCapacity(
 ): ApplyResult | undefined {
   if (added === 0 || state.catalog.instanceCount + added <= limit) return undefined;
   return { kind: 'tooManyInstances', revision: state.revision, limit };
+}
+
+/** Rejects registrations that make a namespace grow beyond its share of the instances. */
+function checkShares(
+  state: RegistryState,
+  items: readonly RegisterItem[],
+  limits: RegistryLimits,
+): ApplyResult | undefined {
+  if (!reservesShares(state, limits)) return undefined;
+  const { catalog, revision } = state;
+  const growths = new Map<string, number>();
+  let total = catalog.instanceCost;
+  for (const { namespace, instanceId, body } of items) {
+    const before = findRecord(state, namespace, instanceId);
+    const growth = recordCost({ bodyLength: body.length }) - (before ? recordCost(before) : 0);
+    addCount(growths, namespace, growth);
+    total += growth;
+  }
+  for (const [namespace, growth] of growths) {
+    const own = (catalog.namespaces.get(namespace)?.instanceCost ?? 0) + growth;
+    const limit = shareOf(limits.maxInstances, own, total);
+    if (growth > 0 && own > limit) return { kind: 'tooManyInstances', revision, limit, namespace };
+  }
+  return undefined;
 }
 
 function registerAll(

@@ -143,11 +143,13 @@ export const allocateVirtualAddresses: CommandSpec<Allocate> = {
   sizeBytes: () => 256,
   needsDiskSpace: false,
   authorize: 'internal',
-  dryRun: (state, { range }) =>
-    needsAllocationCommand(state, range, state.registryTimeMs) ? undefined : updated(state, 0),
+  dryRun: (state, { range }, limits) =>
+    needsAllocationCommand(state, range, state.registryTimeMs, limits)
+      ? undefined
+      : updated(state, 0),
   // Address allocation is not reported to watchers.
-  apply: (state, _, { range }) => ({
-    result: updated(state, allocate(state, range)),
+  apply: (state, { limits }, { range }) => ({
+    result: updated(state, allocate(state, range, limits)),
     group: undefined,
   }),
 };

@@ -6,7 +6,7 @@ import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { InstanceRecord } from '../types.ts';
 import type { Definition } from './definition.ts';
-import { thresholdOf } from './dynamic-threshold.ts';
+import { thresholdOf } from '../../../shared/lib/dynamic-threshold.ts';
 
 type State = Pick<RegistryState, 'catalog' | 'definitions' | 'level'>;
 

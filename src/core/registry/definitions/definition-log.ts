@@ -1,6 +1,8 @@
 // The audit log of service definitions. It is separate from the instance audit log (the journal),
 // because writing a definition may change no instance.
-import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { defined } from '../../../shared/lib/assert.ts';
+import { addCount } from '../../../shared/lib/owner-counts.ts';
+import { SHARES_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import {
   type DefinitionChange,
   definitionChangeKey,
@@ -16,8 +18,11 @@ import {
 } from '../record-tracker.ts';
 import type { DeletedVersions } from './deleted-versions.ts';
 
-/** All nodes must apply the same limit, so changing it requires a new command level. */
+/** All nodes must apply the same limits, so changing any requires a new command level. */
 const RETAINED_CHANGES = 1000;
+/** The last changes of each namespace stay longer, up to a total of MAX_CHANGES. */
+const NAMESPACE_CHANGES = 32;
+const MAX_CHANGES = 3000;
 
 interface LoggedChange extends RecordHash {
   readonly key: string;
@@ -41,12 +46,27 @@ export function logChange(
   const change = { ...fields, sequence: (log.at(-1)?.change.sequence ?? 0) + 1 };
   const key = definitionChangeKey(change.sequence);
   log.push({ key, change, ...addRecord(tracker, key, storeChange(change)) });
-  const evicted = log.length > RETAINED_CHANGES ? log.shift() : undefined;
-  if (evicted === undefined) return;
-  deleteRecord(tracker, evicted.key, evicted, storeChange(evicted.change));
-  const { definition, version, isDeleted } = evicted.change;
-  if (isDeleted && level >= PROTECTION_LEVEL)
-    deleted.add(tracker, { namespace: definition.namespace, name: definition.name, version });
+  for (const position of evictable(log, level)) {
+    const evicted = defined(log.splice(position, 1)[0], 'an evicted change is in the log');
+    deleteRecord(tracker, evicted.key, evicted, storeChange(evicted.change));
+    const { definition, version, isDeleted } = evicted.change;
+    if (isDeleted && level >= PROTECTION_LEVEL)
+      deleted.add(tracker, { namespace: definition.namespace, name: definition.name, version });
+  }
+}
+
+/** The positions of the changes to evict, in descending order. */
+function evictable(log: DefinitionLog, level: number): readonly number[] {
+  const older = log.length - RETAINED_CHANGES;
+  if (older <= 0) return [];
+  if (level < SHARES_LEVEL) return [0];
+  const counts = new Map<string, number>();
+  const positions: number[] = [];
+  for (let at = log.length - 1; at >= 0; at--) {
+    const rank = addCount(counts, log[at]?.change.definition.namespace ?? '', 1);
+    if (at < older && rank > NAMESPACE_CHANGES) positions.push(at);
+  }
+  return log.length - positions.length > MAX_CHANGES ? [0] : positions;
 }
 
 /**

@@ -3,7 +3,15 @@
 // rotation by itself. Overrides are evicted after a day of registry time, or oldest first beyond a
 // size limit. Eviction runs while commands are applied, so it is identical on all nodes. Requires
 // command level 2.
-import { instanceKey, loadOverride, overrideKey, storeOverride } from '../codec/record-codec.ts';
+import { largestGroup } from '../../../shared/lib/owner-counts.ts';
+import { SHARES_LEVEL } from '../../../shared/model/command-levels.ts';
+import {
+  instanceKey,
+  loadOverride,
+  overrideKey,
+  parseKey,
+  storeOverride,
+} from '../codec/record-codec.ts';
 import {
   type RecordHash,
   addRecord,
@@ -39,8 +47,9 @@ interface Override extends RecordHash {
 export interface Overrides {
   /** By instance key, in order of removal. */
   readonly byInstance: Map<string, Override>;
-  /** The keys of `byInstance` by address, in the same order. */
+  /** The keys of `byInstance` by address and by namespace, in the same order. */
   readonly byAddress: Map<string, Set<string>>;
+  readonly byNamespace: Map<string, Set<string>>;
   /**
    * Sequence number of the newest existing override, or 0. Unlike a counter that only increases, it
    * can be restored from the records after a restart.
@@ -49,12 +58,13 @@ export interface Overrides {
 }
 
 export function emptyOverrides(): Overrides {
-  return { byInstance: new Map(), byAddress: new Map(), newest: 0 };
+  return { byInstance: new Map(), byAddress: new Map(), byNamespace: new Map(), newest: 0 };
 }
 
 interface OverridesState {
   readonly overrides: Overrides;
   readonly tracker: RecordTracker;
+  readonly level: number;
   readonly registryTimeMs: number;
 }
 
@@ -77,16 +87,27 @@ export function putOverride(
   // maintenance.
   const [, ...later] = overrides.byAddress.get(address) ?? [];
   if (later[0] !== undefined && later.length >= MAX_PER_ADDRESS) evict(state, later[0]);
-  for (const oldest of overrides.byInstance.keys()) {
-    if (overrides.byInstance.size <= MAX_OVERRIDES) return;
-    evict(state, oldest);
-  }
+  if (overrides.byInstance.size > MAX_OVERRIDES) evictOldest(state);
+}
+
+/** From SHARES_LEVEL, evicts the oldest override of the namespace that has the most. */
+function evictOldest(state: OverridesState): void {
+  const { byInstance, byNamespace } = state.overrides;
+  const [oldest] = byInstance.values();
+  const names =
+    state.level < SHARES_LEVEL
+      ? byInstance.keys()
+      : oldest && largestGroup(byNamespace, parseKey(oldest.key).scope);
+  const [name] = names ?? [];
+  if (name !== undefined) evict(state, name);
 }
 
 function append(overrides: Overrides, name: string, override: Override): void {
   const { address, sequence } = override;
   overrides.byInstance.set(name, override);
   overrides.newest = sequence;
+  const { scope } = parseKey(override.key);
+  overrides.byNamespace.set(scope, (overrides.byNamespace.get(scope) ?? new Set()).add(name));
   if (address === '') return;
   overrides.byAddress.set(address, (overrides.byAddress.get(address) ?? new Set()).add(name));
 }
@@ -165,14 +186,18 @@ function isExpired({ registryTimeMs }: Override, nowMs: number): boolean {
   return nowMs - registryTimeMs >= RETENTION_MS;
 }
 
+function unindex(index: Map<string, Set<string>>, group: string, name: string): void {
+  const names = index.get(group);
+  if (names?.delete(name) && names.size === 0) index.delete(group);
+}
+
 function evict({ overrides, tracker }: OverridesState, name: string): void {
   const { byInstance } = overrides;
   const override = byInstance.get(name);
   if (override === undefined) return;
   byInstance.delete(name);
-  const atAddress = overrides.byAddress.get(override.address);
-  atAddress?.delete(name);
-  if (atAddress?.size === 0) overrides.byAddress.delete(override.address);
+  unindex(overrides.byAddress, override.address, name);
+  unindex(overrides.byNamespace, parseKey(override.key).scope, name);
   if (override.sequence === overrides.newest) {
     overrides.newest = 0;
     for (const { sequence } of byInstance.values()) overrides.newest = sequence;

@@ -4,6 +4,7 @@ import type { JournalIndex, JournalQuery } from '../contract.ts';
 import { BLOCK_CHANGES, findBlock, oldestRevisionOf, type Journal, oldestMs } from './journal.ts';
 import { instanceHash, NAMESPACE_UNIT, serviceHash } from '../codec/journal-codec.ts';
 import type { RegistryState } from '../registry-state.ts';
+import type { Block } from './reserved-blocks.ts';
 import type { View } from '../access/view.ts';
 
 const positionOf = (block: number, at: number): number => block * BLOCK_CHANGES + at;
@@ -14,10 +15,10 @@ export const journalIndex = (state: Pick<RegistryState, 'journal' | 'tracker'>):
   next: (positions) => nextChanges(state.journal, positions),
   block: (position) => findBlock(state, Math.floor(position / BLOCK_CHANGES)),
   hasMoves: () =>
-    [...state.journal.blocks, state.journal.open].some(({ services }) => services.some(isMove)),
-  get retainedFrom() {
-    return positionOf(state.journal.blocks[0]?.number ?? state.journal.number, 0);
-  },
+    [...closedBlocks(state.journal), state.journal.open].some(({ services }) =>
+      services.some(isMove),
+    ),
+  closedBlocks: () => closedBlocks(state.journal).map(({ number }) => positionOf(number, 0)),
   get openFrom() {
     return positionOf(state.journal.number, 0);
   },
@@ -40,6 +41,10 @@ interface BlockIndex {
   readonly reweights: readonly number[] | undefined;
 }
 
+/** Oldest first. */
+const closedBlocks = ({ reserved, blocks }: Journal): readonly Block[] =>
+  reserved.blocks.size === 0 ? blocks : [...reserved.blocks.values(), ...blocks];
+
 const openIndex = ({ number, open }: Journal): BlockIndex => ({ number, ...open });
 
 interface Bounds {
@@ -58,6 +63,7 @@ function findChanges(
   const found: number[] = [];
   const search = ({ number, newestMs, instances, services, reweights = [] }: BlockIndex): void => {
     if (newestMs < query.sinceMs || positionOf(number, 0) >= beforePos) return;
+    const isReserved = journal.reserved.blocks.has(number);
     let skipped = query.skipsReweights ? reweights.length : 0;
     for (let at = instances.length - 1; at >= 0 && found.length < limit; at--) {
       if (skipped > 0 && reweights[skipped - 1] === at) {
@@ -66,12 +72,15 @@ function findChanges(
       }
       const position = positionOf(number, at);
       const isMatch = position < beforePos && matches(instances[at] ?? 0, services[at] ?? 0);
-      if (isMatch && isVisible(position)) found.push(position);
+      if (!isMatch || (isReserved && !journal.reserved.isKeptFor(number, services[at] ?? 0)))
+        continue;
+      if (isVisible(position)) found.push(position);
     }
   };
   search(openIndex(journal));
-  for (let at = journal.blocks.length - 1; at >= 0 && found.length < limit; at--) {
-    const block = journal.blocks[at];
+  const blocks = closedBlocks(journal);
+  for (let at = blocks.length - 1; at >= 0 && found.length < limit; at--) {
+    const block = blocks[at];
     if (block !== undefined) search(block);
   }
   return found;
@@ -141,7 +150,7 @@ function nextChanges(journal: Journal, positions: readonly number[]): ReadonlyMa
       else if (before !== undefined) waiting.delete(key);
     }
   };
-  for (const block of journal.blocks) scan(block);
+  for (const block of closedBlocks(journal)) scan(block);
   scan(openIndex(journal));
   return next;
 }

@@ -3,6 +3,7 @@
 // record each. A node keeps in memory only the block that is being filled (the open block) and an
 // index of the others. The journal is written while commands are applied, so it is identical on all
 // nodes. Requires command level 5.
+import { SHARES_LEVEL } from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import type { CommandHeader } from '../command.ts';
@@ -20,7 +21,6 @@ import {
 } from '../codec/journal-codec.ts';
 import { parseKey } from '../codec/record-codec.ts';
 import {
-  type RecordHash,
   addHashed,
   hashLoadedRecord,
   subtractHash,
@@ -30,6 +30,7 @@ import {
 import { storedBytes } from '../record-memory.ts';
 import { type Hash64, hashRecord } from '../state-hash.ts';
 import type { Change, InstanceRecord } from '../types.ts';
+import { type Block, ReservedBlocks } from './reserved-blocks.ts';
 
 /** All nodes must apply the same limits, so changing any requires a new command level. */
 const RETAINED_CHANGES = 100_000;
@@ -40,10 +41,6 @@ const RETAINED_CHANGES = 100_000;
 const MAX_ENTRIES = 500_000;
 export const BLOCK_CHANGES = 64;
 const BLOCK_BYTES = 32 << 10;
-
-interface Block extends BlockHead, RecordHash {
-  readonly number: number;
-}
 
 /** The block that is being filled. */
 interface OpenBlock {
@@ -66,8 +63,10 @@ interface OpenBlock {
 }
 
 export interface Journal {
-  /** Closed blocks, oldest first. */
+  /** Consecutive closed blocks, oldest first. */
   readonly blocks: Block[];
+  /** Older blocks, which the counts below exclude. */
+  readonly reserved: ReservedBlocks;
   /** Number of changes in the closed blocks, and how many of them are reweights. */
   count: number;
   reweights: number;
@@ -90,6 +89,7 @@ const emptyBlock = (): OpenBlock => ({
 
 export const emptyJournal = (): Journal => ({
   blocks: [],
+  reserved: new ReservedBlocks(),
   count: 0,
   reweights: 0,
   number: 0,
@@ -103,7 +103,7 @@ interface JournalState {
 
 /** Appends the changes of one command. */
 export function appendToJournal(
-  state: JournalState,
+  state: JournalState & { readonly level: number },
   { unixTimeMs: atMs, from: source }: Pick<CommandHeader, 'unixTimeMs' | 'from'>,
   changes: readonly Change[],
   at: Revision,
@@ -131,7 +131,7 @@ export function appendToJournal(
     add(journal.open, entry, instanceHash(instanceId), cachedHash(journal.open, record, before));
     journal.open.stored = undefined;
     journal.open.isFlushed = false;
-    if (isFull(journal.open)) closeBlock(state);
+    if (isFull(journal.open)) closeBlock(state, state.level);
   }
 }
 
@@ -166,26 +166,36 @@ const isFull = ({ entries, bytes }: OpenBlock): boolean =>
  * Turns the open block into an ordinary record, then evicts old blocks as long as at least
  * RETAINED_CHANGES changes remain. Eviction can drop part of one command's changes.
  */
-function closeBlock({ journal, tracker }: JournalState): void {
-  const { blocks, number, open } = journal;
+function closeBlock({ journal, tracker }: JournalState, level: number): void {
+  const { blocks, reserved, number, open } = journal;
   const head = headOf(open);
   const { value, hash } = encodeOpenBlock(journal);
-  blocks.push({
+  const closed = {
     number,
     ...head,
     instances: Uint32Array.from(head.instances),
     services: Uint32Array.from(head.services),
     ...addHashed(tracker, blockKey(number), value, hash),
-  });
+  };
+  blocks.push(closed);
   count(journal, head, 1);
   journal.number = number + 1;
   journal.open = emptyBlock();
+  const evict = (block: Block | undefined): void =>
+    block && deleteUnverified(tracker, blockKey(block.number), block);
+  for (const block of reserved.onClosed(closed)) evict(block);
+  for (const block of takeDisplaced(journal))
+    evict(level < SHARES_LEVEL ? block : reserved.onDisplaced(block));
+}
+
+function* takeDisplaced(journal: Journal): Generator<Block> {
+  const { blocks } = journal;
   for (;;) {
     const [oldest] = blocks;
     if (oldest === undefined || !isEvictable(journal, oldest)) return;
-    deleteUnverified(tracker, blockKey(oldest.number), oldest);
     count(journal, oldest, -1);
     blocks.shift();
+    yield oldest;
   }
 }
 
@@ -253,7 +263,7 @@ export function findBlock(
     const { value, hash } = encodeOpenBlock(journal);
     return { key, cached: value, hash, first };
   }
-  const block = blocks[number - (blocks[0]?.number ?? 0)];
+  const block = blocks[number - (blocks[0]?.number ?? 0)] ?? journal.reserved.blocks.get(number);
   if (block === undefined) return undefined;
   return { key, cached: tracker.dirty.get(key), hash: { a: block.hashA, b: block.hashB }, first };
 }
@@ -297,6 +307,8 @@ export function journalLoader(state: JournalState) {
       for (const block of journal.blocks) count(journal, block, 1);
       journal.number = last.number + 1;
       reopenBlock(state, loadBlockEntries(last.value));
+      for (const block of journal.blocks) journal.reserved.onClosed(block);
+      for (const block of takeDisplaced(journal)) journal.reserved.blocks.set(block.number, block);
     },
   };
 }

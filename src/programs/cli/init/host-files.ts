@@ -85,6 +85,8 @@ dns_when_outdated: fail
 consul_when_outdated: fail
 # The last instances of a service stay in use when all fail. Change it with rollcall protect --all.
 protect_services: true
+# No namespace can use up the instances or the virtual addresses of the cluster.
+reserve_shares: true
 # At boot, the host may get its address and the time after the node has started.
 wait_for_listen: true
 `;

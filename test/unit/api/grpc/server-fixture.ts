@@ -40,7 +40,7 @@ import { pollUntil, until } from '../../../support/poll.ts';
 import { secrets } from '../../../support/secrets.ts';
 
 export interface FixtureOptions {
-  readonly limits?: Partial<Limits>;
+  readonly limits?: Partial<Limits> & { readonly reserveShares?: boolean };
   /** Cluster size; the listener belongs to n1. Default: 1. */
   readonly members?: number;
   readonly requests?: RequestMetrics;

@@ -98,6 +98,7 @@ test('the unit starts only the server, whose exit code can prevent a restart', a
   await init('a b c');
   expect(read('a/rollcall.service').match(/^Exec(?!Reload)\w+/gm)).toEqual(['ExecStart']);
   expect(read('a/rollcall.yaml')).toContain('wait_for_listen: true');
+  expect(read('a/rollcall.yaml')).toContain('reserve_shares: true');
 });
 
 test('after a move of the directory, the error names the file to correct', async () => {

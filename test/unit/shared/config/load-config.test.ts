@@ -65,6 +65,7 @@ describe('a configuration', () => {
       allowRemoteAdmin: false,
       holdCommandLevel: false,
       protectServices: false,
+      reserveShares: false,
       replacesLostCluster: false,
       waitForListen: false,
       replica: false,

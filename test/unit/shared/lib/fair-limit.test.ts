@@ -14,3 +14,15 @@ test('owners that keep retrying settle at equal shares, and anonymous ones get t
   const large = { owner: { name: 'd', isAnonymous: false }, evict: () => undefined };
   expect([limit.acquire(large, 1, 4), limit.total]).toEqual([false, 10]);
 });
+
+test('issued grants divide the share of their issuer', () => {
+  const limit = new FairLimit(12);
+  const fill = (name: string, issuer?: string): number => {
+    const owner = { name, issuer, isAnonymous: false };
+    let count = 0;
+    while (limit.acquire({ owner, evict: () => undefined })) count++;
+    return count;
+  };
+  const counts = [fill('bank'), fill('shop'), fill('a', 'shop'), fill('b', 'shop'), fill('bank')];
+  expect(counts).toEqual([12, 6, 3, 2, 0]);
+});
