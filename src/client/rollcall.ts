@@ -33,7 +33,8 @@ import { isServiceName, validNamespace, validService } from './core/names.ts';
 import { checkOptions, warnInvalidOption, warnUnknownOptions } from './core/option-names.ts';
 import { Outage } from './core/outage.ts';
 import type { OwnInstance } from './registration/own-instance.ts';
-import { Provider, type RegisterOptions } from './registration/provider.ts';
+import type { ActiveOptions, ActiveWork, RegisterOptions } from './registration/options.ts';
+import { Provider } from './registration/provider.ts';
 import type { OtherServer } from './registration/server-address.ts';
 import { ClientError } from './core/client-error.ts';
 import { POLICY_LIMITS } from '../shared/model/call-policy.ts';
@@ -262,6 +263,21 @@ export class Rollcall {
   ): Promise<OwnInstance> {
     noteRegistration(service);
     return this.#provider.register(service, server, options);
+  }
+
+  /**
+   * Runs `work` whenever this process is the one active instance of the service, whose name then
+   * leads to `server`. Resolves after a shutdown. Rejects like `register`, or if the work fails or
+   * outlasts its lease.
+   */
+  runActive(
+    service: string,
+    server: Server | OtherServer | undefined,
+    work: ActiveWork,
+    options: ActiveOptions = {},
+  ): Promise<void> {
+    noteRegistration(service);
+    return this.#provider.runActive(service, server, work, options);
   }
 
   /**

@@ -36,7 +36,7 @@ export type { Check } from './registration/definition.ts';
 export type { Left, LeaveOptions, OwnInstance } from './registration/own-instance.ts';
 export type { ShutdownOptions } from './registration/shutdown.ts';
 export type { OtherServer } from './registration/server-address.ts';
-export type { RegisterOptions } from './registration/provider.ts';
+export type { ActiveOptions, ActiveWork, RegisterOptions } from './registration/options.ts';
 export type { ExplainOptions, GrpcOptions, Rollcall } from './rollcall.ts';
 export type { CallEvent } from './adapters/instrumentation.ts';
 export type { Affinity } from './balancer/affinity.ts';
@@ -216,6 +216,7 @@ async function closeDefault(): Promise<void> {
 const shared: DefaultClient = {
   service: (name, options) => getDefault().service(name, options),
   register: (service, server, options) => getDefault().register(service, server, options),
+  runActive: (...args) => getDefault().runActive(...args),
   explain: (id, options) => getDefault().explain(id, options),
   history: (options) => getDefault().history(options),
   services: (options) => getDefault().services(options),

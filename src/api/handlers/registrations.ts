@@ -12,6 +12,8 @@ import {
   type ApplyResult,
   type CommandBody,
   findReportedCheck,
+  fingerprintOf,
+  isElectionLease,
   type ReportCheck,
   sharedInterval,
   visibleRegistry,
@@ -121,9 +123,24 @@ export function setStatus(
   const command = { ...parseSetStatus(input, context.limits), ...forceOf(context, input) };
   const drainMs = parseDrain(input.drain, context.limits);
   if (drainMs !== undefined) checkDrainable(command);
-  return withDrain(context, { command, drainMs }, caller, () =>
-    write(context, command, input.requestId, caller, 'statusSet'),
-  );
+  // The next holder of a lease would inherit maintenance mode, so the holder resigns instead.
+  const record = context.node.registry.get(command.namespace, command.instanceId);
+  const resigns = command.maintenance === true && record !== undefined && isElectionLease(record);
+  const body = resigns
+    ? ({ ...command, maintenance: undefined, lifecycle: 'draining' } as const)
+    : command;
+  return withDrain(context, { command: body, drainMs }, caller, async () => {
+    const identity = {
+      command: body,
+      requestId: input.requestId,
+      fingerprint: input.requestId && fingerprintOf(command),
+    };
+    const { result, principal } = await submitAsClient(context, identity, caller, (options) =>
+      context.node.writes.execute(body, options),
+    );
+    if (result.kind !== 'statusSet') throw toError(result, principal);
+    return result;
+  });
 }
 
 export async function reportCheck(

@@ -2,6 +2,7 @@
 // instances of any status in one response. On an error, Prometheus keeps its current targets.
 import { Readable } from 'node:stream';
 import { formatAddress } from '../../shared/lib/address.ts';
+import { STANDBY_KEY } from '../../shared/model/election.ts';
 import { conditionOf } from '../../shared/model/condition.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
 import { jsonText } from '../../shared/lib/json-text.ts';
@@ -129,17 +130,17 @@ async function* jsonArray(first: string, others: AsyncIterable<string>): AsyncGe
   yield ']\n';
 }
 
-/** Returns '' for an instance without a port, which cannot be scraped. */
+/** Returns '' for an instance without a port or on standby, which cannot be scraped. */
 function targetOf({ encoded }: InstanceRecord): string {
   const instance = decodeInstance(encoded);
   const { host, port } = instance;
-  if (port === 0) return '';
+  if (port === 0 || instance.metadata.has(STANDBY_KEY)) return '';
   const labels: Record<string, string> = {
     namespace: instance.namespace,
     service: instance.serviceName,
     instance_id: instance.instanceId,
     status: instance.status,
-    condition: conditionOf(instance),
+    condition: conditionOf({ ...instance, metadata: {} }),
     version: instance.version,
     region: instance.region,
     zone: instance.zone,

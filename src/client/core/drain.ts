@@ -71,20 +71,35 @@ export const childSignal = (signal: AbortSignal | undefined): { readonly signal?
  * Resends the deregistration with a drain, and returns the watchers still pending after
  * `drainMs`. Returns undefined on a ClientError, which must not block the shutdown.
  */
-export async function pendingWatchers(
+export function pendingWatchers(
   client: Pick<RegistryCalls, 'deregister' | 'runtime' | 'timeoutMs'>,
   request: DeregisterRequest,
   drainMs: number,
   signal?: AbortSignal,
 ): Promise<DrainResult | undefined> {
+  return drainOrSkip(
+    client,
+    (drain, context) => client.deregister({ ...request, drain }, context),
+    drainMs,
+    signal,
+  );
+}
+
+/** The same for any write that takes a drain. */
+export async function drainOrSkip(
+  client: Pick<RegistryCalls, 'runtime' | 'timeoutMs'>,
+  send: (drain: Drain, context: CallContext) => Promise<DrainResult>,
+  drainMs: number,
+  signal?: AbortSignal,
+): Promise<DrainResult | undefined> {
   const call = async (drain: Drain, context: CallContext): Promise<DrainResult> => {
     try {
-      return await client.deregister({ ...request, drain }, context);
+      return await send(drain, context);
     } catch (error) {
       const isRejected = error instanceof ClientError && error.status === 'INVALID_ARGUMENT';
       if (!isRejected || (drain.timeout_ms ?? 0) <= SAFE_DRAIN_MS) throw error;
       // The timeout exceeds the node's limit for one call, so split the wait over several calls.
-      return client.deregister({ ...request, drain: { timeout_ms: SAFE_DRAIN_MS } }, context);
+      return send({ timeout_ms: SAFE_DRAIN_MS }, context);
     }
   };
   try {

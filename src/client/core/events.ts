@@ -64,6 +64,13 @@ export type ClientEvent =
    * are unusable (emitted once).
    */
   | { readonly kind: 'certificate'; readonly sentence: string }
+  /** A step of `runActive`. */
+  | {
+      readonly kind: 'election';
+      readonly service: string;
+      readonly state: 'standby' | 'waiting' | 'active' | 'resigning' | 'error';
+      readonly message: string;
+    }
   /** The cache file cannot be read or written. The client works without it. */
   | { readonly kind: 'cache-file'; readonly reason: string }
   /** Deregistration failed; the instance will expire after its TTL. */
@@ -82,6 +89,7 @@ const WARNINGS: ReadonlySet<ClientEvent['kind']> = new Set([
   'forced-exit',
   'shared-id',
   'cache-file',
+  'election',
 ] as const);
 
 /** Further channels, with standard names. An event keeps its `kind` there. */
@@ -102,7 +110,7 @@ export function createEventEmitter(logger: Logger | undefined): EmitEvent {
     if (alias !== undefined) channel(`rollcall:client:${alias}`).publish(event);
     const [level, line] = logLineOf(event);
     if (logger !== undefined) logger[level](`rollcall: ${printable(line)}`);
-    else if (unwarned.delete(event.kind)) {
+    else if (level === 'warn' && unwarned.delete(event.kind)) {
       const code = `ROLLCALL_${event.kind.toUpperCase().replaceAll('-', '_')}`;
       const text =
         event.kind === 'outage'
@@ -165,6 +173,8 @@ function logLineOf(event: ClientEvent): readonly ['info' | 'warn', string] {
         'warn',
         `the first worker that stops will deregister ${event.id} for all workers (${event.reason}): omit the id option`,
       ];
+    case 'election':
+      return [event.state === 'error' ? 'warn' : 'info', `${event.service}: ${event.message}`];
     case 'cache-file':
       return ['warn', event.reason];
     case 'grant-ends':

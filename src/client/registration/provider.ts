@@ -6,33 +6,20 @@ import type { RegistryApi } from '../core/registry-api.ts';
 import { validNamespace, validService } from '../core/names.ts';
 import { checkOptions, warnInvalidOption } from '../core/option-names.ts';
 import type { Outage } from '../core/outage.ts';
-import { randomHex } from '../core/process.ts';
+import { finishesWithin, randomHex } from '../core/process.ts';
+import type { ActiveOptions, ActiveWork, RegisterOptions } from './options.ts';
+import { runActive } from '../election/run-active.ts';
 import { advertisedHost } from './advertised-host.ts';
 import { CheckReports } from './check-reports.ts';
 import type { InstanceSpec } from './registration.ts';
 import { withoutRejectedField } from './rejected-fields.ts';
-import { type Definition, buildInstance, withoutWildcardHost } from './definition.ts';
+import { buildInstance, withoutWildcardHost } from './definition.ts';
 import { OwnInstance } from './own-instance.ts';
 import { type ActiveInstance, ActiveInstances } from './active-instances.ts';
 import { untilListening, type OtherServer } from './server-address.ts';
-import { Shutdown, type ShutdownOptions, TIMEOUT_OPTIONS, parseTimeouts } from './shutdown.ts';
+import { Shutdown, TIMEOUT_OPTIONS, parseTimeouts } from './shutdown.ts';
 import { shutDownOnSignal } from './signals.ts';
 import { workerGroup } from './worker-group.ts';
-
-export interface RegisterOptions extends Definition, ShutdownOptions {
-  /** Default: the client's namespace. */
-  readonly namespace?: string;
-  /**
-   * By default, SIGTERM and SIGINT deregister and drain the instance. Then the application's own
-   * handlers are called; if it has none, the server is closed and the process exits. With false,
-   * the SDK ignores signals and the application calls `leave`.
-   */
-  readonly signals?: boolean;
-  /** Closes the server after the drain, as in `() => app.close()`. Default: `server.close()`. */
-  readonly close?: () => unknown;
-  /** Cancels a pending registration, which rejects with the signal's reason. */
-  readonly signal?: AbortSignal;
-}
 
 export interface ProviderParts {
   readonly api: RegistryApi;
@@ -45,7 +32,9 @@ export interface ProviderParts {
 }
 
 const RETRY_MS = 1000;
-const REGISTER_OPTIONS = {
+/** How long `close` waits for the work of `runActive`, which may itself be waiting for `close`. */
+const CLOSE_WAIT_MS = 25_000;
+const ACTIVE_OPTIONS = {
   id: true,
   host: true,
   port: true,
@@ -57,15 +46,14 @@ const REGISTER_OPTIONS = {
   zone: true,
   weight: true,
   ports: true,
-  status: true,
   ttlMs: true,
-  permanent: true,
   namespace: true,
   signals: true,
   close: true,
   signal: true,
   ...TIMEOUT_OPTIONS,
 } as const;
+const REGISTER_OPTIONS = { ...ACTIVE_OPTIONS, status: true, permanent: true } as const;
 
 const closeOption = ({ close }: RegisterOptions): RegisterOptions['close'] =>
   close === undefined || typeof close === 'function'
@@ -79,6 +67,7 @@ export class Provider {
   readonly #emit: EmitEvent;
   readonly #closed: AbortSignal;
   readonly #instances: ActiveInstances;
+  readonly #candidates = new Set<Promise<void>>();
 
   constructor({ api, namespace, outage, emit, closed }: ProviderParts) {
     this.#api = api;
@@ -165,9 +154,36 @@ export class Provider {
     }
   }
 
+  /** See `Rollcall.runActive`. */
+  async runActive(
+    service: string,
+    server: Server | OtherServer | undefined,
+    work: ActiveWork,
+    options: ActiveOptions,
+  ): Promise<void> {
+    validService(service);
+    checkOptions(options, ACTIVE_OPTIONS);
+    const running = runActive(
+      {
+        api: this.#api,
+        namespace: this.#namespace,
+        emit: this.#emit,
+        closed: this.#closed,
+        service,
+        server,
+        work,
+        resolveHost: (bound, stop) => this.#resolveHost(bound, stop),
+      },
+      options,
+    );
+    this.#candidates.add(running);
+    await running.finally(() => this.#candidates.delete(running));
+  }
+
   /** Deregisters all remaining instances. Their servers stay open. */
-  close(): Promise<void> {
-    return this.#instances.close();
+  async close(): Promise<void> {
+    const resigned = finishesWithin(Promise.allSettled(this.#candidates), CLOSE_WAIT_MS);
+    await Promise.all([this.#instances.close(), resigned]);
   }
 
   /** Returns the host to advertise; undefined if stopped first. */

@@ -59,7 +59,7 @@ export interface ShutdownParts {
 
 export const TIMEOUT_OPTIONS = { drainMs: true, minDrainMs: true, graceMs: true } as const;
 
-const DRAIN_MS = 15_000;
+export const DRAIN_MS = 15_000;
 /** DRAIN_MS plus GRACE_MS stays within the 30 s that supervisors commonly allow. */
 const GRACE_MS = 10_000;
 const MAX_TIMEOUT_MS = 3_600_000;
@@ -218,6 +218,16 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     return this.#deregistered.promise;
   }
 
+  /** Asks clients to close their connections, until `keepConnections`. */
+  drainConnections(awaitsWatchers: () => boolean): void {
+    this.#drainConnections(awaitsWatchers).catch((error: unknown) => this.#reportFailure(error));
+  }
+
+  keepConnections(): void {
+    this.#stopDraining?.();
+    this.#stopDraining = undefined;
+  }
+
   onFinished(listener: () => void): void {
     this.#finishListeners.push(listener);
   }
@@ -225,8 +235,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   /** Removes everything that was installed on the server and the process. */
   finish(): void {
     this.#isFinished = true;
-    this.#stopDraining?.();
-    this.#stopDraining = undefined;
+    this.keepConnections();
     this.#server.detach(this);
     for (const listener of this.#finishListeners.splice(0)) listener();
   }
@@ -261,7 +270,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
       const minDrainMs = this.#serverClosed === undefined ? (this.#timeouts.minDrainMs ?? 0) : 0;
       minDrain = minDrainMs > 0 ? runtime.sleep(minDrainMs) : Promise.resolve();
       this.#deregistered.resolve();
-      this.#drainConnections().catch((error: unknown) => this.#reportFailure(error));
+      this.drainConnections(() => this.#awaitsWatchers);
     };
     try {
       const pending = await deregister(drainMs, reason, onDeregistered);
@@ -274,11 +283,11 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     }
   }
 
-  async #drainConnections(): Promise<void> {
+  async #drainConnections(awaitsWatchers: () => boolean): Promise<void> {
     const { server } = this.#parts;
     if (!isServer(server)) await server.drain?.();
     else if (!this.#isFinished)
-      this.#stopDraining = this.#server.connections?.drain(() => this.#awaitsWatchers);
+      this.#stopDraining ??= this.#server.connections?.drain(awaitsWatchers);
   }
 
   async #leave(reason: string | undefined): Promise<Left> {

@@ -2,6 +2,7 @@
 import { type CommandBody, sharedInterval } from '../../core/registry/index.ts';
 import type { BeatFailure__Output } from '../../shared/schema/gen/rollcall/v1/BeatFailure.ts';
 import type { HeartbeatRequest } from '../../shared/schema/gen/rollcall/v1/HeartbeatRequest.ts';
+import type { RegisterRequest } from '../../shared/schema/gen/rollcall/v1/RegisterRequest.ts';
 import type { ReportCheckRequest } from '../../shared/schema/gen/rollcall/v1/ReportCheckRequest.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
@@ -35,8 +36,13 @@ export function memoryApi(memory: MemoryRegistry): RegistryApi {
       Promise.resolve({ node_id: 'test', command_level: memory.registry.level, members: [] }),
     watch: (options) => memory.watch(options),
     close: () => undefined,
-    register: call(({ instance, request_id: requestId = '' }) => {
-      const { generations, ...rest } = register(memory, [instance as InstanceSpec], requestId);
+    register: call(({ instance, request_id: requestId = '', ...condition }) => {
+      const { generations, ...rest } = register(
+        memory,
+        [instance as InstanceSpec],
+        requestId,
+        condition,
+      );
       return { ...rest, generation: generations[0] ?? '0', replaced: null };
     }),
     registerBatch: call(({ instances = [], request_id: requestId = '' }) => {
@@ -69,14 +75,28 @@ export function memoryApi(memory: MemoryRegistry): RegistryApi {
   };
 }
 
-function register(memory: MemoryRegistry, instances: readonly InstanceSpec[], requestId: string) {
+function register(
+  memory: MemoryRegistry,
+  instances: readonly InstanceSpec[],
+  requestId: string,
+  condition?: RegisterRequest,
+) {
   const items = instances.map((instance) => toRegisterItem(instance));
-  for (const { namespace, instanceId } of items) memory.recordHeartbeat(namespace, instanceId);
-  const result = expectResult(
-    memory.write({ kind: 'registerBatch', items }, requestId),
-    'registered',
-  );
-  for (const { namespace, instanceId } of items) memory.startChecks(namespace, instanceId);
+  const [item] = items;
+  const body: CommandBody =
+    item && condition
+      ? {
+          kind: 'register',
+          item,
+          ifGeneration: generationFrom(condition.if_generation),
+          ...(condition.if_absent && { ifAbsent: true }),
+        }
+      : { kind: 'registerBatch', items };
+  const result = expectResult(memory.write(body, requestId), 'registered');
+  for (const { namespace, instanceId } of items) {
+    memory.recordHeartbeat(namespace, instanceId);
+    memory.startChecks(namespace, instanceId);
+  }
   return {
     revision: String(result.revision),
     generations: result.generations.map(String),

@@ -67,7 +67,7 @@ export function toRegisterItem(
   instance: InstanceSpec,
   overrides: { ttlMs?: number } = {},
 ): RegisterItem {
-  if (!instance.service_name || !instance.host || !instance.port) {
+  if (!instance.service_name || !instance.host || !(instance.port || instance.origin)) {
     throw toClientError(invalidArgument('instance', 'needs service_name, host and port'));
   }
   const input = decodeInstance(instanceBytes(instance));

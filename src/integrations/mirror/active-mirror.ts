@@ -5,7 +5,7 @@ import { deferred } from '../../shared/lib/deferred.ts';
 import type { MirrorState, MirrorStatus } from '../../shared/model/mirror-status.ts';
 import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import { Drains } from './drains.ts';
-import type { Lease } from './lease.ts';
+import type { MirrorLease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';
 import { type Entry, isWithdrawal, RecordTable, type Write } from './record-table.ts';
 import { REMOVAL_HOLD_MS, RemovalGuard } from './removal-guard.ts';
@@ -25,7 +25,7 @@ const UPDATES_PER_ROUND = 1000;
 export class ActiveMirror {
   readonly #options: MirrorOptions;
   readonly #runtime: ClientRuntime;
-  readonly #lease: Lease;
+  readonly #lease: MirrorLease;
   readonly #table: RecordTable;
   readonly #drains: Drains;
   readonly #writer: Writer;
@@ -52,7 +52,7 @@ export class ActiveMirror {
   #sourceProblem = '';
   #localProblem = '';
 
-  constructor(options: MirrorOptions, lease: Lease) {
+  constructor(options: MirrorOptions, lease: MirrorLease) {
     const { client, staleAfterMs } = options;
     this.#options = options;
     this.#runtime = client.runtime;
@@ -269,7 +269,7 @@ export class ActiveMirror {
       await this.#tryLocal(async () => {
         if (lease.remainingMs < (2 * lease.ttlMs) / 3) {
           const sentMs = this.#runtime.now();
-          this.#localWatch.check(await lease.renew(signal), sentMs);
+          this.#localWatch.check(await lease.renew({ signal }), sentMs);
         } else await this.#reporter.publishIfDue(status, lease);
       });
       await this.#runtime.sleep(TICK_MS, signal);

@@ -1,10 +1,16 @@
 // Lists the active mirrors, and removes the records of a stopped one.
-import { ClientError, fetchAllPages, type RegistryClient, runBounded } from '../../client/index.ts';
+import {
+  ClientError,
+  fetchAllPages,
+  type RegistryClient,
+  runBounded,
+  isConflict,
+} from '../../client/index.ts';
 import { MIRROR_SOURCE } from '../../shared/model/consul/names.ts';
 import { MIRROR_KEY, MIRROR_SERVICE, type MirrorStatus } from '../../shared/model/mirror-status.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { ListInstancesRequest } from '../../shared/schema/gen/rollcall/v1/ListInstancesRequest.ts';
-import { activeStatus, isConflict, readLease } from './lease.ts';
+import { activeStatus, readLease } from './lease.ts';
 import { isOwnedBy } from './record.ts';
 
 const CONCURRENT_REMOVALS = 64;

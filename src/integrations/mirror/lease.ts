@@ -1,5 +1,11 @@
 // The instance that makes one process the active mirror, and that carries its status.
-import { type CallContext, ClientError, type RegistryClient } from '../../client/index.ts';
+import {
+  type CallContext,
+  ClientError,
+  isExpired,
+  Lease,
+  type RegistryClient,
+} from '../../client/index.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
 import {
   leaseId,
@@ -16,7 +22,6 @@ const MAX_TTL_MS = 10_000;
 const MIN_TTL_MS = 2000;
 /** A mirror accepts no connections, but an instance needs an address (RFC 6761). */
 const ADDRESS = { host: 'mirror.invalid', port: 1 };
-const RELEASE_TIMEOUT_MS = 2000;
 
 export interface LeaseOptions {
   readonly client: RegistryClient;
@@ -37,10 +42,6 @@ export function activeStatus(
   return parseStatus(instance.instance_id, instance.metadata, ageMs);
 }
 
-/** The expiry brake may keep an expired instance for two minutes. */
-export const isExpired = ({ status, maintenance }: Instance__Output): boolean =>
-  status === 'UNHEALTHY' && !maintenance;
-
 /** The instance with the id of this mirror's lease, if there is one. */
 export async function readLease(
   client: RegistryClient,
@@ -57,30 +58,19 @@ export async function readLease(
   }
 }
 
-export class Lease {
-  /** Short enough that a standby takes over before the records expire. */
-  readonly ttlMs: number;
+export class MirrorLease extends Lease {
   readonly #options: LeaseOptions;
-  #generation = '0';
-  #isLost = false;
-  #validUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: LeaseOptions) {
+    const { client, name, staleAfterMs, requestId } = options;
+    // Short enough that a standby takes over before the records expire.
+    const ttl_ms = Math.max(MIN_TTL_MS, Math.min(MAX_TTL_MS, Math.floor(staleAfterMs / 3)));
+    super(
+      client,
+      { service_name: MIRROR_SERVICE, instance_id: leaseId(name), ...ADDRESS, ttl_ms },
+      requestId,
+    );
     this.#options = options;
-    this.ttlMs = Math.max(MIN_TTL_MS, Math.min(MAX_TTL_MS, Math.floor(options.staleAfterMs / 3)));
-  }
-
-  /** The time for which the lease cannot expire, measured from before its last renewal. */
-  get remainingMs(): number {
-    if (this.#isLost) return 0;
-    return Math.max(0, this.#validUntilMs - this.#options.client.runtime.now());
-  }
-
-  /** Registers the lease in place of `generation`, or if it is absent. False if that fails. */
-  acquire(status: MirrorStatus, generation: string | undefined, signal: AbortSignal) {
-    const condition =
-      generation === undefined ? { if_absent: true } : { if_generation: generation };
-    return this.#register(status, condition, { signal });
   }
 
   /**
@@ -93,64 +83,14 @@ export class Lease {
     for (const { instance } of changes) {
       if (instance?.instance_id !== id || instance.namespace !== DEFAULT_NAMESPACE) continue;
       // A removal has no metadata.
-      if (instance.metadata['process'] !== process) this.#isLost = true;
+      if (instance.metadata['process'] !== process) this.markLost();
     }
   }
 
   /** Replaces the published status, which also renews the lease. */
   async publish(status: MirrorStatus): Promise<void> {
-    const condition = { if_generation: this.#generation };
-    await this.#register(status, condition, { timeoutMs: this.remainingMs });
-  }
-
-  /** Returns the revision of the responding node. */
-  async renew(signal: AbortSignal): Promise<string> {
-    const { client, name } = this.#options;
-    const sentMs = client.runtime.now();
-    const beats = [{ instance_id: leaseId(name), generation: this.#generation }];
-    const context = { signal, timeoutMs: this.remainingMs };
-    const { failures, revision } = await client.heartbeat({ beats }, context);
-    this.#validUntilMs = failures.length === 0 ? sentMs + this.ttlMs : Number.NEGATIVE_INFINITY;
-    return revision;
-  }
-
-  /** Lets a standby take over at once. After a failure, the lease expires instead. */
-  async release(): Promise<void> {
-    const { client, name, requestId } = this.#options;
-    this.#validUntilMs = Number.NEGATIVE_INFINITY;
-    const request = { instance_id: leaseId(name), generation: this.#generation };
-    try {
-      const context = { timeoutMs: RELEASE_TIMEOUT_MS };
-      await client.deregister({ ...request, request_id: requestId() }, context);
-    } catch (error) {
-      if (!(error instanceof ClientError)) throw error;
-    }
-  }
-
-  async #register(status: MirrorStatus, condition: object, context: CallContext): Promise<boolean> {
-    const { client, name, requestId } = this.#options;
-    const sentMs = client.runtime.now();
-    const instance = {
-      service_name: MIRROR_SERVICE,
-      instance_id: leaseId(name),
-      ...ADDRESS,
-      metadata: statusMetadata(status),
-      ttl_ms: this.ttlMs,
-    };
-    try {
-      const request = { instance, ...condition, request_id: requestId() };
-      this.#generation = (await client.register(request, context)).generation;
-      this.#validUntilMs = sentMs + this.ttlMs;
-      return true;
-    } catch (error) {
-      if (!isConflict(error)) throw error;
-      this.#validUntilMs = Number.NEGATIVE_INFINITY;
-      return false;
-    }
+    const context = { timeoutMs: this.remainingMs };
+    if (!(await this.acquire(statusMetadata(status), this.identity.generation, context)))
+      this.markLost();
   }
 }
-
-/** True if a conditional write found another registration, or none. */
-export const isConflict = (error: unknown): boolean =>
-  error instanceof ClientError &&
-  (['ALREADY_EXISTS', 'NOT_FOUND'].includes(error.status) || error.reason === 'generation');

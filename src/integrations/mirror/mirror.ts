@@ -1,8 +1,8 @@
 // Runs a mirror process: a standby until it gets the lease, then the active mirror.
-import { ClientError } from '../../client/index.ts';
-import { leaseId, MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
+import { ClientError, isExpired } from '../../client/index.ts';
+import { leaseId, MIRROR_SERVICE, statusMetadata } from '../../shared/model/mirror-status.ts';
 import { ActiveMirror } from './active-mirror.ts';
-import { activeStatus, isExpired, Lease, readLease } from './lease.ts';
+import { activeStatus, MirrorLease, readLease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';
 import { SourceError } from './source.ts';
 import { initialStatus } from './status-reporter.ts';
@@ -57,8 +57,8 @@ class Standby {
   }
 
   /** Returns undefined if the signal is aborted first. */
-  async waitForLease(signal: AbortSignal): Promise<Lease | undefined> {
-    const lease = new Lease(this.#options);
+  async waitForLease(signal: AbortSignal): Promise<MirrorLease | undefined> {
+    const lease = new MirrorLease(this.#options);
     this.#lastLogged = '';
     this.#successfulProbes = 0;
     while (!signal.aborted) {
@@ -78,10 +78,11 @@ class Standby {
     return undefined;
   }
 
-  async #tryAcquire(lease: Lease, signal: AbortSignal): Promise<boolean> {
+  async #tryAcquire(lease: MirrorLease, signal: AbortSignal): Promise<boolean> {
     const { client, name, process } = this.#options;
     const holder = await readLease(client, name, { signal });
-    const acquire = () => lease.acquire(initialStatus(this.#options), holder?.generation, signal);
+    const acquire = () =>
+      lease.acquire(statusMetadata(initialStatus(this.#options)), holder?.generation, { signal });
     if (holder === undefined) return acquire();
     if (holder.service_name !== MIRROR_SERVICE) {
       const owner = `${leaseId(name)} is an instance of ${holder.service_name}`;

@@ -2,7 +2,7 @@
 import type { MirrorStatus } from '../../shared/model/mirror-status.ts';
 import { plural } from '../../shared/lib/plural.ts';
 import { durationText } from '../../shared/lib/time-text.ts';
-import type { Lease } from './lease.ts';
+import type { MirrorLease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';
 
 /** The shortest interval between publications, unless the state changes. */
@@ -45,7 +45,7 @@ export class StatusReporter {
     return this.#options.client.runtime.now();
   }
 
-  async publishIfDue(status: MirrorStatus, lease: Lease): Promise<void> {
+  async publishIfDue(status: MirrorStatus, lease: MirrorLease): Promise<void> {
     const atMs = this.#nowMs;
     // The lease was acquired with the status of an empty mirror.
     this.#published ??= { status: initialStatus(this.#options), atMs };

@@ -1,8 +1,13 @@
 // Applies a mirror's writes to the local cluster. No call starts or is retried after the lease may
 // have expired, and a write names the generation that it expects wherever the API allows it.
-import { type CallContext, ClientError, type RegistryClient } from '../../client/index.ts';
+import {
+  type CallContext,
+  ClientError,
+  type RegistryClient,
+  isConflict,
+  type Lease,
+} from '../../client/index.ts';
 import type { Drains } from './drains.ts';
-import { isConflict, type Lease } from './lease.ts';
 import { encodeBatch, serviceOf, toInstance } from './record-body.ts';
 import { isInSync, isWithdrawal, ownRecord, type RecordTable, type Write } from './record-table.ts';
 import { forEachConcurrently } from './tasks.ts';

@@ -1,5 +1,6 @@
 // Decides whether an instance gets traffic, and why not. Every view shows this decision. Nodes
 // store it in each record, so a change to `deriveCondition` requires a new command level.
+import { STANDBY_KEY } from './election.ts';
 
 /** The categories that `top` and the console count, from best to worst. */
 export const CATEGORIES = ['healthy', 'starting', 'draining', 'maintenance', 'failing'] as const;
@@ -11,6 +12,7 @@ export const CONDITIONS = {
   warning: { category: 'healthy', label: 'warning', exclusion: undefined },
   no_port: { category: 'healthy', label: 'no port', exclusion: 'without a port' },
   zero_share: { category: 'starting', label: '0% of split', exclusion: 'at 0% of the split' },
+  standby: { category: 'starting', label: 'standby', exclusion: 'on standby' },
   starting: { category: 'starting', label: 'starting', exclusion: 'starting' },
   draining: { category: 'draining', label: 'draining', exclusion: 'draining' },
   maintenance: { category: 'maintenance', label: 'maintenance', exclusion: 'in maintenance' },
@@ -97,12 +99,14 @@ interface InstanceMessage {
   readonly registered_weight?: number;
   readonly origin?: Origin | null | undefined;
   readonly checks?: readonly unknown[];
+  readonly metadata?: Readonly<Record<string, string>>;
 }
 
 const isCondition = (name: string): name is Condition => Object.hasOwn(CONDITIONS, name);
 
 export function conditionOf(instance: InstanceMessage): Condition {
-  const { condition = '', port } = instance;
+  const { condition = '', port, metadata = {} } = instance;
+  if (condition === 'starting' && STANDBY_KEY in metadata) return 'standby';
   return withPort(isCondition(condition) ? condition : inferCondition(instance), port);
 }
 

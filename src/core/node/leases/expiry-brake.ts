@@ -6,7 +6,13 @@
 // the schedule.
 import { SILENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { HeldInstances } from '../../ports/registry-node.ts';
-import { type Change, type InstanceRecord, removalTimeOf, stateOf } from '../../registry/index.ts';
+import {
+  type Change,
+  type InstanceRecord,
+  isElectionLease,
+  removalTimeOf,
+  stateOf,
+} from '../../registry/index.ts';
 import { RecentCounts } from './recent-counts.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { RegistryTime } from '../runtime/registry-time.ts';
@@ -82,7 +88,7 @@ export class ExpiryBrake {
    * The instance is counted again if it is still overdue.
    */
   undoExpiry(record: InstanceRecord): void {
-    if (isHeld(record)) return;
+    if (isHeld(record) || isElectionLease(record)) return;
     this.#expiries.add(keyOf(record), -1, this.#node.clock.now());
   }
 

@@ -5,7 +5,13 @@ import { assert } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
-import type { CheckResultItem, CommandBody, Expire, MissedTtlItem } from '../../registry/index.ts';
+import {
+  type CheckResultItem,
+  type CommandBody,
+  type Expire,
+  isElectionLease,
+  type MissedTtlItem,
+} from '../../registry/index.ts';
 import type { LeaseExtensions } from './lease-extensions.ts';
 import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -214,6 +220,11 @@ export class LeaseExpirer {
     const { registry, registryTime } = this.#node;
     for (const slot of overdue) {
       const record = this.#slots.record(slot);
+      // Its holder has stopped by now, so keeping the record would only delay the successor.
+      if (isElectionLease(record)) {
+        expired.push(slot);
+        continue;
+      }
       if (this.#slots.awaitsRemoval(slot) && registry.protection.mustKeep(record)) {
         const { time, wheel } = this.#leadership;
         this.#slots.setDeadline(slot, time.now() + Math.min(record.ttlMs, LAST_RESORT_POLL_MS));

@@ -2,7 +2,7 @@
 // the nodes outlive the mirror. They get no checks, because stopping a host's Consul agent must not
 // take the applications that have moved out of rotation.
 import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
-import { ClientError, type RegistryClient } from '../../../client/index.ts';
+import { ClientError, type RegistryClient, isConflict } from '../../../client/index.ts';
 import { instanceMessage } from '../format/instance-message.ts';
 import {
   agentOfNode,
@@ -16,7 +16,6 @@ import { canonicalIp } from '../../../shared/model/endpoint.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { nodeRecordId } from '../../../shared/model/stored-node.ts';
 import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
-import { isConflict } from '../../mirror/lease.ts';
 import { RemovalGuard } from '../../mirror/removal-guard.ts';
 import type { SkippedItems } from '../../mirror/skipped-items.ts';
 import { forEachConcurrently } from '../../mirror/tasks.ts';

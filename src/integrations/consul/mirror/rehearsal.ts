@@ -1,8 +1,7 @@
 // For `--dry-run`: finds the copies and nodes that the local cluster would not store as they are.
-import { ClientError, type RegistryClient, runBounded } from '../../../client/index.ts';
+import { ClientError, type RegistryClient, runBounded, isConflict } from '../../../client/index.ts';
 import { isClientAgent, SERF_CHECK_ID } from '../../../shared/model/consul/names.ts';
 import type { Validate } from '../../mirror/dry-run.ts';
-import { isConflict } from '../../mirror/lease.ts';
 import type { Catalog } from './catalog.ts';
 import type { Finding } from './findings.ts';
 import { CONCURRENT_REQUESTS } from './http-client.ts';

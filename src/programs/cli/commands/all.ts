@@ -36,6 +36,7 @@ const COMMANDS: Readonly<Record<string, Readonly<Record<string, () => Promise<Ad
     'report-check': async () => (await import('./set-status.ts')).addReportCheck,
     maintenance: async () => (await import('./set-status.ts')).addMaintenance,
     run: async () => (await import('./run.ts')).addRun,
+    active: async () => (await import('./active.ts')).addActive,
     agent: async () => (await import('./agent.ts')).addAgent,
   },
   'Traffic:': {

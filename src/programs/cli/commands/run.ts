@@ -19,6 +19,7 @@ import {
   type InstanceSourceFlags,
 } from '../options/instance-options.ts';
 import { ServiceLifecycle } from '../run/service.ts';
+import { checkSingle, runSingle } from '../run/single.ts';
 import { Supervisor } from '../run/supervisor.ts';
 
 const EXAMPLE = 'rollcall run --service payment --port 8080 -- node server.js';
@@ -60,6 +61,12 @@ export function addRun(rootCommand: Command, context: CliContext): void {
     command,
     'IP address or host name (default: the local address used to reach the registry)',
   )
+    .addOption(
+      new Option(
+        '--single',
+        'run the program on one host at a time, with ROLLCALL_FENCING_TOKEN, and stand by on the others; --port is optional, and the default TTL is 10s',
+      ).conflicts(['ifAbsent', 'waitForSuccessor']),
+    )
     .option('--if-absent', 'exit if the id is already in use, instead of taking it over')
     .addOption(
       new Option(
@@ -126,25 +133,26 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
   const log = (line: string): void => context.warn(`rollcall: ${line}`);
   const { file, host } = flags;
   const instancesFor = (ownHost: string): readonly InstanceSpec[] =>
-    readInstances((file ?? host) ? flags : { ...flags, host: ownHost }, context).map(
-      withDefaultTtl,
+    readInstances((file ?? host) ? flags : { ...flags, host: ownHost }, context).map((one) =>
+      flags.single ? one : withDefaultTtl(one),
     );
   // Validate the instances before starting anything.
   const initial = instancesFor('localhost');
+  if (flags.single) checkSingle(initial);
   const work = async (client: RegistryClient): Promise<number> => {
     // Default to the local address used to reach the registry, so that the registry's other clients
     // can reach this host too.
     const instances = async (): Promise<readonly InstanceSpec[]> =>
       (file ?? host) ? initial : instancesFor(await advertisedHost('::', client));
     const ifAbsent = flags.ifAbsent === true;
-    const service = new ServiceLifecycle({
+    const service = {
       client,
       instances,
       ifAbsent,
       portWaitMs: flags.portWait,
       context,
       log,
-    });
+    };
     const { drainMs, minDrain: minDrainMs, stopSignal, killAfter: killAfterMs } = flags;
     const options = {
       drainMs,
@@ -153,7 +161,10 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
       killAfterMs,
       successorMs: flags.waitForSuccessor,
     };
-    return new Supervisor(service, options, context, log).run(args, initial[0]?.service_name);
+    if (flags.single) return runSingle(args, service, options);
+    const supervisor = new Supervisor(new ServiceLifecycle(service), options, context, log);
+    context.host.onSignal((signal) => supervisor.onSignal(signal));
+    return supervisor.run(args, initial[0]?.service_name);
   };
   let spread: number | undefined;
   try {

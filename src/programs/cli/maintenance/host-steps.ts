@@ -1,5 +1,6 @@
 // The calls that start and end the maintenance of a machine (ADR 0055).
 import { type CallContext, ClientError, type RegistryClient } from '../../../client/index.ts';
+import { isActiveLease, withoutHandovers } from '../../../shared/model/election.ts';
 import type { Drain } from '../../../shared/schema/gen/rollcall/v1/Drain.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { SetStatusResponse__Output } from '../../../shared/schema/gen/rollcall/v1/SetStatusResponse.ts';
@@ -43,13 +44,14 @@ export interface HostResult {
 
 /** Bounds the passes over instances that keep registering. */
 const MAX_PASSES = 20;
+const RELEASE_POLL_MS = 100;
 const HISTORY_PAGE_SIZE = 1000;
 
 const isInScope = ({ namespace }: HostJob, one: Target): boolean =>
   namespace === '*' || one.namespace === namespace;
 
 const isNotFound = (error: unknown): boolean =>
-  error instanceof ClientError && error.status === 'NOT_FOUND';
+  error instanceof ClientError && (error.status === 'NOT_FOUND' || error.reason === 'generation');
 
 /** Resolves with `outcome` once the call is applied, or with `not_registered`. */
 async function outcomeAfter(call: Promise<unknown>, outcome: string): Promise<string> {
@@ -91,7 +93,10 @@ export async function startMaintenance(
         (!one.maintenance || outcomes.get(keyOf(one))?.watchers_pending !== 0),
     );
     if (remaining.length === 0) return result();
-    if (pass === 0) await checkRemoval(client, remaining, force, job.context);
+    if (pass === 0) {
+      const elsewhere = registered.filter((one) => !machine.includes(one));
+      await checkRemoval(client, withoutHandovers(remaining, elsewhere), force, job.context);
+    }
     const drained = await drainInstances(job, remaining, { untilMs, force });
     for (const one of drained) outcomes.set(keyOf(one), one);
     if (drained.some(hasFailed)) return result();
@@ -104,6 +109,10 @@ export async function startMaintenance(
       );
     }
     try {
+      for (const lease of remaining.filter(isActiveLease)) {
+        if (!(await isReleasedBy(client, lease, untilMs)))
+          return result(`${keyOf(lease)} is still stopping: repeat the command to keep waiting`);
+      }
       registered = await listRegistered(job);
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
@@ -113,6 +122,20 @@ export async function startMaintenance(
   return result('new instances keep registering: stop what starts them, and repeat the command');
 }
 
+/** The former holder then has the record of a standby, which the next pass finds. */
+async function isReleasedBy(
+  client: RegistryClient,
+  lease: Instance__Output,
+  untilMs: number,
+): Promise<boolean> {
+  const selector = { namespace: lease.namespace, services: [lease.service_name] };
+  for (; ; await client.runtime.sleep(RELEASE_POLL_MS)) {
+    const current = (await listAllInstances(client, selector)).find(isActiveLease);
+    if (current?.generation !== lease.generation) return true;
+    if (client.runtime.now() >= untilMs) return false;
+  }
+}
+
 /** Takes all instances out of rotation before it waits for any, so that the drains overlap. */
 async function drainInstances(
   { client, context, reason }: HostJob,
@@ -120,6 +143,10 @@ async function drainInstances(
   { untilMs, force }: { readonly untilMs: number; readonly force: boolean },
 ): Promise<readonly Outcome[]> {
   const requestIds = new Map(instances.map((one) => [keyOf(one), newRequestId(context)]));
+  // A lease may move to another host meanwhile.
+  const tokens = new Map(
+    instances.filter(isActiveLease).map((one) => [keyOf(one), one.generation]),
+  );
   const send = (
     target: Target,
     drain: Drain | null = null,
@@ -129,6 +156,7 @@ async function drainInstances(
       {
         namespace: target.namespace,
         instance_id: target.instance_id,
+        generation: tokens.get(keyOf(target)) ?? '0',
         maintenance: 'ON',
         reason: hostReason(reason),
         request_id: requestIds.get(keyOf(target)) ?? '',

@@ -23,6 +23,7 @@ import { inNamespace, withDefaultNamespace } from './default-namespace.ts';
 import { metadataPair } from './metadata-option.ts';
 import { camelCase } from '../../../shared/lib/camel-case.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
+import { WORKER } from '../../../shared/model/election.ts';
 import { DEFAULT_TTL_MS, defaultInstanceId } from '../../../shared/model/instance/defaults.ts';
 
 /** The flags that need conversion. The others are copied as the field table names them. */
@@ -30,6 +31,8 @@ export interface InstanceFlags extends CheckFlags {
   readonly service?: string;
   readonly host?: string;
   readonly port?: number;
+  /** Makes the port optional. */
+  readonly single?: true;
   readonly id?: string;
   readonly status?: 'starting' | 'healthy' | 'draining';
   readonly tag?: readonly string[];
@@ -73,7 +76,7 @@ export function instanceFromFlags(
   context: CliContext,
   idOf = randomIds(context),
 ): InstanceSpec {
-  const { service, host, port } = flags;
+  const { service, host, port = flags.single && 0 } = flags;
   // Validate the host first: host:port in --host would explain a missing --port.
   const clean = host === undefined ? undefined : cleanHost(host);
   if (clean?.kind === 'invalid') throw new ConfigError(`--host: ${clean.problem}`);
@@ -88,6 +91,7 @@ export function instanceFromFlags(
     ...flags,
     namespace,
     host: clean.host,
+    port,
     tag: flags.tag ?? [],
     meta: Object.fromEntries((flags.meta ?? []).map(metadataPair)),
     namedPort: flags.namedPort && Object.fromEntries(flags.namedPort.map(namedPort)),
@@ -99,7 +103,7 @@ export function instanceFromFlags(
     flag && converted[camelCase(flag)],
   ]);
   const instance: Instance = Object.fromEntries(fields.filter(([, value]) => value !== undefined));
-  return { ...instance, instance_id: flags.id ?? idOf(instance) };
+  return { ...instance, ...(port === 0 && WORKER), instance_id: flags.id ?? idOf(instance) };
 }
 
 const HIGHEST_PORT = 65_535;

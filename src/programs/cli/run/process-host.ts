@@ -1,6 +1,13 @@
 // The ProgramHost implementation that `rollcall run` uses on the real operating system.
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import {
+  accessSync,
+  closeSync,
+  constants as fileModes,
+  existsSync,
+  openSync,
+  readSync,
+} from 'node:fs';
 import { connect } from 'node:net';
 import { constants } from 'node:os';
 import { delimiter, join } from 'node:path';
@@ -13,7 +20,7 @@ import {
   STOP_SIGNALS,
   isStopSignal,
   FORWARDED_SIGNALS,
-  type ProgramEvents,
+  type StartOptions,
   type ProgramHost,
   type RunningProgram,
 } from './program-host.ts';
@@ -38,15 +45,17 @@ export const processHost: ProgramHost = {
 /** The program runs in its own POSIX session, so that Ctrl-C reaches it only after the drain. */
 async function start(
   [file = '', ...args]: readonly string[],
-  { onOrphans, warn }: ProgramEvents = {},
+  { onOrphans, warn, environment, watchdog: given }: StartOptions = {},
   clientName?: string,
 ): Promise<RunningProgram> {
-  const watchdog = startWatchdog(({ message }) =>
-    warn?.(`the program will keep running if this command is killed: ${message}`),
-  );
+  const watchdog =
+    given ??
+    startWatchdog(({ message }) =>
+      warn?.(`the program will keep running if this command is killed: ${message}`),
+    );
   let child: ChildProcess;
   try {
-    const env = { ROLLCALL_CLIENT_NAME: clientName, ...process.env };
+    const env = { ROLLCALL_CLIENT_NAME: clientName, ...process.env, ...environment };
     child = spawn(file, args, { stdio: 'inherit', detached: true, env });
     if (child.pid === undefined) throw await new Promise((resolve) => child.once('error', resolve));
   } catch (error) {
@@ -77,6 +86,16 @@ async function start(
       return child.kill(signal) || (child.exitCode ?? child.signalCode) !== null;
     },
   };
+}
+
+/** Throws like `start` if the program is missing or not executable. */
+export function requireProgram(file: string): void {
+  try {
+    // A search in PATH skips files that are not executable.
+    accessSync(findProgram(file) ?? '', file.includes('/') ? fileModes.X_OK : fileModes.F_OK);
+  } catch (error) {
+    throw spawnError(file, error as NodeJS.ErrnoException);
+  }
 }
 
 export function spawnError(file: string, { code, message }: NodeJS.ErrnoException): CommandFailed {

@@ -1,4 +1,5 @@
 // The operating system interface of `rollcall run`, implemented by process-host.ts.
+import type { Watchdog } from './watchdog.ts';
 
 /** Termination signals. The program is deregistered before it receives them. */
 export const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT'] as const;
@@ -28,7 +29,11 @@ export interface RunningProgram {
   kill(signal: NodeJS.Signals, scope?: SignalScope): boolean;
 }
 
-export interface ProgramEvents {
+export interface StartOptions {
+  /** Added to the environment of this process. */
+  readonly environment?: Readonly<Record<string, string>>;
+  /** Default: a new one. */
+  readonly watchdog?: Pick<Watchdog, 'guard' | 'dismiss'>;
   /** The program has exited, and processes that it started are still running. */
   readonly onOrphans?: (exitCode: number) => void;
   readonly warn?: (line: string) => void;
@@ -44,7 +49,7 @@ export interface ProgramHost {
    */
   start(
     args: readonly string[],
-    events?: ProgramEvents,
+    options?: StartOptions,
     clientName?: string,
   ): Promise<RunningProgram>;
   /** True if this process is in the foreground of a terminal, where Ctrl-C reaches it. */

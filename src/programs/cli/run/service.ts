@@ -49,7 +49,7 @@ export interface DeregisterOptions {
  * How long to wait for the program to accept connections. It is then registered anyway: as
  * `starting` if its port is closed, and otherwise as serving, since other hosts may reach the port.
  */
-const PORT_WAIT_MS = 30_000;
+export const PORT_WAIT_MS = 30_000;
 const POLL_MS = 100;
 /** The pause between attempts to deregister while a service has no other instance. */
 const SUCCESSOR_POLL_MS = 1000;
@@ -236,22 +236,8 @@ export class ServiceLifecycle {
     return (await untilReachable(instances, context.runtime, this.#stop.signal, onOutage)) ?? [];
   }
 
-  /**
-   * Waits until the instance accepts connections, and returns the port's last state. Returns `open`
-   * when stopped, and if the instance has health checks, which are more accurate.
-   */
-  async #waitForPort(
-    { host = '', port = 0, checks = [] }: InstanceSpec,
-    untilMs: number,
-  ): Promise<PortState> {
-    const { context } = this.#options;
-    const stop = this.#stop.signal;
-    while (checks.length === 0 && !stop.aborted) {
-      const state = await context.host.probePort(host, port);
-      if (state === 'open' || context.runtime.now() >= untilMs) return state;
-      await context.runtime.sleep(POLL_MS, stop);
-    }
-    return 'open';
+  #waitForPort(instance: InstanceSpec, untilMs: number): Promise<PortState> {
+    return waitForPort(instance, untilMs, this.#options.context, this.#stop.signal);
   }
 
   #report(event: RegistrarEvent): void {
@@ -283,8 +269,26 @@ export class ServiceLifecycle {
   }
 }
 
+/**
+ * Waits until the instance accepts connections, and returns the port's last state. Returns `open`
+ * when stopped, and if the instance has health checks, which are more accurate.
+ */
+export async function waitForPort(
+  { host = '', port = 0, checks = [] }: InstanceSpec,
+  untilMs: number,
+  context: CliContext,
+  stop: AbortSignal,
+): Promise<PortState> {
+  while (checks.length === 0 && !stop.aborted) {
+    const state = await context.host.probePort(host, port);
+    if (state === 'open' || context.runtime.now() >= untilMs) return state;
+    await context.runtime.sleep(POLL_MS, stop);
+  }
+  return 'open';
+}
+
 /** False for an instance without a port, or one that is registered out of rotation. */
-const wouldServe = ({ port, lifecycle, status }: InstanceSpec): boolean =>
+export const wouldServe = ({ port, lifecycle, status }: InstanceSpec): boolean =>
   Boolean(port) && ![lifecycle, status].some((one) => one === 'STARTING' || one === 'DRAINING');
 
 const idOf = ({ instance }: { readonly instance: InstanceSpec }): string =>

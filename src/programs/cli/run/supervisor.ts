@@ -3,8 +3,15 @@
 import type { ClientError } from '../../../client/index.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import type { CliContext } from '../context.ts';
-import { type HandledSignal, isStopSignal, type RunningProgram } from './program-host.ts';
+import {
+  type HandledSignal,
+  isStopSignal,
+  type RunningProgram,
+  type StartOptions,
+} from './program-host.ts';
 import type { ServiceLifecycle } from './service.ts';
+
+export type SupervisedService = Pick<ServiceLifecycle, 'start' | 'handOver' | 'deregister'>;
 
 export interface StopOptions {
   readonly drainMs: number;
@@ -29,7 +36,7 @@ const REPEAT_WINDOW_MS = 500;
 const DEFAULT_KILL_MS = 10_000;
 
 export class Supervisor {
-  readonly #service: ServiceLifecycle;
+  readonly #service: SupervisedService;
   readonly #options: StopOptions;
   readonly #context: CliContext;
   readonly #log: (line: string) => void;
@@ -42,7 +49,7 @@ export class Supervisor {
   #lacksSuccessor = false;
 
   constructor(
-    service: ServiceLifecycle,
+    service: SupervisedService,
     options: StopOptions,
     context: CliContext,
     log: (line: string) => void,
@@ -54,12 +61,16 @@ export class Supervisor {
   }
 
   /** Resolves with the program's exit code. Rejects if the registry rejects the registration. */
-  async run(args: readonly string[], clientName?: string): Promise<number> {
+  async run(
+    args: readonly string[],
+    clientName?: string,
+    start: StartOptions = {},
+  ): Promise<number> {
     const { host } = this.#context;
-    host.onSignal((signal) => this.#onSignal(signal));
     const starting = host.start(
       args,
       {
+        ...start,
         warn: this.#log,
         onOrphans: (exitCode) => {
           if (this.#shutdown !== undefined) return;
@@ -75,7 +86,7 @@ export class Supervisor {
     this.#service.start((error) => {
       rejection = error;
       this.#log('the registration was rejected, stopping the program');
-      if (this.#shutdown === undefined) this.#shutdown = this.#stop(undefined);
+      this.stop();
     });
     const exitCode = await program.ended;
     this.#ended.abort();
@@ -86,7 +97,17 @@ export class Supervisor {
     return this.#lacksSuccessor ? EXIT.failed : exitCode;
   }
 
-  #onSignal(signal: HandledSignal): void {
+  /** Stops the program without a drain, unless its shutdown has begun. */
+  stop(): void {
+    this.#shutdown ??= this.#stop(undefined);
+  }
+
+  async kill(reason: string): Promise<void> {
+    this.#log(`${reason}; sending SIGKILL`);
+    await this.#kill('SIGKILL', 'all');
+  }
+
+  onSignal(signal: HandledSignal): void {
     if (!isStopSignal(signal)) return void this.#kill(signal, 'program');
     const nowMs = this.#context.runtime.now();
     this.#signalAtMs ??= nowMs;
@@ -121,8 +142,7 @@ export class Supervisor {
     if (killAfterMs === undefined) return;
     await runtime.sleep(killAfterMs, this.#ended.signal);
     if (this.#ended.signal.aborted) return;
-    this.#log(`still running ${killAfterMs} ms after ${stopSignal}; sending SIGKILL`);
-    await this.#kill('SIGKILL', 'all');
+    await this.kill(`still running ${killAfterMs} ms after ${stopSignal}`);
   }
 
   async #kill(...[signal, scope]: Parameters<RunningProgram['kill']>): Promise<void> {

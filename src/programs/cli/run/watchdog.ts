@@ -6,23 +6,43 @@ import { existsSync } from 'node:fs';
 
 export interface Watchdog {
   /** Sets the process group to kill if this process dies. */
-  guard(processGroup: number): void;
+  readonly guard: (processGroup: number) => void;
+  /** Without a shell: also kills it after this time, even if this process is frozen. */
+  killIn(remainingMs: () => number): void;
   /** Stops the watchdog without killing the process group. */
   dismiss(): void;
 }
 
 const SHELL = '/bin/sh';
 const SHELL_SCRIPT = `trap '' HUP INT QUIT TERM USR1 USR2; read -r group || exit; read -r _; kill -s KILL -- "-$group"`;
-/** For container images without a shell, at the cost of a second Node process. */
+/**
+ * For deadlines, and for container images without a shell, at the cost of a second Node process. It
+ * also kills the other process groups of the program's session.
+ */
 const NODE_SCRIPT = `for (const name of ['HUP', 'INT', 'QUIT', 'TERM', 'USR1', 'USR2']) process.on('SIG' + name, () => {});
-const group = Number(require('node:fs').readFileSync(0, 'utf8'));
-if (group > 1) process.kill(-group, 'SIGKILL');`;
+const fs = require('node:fs');
+const attempt = (action) => { try { return action(); } catch {} };
+let group = 0, deadline = Infinity, timer;
+function kill() {
+  if (group <= 1) return;
+  attempt(() => process.kill(-group, 'SIGKILL'));
+  for (const pid of attempt(() => fs.readdirSync('/proc')) ?? []) attempt(() => {
+    const [, , own, session] = fs.readFileSync('/proc/' + pid + '/stat', 'latin1').split(') ').pop().split(' ');
+    if (Number(session) === group) process.kill(-own, 'SIGKILL');
+  });
+}
+require('node:readline').createInterface(process.stdin).on('close', kill).on('line', (line) => {
+  if (line.startsWith('@')) deadline = Number(line.slice(1));
+  else group = Number(line);
+  clearTimeout(timer);
+  if (deadline < Infinity) timer = setTimeout(kill, deadline - Number(process.hrtime.bigint()) / 1e6).unref();
+});`;
 
 export function startWatchdog(
   onError: (error: Error) => void,
-  hasShell = existsSync(SHELL),
+  usesShell = existsSync(SHELL),
 ): Watchdog {
-  const [file, args] = hasShell
+  const [file, args] = usesShell
     ? [SHELL, ['-c', SHELL_SCRIPT, 'rollcall-watchdog']]
     : [process.execPath, ['-e', NODE_SCRIPT, 'rollcall-watchdog']];
   const env = { ...process.env, NODE_OPTIONS: '' };
@@ -31,6 +51,11 @@ export function startWatchdog(
   child.stdin?.on('error', () => undefined);
   return {
     guard: (processGroup) => void child.stdin?.write(`${processGroup}\n`),
+    killIn(remainingMs) {
+      // All processes share this clock. A pause between the two readings moves the deadline earlier.
+      const nowMs = Number(process.hrtime.bigint()) / 1e6;
+      child.stdin?.write(`@${nowMs + remainingMs()}\n`);
+    },
     dismiss: () => void child.kill('SIGKILL'),
   };
 }

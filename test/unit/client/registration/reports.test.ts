@@ -1,6 +1,6 @@
 // Reported checks and permanent instances in the SDK, on the in-memory registry.
 import { expect, test } from 'vitest';
-import type { RegisterOptions } from '../../../../src/client/registration/provider.ts';
+import type { RegisterOptions } from '../../../../src/client/registration/options.ts';
 import { fixed } from '../../../../src/client/sdk.ts';
 import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
 

@@ -1,0 +1,115 @@
+// A lease: an instance whose id has one holder at a time, and whose generation is a fencing token.
+import { conditionOf } from '../../shared/model/condition.ts';
+import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
+import { ClientError } from '../core/client-error.ts';
+import type { RegistryCalls } from '../core/registry-api.ts';
+import type { CallContext } from '../core/registry-client.ts';
+import type { InstanceSpec } from '../registration/registration.ts';
+
+const RELEASE_TIMEOUT_MS = 2000;
+
+export type LeaseSpec = InstanceSpec & { readonly ttl_ms: number };
+
+interface Identity {
+  readonly namespace: string;
+  readonly instance_id: string;
+  readonly generation: string;
+}
+
+/** The expiry brake or protection may keep the record of a lease that has missed its TTL. */
+export function isExpired(lease: Instance__Output): boolean {
+  const condition = conditionOf(lease);
+  return (
+    condition === 'missed_heartbeats' || (condition === 'last_resort' && lease.checks.length === 0)
+  );
+}
+
+/** True if a conditional write found another registration, or none. */
+export const isConflict = (error: unknown): boolean =>
+  error instanceof ClientError &&
+  (['ALREADY_EXISTS', 'NOT_FOUND'].includes(error.status) || error.reason === 'generation');
+
+/** Its calls reject with a ClientError. */
+export class Lease {
+  readonly ttlMs: number;
+  readonly #client: RegistryCalls;
+  readonly #spec: LeaseSpec;
+  readonly #requestId: () => string;
+  #generation = '0';
+  #isLost = false;
+  #renewedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(client: RegistryCalls, spec: LeaseSpec, requestId: () => string) {
+    this.ttlMs = spec.ttl_ms;
+    this.#client = client;
+    this.#spec = spec;
+    this.#requestId = requestId;
+  }
+
+  get identity(): Identity {
+    const { namespace = '', instance_id } = this.#spec;
+    return { namespace, instance_id, generation: this.#generation };
+  }
+
+  /** When the last acknowledged renewal was sent, on the monotonic clock. */
+  get renewedAtMs(): number {
+    return this.#renewedAtMs;
+  }
+
+  /** The time for which the lease cannot expire; 0 once it is lost. */
+  get remainingMs(): number {
+    if (this.#isLost) return 0;
+    return Math.max(0, this.#renewedAtMs + this.ttlMs - this.#client.runtime.now());
+  }
+
+  /** Registers the lease in place of `generation`, or if it is absent. False on a conflict. */
+  async acquire(
+    metadata: Readonly<Record<string, string>>,
+    generation: string | undefined,
+    context: CallContext,
+  ): Promise<boolean> {
+    const sentMs = this.#client.runtime.now();
+    const request = {
+      instance: { ...this.#spec, metadata: { ...this.#spec.metadata, ...metadata } },
+      ...(generation === undefined ? { if_absent: true } : { if_generation: generation }),
+      request_id: this.#requestId(),
+    };
+    try {
+      this.#generation = (await this.#client.register(request, context)).generation;
+      this.#renewedAtMs = sentMs;
+      return true;
+    } catch (error) {
+      if (isConflict(error)) return false;
+      throw error;
+    }
+  }
+
+  /** Returns the revision of the responding node. */
+  async renew(context: CallContext): Promise<string> {
+    const sentMs = this.#client.runtime.now();
+    const { failures, revision } = await this.#client.heartbeat(
+      { beats: [this.identity] },
+      { ...context, timeoutMs: this.remainingMs },
+    );
+    if (failures.length === 0) this.#renewedAtMs = sentMs;
+    else this.markLost();
+    return revision;
+  }
+
+  markLost(): void {
+    this.#isLost = true;
+  }
+
+  /** Lets a standby take over at once. Returns the error if the lease has to expire instead. */
+  async release(reason = ''): Promise<ClientError | undefined> {
+    this.markLost();
+    try {
+      const request = { ...this.identity, reason, request_id: this.#requestId() };
+      await this.#client.deregister(request, { timeoutMs: RELEASE_TIMEOUT_MS });
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      return isConflict(error) ? undefined : error;
+    }
+  }
+}

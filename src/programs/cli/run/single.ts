@@ -1,0 +1,131 @@
+// `rollcall run --single`: runs the program only while this process holds the service's lease.
+import {
+  createRegistryApi,
+  type InstanceSpec,
+  runCandidate,
+  type Tenure,
+} from '../../../client/index.ts';
+import { ConfigError } from '../../../shared/config/config-error.ts';
+import { printable } from '../../../shared/lib/printable.ts';
+import { activeId, LEASE_TTL_MS } from '../../../shared/model/election.ts';
+import { newRequestId } from '../options/client-options.ts';
+import { untilReachable } from '../until-reachable.ts';
+import { requireProgram } from './process-host.ts';
+import { isStopSignal } from './program-host.ts';
+import { PORT_WAIT_MS, type ServiceOptions, waitForPort, wouldServe } from './service.ts';
+import { type StopOptions, type SupervisedService, Supervisor } from './supervisor.ts';
+import { startWatchdog, type Watchdog } from './watchdog.ts';
+
+/** Throws ConfigError unless the instances can be one candidate. */
+export function checkSingle([instance, ...others]: readonly InstanceSpec[]): void {
+  if (instance === undefined || others.length > 0)
+    throw new ConfigError('--file: --single takes one instance');
+  if (instance.permanent)
+    throw new ConfigError('permanent: cannot be combined with --single, whose lease must expire');
+  if (!wouldServe({ ...instance, port: 1 }))
+    throw new ConfigError('--status: cannot be combined with --single, which sets it');
+  if (instance.instance_id === activeId(instance.service_name ?? ''))
+    throw new ConfigError('--id: names the standby, and must differ on each host: omit it');
+}
+
+/** Runs until a stop signal. Resolves with the exit code of the program that it stops, or with 0. */
+export async function runSingle(
+  args: readonly string[],
+  service: ServiceOptions,
+  options: StopOptions,
+): Promise<number> {
+  const { client, context, log, portWaitMs = PORT_WAIT_MS } = service;
+  // A standby would otherwise fail only at its takeover.
+  requireProgram(args[0] ?? '');
+  const stop = new AbortController();
+  let supervisor: Supervisor | undefined;
+  context.host.onSignal((signal) => {
+    supervisor?.onSignal(signal);
+    if (isStopSignal(signal)) stop.abort();
+  });
+  const onOutage = ({ message }: Error): void => log(`not registered yet, retrying: ${message}`);
+  const [instance] =
+    (await untilReachable(service.instances, context.runtime, stop.signal, onOutage)) ?? [];
+  if (instance === undefined) return 0;
+  // The watchdog starts in advance, so that it neither delays a takeover nor misses a deadline.
+  const watchdog = startWatchdog(
+    ({ message }) => log(`the watchdog has failed: ${message}`),
+    false,
+  );
+  let exitCode = 0;
+  const work = async (tenure: Tenure): Promise<void> => {
+    supervisor = new Supervisor(serviceOf(tenure, instance, service), options, context, log);
+    const code = await supervise(supervisor, args, { tenure, instance, watchdog });
+    supervisor = undefined;
+    if (stop.signal.aborted) exitCode = code;
+    else log(`the program exited with code ${code}`);
+  };
+  await runCandidate(
+    {
+      ...options,
+      api: createRegistryApi(client),
+      instance: { ...instance, ttl_ms: instance.ttl_ms || LEASE_TTL_MS },
+      newRequestId: () => newRequestId(context),
+      startupMs: portWaitMs,
+      report: (_, message) => log(printable(message)),
+      onDeadline: (deadlineMs) => watchdog.killIn(() => deadlineMs - context.runtime.now()),
+      work,
+    },
+    stop.signal,
+  ).finally(() => watchdog.dismiss());
+  return exitCode;
+}
+
+interface Run {
+  readonly tenure: Tenure;
+  readonly instance: InstanceSpec;
+  readonly watchdog: Watchdog;
+}
+
+function supervise(
+  supervisor: Supervisor,
+  args: readonly string[],
+  { tenure, instance, watchdog }: Run,
+): Promise<number> {
+  tenure.signal.addEventListener('abort', () => supervisor.stop());
+  tenure.overdue.addEventListener(
+    'abort',
+    () => void supervisor.kill('the lease is about to expire'),
+  );
+  return supervisor.run(args, instance.service_name, {
+    environment: { ROLLCALL_FENCING_TOKEN: tenure.token },
+    watchdog: { guard: watchdog.guard, dismiss: () => watchdog.guard(0) },
+  });
+}
+
+function serviceOf(
+  tenure: Tenure,
+  instance: InstanceSpec,
+  { context, log, portWaitMs = PORT_WAIT_MS }: ServiceOptions,
+): SupervisedService {
+  const serve = async (): Promise<void> => {
+    const untilMs = context.runtime.now() + portWaitMs;
+    if (
+      instance.port &&
+      (await waitForPort(instance, untilMs, context, tenure.resigning)) !== 'open'
+    )
+      log(
+        `port ${instance.port} is not accepting connections; serving anyway: if the program starts slowly, raise --port-wait`,
+      );
+    await tenure.serve();
+  };
+  return {
+    start: () => void serve(),
+    async handOver({ reason, cancel }) {
+      tenure.resign(reason || 'the process is stopping');
+      await Promise.race([aborted(tenure.signal), aborted(cancel)]);
+      return true;
+    },
+    deregister: () => Promise.resolve(),
+  };
+}
+
+const aborted = (signal: AbortSignal): Promise<unknown> =>
+  signal.aborted
+    ? Promise.resolve()
+    : new Promise((resolve) => signal.addEventListener('abort', resolve));
