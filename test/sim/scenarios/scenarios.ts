@@ -2,6 +2,7 @@
 import { autopilotScenarios } from './autopilot-scenarios.ts';
 import { bootstrapScenarios } from './bootstrap-scenarios.ts';
 import { commitScenarios } from './commit-scenarios.ts';
+import { electionScenarios } from './election-scenarios.ts';
 import { flowScenarios } from './flow-scenarios.ts';
 import { leaseScenarios } from './lease-scenarios.ts';
 import { membershipScenarios } from './membership-scenarios.ts';
@@ -18,6 +19,7 @@ export const scenarios: readonly Scenario[] = [
   ...snapshotScenarios,
   ...flowScenarios,
   ...leaseScenarios,
+  ...electionScenarios,
   ...planScenarios,
   ...bootstrapScenarios,
   ...autopilotScenarios,
