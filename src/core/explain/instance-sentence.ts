@@ -15,6 +15,8 @@ import { shellWord, printable } from '../../shared/lib/printable.ts';
 import { NODE_CHECK } from '../../shared/model/stored-node.ts';
 import {
   decodeEndpoint,
+  isElectionLease,
+  isStandbyRecord,
   recordCondition,
   type HealthCheck,
   type RecordedResult,
@@ -30,8 +32,11 @@ import { attributionText } from './change-text.ts';
 import { stateNote } from './state-note.ts';
 import { durationText, timeAgo } from '../../shared/lib/time-text.ts';
 
-const conditionOf = ({ status, encoded }: InstanceRecord, original: InstanceRecord): Condition =>
-  withPort(recordCondition(original, original.encoded, status), decodeEndpoint(encoded).port);
+function conditionOf({ status, encoded }: InstanceRecord, original: InstanceRecord): Condition {
+  const condition = recordCondition(original, original.encoded, status);
+  if (condition === 'starting' && isStandbyRecord(original)) return 'standby';
+  return withPort(condition, decodeEndpoint(encoded).port);
+}
 
 /** The short reason for getting no traffic, in the same words that the SDK uses. */
 export function shortReason(record: InstanceRecord, original = record): string | undefined {
@@ -105,7 +110,15 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
   const { nowMs, heartbeatMs, changes } = context;
   const causes: Cause[] = [];
   const setHealthy = commandFor(record, 'set-status', 'healthy');
-  if (lifecycle === 'draining') {
+  const isElected = isElectionLease(record) || isStandbyRecord(record);
+  if (isElected && lifecycle !== 'serving') {
+    const step = lifecycle === 'starting' ? 'taking over' : 'handing over';
+    const command = commandFor({ ...record, instanceId: record.serviceName }, 'active');
+    causes.push({
+      why: `it is ${isStandbyRecord(record) ? 'a standby' : step}`,
+      remedy: `See ${command}.`,
+    });
+  } else if (lifecycle === 'draining') {
     const consul = consulMaintenanceOf(record);
     const reason = consul?.reason ? ` ("${consul.reason}")` : '';
     const state = consul === undefined ? 'draining' : `in Consul maintenance mode${reason}`;
@@ -132,7 +145,7 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
     const why = 'it has failed in its source cluster, which uses it as a last resort';
     causes.push({ why, remedy: 'Run rollcall explain there for the cause.' });
   }
-  if (lifecycle === 'starting') {
+  if (lifecycle === 'starting' && !isElected) {
     const why = `it is starting${attributionText(changes, 'lifecycle', nowMs)}`;
     causes.push({
       why,

@@ -8,6 +8,8 @@ export const LEASE_TTL_MS = 10_000;
 export const WORKER = { port: 0, origin: { source: 'worker' } } as const;
 
 export const activeId = (service: string): string => `${service}:active`;
+/** The inverse of `activeId`. */
+export const electedService = (id: string): string | undefined => /^(.+):active$/.exec(id)?.[1];
 
 /** A rollcall.v1.Instance from either API. */
 interface Listed {

@@ -2,7 +2,7 @@
 // summaries use this, so the catalogue can keep each record only in encoded form.
 import protobuf from 'protobufjs/minimal.js';
 import { assert } from '../../../shared/lib/assert.ts';
-import { activeId, CAMPAIGN_KEY } from '../../../shared/model/election.ts';
+import { activeId, CAMPAIGN_KEY, STANDBY_KEY } from '../../../shared/model/election.ts';
 import { SUBSET_KEY } from '../../../shared/model/mirror-status.ts';
 import { readMapEntry } from './protobuf-fields.ts';
 import type { InstanceRecord } from '../types.ts';
@@ -92,6 +92,9 @@ export function metadataValueOf(record: Body, key: string): string {
 /** Whether the record is the lease of a service with one active instance. */
 export const isElectionLease = (record: InstanceRecord): boolean =>
   record.instanceId === activeId(record.serviceName) && hasMetadataKey(record, CAMPAIGN_KEY);
+
+export const isStandbyRecord = (record: InstanceRecord): boolean =>
+  hasMetadataKey(record, STANDBY_KEY);
 
 const VERSION = 9;
 const ZONE = 11;

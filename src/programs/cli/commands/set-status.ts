@@ -12,6 +12,9 @@ import {
   withClient,
 } from '../options/client-options.ts';
 import { ID_HELP } from '../options/qualified-id.ts';
+import { electedService, isActiveLease, successors } from '../../../shared/model/election.ts';
+import { bestEffort } from '../best-effort.ts';
+import { listAllInstances } from '../list-instances.ts';
 import type { CliContext } from '../context.ts';
 import {
   callWithDrain,
@@ -184,7 +187,15 @@ async function setStatus(
   await withClient(flags, context, 'write', async (client) => {
     const target = { namespace: flags.namespace ?? '', instance_id: id };
     const force = flags.force === true;
-    if (change.maintenance === 'ON') await checkRemoval(client, [target], force, context);
+    const service = change.maintenance === 'ON' ? electedService(id) : undefined;
+    const members = service
+      ? await bestEffort(() =>
+          listAllInstances(client, { namespace: target.namespace, services: [service] }),
+        )
+      : [];
+    const resigns = members?.some(isActiveLease) === true;
+    if (change.maintenance === 'ON' && !(resigns && successors(members).length > 0))
+      await checkRemoval(client, [target], force, context);
     if (change.status === 'DRAINING') await warnOfLastDrain(client, target, context);
     const request = {
       ...change,
@@ -199,7 +210,7 @@ async function setStatus(
     );
     const response = await explainNotFound(client, target, pending);
     if (flags.json === true) return context.print(jsonLine(response));
-    const summary = `${printable(message)}, revision ${response.revision}`;
+    const summary = `${printable(resigns ? `the holder of ${id} resigns` : message)}, revision ${response.revision}`;
     context.print(withDrainResult(summary, flags, response));
   });
 }

@@ -190,6 +190,7 @@ function describe(result: Outcome): string {
   const texts: Readonly<Record<string, string>> = {
     on: `maintenance is on; ${drain}`,
     already_on: `maintenance was already on; ${drain}`,
+    resigned: `has resigned; ${drain}`,
     off: 'maintenance is off',
     kept: `maintenance stays on: ${detail}`,
     not_registered: 'no longer registered',

@@ -166,7 +166,10 @@ async function drainInstances(
       call,
     );
   const outcomes = await changeAll(instances, (one) =>
-    outcomeAfter(send(one), one.maintenance ? 'already_on' : 'on'),
+    outcomeAfter(
+      send(one),
+      isActiveLease(one) ? 'resigned' : one.maintenance ? 'already_on' : 'on',
+    ),
   );
   if (outcomes.some(hasFailed)) return outcomes;
   const removed = outcomes.filter(({ outcome }) => outcome === 'not_registered');

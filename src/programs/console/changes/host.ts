@@ -9,6 +9,7 @@ import {
   readOwnership,
   selectEnded,
 } from '../../../shared/model/host-maintenance.ts';
+import { isActiveLease, withoutHandovers } from '../../../shared/model/election.ts';
 import { emptiedText } from '../../../shared/model/protection.ts';
 import type { PreviewRemovalResponse__Output as Removal } from '../../../shared/schema/gen/rollcall/v1/PreviewRemovalResponse.ts';
 import { ApiError } from '../api-client/request.ts';
@@ -32,6 +33,7 @@ const keyOf = ({ namespace, instance_id: id }: InstanceState): string => `${name
 function instancesOn(
   { catalogue, liveness, accessRules }: Session,
   host: string,
+  where: 'there' | 'elsewhere' = 'there',
 ): readonly Instance[] {
   if (!seesEverything(accessRules))
     throw new Error('Your token may not see all instances on the host: use one with read:*.');
@@ -41,7 +43,7 @@ function instancesOn(
     .services()
     .flatMap((service) => catalogue.entries(service))
     .flatMap(({ instance, gone }) =>
-      gone || instance.copy_of || !isOn(host, instance) ? [] : instance,
+      gone || instance.copy_of || isOn(host, instance) !== (where === 'there') ? [] : instance,
     );
 }
 
@@ -53,7 +55,9 @@ export async function previewDrain(session: Session, host: string): Promise<Prev
   if (denied !== undefined)
     throw new Error(`Your token lacks operate:${denied.namespace}/${denied.service_name}.`);
   const { services } = await session.dryRun<Removal>('POST', 'protection/preview', {
-    instances: instances.map(({ namespace, instance_id }) => ({ namespace, instance_id })),
+    instances: withoutHandovers(instances, instancesOn(session, host, 'elsewhere')).map(
+      ({ namespace, instance_id }) => ({ namespace, instance_id }),
+    ),
   });
   return {
     effect: [
@@ -85,7 +89,15 @@ async function drain(
 ): Promise<string> {
   // All leave rotation before any is awaited, so that the drains overlap.
   await changeAll(session, instances, change);
-  await changeAll(session, instances, { ...change, drain_ms: DRAIN_MS });
+  // The id of a lease moves to another host, and its former holder returns as a standby.
+  const leases = instances.filter(isActiveLease);
+  await changeAll(
+    session,
+    instances.filter((one) => !leases.includes(one)),
+    { ...change, drain_ms: DRAIN_MS },
+  );
+  if (leases[0] !== undefined)
+    throw new Error(`${keyOf(leases[0])} is handing over: drain again once it has left the host.`);
   const drained = new Set(instances.map(keyOf));
   const added = instancesOn(session, host).find((one) => !drained.has(keyOf(one)));
   if (added !== undefined)
