@@ -1,7 +1,7 @@
 // npm run pack:client: assembles the package rollcall-client in build/client-package from the SDK
 // part of dist.
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 
 const root = join(import.meta.dirname, '../..');
 const target = join(root, 'build/client-package');
@@ -55,13 +55,6 @@ for (const file of declarations) {
 }
 const filter = (path: string): boolean => !path.endsWith('.d.ts') || declarations.has(path);
 for (const path of PATHS) cpSync(join(root, path), join(target, path), { recursive: true, filter });
-// Saves 20 KB of indentation and of the long import aliases in generated declarations.
-for (const file of declarations) {
-  const compact = readFileSync(file, 'utf8')
-    .replaceAll(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4))
-    .replaceAll(/\b_rollcall_v1_/g, '_');
-  writeFileSync(join(target, relative(root, file)), compact);
-}
 // Relative links would be broken in the package.
 const readme = read('docs/guides/client.md').replaceAll(
   /\[([^\]]+)\]\((?!#|https?:)[^)]+\)/g,
@@ -69,10 +62,4 @@ const readme = read('docs/guides/client.md').replaceAll(
 );
 writeFileSync(join(target, 'README.md'), readme);
 writeFileSync(join(target, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
-// The generated stubs, which are internal, declare every method again in camelCase.
-for (const service of ['Registry', 'Cluster']) {
-  const file = join(target, `dist/commonjs/shared/schema/gen/rollcall/v1/${service}.d.ts`);
-  const aliases = /^[ \t]+[a-z]\w*\(.*\): grpc\.Client.*;\n/gm;
-  writeFileSync(file, readFileSync(file, 'utf8').replaceAll(aliases, ''));
-}
 process.stdout.write(`${target}\n`);

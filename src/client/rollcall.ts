@@ -53,6 +53,7 @@ export interface GrpcOptions {
   readonly channelFactoryOverride: (target: string, credentials: object, options: object) => never;
 }
 
+/** @internal */
 export interface ClientParts {
   readonly api: RegistryApi;
   readonly namespace: string;
@@ -91,6 +92,7 @@ export class Rollcall {
   readonly #used = new UsedServices();
   readonly #closed = new AbortController();
 
+  /** @internal */
   constructor({ api, namespace, logger, cacheFile }: ClientParts) {
     this.#api = api;
     this.#namespace = namespace;

@@ -58,6 +58,7 @@ export function expiringSoon(
 /**
  * Calls `notify` once per expiry time of the client's grant, until the client is closed. Resolves
  * after the first check.
+ * @internal
  */
 export function watchGrantExpiry(
   client: RegistryClient,

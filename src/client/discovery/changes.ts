@@ -52,6 +52,7 @@ export interface ServiceSelector {
 /**
  * Ends when the signal is aborted or the client closes. Throws a ClientError if the token is
  * invalid or belongs to another service.
+ * @internal
  */
 export async function* streamChanges(
   api: RegistryApi,

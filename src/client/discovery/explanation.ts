@@ -32,6 +32,7 @@ export interface Reason {
   readonly sentence: string;
 }
 
+/** @internal */
 export async function fetchExplanation(
   api: RegistryApi,
   closed: AbortSignal,

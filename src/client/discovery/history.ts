@@ -50,7 +50,7 @@ const DEFAULT_LIMIT = 100;
 const MAX_LIMIT = 100_000;
 const MAX_PAGE_SIZE = 1000;
 
-/** Returns the changes, newest first. */
+/** Returns the changes, newest first. @internal */
 export async function fetchHistory(
   api: RegistryApi,
   closed: AbortSignal,

@@ -49,7 +49,7 @@ export interface ServiceSummary {
   readonly virtualPort: number;
 }
 
-/** The client state that a read needs. */
+/** The client state that a read needs. @internal */
 export interface QueryContext {
   readonly api: RegistryApi;
   readonly closed: AbortSignal;
@@ -60,6 +60,7 @@ export interface QueryContext {
 const INSTANCE_OPTIONS = { ...READ_OPTIONS, namespace: true, atRevision: true } as const;
 const INSTANCES_OPTIONS = { ...INSTANCE_OPTIONS, tags: true } as const;
 
+/** @internal */
 export async function fetchServices(
   { api, closed, defaultNamespace }: QueryContext,
   options: ServicesOptions,
@@ -76,6 +77,7 @@ export async function fetchServices(
   return pages.flatMap(({ services }) => services.map(summaryFrom));
 }
 
+/** @internal */
 export async function fetchInstances(
   { api, closed, defaultNamespace }: QueryContext,
   service: string,
@@ -95,7 +97,7 @@ export async function fetchInstances(
   return pages.flatMap(({ instances }) => instances.map(instanceFrom));
 }
 
-/** Resolves with undefined if the instance is not registered at the requested revision. */
+/** Resolves with undefined if the instance is not registered at the requested revision. @internal */
 export async function fetchInstance(
   { api, closed, defaultNamespace }: QueryContext,
   id: string,

@@ -18,7 +18,7 @@ export const READ_OPTIONS = { signal: true, consistency: true } as const;
 
 const CONSISTENCIES = { linearizable: 'LINEARIZABLE', bounded: 'BOUNDED', stale: 'STALE' } as const;
 
-/** Rejects with the abort reason of `signal` or `closed`, or with the call's error. */
+/** Rejects with the abort reason of `signal` or `closed`, or with the call's error. @internal */
 export async function readOnce<T>(
   { runtime }: Pick<RegistryApi, 'runtime'>,
   closed: AbortSignal,

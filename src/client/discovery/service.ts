@@ -46,6 +46,7 @@ export interface PickOptions {
   readonly key?: string;
 }
 
+/** @internal */
 export interface ServiceParts {
   readonly view: ServiceView;
   readonly caller: ServiceCaller;
@@ -58,6 +59,7 @@ export interface ServiceParts {
 export class Service {
   readonly #parts: ServiceParts;
 
+  /** @internal */
   constructor(parts: ServiceParts) {
     this.#parts = parts;
   }

@@ -24,6 +24,7 @@ type Report = ReportCheckRequest & { readonly check: string };
 
 const RETRY_MS = 1000;
 
+/** @internal */
 export class CheckReports {
   readonly #api: RegistryCalls;
   readonly #instance: InstanceSpec;

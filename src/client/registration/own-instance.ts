@@ -8,6 +8,7 @@ import type { LeaveOptions, Left, Shutdown } from './shutdown.ts';
 
 export type { LeaveOptions, Left } from './shutdown.ts';
 
+/** @internal */
 export interface OwnInstanceParts {
   readonly instances: ActiveInstances;
   readonly active: ActiveInstance;
@@ -29,6 +30,7 @@ export class OwnInstance {
   readonly signal: AbortSignal;
   readonly #parts: OwnInstanceParts;
 
+  /** @internal */
   constructor(parts: OwnInstanceParts) {
     const { instance, takenOver } = parts.active;
     this.id = instance.instance_id;

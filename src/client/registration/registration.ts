@@ -48,6 +48,7 @@ export interface Registration {
   readonly isUncertain: boolean;
 }
 
+/** @internal */
 export interface RegisterOptions extends CallContext {
   /**
    * Fails with ALREADY_EXISTS, naming the existing instance, if the id is taken. Not for batches.
@@ -77,7 +78,7 @@ async function requireIfAbsentSupport(client: RegistryCalls): Promise<void> {
   );
 }
 
-/** Registers one instance, or several atomically. Idempotent for the same `requestId`. */
+/** Registers one instance, or several atomically. Idempotent for the same `requestId`. @internal */
 export async function register(
   client: RegistryCalls,
   instances: readonly InstanceSpec[],
@@ -108,7 +109,7 @@ export async function register(
 export const keyOf = (named: { namespace?: string; instance_id?: string }): string =>
   `${named.namespace || 'default'}/${named.instance_id ?? ''}`;
 
-/** Reads the record that has the registration's id; undefined if there is none. */
+/** Reads the record that has the registration's id; undefined if there is none. @internal */
 export async function fetchRecord(
   client: RegistryCalls,
   { instance }: Registration,
@@ -134,6 +135,7 @@ const LOOKUP_TIMEOUT_MS = 3000;
  * Another client may have changed the lifecycle after the last heartbeat, so the journal is
  * consulted. If the journal cannot be read or no longer has the instance's removal, the lifecycle
  * that was last seen is used.
+ * @internal
  */
 export async function withLastLifecycle(
   client: RegistryCalls,

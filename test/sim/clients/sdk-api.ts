@@ -90,8 +90,12 @@ export function sdkApi(
     return (request: never, context?: CallContext) =>
       call(async (node) => {
         const input = decoderOf(row.request)(service[rpc].requestSerialize(request), defaultLimits);
-        const output = await row.handler(guard.contextOf(node) as never, input, callerOf(''));
-        return service[rpc].responseDeserialize(encoderOf(row.response)(output as never));
+        const output = await row.handler(
+          guard.contextOf(node) as never,
+          input as never,
+          callerOf(''),
+        );
+        return service[rpc].responseDeserialize(encoderOf(row.response)(output));
       }, context);
   };
   return {

@@ -9,7 +9,7 @@ test('a lease lasts from the sending of a request, however late the response is'
   const clock = new ManualClock();
   const api = memoryApi(new MemoryRegistry(clock));
   const delayed = <T>(response: Promise<T>): Promise<T> =>
-    response.finally(() => clock.advance(3000));
+    response.then((value) => clock.advance(3000).then(() => value));
   const lease = new Lease(
     {
       ...api,
