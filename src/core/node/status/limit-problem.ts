@@ -13,7 +13,7 @@ const TEXTS: Record<LimitUse['resource'], readonly [what: string, owner: string,
 export function limitProblem({ resource, total, max, owner, used, share }: LimitUse): string {
   const [what, kind, remedy] = TEXTS[resource];
   if (share !== undefined) {
-    const unit = resource === 'instances' ? ', each counted once per KiB' : '';
+    const unit = resource === 'instances' ? ' (one over 1 KiB counts as several)' : '';
     return `the ${kind} ${owner} uses ${used} of its share of ${share} ${what}${unit}: ${remedy}`;
   }
   const largest = owner === '' ? '' : `, ${used} of them by the ${kind} ${owner}`;

@@ -28,8 +28,9 @@ import { deniedResult, firstDefined } from '../access/authorize.ts';
 import { allows, type Grant } from '../access/grant.ts';
 import { canSeeInstance } from '../access/view.ts';
 import { setHealth } from '../health/apply-health.ts';
-import { findInstance, type InstanceEntry, recordCost } from '../catalog.ts';
+import { findInstance, findService, type InstanceEntry, recordCost } from '../catalog.ts';
 import { LIFECYCLE_NUMBER, lifecycleFromNumber } from '../codec/lifecycle.ts';
+import { addressKey } from '../codec/record-codec.ts';
 import { agentOf } from '../codec/origin-codec.ts';
 import type {
   ApplyResult,
@@ -231,6 +232,20 @@ function checkCapacity(
   return { kind: 'tooManyInstances', revision: state.revision, limit };
 }
 
+/** A share shrinks as other namespaces grow, which must not keep a service from coming back. */
+const RECOVERY_FACTOR = 1.5;
+
+/** Whether the service has had instances, as its virtual address shows, and has no healthy one. */
+function isDown(
+  { catalog, addresses }: RegistryState,
+  { namespace, serviceName }: RegisterItem,
+): boolean {
+  const service = findService(catalog, namespace, serviceName);
+  return service
+    ? service.ownHealthy === 0
+    : addresses.byService.has(addressKey(namespace, serviceName));
+}
+
 /** Rejects registrations that make a namespace grow beyond its share of the instances. */
 function checkShares(
   state: RegistryState,
@@ -239,6 +254,7 @@ function checkShares(
 ): ApplyResult | undefined {
   if (!reservesShares(state, limits)) return undefined;
   const { catalog, revision } = state;
+  const factor = items.every((item) => isDown(state, item)) ? RECOVERY_FACTOR : 1;
   const growths = new Map<string, number>();
   let total = catalog.instanceCost;
   for (const { namespace, instanceId, body } of items) {
@@ -249,7 +265,7 @@ function checkShares(
   }
   for (const [namespace, growth] of growths) {
     const own = (catalog.namespaces.get(namespace)?.instanceCost ?? 0) + growth;
-    const limit = shareOf(limits.maxInstances, own, total);
+    const limit = Math.floor(factor * shareOf(limits.maxInstances, own, total));
     if (growth > 0 && own > limit) return { kind: 'tooManyInstances', revision, limit, namespace };
   }
   return undefined;

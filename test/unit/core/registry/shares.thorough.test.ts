@@ -158,3 +158,18 @@ test('the journal keeps the last blocks of a namespace, also after a restart', (
   expect(loaded.registry.meta()).toEqual(live.registry.meta());
   expect(loaded.registry.journal.oldestRevision).toBe(live.registry.journal.oldestRevision);
 }, 60_000);
+
+test('a service can come back after another namespace has reduced its share', () => {
+  const { apply } = sessionOf(SHARES, undefined, SHARES_LEVEL);
+  const add = (instanceId: string, fields?: ItemFields): string =>
+    apply(register({ namespace: 'shop', serviceName: 'billing', instanceId, ...fields })).result
+      .kind;
+  add('standby', { lifecycle: 'starting' });
+  apply(batch('shop', 9));
+  apply(batch('bank', 3));
+  expect([add('new', { serviceName: 'new' }), add('a'), add('b')]).toEqual([
+    'tooManyInstances',
+    'registered',
+    'tooManyInstances',
+  ]);
+});
