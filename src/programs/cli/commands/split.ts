@@ -27,7 +27,11 @@ export function addSplit(program: Command, context: CliContext): void {
     )
     .argument('<name>', 'service name', normalizeName)
     .argument('[version=percent...]', 'a version and its percentage, such as v2=10')
-    .option('--rollback <version>', 'set this version to 0% and keep the other subsets', collect)
+    .option(
+      '--rollback <version>',
+      'stop the traffic to this version, and keep the other subsets',
+      collect,
+    )
     .option('--off', 'remove the split, so that all versions get traffic');
   addWriteOptions(command).action((name: string, shares: readonly string[], flags: SplitFlags) => {
     const { namespace = '', off, rollback } = flags;
@@ -60,6 +64,12 @@ function rollBack(
     for (const version of versions) {
       const isInSplit = split.some((subset) => isVersion(subset, version));
       await requireVersion(client, { namespace, services: [name] }, version, isInSplit);
+      // "--rollback v1" may have been meant as "to v1", and would give the canary all traffic.
+      const canary = split.find(({ selector, percent }) => percent && selector?.version)?.selector
+        ?.version;
+      if (isInSplit || !canary || flags.force) continue;
+      const problem = `--rollback: names the version to stop, and stopping ${version} would raise the share of ${canary}: use --rollback ${canary}, or add --force`;
+      throw new CommandFailed(printable(problem), EXIT.failed);
     }
   };
   return applyUpdates([{ ...update, check }], flags, context);
@@ -99,6 +109,7 @@ async function requireVersion(
   if (found !== 'none') return;
   const hint = await similarVersionHint(client, service, version);
   if (isInSplit && hint === '') return;
-  const problem = `--rollback: ${service.services.join()} has no version ${version}, so nothing was changed${hint}`;
+  const isEmpty = (await findInstance(client, service, () => true)) === 'none';
+  const problem = `--rollback: ${service.services.join()} has no ${isEmpty ? 'instances' : `version ${version}`}, so nothing was changed${hint}`;
   throw new CommandFailed(printable(problem), EXIT.failed);
 }

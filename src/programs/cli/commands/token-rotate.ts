@@ -114,7 +114,7 @@ function derivedNotes(
   name: string,
   { revoked, derived }: GrantResponse__Output,
   { leakedSince, dryRun }: RotateFlags,
-  { command }: CliContext,
+  { command, runtime }: CliContext,
 ): readonly string[] {
   const more =
     derived.length > MAX_NAMES ? ` and ${derived.length - MAX_NAMES} more (--json lists all)` : '';
@@ -130,6 +130,6 @@ function derivedNotes(
   return [
     ...(revoked.length === 0 ? ['no other grant'] : revoked).map((one) => `${verb} ${one}`),
     ...kept,
-    `registrations and definitions are unchanged: review them with ${command} history -A --since TIME`,
+    `registrations and definitions are unchanged: review them with ${command} history -A --since ${new Date(Math.max(0, unixTimeOf(leakedSince, runtime.unixNow()))).toISOString()}`,
   ];
 }

@@ -58,6 +58,7 @@ test.for(['V2', '2'])(
       exitCode: 1,
       err: hint,
     });
+    expect((await env.cli('split cart --rollback v1')).err).toContain('use --rollback v2');
     expect(await env.share('v2')).toBe(10);
     const { err } = await env.cli(`split cart ${typo}=0`);
     expect(err).toEqual(hint);
@@ -76,7 +77,8 @@ test('a rollback works from any split, and gives no traffic to a standby', async
     ['define --file f', 50],
   ] as const) {
     await env.cli(line, 'name: cart\nsplit: [{selector: {zone: a}, percent: 50}]');
-    expect((await env.cli('split cart --rollback v2')).exitCode).toBe(0);
+    const force = line.includes('v1=90 v0') ? ' --force' : '';
+    expect((await env.cli(`split cart --rollback v2${force}`)).exitCode).toBe(0);
     expect([line, await env.share('v0'), await env.share('v2')]).toEqual([line, v0, 0]);
   }
   expect((await env.cli('split cart --rollback v2')).out).toContain('cart: unchanged');
