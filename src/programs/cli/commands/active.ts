@@ -48,7 +48,9 @@ export function addActive(program: Command, context: CliContext): void {
       if (!flags.resign) show(all, flags, context);
       if (lease === undefined) {
         const hint = all.length > 0 ? '' : await similarServiceHint(client, namespace, name);
-        const remedy = all.some(isStandby) ? '' : `: start it with ${context.command} run --single`;
+        const remedy = all.some(isStandby)
+          ? ''
+          : `: start it with ${context.command} run --single, or check that you may read it`;
         throw new CommandFailed(
           printable(`${name} has no active instance${remedy}${hint && `. ${hint}`}`),
           EXIT.failed,
@@ -66,7 +68,7 @@ export function addActive(program: Command, context: CliContext): void {
         flags.json
           ? jsonLine({ active, token, gap_ms })
           : printable(
-              `${instanceAddress(active)} is active with token ${token}; no instance got new requests for ${gap_ms} ms`,
+              `${instanceAddress(active)} is active with token ${token}; the gap was ${gap_ms} ms`,
             ),
       );
     }),
@@ -80,7 +82,7 @@ function show(all: readonly Instance[], { json }: ActiveFlags, context: CliConte
     one === active ? 'active' : 'standby',
     instanceAddress(one),
     one === active ? one.generation : '-',
-    conditionLabel(one),
+    conditionLabel({ ...one, port: 1 }),
     timeText(one.registered_at_ms),
     one.instance_id,
   ]);

@@ -64,7 +64,7 @@ export function addRun(rootCommand: Command, context: CliContext): void {
     .addOption(
       new Option(
         '--single',
-        'run the program on one host at a time, with ROLLCALL_FENCING_TOKEN, and stand by on the others; --port is optional, and the default TTL is 10s',
+        'run the program on one host at a time, with ROLLCALL_FENCING_TOKEN, and stand by on the others, also after it exits; --port is optional, and the default TTL is 10s',
       ).conflicts(['ifAbsent', 'waitForSuccessor']),
     )
     .option('--if-absent', 'exit if the id is already in use, instead of taking it over')

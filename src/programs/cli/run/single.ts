@@ -13,7 +13,12 @@ import { untilReachable } from '../until-reachable.ts';
 import { requireProgram } from './process-host.ts';
 import { isStopSignal } from './program-host.ts';
 import { PORT_WAIT_MS, type ServiceOptions, waitForPort, wouldServe } from './service.ts';
-import { type StopOptions, type SupervisedService, Supervisor } from './supervisor.ts';
+import {
+  DEFAULT_KILL_MS,
+  type StopOptions,
+  type SupervisedService,
+  Supervisor,
+} from './supervisor.ts';
 import { startWatchdog, type Watchdog } from './watchdog.ts';
 
 /** Throws ConfigError unless the instances can be one candidate. */
@@ -52,13 +57,16 @@ export async function runSingle(
     ({ message }) => log(`the watchdog has failed: ${message}`),
     false,
   );
+  // The successor waits for the program, so every stop has a time limit.
+  const stopOptions = { ...options, killAfterMs: options.killAfterMs ?? DEFAULT_KILL_MS };
   let exitCode = 0;
   const work = async (tenure: Tenure): Promise<void> => {
-    supervisor = new Supervisor(serviceOf(tenure, instance, service), options, context, log);
+    supervisor = new Supervisor(serviceOf(tenure, instance, service), stopOptions, context, log);
     const code = await supervise(supervisor, args, { tenure, instance, watchdog });
     supervisor = undefined;
     if (stop.signal.aborted) exitCode = code;
-    else log(`the program exited with code ${code}`);
+    else
+      log(`the program exited with code ${code}; it starts again when this process is next active`);
   };
   await runCandidate(
     {

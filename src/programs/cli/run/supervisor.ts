@@ -33,7 +33,7 @@ const REPEAT_WINDOW_MS = 500;
  * Default delay before SIGKILL when this process decides to stop the program. A stop requested by a
  * signal has no default timeout, because the signal's sender can follow up with SIGKILL.
  */
-const DEFAULT_KILL_MS = 10_000;
+export const DEFAULT_KILL_MS = 10_000;
 
 export class Supervisor {
   readonly #service: SupervisedService;
