@@ -21,7 +21,7 @@ import { client } from './workloads/client.ts';
 import { cold } from './workloads/cold.ts';
 import { consul, consulGo, consulWaiting } from './workloads/consul.ts';
 import { definitions, definitionStalls } from './workloads/definitions.ts';
-import { fleet, smallServices } from './workloads/fleet.ts';
+import { fleet, fleetStarts, smallServices } from './workloads/fleet.ts';
 import { overload, overloadHttp } from './workloads/overload.ts';
 import { massFailover, rollingSplit } from './workloads/routing.ts';
 import { dns, flood } from './workloads/dns.ts';
@@ -90,6 +90,7 @@ const workloads: readonly Workload[] = [
   definitionStalls,
   fleet,
   smallServices,
+  ...fleetStarts,
   overload,
   overloadHttp,
   massExpiry,

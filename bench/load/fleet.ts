@@ -23,7 +23,7 @@ interface Counts {
   readonly expired: number;
 }
 
-interface FleetOptions {
+export interface FleetOptions {
   readonly processes: number;
   readonly serviceSize: number;
   readonly ttlSeconds?: number;
@@ -33,6 +33,8 @@ interface FleetOptions {
   readonly inFlight?: number;
   /** Heartbeats and offered calls go to this URL, each on a new connection. */
   readonly httpUrl?: string | undefined;
+  /** Go durations. Default: those of grpc-go. */
+  readonly dialing?: Readonly<Record<'connect-timeout' | 'max-backoff', string>> | undefined;
 }
 
 export interface Fleet extends Disposable {
@@ -86,6 +88,7 @@ export function startFleet(target: Target, options: FleetOptions): Fleet {
       processes,
       shards,
       shard,
+      ...options.dialing,
     }),
   );
   const history: Counts[] = [];

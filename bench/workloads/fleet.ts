@@ -3,11 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pollUntil } from '../../test/support/poll.ts';
 import { percentile } from '../load/closed-loop.ts';
-import { type Fleet, startFleet } from '../load/fleet.ts';
+import { type Fleet, type FleetOptions, startFleet } from '../load/fleet.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import { residentMegabytes } from '../load/process-memory.ts';
 import type { Target } from '../targets/target.ts';
-import { figure, type Figure, type Workload } from './workload.ts';
+import { figure, type Figure, type Round, type Workload } from './workload.ts';
 
 const SINGLE_CHANGES = 9;
 const PAUSE_MS = 300;
@@ -15,16 +15,26 @@ const PAUSE_MS = 300;
 const lower = (name: string, value: number, unit = ''): Figure =>
   figure(name, value, unit, 'lower');
 
-async function withoutFaults(target: Target, fleet: Fleet): Promise<readonly Figure[]> {
+async function startAndIdle(target: Target, fleet: Fleet): Promise<readonly Figure[]> {
   const pids = target.pids();
   await fleet.run('prepare');
-  const terms = await target.terms?.();
   const start = await fleet.run('start');
   const first = await fleet.run('heartbeats');
   const cpuBefore = cpuSeconds(pids);
   const steady = await fleet.run('heartbeats');
   const cpu = (cpuSeconds(pids) - cpuBefore) / (steady.ms / 1000);
   const memory = residentMegabytes(pids) / pids.length;
+  return [
+    lower('mass start', start.ms / 1000, 's'),
+    lower('failed calls in the mass start', start.errors + first.errors),
+    lower('server CPU while nothing changes', 100 * cpu, '%'),
+    lower('memory per node', memory, 'MB'),
+  ];
+}
+
+async function withoutFaults(target: Target, fleet: Fleet): Promise<readonly Figure[]> {
+  const terms = await target.terms?.();
+  const start = await startAndIdle(target, fleet);
   const latencies: number[] = [];
   while (latencies.length < SINGLE_CHANGES) {
     latencies.push((await fleet.run('change')).ms);
@@ -33,10 +43,7 @@ async function withoutFaults(target: Target, fleet: Fleet): Promise<readonly Fig
   const burst = await fleet.run('burst');
   const later = await target.terms?.();
   return [
-    lower('mass start', start.ms / 1000, 's'),
-    lower('failed calls in the mass start', start.errors + first.errors),
-    lower('server CPU while nothing changes', 100 * cpu, '%'),
-    lower('memory per node', memory, 'MB'),
+    ...start,
     lower(
       'one change reaches all',
       percentile(
@@ -72,6 +79,21 @@ async function withFaults(target: Target, fleet: Fleet): Promise<readonly Figure
   ];
 }
 
+async function finish(
+  target: Target,
+  running: Fleet,
+  processes: number,
+  figures: readonly Figure[],
+): Promise<Round> {
+  // Otherwise the expiries of this fleet would disturb the next system's round.
+  await Promise.all(target.addresses.map((_, at) => target.kill(at)));
+  const isUnfinished = running.total('unfinished') > 0;
+  return {
+    void: isUnfinished ? 'some processes did not finish a step within five minutes' : undefined,
+    figures: figures.map((one) => ({ ...one, name: `${processes} processes: ${one.name}` })),
+  };
+}
+
 const fleetOf = (name: string, serviceSize: number): Workload => ({
   name,
   summary: `processes with one connection, one instance and three watches each, ${serviceSize} per service (needs Go)`,
@@ -85,15 +107,29 @@ const fleetOf = (name: string, serviceSize: number): Workload => ({
       ...(await withoutFaults(target, running)),
       ...(await withFaults(target, running)),
     ];
-    // Otherwise the expiries of this fleet would disturb the next system's round.
-    await Promise.all(target.addresses.map((_, at) => target.kill(at)));
-    const isUnfinished = running.total('unfinished') > 0;
-    return {
-      void: isUnfinished ? 'some processes did not finish a step within five minutes' : undefined,
-      figures: figures.map((one) => ({ ...one, name: `${processes} processes: ${one.name}` })),
-    };
+    return finish(target, running, processes, figures);
   },
 });
 
 export const fleet = fleetOf('fleet', 90);
 export const smallServices = fleetOf('fleet-small-services', 10);
+
+const startOf = (name: string, summary: string, dialing?: FleetOptions['dialing']): Workload => ({
+  name,
+  summary,
+  inFlight: [9000],
+  secure: true,
+  cold: true,
+  async run(target, { inFlight: processes }) {
+    using running = startFleet(target, { processes, serviceSize: 10, dialing });
+    return finish(target, running, processes, await startAndIdle(target, running));
+  },
+});
+
+export const fleetStarts: readonly Workload[] = [
+  startOf('fleet-start', 'only the mass start and the idle CPU of fleet-small-services (needs Go)'),
+  startOf('fleet-short-timeout', 'like fleet-start, with a connect timeout of 1 s (needs Go)', {
+    'connect-timeout': '1s',
+    'max-backoff': '500ms',
+  }),
+];

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
 	pb "peer/rollcallv1"
@@ -42,6 +43,10 @@ var (
 	shard       = flag.Int("shard", 0, "position of this generator; the first one makes the changes")
 	serviceSize = flag.Int("service-size", 90, "instances per service")
 	ttl         = flag.Duration("ttl", 30*time.Second, "TTL of the instances")
+
+	// The defaults are those of grpc-go.
+	connectTimeout = flag.Duration("connect-timeout", 20*time.Second, "timeout of a connection attempt")
+	maxBackoff     = flag.Duration("max-backoff", backoff.DefaultConfig.MaxDelay, "longest delay between attempts")
 
 	// clients has one connection for each process of this generator.
 	clients []client
@@ -75,8 +80,11 @@ func connect() client {
 	}
 	nodes := manual.NewBuilderWithScheme("fleet")
 	nodes.InitialState(state)
+	delays := backoff.DefaultConfig
+	delays.BaseDelay, delays.MaxDelay = min(delays.BaseDelay, *maxBackoff), *maxBackoff
 	connection := must(grpc.NewClient("fleet:///127.0.0.1", grpc.WithResolvers(nodes),
 		grpc.WithTransportCredentials(transport()), grpc.WithNoProxy(),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: delays, MinConnectTimeout: *connectTimeout}),
 		grpc.WithDefaultCallOptions(grpc.WaitForReady(true))))
 	if *system == "etcd" {
 		return &etcd{ClientConn: connection}
