@@ -31,12 +31,11 @@ const OVERLOADED = constantFailure(
 
 interface CallQueue {
   readonly requests: RequestQueue;
-  length: number;
   /** How long the latest call has waited, or 0 if it left the queue empty. */
   lastWaitMs: number;
 }
 
-const callQueue = (requests: RequestQueue): CallQueue => ({ requests, length: 0, lastWaitMs: 0 });
+const callQueue = (requests: RequestQueue): CallQueue => ({ requests, lastWaitMs: 0 });
 
 export class CallAdmission {
   readonly #clock: HandlerContext['clock'];
@@ -69,20 +68,17 @@ export class CallAdmission {
     const { deadlineMs = Number.POSITIVE_INFINITY } = call;
     const isFull = this.#waitingBytes + bytes > MAX_WAITING_BYTES;
     const isTooSlow = queue.lastWaitMs > (deadlineMs - arrivedMs) * MAX_WAIT_FRACTION;
-    const isRejected = queue.requests.has(call.connection)
+    const isRejected = queue.requests.waiting.has(call.connection)
       ? isFull || isTooSlow
       : isFull && request.length > CALL_BYTES;
     if (isRejected) return reject(call);
     this.#waitingBytes += bytes;
-    queue.length++;
-    queue.requests.add(call.connection, () => {
+    queue.requests.add(call.connection, begin, () => {
       this.#waitingBytes -= bytes;
       const nowMs = this.#clock.now();
-      queue.lastWaitMs = --queue.length === 0 ? 0 : nowMs - arrivedMs;
+      queue.lastWaitMs = queue.requests.waiting.size() === 0 ? 0 : nowMs - arrivedMs;
       if (deadlineMs - nowMs < Math.min(SERVICE_MS, nowMs - arrivedMs)) reject(call);
-      if (call.hasEnded) return false;
-      begin();
-      return true;
+      return call.hasEnded;
     });
   }
 }

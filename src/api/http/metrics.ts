@@ -38,6 +38,12 @@ const GAUGES: readonly Row[] = [
     '1 if the node, or a member that it leads, is overloaded',
     ({ metrics }) => Number(metrics.isOverloaded),
   ],
+  [
+    'scheduler_backlog',
+    'Requests, watchers or other items that wait for a time slice',
+    ({ metrics }) => metrics.backlog.map(([name, size]) => [{ class: name }, size]),
+    ['class'],
+  ],
   ['leader', '1 if the node is the leader', ({ status }) => Number(status.role === 'leader')],
   ['leader_known', '1 if the node knows a leader', ({ status }) => Number(status.leaderId !== '')],
   ['members', 'Number of cluster members known to the node', ({ status }) => status.members.length],

@@ -61,15 +61,9 @@ function createAdmission(options: HttpApiOptions): Admission {
   return {
     queue,
     reject: (request, reply, error) =>
-      enqueue(queue, request.raw, () => sendError(options, request, reply, error)),
+      queue.admit(request.raw.socket, () => sendError(options, request, reply, error)),
   };
 }
-
-const enqueue = (queue: RequestQueue, { socket }: IncomingMessage, respond: () => void): void =>
-  queue.admit(socket, () => {
-    respond();
-    return true;
-  });
 
 function noSchemas(): never {
   throw new Error('routes validate their own input and must not declare Fastify schemas');
@@ -113,7 +107,7 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
       const cors = { ...CROSS_ORIGIN_HEADERS, 'access-control-allow-origin': origin };
       for (const [name, value] of Object.entries(cors)) reply.raw.setHeader(name, value);
       if (request.method === 'OPTIONS')
-        return enqueue(queue, request.raw, () => void reply.code(204).send());
+        return queue.admit(request.raw.socket, () => void reply.code(204).send());
     }
     if (serveFallback === undefined) return done();
     if (!request.is404 && options.prefersFallback?.(request.raw) !== true) return done();
@@ -127,7 +121,7 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
     const error = hosts && hostError(request.headers, hosts, origins);
     if (error === undefined) return app.routing(request, response);
     const { statusCode, headers, body } = errorResponse(error, request);
-    enqueue(queue, request, () =>
+    queue.admit(request.socket, () =>
       response.writeHead(statusCode, { 'content-type': 'application/json', ...headers }).end(body),
     );
   };
@@ -142,7 +136,7 @@ function fallbackHandler(
   const queue = new RequestQueue(options.context.node.slicer, 'probe');
   return (request, reply) => {
     const start = (): void =>
-      enqueue(queue, request.raw, () => {
+      queue.admit(request.raw.socket, () => {
         try {
           if (!reply.raw.destroyed) fallback(request.raw, reply.raw);
           reply.hijack();
@@ -187,14 +181,11 @@ function mount(
         checkBeforeBody({ options, reject }, route, request, reply, done);
       },
       handler(request, reply) {
-        const start = (): boolean => {
-          // A client may send a write and leave without its response.
-          if (route.method === 'GET' && reply.raw.destroyed) return false;
-          void serve(options, { route, bareLists }, request, reply);
-          return true;
-        };
-        if (queue === undefined) start();
-        else queue.admit(request.raw.socket, start);
+        const start = (): void => void serve(options, { route, bareLists }, request, reply);
+        // A client may send a write and leave without its response.
+        const isAbandoned = (): boolean => route.method === 'GET' && reply.raw.destroyed;
+        if (queue !== undefined) queue.admit(request.raw.socket, start, isAbandoned);
+        else if (!isAbandoned()) start();
       },
     });
   };

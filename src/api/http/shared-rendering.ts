@@ -12,13 +12,14 @@ export function shareRendering<T>(
   slicer: Slicer,
   render: () => Promise<T>,
 ): (requester: Requester) => Promise<T> {
-  const responses = new RequestQueue(slicer, 'largeResponse');
+  const responses = new RequestQueue(slicer, 'scrape');
   /** Resolves in a later slice, after all earlier turns. */
   const turnOf = (requester: Requester): Promise<void> =>
     new Promise((resolve) =>
-      responses.add({}, () => {
+      responses.add({}, resolve, () => {
+        if (!requester.hasGivenUp()) return false;
         resolve();
-        return !requester.hasGivenUp();
+        return true;
       }),
     );
   let lastCall: Promise<void> = Promise.resolve();

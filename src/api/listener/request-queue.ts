@@ -1,6 +1,8 @@
 // Limits the requests that a listener starts in one event loop iteration, so that replication and
 // heartbeats, which are not queued, go on under any load (docs/adr/0072).
-import type { SlicedTask, Slicer } from '../../shared/lib/time-slicing.ts';
+import type { Abort, FairQueue } from '../../shared/lib/fair-queue.ts';
+import type { Slicer } from '../../shared/lib/time-slicing.ts';
+import { WORK_CLASSES } from '../../shared/lib/work-classes.ts';
 import { type ServiceName, serviceNames } from '../../shared/schema/service-names.ts';
 
 /**
@@ -9,17 +11,6 @@ import { type ServiceName, serviceNames } from '../../shared/schema/service-name
  */
 export type Priority = 'urgent' | 'probe' | 'administration' | 'normal';
 
-/** Most of a request's work follows an `await`, where a slice's timer does not see it. */
-const REQUESTS_PER_SLICE = {
-  probe: 128,
-  administration: 16,
-  normal: 128,
-  largeResponse: 4,
-} as const;
-type QueueKind = keyof typeof REQUESTS_PER_SLICE;
-/** The responses to the requests of one turn share a socket write. */
-const REQUESTS_PER_TURN = 16;
-
 /** Heartbeats keep instances in rotation, and operators need the other services most under load. */
 export function priorityOf(service: ServiceName, rpc: string): Priority {
   if (service === serviceNames.registry)
@@ -27,19 +18,18 @@ export function priorityOf(service: ServiceName, rpc: string): Priority {
   return service === serviceNames.health || rpc === 'Status' ? 'probe' : 'administration';
 }
 
-/** Starts a request. Returns false if it was dropped instead. */
-type Start = () => boolean;
+type RequestClass = 'request' | 'probe' | 'administration' | 'scrape';
 
-/** Connections take turns, so one with many requests delays only its own. */
+/** Counts requests, because most of their work follows an `await`, where no timer sees it. */
 export class RequestQueue {
+  readonly waiting: FairQueue;
   readonly #slicer: Slicer;
-  readonly #kind: QueueKind;
-  readonly #waiting = new Map<object, Start[]>();
-  #started = 0;
+  readonly #class: RequestClass;
 
-  constructor(slicer: Slicer, kind: QueueKind = 'normal') {
+  constructor(slicer: Slicer, name: RequestClass = 'request') {
+    this.waiting = slicer.createQueue(name);
     this.#slicer = slicer;
-    this.#kind = kind;
+    this.#class = name;
   }
 
   /**
@@ -47,38 +37,22 @@ export class RequestQueue {
    * writes of short connections share a log write.
    */
   tryStart(): boolean {
-    if (this.#kind === 'normal' && this.#slicer.isPostponed) return false;
-    return this.#waiting.size === 0 && this.#started++ < REQUESTS_PER_SLICE[this.#kind];
+    if (this.#class === 'request' && this.#slicer.isPostponed) return false;
+    return this.waiting.size() === 0 && this.waiting.spent++ < WORK_CLASSES[this.#class].limit;
   }
 
   /** Starts the request at once, or queues it. */
-  admit(connection: object, start: Start): void {
-    if (this.tryStart()) start();
-    else this.add(connection, start);
+  admit(connection: object, start: () => void, abort?: Abort): void {
+    if (!this.tryStart()) this.add(connection, start, abort);
+    else if (abort?.() !== true) start();
   }
 
-  has(connection: object): boolean {
-    return this.#waiting.has(connection);
+  /** Connections take turns. `abort` is called once, when the request is due. */
+  add(connection: object, start: () => void, abort?: Abort): void {
+    const step = (): void => {
+      this.waiting.spent++;
+      start();
+    };
+    this.waiting.add(step, abort, connection);
   }
-
-  /** The requests of a connection start in order, and never synchronously. */
-  add(connection: object, start: Start): void {
-    const starts = this.#waiting.get(connection) ?? [];
-    if (starts.push(start) === 1) this.#waiting.set(connection, starts);
-    this.#slicer.schedule(this.#run);
-  }
-
-  readonly #run: SlicedTask = (isSliceOver) => {
-    this.#started = 0;
-    for (const [connection, starts] of this.#waiting) {
-      this.#waiting.delete(connection);
-      for (let left = Math.min(starts.length, REQUESTS_PER_TURN); left > 0; left--) {
-        if (starts.shift()?.() === true) this.#started++;
-        if (isSliceOver()) break;
-      }
-      if (starts.length > 0) this.#waiting.set(connection, starts);
-      if (this.#started >= REQUESTS_PER_SLICE[this.#kind] || isSliceOver()) break;
-    }
-    return this.#waiting.size > 0;
-  };
 }

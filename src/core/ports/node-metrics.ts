@@ -97,6 +97,8 @@ export interface NodeMetrics {
   readonly lateTimers: DurationHistogram;
   /** This node is behind with requests or entries, or a member that it leads with its input. */
   readonly isOverloaded: boolean;
+  /** The items that wait for a time slice, by class. */
+  readonly backlog: readonly (readonly [string, number])[];
   /** Writes from this node's clients, by outcome. */
   readonly writes: ReadonlyMap<'applied' | ErrorCode, number>;
   /** Heartbeats from this node's clients. */

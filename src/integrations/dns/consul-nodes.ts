@@ -140,7 +140,7 @@ export class ConsulNodes {
       scan.reusableUntilMs = clock.now() + REUSE_FACTOR * spentMs;
       for (const lookup of waiting.splice(0)) this.#report(lookup, scan.addresses.get(lookup.node));
       return false;
-    });
+    }, 'job');
     return scan;
   }
 

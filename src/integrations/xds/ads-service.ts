@@ -29,7 +29,6 @@ import { decodeRequest, type DiscoveryRequest } from './request.ts';
 import { MAX_NAMES_PER_NODE, type ResourceType } from './resource-types.ts';
 import { type XdsServices, XdsSession } from './session.ts';
 import { parseVersion } from './version.ts';
-import { WorkQueue } from './work-queue.ts';
 import { type Declaration, declaredText } from '../../api/auth/client-identity.ts';
 import { UNNAMED_XDS_CLUSTER } from '../../shared/model/client-header.ts';
 
@@ -55,7 +54,7 @@ export function adsHandler(
   redirects: Redirects,
 ): (call: Call) => void {
   const { context } = watchServices;
-  const queue = new WorkQueue(context.node.slicer);
+  const queue = context.node.slicer.createQueue('xds');
   const services = {
     ...watchServices,
     queue,

@@ -1,16 +1,16 @@
 // Follows the names of the services in a visible scope, for wildcard CDS subscriptions.
+import type { FairQueue } from '../../shared/lib/fair-queue.ts';
 import type { Subscription } from '../../core/ports/watch-hub.ts';
 import type { InstanceRecord, View } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';
-import { MAX_NAMES } from './resource-types.ts';
-import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
+import { ITEMS_PER_STEP, MAX_NAMES } from './resource-types.ts';
 
 export class ClusterFeeds {
   readonly #context: CallContext;
-  readonly #queue: WorkQueue;
+  readonly #queue: FairQueue;
   readonly #feeds = new Map<string, ClusterFeed>();
 
-  constructor(context: CallContext, queue: WorkQueue) {
+  constructor(context: CallContext, queue: FairQueue) {
     this.#context = context;
     this.#queue = queue;
   }
@@ -48,7 +48,7 @@ class ClusterFeed {
   readonly #changed = new Map<string, InstanceRecord>();
   #names: ReadonlySet<string> | undefined;
 
-  constructor(context: CallContext, queue: WorkQueue, view: View | undefined) {
+  constructor(context: CallContext, queue: FairQueue, view: View | undefined) {
     this.#context = context;
     this.#view = view;
     this.subscription = context.node.watches.subscribe(

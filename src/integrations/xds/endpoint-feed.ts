@@ -1,5 +1,6 @@
 // Follows the endpoints of services for all xDS streams. A service is encoded once for each change,
 // however many streams subscribe to it.
+import type { FairQueue } from '../../shared/lib/fair-queue.ts';
 import { type Claim, FairLimit } from '../../shared/lib/fair-limit.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import { SetMap } from '../../shared/lib/set-map.ts';
@@ -10,7 +11,7 @@ import type { CallContext } from '../../api/auth/caller.ts';
 import { AbsentServices } from './absent-services.ts';
 import { type ClientTraits, EndpointTable } from './endpoint-table.ts';
 import { SharedHold } from './shared-hold.ts';
-import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
+import { ITEMS_PER_STEP } from './resource-types.ts';
 
 /** One state of a service. Drains wait while a stream retains its hold. */
 export interface Assignment {
@@ -48,7 +49,7 @@ export const tooManyTargets = (): RegistryError =>
 
 /** What all feeds share. */
 interface FeedContext extends Pick<CallContext, 'node' | 'clock'> {
-  readonly queue: WorkQueue;
+  readonly queue: FairQueue;
   readonly absent: AbsentServices;
   /** Feeds that have changes to publish, or listeners to notify. */
   readonly behind: Set<EndpointFeed>;
@@ -62,7 +63,7 @@ export class EndpointFeeds {
   readonly #limit = new FairLimit(MAX_FEEDS);
   #publishedRevision = 0;
 
-  constructor({ node, clock }: CallContext, queue: WorkQueue) {
+  constructor({ node, clock }: CallContext, queue: FairQueue) {
     const absent = new AbsentServices(node.watches);
     this.#context = { node, clock, queue, absent, behind: new Set(), listeners: new SetMap() };
   }

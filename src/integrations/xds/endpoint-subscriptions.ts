@@ -12,7 +12,7 @@ import {
   type FeedTarget,
 } from './endpoint-feed.ts';
 import type { SharedHold } from './shared-hold.ts';
-import { ITEMS_PER_STEP } from './work-queue.ts';
+import { ITEMS_PER_STEP } from './resource-types.ts';
 import type { WatchedScope } from '../../core/ports/watch-hub.ts';
 
 /** An ACK means accepted, not in effect: a client may start calls from the old state this long. */

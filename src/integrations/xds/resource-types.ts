@@ -19,6 +19,8 @@ export const RESOURCE_TYPES = Object.keys(TYPE_URLS) as readonly ResourceType[];
 
 /** The most names of one type that a stream may subscribe to. */
 export const MAX_NAMES = 10_000;
+/** The names, instances or services that one step of a time slice handles. */
+export const ITEMS_PER_STEP = 128;
 
 /** The names of all streams of a node. */
 export const MAX_NAMES_PER_NODE = 1_000_000;

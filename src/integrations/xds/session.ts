@@ -1,6 +1,7 @@
 // The state-of-the-world protocol of one authorized ADS stream. Each resource type has at most one
 // unacknowledged response; changes that arrive in the meantime are coalesced.
 import { isDeepStrictEqual } from 'node:util';
+import type { FairQueue } from '../../shared/lib/fair-queue.ts';
 import type { Claim, FairLimit, Owner } from '../../shared/lib/fair-limit.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { Steps } from '../../shared/lib/time-slicing.ts';
@@ -23,9 +24,9 @@ import {
   MAX_NAMES_PER_NODE,
   RESOURCE_TYPES,
   type ResourceType,
+  ITEMS_PER_STEP,
 } from './resource-types.ts';
 import { formatVersion, parseVersion } from './version.ts';
-import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
 import type { ClientTraits } from './endpoint-table.ts';
 import { NameResolver } from './name-resolver.ts';
 import { type ClientKind, POLICY_RESOURCES } from './policy-resources.ts';
@@ -35,7 +36,7 @@ import type { WatchedScope } from '../../core/ports/watch-hub.ts';
 /** What all streams of a listener share. */
 export interface XdsServices {
   readonly context: CallContext;
-  readonly queue: WorkQueue;
+  readonly queue: FairQueue;
   readonly names: FairLimit;
   readonly endpoints: EndpointFeeds;
   readonly clusters: ClusterFeeds;

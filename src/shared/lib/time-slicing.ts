@@ -1,8 +1,9 @@
 // Cooperative time slicing: long work runs as a generator of short steps, and the event loop runs
 // between slices of them, so that no request delays Raft heartbeats or other requests.
-import { BacklogMeter } from './backlog-meter.ts';
+import { FairQueue } from './fair-queue.ts';
 import { InputWaitMeter } from './input-wait-meter.ts';
-import { type Job, JobQueue } from './job-queue.ts';
+import { OverloadMeter } from './overload-meter.ts';
+import { type ClassName, SLICE_COST, WORK_CLASSES } from './work-classes.ts';
 
 /**
  * Work that can be suspended. It yields after each step, with the step's cost in records visited
@@ -23,11 +24,6 @@ interface SliceClock {
 
 /** The time budget of one slice. */
 export const SLICE_MS = 5;
-/** The cost budget of one slice (see `Steps`). Unlike SLICE_MS, it works on a simulated clock. */
-const SLICE_COST = 8192;
-const MAX_ACTIVE_JOBS = 8;
-/** Each further one makes all of them take longer, and so miss more deadlines. */
-const MAX_ACTIVE_QUERIES = 4;
 /** A query that reaches this cost continues among the long ones. */
 const SHORT_QUERY_COST = 512;
 /** A slice is postponed for at most this many event loop iterations, and at most this long. */
@@ -38,26 +34,16 @@ const LATE_INPUT_MS = 500;
 /** Items that `mapInSteps` converts in one step. The largest instances take about 1 ms each. */
 const ITEMS_PER_STEP = 8;
 
-const queryQueues = (): Readonly<Record<'short' | 'long', JobQueue>> => ({
-  short: new JobQueue(1, 'alternating'),
-  long: new JobQueue(MAX_ACTIVE_QUERIES, 'alternating'),
-});
-
-/**
- * Runs work on one shared budget, so that concurrent work does not add up to a long stall. Each
- * task gets an equal share of a slice. All jobs together count as one task, so a backlog of list
- * requests does not delay watches. Their queues take turns in that share.
- */
+/** Runs the classes of work on one shared budget, so that they do not add up to a long stall. */
 export class Slicer {
   readonly inputWait = new InputWaitMeter(() => this.#clock.now());
+  readonly overload = new OverloadMeter();
   readonly #clock: SliceClock;
-  readonly #urgentJobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
-  readonly #jobs = new JobQueue(MAX_ACTIVE_JOBS, 'fifo');
-  readonly #queries = { read: queryQueues(), watch: queryQueues(), check: queryQueues() };
-  /** The queues that have jobs, in the order of their turns. */
-  readonly #queues = new Set<JobQueue>();
-  readonly #tasks = new Set<SlicedTask>();
-  readonly #backlog = new BacklogMeter();
+  readonly #jobs: Partial<Record<ClassName, FairQueue>> = {};
+  /** The scheduled tasks of each class, with the sizes of their backlogs. */
+  #tasks = new Map<ClassName, Map<SlicedTask, () => number>>();
+  readonly #classes = Object.keys(WORK_CLASSES) as readonly ClassName[];
+  #busySinceMs = 0;
   #spentMs = 0;
   #spentCost = 0;
   #isScheduled = false;
@@ -75,10 +61,7 @@ export class Slicer {
    * Rejects with whatever the work throws. Urgent work has its own queue.
    */
   run<T>(steps: Steps<T>, { isUrgent = false } = {}): Promise<T> {
-    return new Promise((resolve, reject) => {
-      const job = { step: () => this.#step(steps, resolve, reject) !== undefined };
-      if (this.#start(job)) this.#add(isUrgent ? this.#urgentJobs : this.#jobs, job);
-    });
+    return this.#start(steps, isUrgent ? 'urgent' : 'job');
   }
 
   /**
@@ -90,27 +73,7 @@ export class Slicer {
     abortReason: () => Error | undefined,
     kind: 'read' | 'watch' | 'check' = 'read',
   ): Promise<T> {
-    const { short, long } = this.#queries[kind];
-    return new Promise((resolve, reject) => {
-      let totalCost = 0;
-      const step = (): boolean => {
-        const cost = this.#step(steps, resolve, reject);
-        totalCost += cost ?? 0;
-        return cost !== undefined;
-      };
-      const abort = (): boolean => {
-        const reason = abortReason();
-        if (reason !== undefined) reject(reason);
-        return reason !== undefined;
-      };
-      const staysShort = (): boolean => {
-        if (totalCost < SHORT_QUERY_COST) return true;
-        this.#add(long, { step, abort });
-        return false;
-      };
-      if (this.#start({ step }) && staysShort())
-        this.#add(short, { step: () => step() && staysShort(), abort });
-    });
+    return this.#start(steps, kind, `long_${kind}`, abortReason);
   }
 
   /** Runs short work as one step, so that it counts against the budget. */
@@ -119,9 +82,25 @@ export class Slicer {
   }
 
   /** Runs the task in each slice from the next one on, until it returns false. */
-  schedule(task: SlicedTask): void {
-    this.#tasks.add(task);
+  schedule(task: SlicedTask, name: ClassName = 'update', size = (): number => 1): void {
+    const tasks = this.#tasks.get(name) ?? new Map<SlicedTask, () => number>();
+    this.#tasks.set(name, tasks.set(task, size));
     this.#scheduleSlice();
+  }
+
+  /** The queues and tasks of one class divide its share equally. */
+  createQueue(name: ClassName): FairQueue {
+    const schedule = (): void => this.schedule(queue.run, name, queue.size);
+    const queue = new FairQueue(WORK_CLASSES[name], schedule);
+    return queue;
+  }
+
+  /** The number of items that wait in each class. */
+  backlog(): readonly (readonly [ClassName, number])[] {
+    return this.#classes.map((name) => [
+      name,
+      [...(this.#tasks.get(name)?.values() ?? [])].reduce((sum, size) => sum + size(), 0),
+    ]);
   }
 
   /**
@@ -146,15 +125,14 @@ export class Slicer {
     return this.#isInputLate;
   }
 
-  /** Whether work has lately been pending for most of the time. */
   get isOverloaded(): boolean {
-    return this.#backlog.isOverloaded(this.#clock.now());
+    return this.overload.isOverloaded(this.#clock.now());
   }
 
   #scheduleSlice(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#backlog.record(this.#clock.now(), true);
+    this.#busySinceMs = this.#clock.now();
     this.#clock.defer(this.#postponeOrRun);
   }
 
@@ -171,67 +149,88 @@ export class Slicer {
     else this.#runSlice();
   };
 
-  /** Uses the rest of the current slice. Returns whether the job has more steps. */
-  #start(job: Job): boolean {
-    while (this.#spentMs < SLICE_MS && this.#spentCost < SLICE_COST) if (!job.step()) return false;
-    return true;
-  }
-
-  /** Returns the cost of the step, or undefined if the work has ended. */
-  #step<T>(
+  /** Uses the rest of the current slice, and then the queue that the cost so far selects. */
+  #start<T>(
     steps: Steps<T>,
-    resolve: (result: T) => void,
-    reject: (error: unknown) => void,
-  ): number | undefined {
-    const startMs = this.#clock.now();
-    let cost: number | undefined;
-    try {
-      const step = steps.next();
-      if (step.done === true) resolve(step.value);
-      else cost = step.value;
-    } catch (error) {
-      reject(error);
-    }
-    this.#spentMs += this.#clock.now() - startMs;
-    this.#spentCost += cost ?? 0;
-    return cost;
+    short: ClassName,
+    long = short,
+    abortReason?: () => Error | undefined,
+  ): Promise<T> {
+    return new Promise((resolve, reject) => {
+      let totalCost = 0;
+      let queue: FairQueue | undefined;
+      const abort = (): boolean => {
+        const reason = abortReason?.();
+        if (reason !== undefined) reject(reason);
+        return reason !== undefined;
+      };
+      const advance = (): boolean => {
+        const startMs = this.#clock.now();
+        let cost: number | undefined;
+        try {
+          const next = steps.next();
+          if (next.done === true) resolve(next.value);
+          else cost = next.value;
+        } catch (error) {
+          reject(error);
+        }
+        this.#spentMs += this.#clock.now() - startMs;
+        if (cost === undefined) return false;
+        this.#spentCost += cost;
+        totalCost += cost;
+        if (queue !== undefined) queue.spent += cost;
+        return true;
+      };
+      /** Returns false if the job is in the right queue already. */
+      const move = (): boolean => {
+        const name = totalCost < SHORT_QUERY_COST ? short : long;
+        const previous = queue;
+        queue = this.#jobs[name] ??= this.createQueue(name);
+        if (queue !== previous) queue.add(() => advance() && !move(), abort);
+        return queue !== previous;
+      };
+      while (this.#spentMs < SLICE_MS && this.#spentCost < SLICE_COST) {
+        if (!advance()) return;
+        // A head start for every new long query would be wasted on those that are dropped later.
+        if (long !== short && totalCost >= SHORT_QUERY_COST && this.#jobs[long]?.size()) break;
+      }
+      move();
+    });
   }
 
   #runSlice(): void {
-    const clock = this.#clock;
-    const tasks = [...this.#tasks];
-    this.#tasks.clear();
+    const [clock, sinceMs, scheduled] = [this.#clock, this.#busySinceMs, this.#tasks];
+    this.#tasks = new Map();
     this.#isScheduled = false;
     this.#spentMs = 0;
     this.#spentCost = 0;
     const startMs = clock.now();
-    for (const [index, task] of tasks.entries()) {
-      // Time that a task leaves unused goes to the remaining tasks.
-      const endMs = clock.now() + (SLICE_MS - this.#spentMs) / (tasks.length - index);
-      if (task(() => clock.now() >= endMs)) this.schedule(task);
-      this.#spentMs = clock.now() - startMs;
+    // The other classes divide what is not reserved for watches, and pass on what they do not use.
+    const sharedMs =
+      SLICE_MS * (1 - (scheduled.has('fan_out') ? WORK_CLASSES.fan_out.share / 100 : 0));
+    let shares = 0;
+    for (const name of scheduled.keys()) if (name !== 'fan_out') shares += WORK_CLASSES[name].share;
+    for (const name of this.#classes) {
+      const tasks = scheduled.get(name);
+      if (tasks === undefined) continue;
+      const { share } = WORK_CLASSES[name];
+      const freeMs =
+        name === 'fan_out'
+          ? SLICE_MS - this.#spentMs
+          : ((sharedMs - this.#spentMs) * share) / shares;
+      const untilMs = this.#spentMs + Math.max(freeMs, (SLICE_MS * share) / 100);
+      shares -= share;
+      let left = tasks.size;
+      for (const [task, size] of tasks) {
+        const endMs = clock.now() + (untilMs - this.#spentMs) / left--;
+        if (task(() => clock.now() >= endMs)) this.schedule(task, name, size);
+        this.#spentMs = clock.now() - startMs;
+      }
     }
     this.#isInputLate = false;
-    this.#backlog.record(startMs + this.#spentMs, this.#isScheduled);
+    this.#busySinceMs = startMs + this.#spentMs;
+    this.overload.recordBusy(sinceMs, this.#busySinceMs);
   }
-
-  #add(queue: JobQueue, job: Job): void {
-    queue.add(job);
-    this.#queues.add(queue);
-    this.schedule(this.#runJobs);
-  }
-
-  readonly #runJobs: SlicedTask = (shouldYield) => {
-    const isOver = (): boolean => this.#spentCost >= SLICE_COST || shouldYield();
-    for (const queue of this.#queues) {
-      do queue.advance();
-      while (!queue.isEmpty && !isOver());
-      this.#queues.delete(queue);
-      if (!queue.isEmpty) this.#queues.add(queue);
-      if (isOver()) break;
-    }
-    return this.#queues.size > 0;
-  };
 }
 
 // oxlint-disable-next-line require-yield -- one step has nowhere to be suspended

@@ -24,14 +24,11 @@ const MIN_WAIT_MS = 1000;
 const TURNS = 4;
 /** Instances that have stopped expire even if the overload never ends. */
 const MAX_GRACE_MS = 120_000;
-/** How long a report counts as overload. */
-const OVERLOAD_MS = 10_000;
 const LOG_INTERVAL_MS = 10_000;
 
 export class OverloadGrace implements Component {
   readonly #node: Context;
   #polledMs = Number.NEGATIVE_INFINITY;
-  #reportedMs = Number.NEGATIVE_INFINITY;
   #loggedMs = Number.NEGATIVE_INFINITY;
   /** By this time, the input that was reported as waiting should have been read. */
   #untilMs = Number.NEGATIVE_INFINITY;
@@ -47,16 +44,11 @@ export class OverloadGrace implements Component {
     return Math.max(0, this.#untilMs - nowMs);
   }
 
-  /** Whether input has lately waited on this node, or on a member that it leads. */
-  get isOverloaded(): boolean {
-    return this.#node.clock.now() < this.#reportedMs + OVERLOAD_MS;
-  }
-
   onReport(member: NodeId, waitMs: number): void {
-    const { clock, core, self, leases } = this.#node;
+    const { clock, core, self, leases, slicer } = this.#node;
     leases.onDisrupted(member);
     const nowMs = clock.now();
-    if (member === self.nodeId || core.leader === self.nodeId) this.#reportedMs = nowMs;
+    if (member === self.nodeId || core.leader === self.nodeId) slicer.overload.fill(nowMs);
     const untilMs = nowMs + Math.min(MAX_GRACE_MS, TURNS * waitMs);
     if (untilMs <= this.#untilMs) return;
     this.#untilMs = untilMs;

@@ -18,7 +18,6 @@ import type { Components } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Freshness } from '../runtime/freshness.ts';
 import type { Leases } from '../leases/lease-table.ts';
-import type { OverloadGrace } from '../leases/overload-grace.ts';
 import type { Applier } from '../state/applier.ts';
 import type { IdleSleep } from './idle-sleep.ts';
 import type { LeadershipTracker } from './leadership-tracker.ts';
@@ -32,7 +31,6 @@ import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Streams } from './streams.ts';
-import { isOverloaded } from '../runtime/overload.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { SnapshotInstaller } from '../snapshots/snapshot-install.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
@@ -57,7 +55,6 @@ interface Context
   readonly writes: Writes;
   readonly hub: NodeWatchHub;
   readonly leases: Leases;
-  readonly overloadGrace: OverloadGrace;
   readonly checks: Checks;
   readonly snapshotPull: SnapshotPull;
   readonly snapshotInstaller: SnapshotInstaller;
@@ -153,7 +150,7 @@ export class RaftLoop {
       this.#node;
     try {
       ticker.flushIdleTicks();
-      core.inputs.stepInto(raft, isOverloaded(this.#node));
+      core.inputs.stepInto(raft, this.#node.slicer.isOverloaded);
       this.#stepRequests(raft);
       for (let readies = 0; readies < MAX_READIES && raft.hasReady(); readies++) {
         this.#runner?.run(raft.takeReady());

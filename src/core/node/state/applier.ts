@@ -1,7 +1,6 @@
 // Applies committed entries in order, a bounded number per loop iteration, and notifies the watch
 // hub, the leases and the proposers.
 import { assert } from '../../../shared/lib/assert.ts';
-import { BacklogMeter } from '../../../shared/lib/backlog-meter.ts';
 import { type LogIndex, type Term, term } from '../../../shared/lib/ids.ts';
 import { type Configuration, type LogEntry, UNCOMPACTED } from '../../raft/index.ts';
 import type { RevisionChanges, ApplyOutcome, CommandBody } from '../../registry/index.ts';
@@ -59,7 +58,7 @@ interface ApplyListener {
 interface Context
   extends Pick<
     Environment,
-    'clock' | 'self' | 'registry' | 'logStore' | 'limits' | 'fatal' | 'crash'
+    'clock' | 'self' | 'registry' | 'logStore' | 'limits' | 'fatal' | 'crash' | 'slicer'
   > {
   readonly grantEvents: GrantEvents;
   readonly core: RaftHandle;
@@ -92,7 +91,6 @@ const LEADER_WORK_RATIO = 2;
 export class Applier {
   readonly #node: Context;
   readonly #queue: EntryQueue;
-  readonly #load = new BacklogMeter(LEADER_WORK_RATIO);
   #index: LogIndex;
   #term: Term;
   #configuration: Configuration;
@@ -123,11 +121,6 @@ export class Applier {
   /** Committed entries that are still to be applied. */
   get waiting(): number {
     return this.#queue.size;
-  }
-
-  /** Whether applying has lately taken so much time that the leader is probably overloaded. */
-  get isOverloaded(): boolean {
-    return this.#load.isOverloaded(this.#node.clock.now());
   }
 
   /**
@@ -195,12 +188,11 @@ export class Applier {
     const isElected = core.leader === self.nodeId;
     const maxMs = isElected ? MAX_STALL_MS - otherWorkMs : Number.POSITIVE_INFINITY;
     const endsMs = beganMs + Math.max(SLICE_MS, Math.min(WORK_RATIO * otherWorkMs, maxMs));
-    this.#load.record(beganMs, true);
     let more = this.run(1);
     for (let count = 1; more && count < SLICE_ENTRIES && clock.now() < endsMs; count++)
       more = this.run(1);
     const endedMs = clock.now();
-    this.#load.record(endedMs, false);
+    this.#node.slicer.overload.recordBusy(beganMs, endedMs, LEADER_WORK_RATIO);
     this.#sliceEndedMs = more ? endedMs : undefined;
     return more;
   }

@@ -6,12 +6,10 @@ import type { Checks } from '../checks/checks.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { HeartbeatRouter } from '../leases/heartbeat-router.ts';
 import type { Leases } from '../leases/lease-table.ts';
-import type { OverloadGrace } from '../leases/overload-grace.ts';
 import type { Applier } from '../state/applier.ts';
 import type { Writes } from '../loop/writes.ts';
 import type { ClockOffset } from '../members/clock-offset.ts';
 import type { Reachability } from '../members/reachability.ts';
-import { isOverloaded } from '../runtime/overload.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
@@ -22,7 +20,6 @@ interface Context
   readonly writes: Writes;
   readonly router: HeartbeatRouter;
   readonly leases: Leases;
-  readonly overloadGrace: OverloadGrace;
   readonly applier: Applier;
   readonly hub: NodeWatchHub;
   readonly reachability: Reachability;
@@ -38,7 +35,8 @@ export function nodeMetrics(node: Context): NodeMetrics {
     commits,
     logWrites,
     lateTimers,
-    isOverloaded: isOverloaded(node),
+    isOverloaded: node.slicer.isOverloaded,
+    backlog: node.slicer.backlog(),
     writes: counters.writes,
     heartbeats,
     removals,

@@ -8,6 +8,7 @@ import { STALE_AFTER_MS } from '../../../shared/model/freshness.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { SlicedTask } from '../../../shared/lib/time-slicing.ts';
+import { WORK_CLASSES } from '../../../shared/lib/work-classes.ts';
 import {
   type LimitUse,
   type RevisionChanges,
@@ -76,7 +77,6 @@ const DEFAULT_MESSAGE_BYTES = 3 * 1024 * 1024;
  * stalled watcher holds well under 1 MiB.
  */
 const PART_BYTES = 512 * 1024;
-const WATCHERS_PER_SLICE = 256;
 /** Stands in for the view digest of an unrestricted view. */
 const NO_VIEW = Buffer.alloc(0);
 /**
@@ -323,8 +323,9 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
 
   /** Schedules the watcher's `pump` for a later iteration. */
   schedule(watcher: Watcher): void {
-    this.#ready.add(watcher);
-    this.#node.slicer.schedule(this.#pumpReady);
+    // Otherwise the task is scheduled or running.
+    if (this.#ready.add(watcher).size === 1)
+      this.#node.slicer.schedule(this.#pumpReady, 'fan_out', () => this.#ready.size);
   }
 
   /** Moves a watcher whose visible scope has changed to its new group. */
@@ -354,7 +355,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     const isOver = (): boolean => (isInputLate || quota.isSpent) && shouldYield();
     let pumped = 0;
     for (const watcher of this.#ready) {
-      if (pumped++ === WATCHERS_PER_SLICE) break;
+      if (pumped++ === WORK_CLASSES.fan_out.limit) break;
       // Round robin: a watcher with more to send goes to the back of the queue.
       this.#ready.delete(watcher);
       if (watcher.pump(isOver)) this.#ready.add(watcher);

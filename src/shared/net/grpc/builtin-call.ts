@@ -1,4 +1,5 @@
 // A gRPC call on a stream of the built-in HTTP/2 stack.
+import type { FairQueue } from '../../lib/fair-queue.ts';
 import { ERROR_CODE } from '../http2/codes.ts';
 import type { HeaderField } from '../http2/header-field.ts';
 import type { Stream, StreamEvents } from '../http2/stream.ts';
@@ -27,7 +28,6 @@ import {
 } from './message-reader.ts';
 import { type Status, status } from './status.ts';
 import { type BufferOwner, bufferLimitFailure, type RequestBuffers } from './unread-requests.ts';
-import type { WorkQueue } from './work-queue.ts';
 
 /** Smaller parts of a message are cheaper to copy than to queue. */
 const MIN_SHARED_BYTES = 16 * 1024;
@@ -41,7 +41,7 @@ interface CallParts {
   readonly clock: Clock;
   readonly limits: CallLimits;
   readonly buffers: RequestBuffers;
-  readonly work: WorkQueue;
+  readonly work: FairQueue;
 }
 
 /** How many bytes of `#backlog` one job of the work queue parses. */

@@ -1,5 +1,6 @@
 // A gRPC call on grpc-js, driven through the call interface that server interceptors receive.
 import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import type { FairQueue } from '../../lib/fair-queue.ts';
 import { type CallFailure, wrongRequestCount } from './response-headers.ts';
 import type { Call, Clock, Method } from './call.ts';
 import { UNREAD_GRACE_MS, UNREAD_RESPONSE_TIMEOUT_MS } from './deadline.ts';
@@ -7,7 +8,6 @@ import type { GrpcJsConnection, OpenCall } from './grpc-js-connection.ts';
 import { decompressIfNeeded, ENCODING_HEADER } from './grpc-js-session.ts';
 import { MESSAGE_PREFIX_BYTES, MessageError } from './message-reader.ts';
 import { type Status, status } from './status.ts';
-import type { WorkQueue } from './work-queue.ts';
 
 interface CallParts {
   readonly path: string;
@@ -15,7 +15,7 @@ interface CallParts {
   readonly inner: ServerInterceptingCallInterface;
   readonly connection: GrpcJsConnection;
   readonly clock: Clock;
-  readonly work: WorkQueue;
+  readonly work: FairQueue;
   readonly maxMessageBytes: number;
 }
 

@@ -2,6 +2,7 @@
 // grpc-js`.
 import type { Socket } from 'node:net';
 import { Server, ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
+import type { FairQueue } from '../../lib/fair-queue.ts';
 import { type Call, type Method, peerAddressOf } from './call.ts';
 import { ConnectionMonitor } from './connection-monitor.ts';
 import { GrpcJsCall } from './grpc-js-call.ts';
@@ -9,7 +10,6 @@ import { GrpcJsConnection } from './grpc-js-connection.ts';
 import { type Inject, createInjector } from './grpc-js-session.ts';
 import type { GrpcServerOptions, GrpcStack, SocketServer } from './stack.ts';
 import { SMALL_REQUEST_BYTES, bufferLimitFailure } from './unread-requests.ts';
-import { WorkQueue } from './work-queue.ts';
 
 /** Node reads the sockets natively, without events, so their byte counters are polled. */
 const POLL_MS = 100;
@@ -47,7 +47,7 @@ class GrpcJsServer implements SocketServer {
   readonly #options: GrpcServerOptions;
   readonly #inject: Inject;
   readonly #monitor: ConnectionMonitor;
-  readonly #work: WorkQueue;
+  readonly #work: FairQueue;
   readonly #connections = new Map<string, GrpcJsConnection>();
   #poll: NodeJS.Timeout | undefined;
 
@@ -55,7 +55,7 @@ class GrpcJsServer implements SocketServer {
     this.#options = options;
     const { methods, limits } = options;
     this.#monitor = new ConnectionMonitor(options);
-    this.#work = new WorkQueue(options.slicer);
+    this.#work = options.slicer.createQueue('message');
     const server = new Server({
       interceptors: [this.#intercept],
       'grpc.enable_channelz': 0,

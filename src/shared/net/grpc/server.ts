@@ -1,5 +1,6 @@
 // The built-in gRPC server (docs/adr/0034).
 import type { Socket } from 'node:net';
+import type { FairQueue } from '../../lib/fair-queue.ts';
 import type { HeaderField } from '../http2/header-field.ts';
 import { ReadSlice } from '../http2/read-slice.ts';
 import { ServerConnection } from '../http2/server-connection.ts';
@@ -12,7 +13,6 @@ import { excerpt } from './message-reader.ts';
 import type { GrpcServerOptions, SocketServer } from './stack.ts';
 import { status } from './status.ts';
 import { RequestBuffers } from './unread-requests.ts';
-import { WorkQueue } from './work-queue.ts';
 
 /** After the server's FIN, a client that is silent for this long has stopped reading. */
 const LINGER_MS = 5000;
@@ -21,7 +21,7 @@ export class GrpcServer implements SocketServer {
   readonly #options: GrpcServerOptions;
   readonly #monitor: ConnectionMonitor;
   readonly #buffers: RequestBuffers;
-  readonly #work: WorkQueue;
+  readonly #work: FairQueue;
   readonly #slice: ReadSlice | undefined;
 
   constructor(options: GrpcServerOptions) {
@@ -29,7 +29,7 @@ export class GrpcServer implements SocketServer {
     const { clock, limits } = options;
     this.#monitor = new ConnectionMonitor(options);
     this.#buffers = new RequestBuffers(limits.bufferedBytes, () => clock.now());
-    this.#work = new WorkQueue(options.slicer);
+    this.#work = options.slicer.createQueue('message');
     if (limits.sliceMs === undefined) return;
     this.#slice = new ReadSlice(
       limits.sliceMs,

@@ -3,9 +3,7 @@
 import type { Socket } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
 import type { SlicedTask, Slicer } from '../../lib/time-slicing.ts';
-
-/** A handshake takes about a millisecond, after the slice that starts it. */
-const HANDSHAKES_PER_SLICE = 8;
+import { WORK_CLASSES } from '../../lib/work-classes.ts';
 
 /** The newest goes first: in a long queue, the oldest clients time out before their handshakes end. */
 export class HandshakeQueue {
@@ -42,17 +40,16 @@ export class HandshakeQueue {
     socket.on('error', () => undefined);
     socket.once('end', destroy).once('close', remove);
     this.#waiting.push(start);
-    this.#slicer.schedule(this.#requestStart);
+    this.#slicer.schedule(this.#requestStart, 'handshake', () => this.#waiting.length);
   }
 
   readonly #requestStart: SlicedTask = () => {
     this.#starts.port1.postMessage(null);
-    return false;
+    return this.#waiting.length > WORK_CLASSES.handshake.limit;
   };
 
   readonly #startNewest = (): void => {
-    for (let count = 0; count < HANDSHAKES_PER_SLICE; count++) this.#waiting.pop()?.();
+    for (let count = 0; count < WORK_CLASSES.handshake.limit; count++) this.#waiting.pop()?.();
     this.#slicer.inputWait.recordQueue(this, this.#waiting.length > 0);
-    if (this.#waiting.length > 0) this.#slicer.schedule(this.#requestStart);
   };
 }

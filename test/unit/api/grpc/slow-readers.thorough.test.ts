@@ -8,7 +8,6 @@ import { describe, expect, test } from 'vitest';
 import { createWatchSink } from '../../../../src/api/grpc/watch-sink.ts';
 import { systemClock } from '../../../../src/programs/server/system-clock.ts';
 import { BuiltinCall } from '../../../../src/shared/net/grpc/builtin-call.ts';
-import { WorkQueue } from '../../../../src/shared/net/grpc/work-queue.ts';
 import { Sender } from '../../../../src/shared/net/http2/sender.ts';
 import { Stream, type StreamTransport } from '../../../../src/shared/net/http2/stream.ts';
 import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
@@ -106,7 +105,7 @@ function slowReader() {
     stream,
     fields: [],
     connection: { socket: new Socket(), peer: 'unknown', isOpen: true, shutdown: () => undefined },
-    work: new WorkQueue(new Slicer(systemClock)),
+    work: new Slicer(systemClock).createQueue('message'),
     clock: systemClock,
     limits: { messageIn: 1 << 20, messageOut: 1 << 20 },
     buffers: new RequestBuffers(1 << 20, () => 0),

@@ -32,6 +32,6 @@ export function foreignIdWarner({
       }
       nextSearchMs = Number.NEGATIVE_INFINITY;
       return false;
-    });
+    }, 'job');
   };
 }

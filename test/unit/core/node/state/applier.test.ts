@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { InvariantError } from '../../../../../src/shared/lib/assert.ts';
 import { logIndex, nodeId, term } from '../../../../../src/shared/lib/ids.ts';
+import { OverloadMeter } from '../../../../../src/shared/lib/overload-meter.ts';
 import { GrantEvents } from '../../../../../src/core/node/runtime/grant-events.ts';
 import {
   Applier,
@@ -43,6 +44,7 @@ function harness(start = nothingApplied, entryMs = 0, leader = 'n2') {
   const applier = new Applier(
     nodeOf({
       clock,
+      slicer: { overload: new OverloadMeter() },
       registry,
       grantEvents,
       core,
