@@ -22,6 +22,7 @@ class Follower {
     this.writes = new Writes(
       nodeOf({
         clock: this.clock,
+        limits: { maxPendingWrites: 100, maxPendingWriteBytes: 1 << 20 },
         self: { nodeId: nodeId('n2') },
         core: {
           get leader() {
