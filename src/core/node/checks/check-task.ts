@@ -2,12 +2,13 @@
 // place where thresholds are applied.
 import { isOutputDue } from '../../../shared/model/check-output.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
-import type {
-  CheckStatus,
-  CheckTarget,
-  RecordedResult,
-  HealthCheck,
-  InstanceRecord,
+import {
+  type CheckStatus,
+  type CheckTarget,
+  type RecordedResult,
+  type HealthCheck,
+  type InstanceRecord,
+  isElectionLease,
 } from '../../registry/index.ts';
 
 /** An instance with checks, as last registered. */
@@ -192,6 +193,8 @@ export function probeInterval(task: CheckTask): number {
   // Use the fast interval until a probe has replaced a failing initial status.
   const isProbed =
     recorded !== undefined && (recorded.nodeId !== '' || recorded.status !== 'unhealthy');
-  const isSettled = isProbed && nextStatus(task) === undefined;
+  // The holder of a failing lease is starting or about to resign, and its service is down meanwhile.
+  const isAwaited = recorded?.status === 'unhealthy' && isElectionLease(task.instance.record);
+  const isSettled = isProbed && !isAwaited && nextStatus(task) === undefined;
   return isSettled ? intervalMs : Math.min(intervalMs, FAST_INTERVAL_MS);
 }

@@ -45,3 +45,13 @@ test('a check runs every second while the log has no verdict or an outdated one'
   expect(probeInterval(task)).toBe(10_000);
   expect(probeInterval(taskOf(undefined, { intervalMs: 500 }))).toBe(500);
 });
+
+test('the failing check of an active instance runs every second, for a program that starts slowly', () => {
+  const lease = {
+    serviceName: 'pay',
+    instanceId: 'pay:active',
+    metadata: new Map([['rollcall.campaign', '1']]),
+  } as const;
+  expect(probeInterval(taskOf('unhealthy', {}, lease))).toBe(1000);
+  expect(probeInterval(taskOf('healthy', {}, lease))).toBe(10_000);
+});

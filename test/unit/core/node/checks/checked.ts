@@ -12,13 +12,14 @@ import { checkOf, register, sessionOf, verdict, verdicts } from '../../registry/
 export function taskOf(
   recorded: CheckResultItem['status'] | undefined,
   fields: Partial<HealthCheck> = {},
+  instance: Parameters<typeof register>[0] & { readonly instanceId: string } = { instanceId: 'a' },
 ): CheckTask {
   const check = checkOf('tcp', fields);
   assert(isActive(check), 'only an active check has a task');
   const session = sessionOf({}, undefined, 3);
-  session.apply(register({ instanceId: 'a', checks: [check] }));
-  if (recorded !== undefined) session.apply(verdicts(verdict('a', 1, recorded)));
-  const record = defined(session.registry.get('default', 'a'), 'it is registered');
+  session.apply(register({ ...instance, checks: [check] }));
+  if (recorded !== undefined) session.apply(verdicts(verdict(instance.instanceId, 1, recorded)));
+  const record = defined(session.registry.get('default', instance.instanceId), 'it is registered');
   return {
     instance: {
       record,
