@@ -69,9 +69,7 @@ async function start(
   let hasEnded = false;
   const waitForAll = async (code: number | null, signal: NodeJS.Signals | null) => {
     const exitCode = code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
-    const reaped = tree.reap(signal !== null);
-    if (tree.isRunning) onOrphans?.(exitCode);
-    await reaped;
+    await tree.reap(signal !== null, () => onOrphans?.(exitCode));
     hasEnded = true;
     watchdog.dismiss();
     return exitCode;

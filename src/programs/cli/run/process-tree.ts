@@ -34,7 +34,7 @@ export class ProcessTree {
     this.#pid = pid;
   }
 
-  get isRunning(): boolean {
+  #isRunning(): boolean {
     const processes = sessionProcesses(this.#pid);
     return processes === undefined ? sendSignal(-this.#pid, 0) !== 'ESRCH' : processes.length > 0;
   }
@@ -74,12 +74,15 @@ export class ProcessTree {
    * is left. If a signal killed the program (`wasKilled`), it cannot have forwarded that signal, so
    * its orphans are signalled without delay.
    */
-  async reap(wasKilled: boolean): Promise<void> {
+  async reap(wasKilled: boolean, onOrphans: () => void): Promise<void> {
     this.#hasExited = true;
+    // Each scan of /proc delays the successor of `run --single`.
+    if (!this.#isRunning()) return;
     if (wasKilled) {
       for (const { pid } of orphans(sessionProcesses(this.#pid) ?? [])) this.#dueAtMs.set(pid, 0);
     }
-    for (; this.isRunning; await delay(POLL_MS)) {
+    onOrphans();
+    for (; this.#isRunning(); await delay(POLL_MS)) {
       if (this.#stopSignal !== undefined) this.#signalOrphans(this.#stopSignal);
     }
   }
