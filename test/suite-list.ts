@@ -94,6 +94,11 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     variables: 'RECORD=1, saves the responses that the unit tests replay',
     isolation: async () => (await import('./e2e/interop/docker/isolation.ts')).isolation(),
   },
+  election: {
+    scenarios: 'faults/election/election.e2e.ts',
+    about: 'one active instance under faults, with PostgreSQL checking its token; needs root',
+    isolation: async () => (await import('./e2e/faults/election/isolation.ts')).isolation(),
+  },
   examples: {
     scenarios: 'interop/examples/examples.e2e.ts',
     about: 'the Node examples, with their dependencies',

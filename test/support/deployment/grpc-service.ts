@@ -13,6 +13,7 @@ export async function serveGrpc(
   id: string,
   host: string | undefined,
   workMs: number,
+  port = 0,
 ): Promise<GrpcService> {
   const message = Buffer.from([0, 0, 0, 0, id.length, ...Buffer.from(id)]);
   const sessions = new Set<ServerHttp2Session>();
@@ -26,7 +27,7 @@ export async function serveGrpc(
       stream.end(message);
     }, workMs);
   });
-  await once(server.listen(0, host), 'listening');
+  await once(server.listen(port, host), 'listening');
   return {
     port: (server.address() as AddressInfo).port,
     close() {

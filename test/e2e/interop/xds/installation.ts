@@ -29,7 +29,7 @@ export const nodeProgram = (name: string): Command => [
   compiled(`test/e2e/interop/xds/programs/${name}.ts`),
 ];
 
-async function python(): Promise<Command> {
+export async function python(): Promise<Command> {
   const directory = await cached(`grpcio-${GRPCIO}`, (cwd) => pipInstall(cwd, `grpcio==${GRPCIO}`));
   return [join(directory, 'bin', 'python'), PYTHON_CLIENT];
 }
