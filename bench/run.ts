@@ -25,6 +25,7 @@ import { fleet, fleetStarts, smallServices } from './workloads/fleet.ts';
 import { overload, overloadHttp } from './workloads/overload.ts';
 import { massFailover, rollingSplit } from './workloads/routing.ts';
 import { dns, flood } from './workloads/dns.ts';
+import { election } from './workloads/election.ts';
 import { failover, handover, pausing } from './workloads/failover.ts';
 import { growth } from './workloads/growth.ts';
 import { heartbeat } from './workloads/heartbeat.ts';
@@ -58,6 +59,7 @@ const workloads: readonly Workload[] = [
   failover,
   handover,
   pausing,
+  election,
   heartbeat,
   mixed,
   bulk,
@@ -108,7 +110,7 @@ interface BenchOptions {
   readonly grpcJs?: true;
   readonly cold?: true;
   readonly seconds: string;
-  readonly rounds: string;
+  readonly rounds?: string;
   readonly inFlight?: string;
   readonly json?: boolean;
 }
@@ -157,6 +159,7 @@ async function startTargets(
     nodeFlags = [],
     peers = ['etcd'],
     defaultPeer,
+    ownPeers = [],
     name,
     secure: canBeSecure,
     tokens,
@@ -188,6 +191,7 @@ async function startTargets(
   if (peer === 'etcd') targets.push(await startEtcd(security));
   if (peer === 'coredns') targets.push(await startCoreDns());
   if (peer === 'consul') targets.push(await startConsulTarget());
+  for (const startPeer of against === undefined ? ownPeers : []) targets.push(await startPeer());
 }
 
 /**
@@ -237,7 +241,7 @@ async function main(names: readonly string[], options: BenchOptions): Promise<vo
       reports.push(
         await measure(workload, targets, {
           seconds: Number(options.seconds),
-          rounds: Number(options.rounds),
+          rounds: Number(options.rounds ?? workload.rounds ?? 3),
           inFlight,
           restart: (options.cold ?? workload.cold) && restart,
         }),
@@ -276,7 +280,10 @@ await new Command('npm run bench --')
   .option('--grpc-js', 'also run the workload with --grpc-server grpc-js')
   .option('--cold', 'start new clusters for each round, and do not warm them up')
   .option('--seconds <n>', 'length of one round', '5')
-  .option('--rounds <n>', 'alternating rounds per system; the median is reported', '3')
+  .option(
+    '--rounds <n>',
+    'alternating rounds per system; the median is reported (default: 3; 1 for election)',
+  )
   .option(
     '--in-flight <list>',
     'callers (watchers, kills, leases, runs) instead of the defaults, as 1,16',

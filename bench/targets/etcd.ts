@@ -213,8 +213,10 @@ function bulkTransactions(count: number, name: string, lease: number): readonly 
 }
 
 /** Starts three members and waits for their leader. */
-export async function startEtcd(security?: Security): Promise<Target> {
-  const { program, version } = findProgram();
+export async function startEtcd(
+  security?: Security,
+  { program, version }: ReturnType<typeof findProgram> = findProgram(),
+): Promise<Target> {
   const directory = mkdtempSync(join(tmpdir(), 'etcd-peer-'));
   const tls = security && new EtcdSecurity(security);
   const members = await buildMembers(directory, tls);

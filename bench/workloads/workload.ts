@@ -38,6 +38,10 @@ export interface Workload {
   readonly peers?: readonly Peer[];
   /** The peer that runs unless `--peer` or `--against` is given. */
   readonly defaultPeer?: Peer;
+  /** Further systems, which run unless `--against` is given. */
+  readonly ownPeers?: readonly (() => Promise<Target>)[];
+  /** Unless `--rounds` is given. Default: 3. */
+  readonly rounds?: number;
   /** The workload supports TLS, because it uses only gRPC. */
   readonly secure?: true;
   /** The workload needs access control enabled. */
