@@ -36,7 +36,7 @@ test('the role moves after --resign, an exit and SIGTERM, and programs never ove
   // By then, the watchdog has been told of the program.
   await expect
     .poll(async () => (await run(`active billing ${flags}`)).out)
-    .toMatch(new RegExp(` ${token} +no port`));
+    .toMatch(new RegExp(` ${token} +healthy`));
   // The program shares the output, so this also waits for the watchdog to kill it.
   standby.kill('SIGKILL');
   await standby.exited();

@@ -21,9 +21,19 @@ export function isGone(pid: number): boolean {
 
 /** The child pids of a process; none if it is gone or there is no /proc. */
 export function childrenOf(pid: number): readonly number[] {
+  // A Go program starts children from any of its threads.
+  return orNone(() => readdirSync(`/proc/${pid}/task`))
+    .flatMap((thread) =>
+      orNone(() => readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').split(' ')),
+    )
+    .map(Number)
+    .filter(Boolean);
+}
+
+/** The process or thread may have ended. */
+function orNone(read: () => readonly string[]): readonly string[] {
   try {
-    const list = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8');
-    return list.split(' ').filter(Boolean).map(Number);
+    return read();
   } catch {
     return [];
   }

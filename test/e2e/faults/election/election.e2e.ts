@@ -123,6 +123,13 @@ describe.concurrent('independent services', () => {
     expect([second.name, (await election.next(second)).name]).toEqual([WEST[1], WEST[0]]);
   });
 
+  event('the program hangs after SIGTERM', 'hangs', async (election, first) => {
+    process.kill(first.pid, 'SIGSTOP');
+    election.candidateOf(first).kill('SIGTERM');
+    expect(await election.candidateOf(first).exited()).toBe(137);
+    await election.next(first);
+  });
+
   for (const signal of ['SIGKILL', 'SIGSTOP'] as const)
     event(`run gets ${signal}`, signal.toLowerCase(), async (election, first) => {
       election.candidateOf(first).kill(signal);
