@@ -3,6 +3,7 @@ import { activeId } from '../../shared/model/election.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
+import { releaseReason } from './lease.ts';
 
 export class ElectionView {
   /** That of the last complete message; undefined before the first. */
@@ -10,6 +11,8 @@ export class ElectionView {
   records: ReadonlyMap<string, Instance__Output> = new Map();
   /** The lowest generation that the lease has had. */
   firstToken = Number.POSITIVE_INFINITY;
+  /** The revision of the last message in which the holder released the lease and left it vacant. */
+  releasedAt = Number.NEGATIVE_INFINITY;
   readonly #leaseId: string;
   readonly #runtime: ClientRuntime;
   readonly #waiting = new Set<() => void>();
@@ -26,6 +29,9 @@ export class ElectionView {
   }
 
   apply({ reset, more, changes, revision }: WatchResponse__Output): void {
+    const last = changes.findLast(({ instance }) => instance?.instance_id === this.#leaseId);
+    if (last?.kind === 'REMOVE' && last.reason === releaseReason(this.lease?.generation ?? ''))
+      this.releasedAt = Number(revision);
     if (reset && !this.#isPartial) this.#next = new Map();
     for (const { kind, instance } of changes) {
       if (instance && kind === 'PUT') this.#next.set(instance.instance_id, instance);

@@ -5,8 +5,8 @@ import { ClientError } from '../core/client-error.ts';
 import { drainOrSkip } from '../core/drain.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { ElectionView } from './election-view.ts';
-import { isConflict, type Lease } from './lease.ts';
-import { lockDelayMs, releaseReason } from './lock-delay.ts';
+import { isConflict, type Lease, releaseReason } from './lease.ts';
+import { lockDelayMs } from './lock-delay.ts';
 
 /** Fractions of the TTL, from the sending of the last acknowledged renewal. */
 const RENEW_AT = 0.1;
@@ -120,8 +120,7 @@ export class Holder implements Tenure {
     const { api, report } = this.#options;
     const { runtime } = api;
     const acquiredMs = runtime.now();
-    const hasSeenHolder = this.#view.firstToken < Number(this.token);
-    const delayMs = await lockDelayMs(api, this.#lease, hasSeenHolder, this.#ended.signal);
+    const delayMs = await lockDelayMs(api, this.#lease, this.#view, this.#ended.signal);
     if (delayMs > 0) {
       report('waiting', `waiting ${delayMs} ms, because an earlier holder may still be running`);
       await runtime.sleep(Math.max(0, acquiredMs + delayMs - runtime.now()), this.resigning);

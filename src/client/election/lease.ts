@@ -24,6 +24,9 @@ export function isExpired(lease: Instance__Output): boolean {
   );
 }
 
+/** States that this holder and all earlier ones have stopped. */
+export const releaseReason = (token: string): string => `released by the holder of token ${token}`;
+
 /** True if a conditional write found another registration, or none. */
 export const isConflict = (error: unknown): boolean =>
   error instanceof ClientError &&

@@ -3,24 +3,25 @@
 import type { HistoryEntry__Output } from '../../shared/schema/gen/rollcall/v1/HistoryEntry.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
-import type { Lease } from './lease.ts';
+import type { ElectionView } from './election-view.ts';
+import { type Lease, releaseReason } from './lease.ts';
 
 /** A restore raises the revision by at least this much (docs/adr/0017). */
 const RESTORE_GAP = 2 ** 40;
-/** A planned handover needs only the last two entries, which the node finds without a search. */
+/** A planned handover needs only the last two entries. */
 const PAGE_SIZES = [2, 50];
 
-/** States that this holder and all earlier ones have stopped. */
-export const releaseReason = (token: string): string => `released by the holder of token ${token}`;
-
-/** In milliseconds from the acquisition. `hasSeenHolder`: the watch has shown an earlier one. */
+/** In milliseconds from the acquisition. */
 export async function lockDelayMs(
   client: RegistryCalls,
   lease: Lease,
-  hasSeenHolder: boolean,
+  view: ElectionView,
   signal: AbortSignal,
 ): Promise<number> {
   const { namespace, instance_id, generation } = lease.identity;
+  // No other holder fits between two consecutive revisions.
+  if (view.releasedAt + 1 === Number(generation)) return 0;
+  const hasSeenHolder = view.firstToken < Number(generation);
   let delayMs: number | undefined;
   try {
     for (const page_size of PAGE_SIZES) {
