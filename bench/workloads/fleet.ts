@@ -10,6 +10,7 @@ import type { Target } from '../targets/target.ts';
 import { figure, type Figure, type Round, type Workload } from './workload.ts';
 
 const SINGLE_CHANGES = 9;
+const SETTLING_ROUNDS = 2;
 const PAUSE_MS = 300;
 
 const lower = (name: string, value: number, unit = ''): Figure =>
@@ -20,6 +21,8 @@ async function startAndIdle(target: Target, fleet: Fleet): Promise<readonly Figu
   await fleet.run('prepare');
   const start = await fleet.run('start');
   const first = await fleet.run('heartbeats');
+  // A node collects the garbage of the start about 15 s later, which is not an idle cost.
+  for (let round = 0; round < SETTLING_ROUNDS; round++) await fleet.run('heartbeats');
   const cpuBefore = cpuSeconds(pids);
   const steady = await fleet.run('heartbeats');
   const cpu = (cpuSeconds(pids) - cpuBefore) / (steady.ms / 1000);
