@@ -6,7 +6,7 @@ import { retryEphemeral } from '../../shared/lib/ephemeral-port.ts';
 import { errorCode } from '../../shared/lib/errors.ts';
 
 /**
- * The kernel lowers this to its own limit. With Node's default of 511, a fleet that connects at once
+ * The kernel lowers this to its own limit. With Node's default of 511, a burst of HTTP clients
  * has to retransmit for many seconds.
  */
 const BACKLOG = 65_535;
@@ -23,17 +23,22 @@ export interface HostListener {
  * available.
  */
 export async function listenAtHost(
-  { host, port }: { readonly host: string; readonly port: number },
+  {
+    host,
+    port,
+    backlog = BACKLOG,
+  }: { readonly host: string; readonly port: number; readonly backlog?: number },
   create: () => Server,
   resolve: (host: string) => Promise<readonly { readonly address: string }[]> = resolveAll,
 ): Promise<HostListener> {
   const addresses = new Set((await resolve(host)).map(({ address }) => address));
-  return retryEphemeral(port, () => listenOnAll(addresses, port, create));
+  return retryEphemeral(port, () => listenOnAll(addresses, port, backlog, create));
 }
 
 async function listenOnAll(
   addresses: ReadonlySet<string>,
   port: number,
+  backlog: number,
   create: () => Server,
 ): Promise<HostListener> {
   const servers: Server[] = [];
@@ -43,7 +48,7 @@ async function listenOnAll(
   for (const address of addresses) {
     try {
       const server = create();
-      bound = await listen(server, address, bound);
+      bound = await listen(server, address, bound, backlog);
       servers.push(server);
     } catch (error) {
       lastError = error;
@@ -59,10 +64,10 @@ async function listenOnAll(
 const resolveAll = (host: string): Promise<readonly { readonly address: string }[]> =>
   lookup(host, { all: true });
 
-function listen(server: Server, host: string, port: number): Promise<number> {
+function listen(server: Server, host: string, port: number, backlog: number): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    server.listen({ host, port, exclusive: true, backlog: BACKLOG }, () => {
+    server.listen({ host, port, exclusive: true, backlog }, () => {
       server.off('error', reject);
       const address = server.address();
       resolve(typeof address === 'object' && address !== null ? address.port : port);

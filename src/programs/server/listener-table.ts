@@ -39,6 +39,12 @@ export interface ListenerRow {
 
 type ListenerFactory = (context: ListenerContext) => Listener | Promise<Listener>;
 
+/**
+ * A busy node accepts this many connections within a connect timeout of 1 s. In a longer queue, most
+ * would time out and connect again (docs/adr/0072).
+ */
+const GRPC_QUEUE = { backlog: 256 };
+
 /** Each key is the NAME in `--listen-NAME` and a field of the `ready` log event. */
 export const LISTENERS = {
   client: {
@@ -51,6 +57,7 @@ export const LISTENERS = {
           ...context,
           log: componentLogger(context.log, 'grpc'),
           stack,
+          listen: (address, create) => context.listen({ ...address, ...GRPC_QUEUE }, create),
           extraMethods: adsMethod(context.xdsCounters),
         });
     },
