@@ -6,7 +6,7 @@ export interface Figure {
   readonly value: number;
   readonly unit: string;
   readonly better: 'higher' | 'lower';
-  /** The figure's position in a plot: its line, x value and x unit. */
+  /** The figure's position in a series, for `--json`: its line, x value and x unit. */
   readonly point?: { readonly line: string; readonly at: number; readonly of: string };
 }
 
