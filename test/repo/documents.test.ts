@@ -50,6 +50,9 @@ function missingFiles(path: string, text: string): readonly string[] {
 const conflictMarkers = (text: string): readonly string[] =>
   text.match(/^(?:<{7}|>{7}) .*$/gm) ?? [];
 
+/** Counts words as `wc -w` does. */
+const wordCount = (path: string): number => read(path).match(/\S+/g)?.length ?? 0;
+
 const cellCount = (row: string): number => row.split(/(?<!\\)\|/).length;
 
 /** Markdown drops the cells of a row that its header lacks. */
@@ -73,6 +76,10 @@ describe('the documents', () => {
     const prose = documents.filter((path) => path !== 'docs/reference/cli.md'); // cli.md is generated.
     const long = prose.filter((path) => Buffer.byteLength(read(path)) > 20_000);
     expect(long, 'over 20 KB: split the page by topic').toEqual([]);
+  });
+
+  test('introduce the concepts in at most 800 words', () => {
+    expect(wordCount('docs/concepts.md')).toBeLessThanOrEqual(800);
   });
 
   test('name only files that exist', () => {
