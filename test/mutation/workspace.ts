@@ -1,5 +1,6 @@
 // Copies and builds the sources once, then makes a patched copy of the build for each mutant. Later
 // changes to the working tree do not affect the run.
+import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Patch, Mutant } from './mutant.ts';
@@ -35,7 +36,7 @@ export async function openWorkspace(root: string): Promise<Workspace> {
   rmSync(directory, { recursive: true, force: true });
   const workspace: Workspace = { root, directory };
   const base = baseOf(workspace);
-  copySources(workspace, base, root);
+  copySources(workspace, base);
   const problem = await compile(workspace, base, { include: ['src', 'test'] });
   if (problem !== undefined) throw new Error(`the sources do not compile: ${problem}`);
   addEntryPoints(base);
@@ -63,15 +64,16 @@ export async function applyMutant(
   { name, patches }: Pick<Mutant, 'name' | 'patches'>,
 ): Promise<MutatedTree> {
   const directory = join(workspace.directory, name.replaceAll(/\W+/g, '-'));
-  const base = baseOf(workspace);
-  copySources(workspace, directory, base);
-  cpSync(join(base, 'build'), join(directory, 'build'), { recursive: true });
+  // Hard links, because a copy takes longer than most detectors. Unlink a file before writing it.
+  execFileSync('cp', ['-al', baseOf(workspace), directory]);
   const files = [...new Set(patches.map(({ file }) => file))];
   for (const file of files) {
     const own = patches.filter((patch) => patch.file === file);
     const path = join(directory, 'src', file);
     const patched = applyPatches(readFileSync(path, 'utf8'), own);
     if (patched.kind === 'problem') return patched;
+    rmSync(path);
+    rmSync(join(directory, 'build/src', file.replace(/\.tsx?$/, '.js')));
     writeFileSync(path, patched.source);
   }
   if (files.length === 0) return { kind: 'mutated', directory };
@@ -101,10 +103,10 @@ function applyPatches(
   return { kind: 'patched', source };
 }
 
-function copySources({ root }: Workspace, directory: string, from: string): void {
+function copySources({ root }: Workspace, directory: string): void {
   mkdirSync(directory, { recursive: true });
   for (const name of ['src', 'test', ...CONFIGURATION]) {
-    cpSync(join(from, name), join(directory, name), { recursive: true });
+    cpSync(join(root, name), join(directory, name), { recursive: true });
   }
   symlinkSync(join(root, 'proto'), join(directory, 'proto'));
 }
@@ -123,5 +125,6 @@ async function compile(
     cwd: directory,
     limitMs: 60_000,
   });
+  rmSync(project);
   return code === 0 ? undefined : (stdout || stderr).trim();
 }
