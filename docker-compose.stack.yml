@@ -19,7 +19,7 @@ services:
   n1:
     extends: {file: docker-compose.cluster.yml, service: n1}
     environment: *protected
-    # No image is published: n1 builds it.
+    # n1 builds the image.
     pull_policy: never
     networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.11"}}
   n2:

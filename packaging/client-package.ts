@@ -20,6 +20,10 @@ const DEPENDENCIES = ['@grpc/proto-loader', 'protobufjs'];
 const SHARED_FIELDS = [
   'version',
   'license',
+  'homepage',
+  'repository',
+  'gitHead',
+  'publishConfig',
   'type',
   'engines',
   'main',

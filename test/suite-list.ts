@@ -161,7 +161,7 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
   },
   release: {
     scenarios: 'package/release/release.e2e.ts',
-    about: 'builds the release artifacts in build/release and tests each; publishes nothing',
+    about: 'publishes a release to registries on loopback, and installs each artifact from them',
     variables: 'ROLLCALL_BASE_IMAGE, the base of the image',
   },
   rollout: {

@@ -57,5 +57,6 @@ services:
     image: busybox:1.37
     dns: ${ROLLCALL_SUBNET:-10.74}.0.53
     command: ["sh", "/caller.sh", "http://proxy:8000/", "http://payment.default.svc.cluster.local/"]
+    environment: {BODY: amount=1}
     volumes: ["./caller.sh:/caller.sh:ro"]
     depends_on: [proxy, rollcall-dns]

@@ -65,6 +65,7 @@ function readRunbookTests(): string {
     'test/e2e/operations/compose',
     'test/e2e/operations/helm',
     'test/e2e/operations/systemd',
+    'test/e2e/package/release',
     'test/integration',
     'test/e2e/operations/recovery',
   ];
@@ -139,6 +140,7 @@ const pages = [
   { name: 'operations/production.md', blocks: 3, commands: 2 },
   { name: 'operations/membership.md', blocks: 4, commands: 1 },
   { name: 'reference/manual-deployment.md', blocks: 11, commands: 1 },
+  { name: 'operations/hosting.md', blocks: 3, commands: 0 },
   { name: 'operations/backup.md', blocks: 2, commands: 0 },
   { name: 'operations/monitoring.md', blocks: 1, commands: 1 },
   { name: 'operations/recovery.md', blocks: 11, commands: 2 },

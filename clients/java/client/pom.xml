@@ -7,6 +7,7 @@
     <version>0.6.0-SNAPSHOT</version>
   </parent>
   <artifactId>rollcall-client</artifactId>
+  <name>Rollcall client</name>
   <description>Registers and discovers services in a Rollcall registry</description>
   <properties>
     <grpc.version>1.85.1</grpc.version>

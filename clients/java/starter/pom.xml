@@ -7,6 +7,7 @@
     <version>0.6.0-SNAPSHOT</version>
   </parent>
   <artifactId>rollcall-spring-boot-starter</artifactId>
+  <name>Rollcall Spring Boot starter</name>
   <description>Spring Cloud service registration and discovery with Rollcall</description>
   <!-- The oldest supported releases. An application's own dependency management overrides them. -->
   <dependencyManagement>

@@ -10,7 +10,7 @@ import { ProcessNode } from '../process-cluster.ts';
 import { repositoryRoot } from '../repository-root.ts';
 
 /** Also matches indented markers and commands within a list. */
-const marked = /<!-- runbook ([a-z]+): ([^>]+) -->\n+ *```\n([^]*?)\n *```/g;
+const marked = /<!-- runbook ([a-z]+): ([^>]+) -->\n+ *```\w*\n([^]*?)\n *```/g;
 
 /** A runbook's command blocks by label, such as "on a member's host" or "start n1". */
 function readRunbook(name: string): ReadonlyMap<string, string> {

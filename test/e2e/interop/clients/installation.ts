@@ -1,4 +1,4 @@
-// Installs the clients outside the checkout, with the commands of their guides.
+// Installs the clients outside the checkout, with the documented commands.
 import { copyFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { condaInstall } from '../../../support/conda.ts';
@@ -37,21 +37,24 @@ export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Pr
   copyFileSync(join(PROGRAMS, 'driver.go'), join(goModule, 'main.go'));
   if (existsSync(join(checkout, 'clients/go/check.go')))
     copyFileSync(join(PROGRAMS, 'driver_unreleased.go'), join(goModule, 'unreleased.go'));
-  const goEdit = codeBlock('guides/go.md', 'go mod edit').replaceAll(repositoryRoot(), checkout);
+  const goEdit = codeBlock('internals/releases.md', 'go mod edit').replaceAll(
+    repositoryRoot(),
+    checkout,
+  );
   return shell(goModule, `go mod init example.com/app\n${goEdit}go build -o driver`);
 }
 
 /** Resolves with the programs of a virtual environment that has the client's current sources. */
 async function installPython(name: 'oldest' | 'newest'): Promise<string> {
   const interpreter = name === 'oldest' ? toolchain() : condaInstall('python=3.14.8');
-  const [pipInstall] = codeBlock('guides/python.md', 'pip install').split('\n');
+  const [pipInstall] = codeBlock('internals/releases.md', 'pip install').split('\n');
   const pins = `${HERE}/requirements-${name}.txt`;
   const client = readdirSync(join(CLIENTS, 'python/src'), { recursive: true, encoding: 'utf8' })
     .filter((path) => /\.(pyi?|typed)$/.test(path))
     .map((path) => `clients/python/src/${path}`);
   const inputs = [
     pins,
-    'docs/guides/python.md',
+    'docs/internals/releases.md',
     'clients/python/pyproject.toml',
     ...client.toSorted(),
   ];

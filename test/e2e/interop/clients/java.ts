@@ -1,4 +1,4 @@
-// Installs the Java client outside the checkout with the command of its guide, and builds programs
+// Installs the Java client outside the checkout with the documented command, and builds programs
 // against it.
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
@@ -36,7 +36,7 @@ export async function installJava(): Promise<{ client: string; starter: string }
     const options = { recursive: true, filter: (path: string) => basename(path) !== 'target' };
     for (const path of ['java', 'wire.proto'])
       cpSync(join(CLIENTS, path), join(cwd, 'clients', path), options);
-    const command = codeBlock('guides/java.md', 'mvn ').replace(repositoryRoot(), '.');
+    const command = codeBlock('internals/releases.md', 'mvn ').replace(repositoryRoot(), '.');
     return maven(cwd, `${command.trim()} -Plint`);
   });
   const jarOf = (module: string): string => {

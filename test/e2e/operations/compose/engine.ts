@@ -26,7 +26,7 @@ export function outputOf(program: string, ...args: string[]): string | undefined
 }
 
 /** Undefined if no engine is running. */
-export const engineVersion = (): string | undefined =>
+const engineVersion = (): string | undefined =>
   outputOf('docker', 'version', '--format', '{{.Server.Version}}');
 
 /** Prefers compose v2, which users have, to v1, which Debian packages. */

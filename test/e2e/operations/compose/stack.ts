@@ -1,6 +1,6 @@
 // Tests docker-compose.stack.yml from another project, with the files and commands of
 // docs/operations/containers.md: `include`, the named network, DNS and TLS.
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { tempDir } from '../../../support/disposable.ts';
@@ -14,8 +14,6 @@ import type { Shell, Trial } from './trial.ts';
 
 export const POLLING = { timeout: 120_000, interval: 1000 };
 const SERVICE_NAME = 'payment.default.svc.cluster.local';
-
-const read = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
 
 /** Starts a project in a directory next to the checkout, and waits until `shop` reaches `payment`. */
 async function startProject(
@@ -57,7 +55,6 @@ const upstream = {
 export async function includeStack(trial: Trial): Promise<void> {
   const { cluster, print } = trial;
   const file = commandsOf('stack', 'include');
-  expect(read('README.md')).toContain(file.split('  shop:')[0]);
   const shell = await startProject(trial, cluster.project, { 'compose.yaml': file, ...upstream });
   expect(
     await shell('docker compose exec -T shop wget -qO- http://n1:7403/v1/catalog/services'),

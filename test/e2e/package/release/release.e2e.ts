@@ -1,154 +1,291 @@
-// npm run release: builds the artifacts of the last commit in build/release. Each is installed
-// outside the checkout, where it must register and watch an instance. Nothing is published.
-import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
-import { aroundAll } from 'vitest';
+// npm run suite -- release: follows docs/operations/hosting.md in a clone of the last commit, with
+// registries on loopback. Users in empty directories then follow the release's INSTALL.md.
+// --quick has only the Python client.
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+import { aroundAll, expect, type TestContext } from 'vitest';
+import { stringify } from 'yaml';
+import { FIELD_NAMES } from '../../../../packaging/release/addresses.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { freeBasePort } from '../../../support/free-ports.ts';
-import { installKubernetes, runTool } from '../../../support/kubernetes.ts';
-import { pollUntil } from '../../../support/poll.ts';
+import { commandsOf } from '../../../support/harness/runbook.ts';
+import { installKubernetes, KubernetesCluster } from '../../../support/kubernetes.ts';
 import { print } from '../../../support/print.ts';
 import { REGISTER_AND_WATCH } from '../../../support/register-and-watch.ts';
-import { repositoryRoot } from '../../../support/repository-root.ts';
-import { scenario, stopAtFirstFailure } from '../../../support/scenario.ts';
-import { SpawnedProgram } from '../../../support/spawned-program.ts';
-import { shell } from '../../interop/clients/toolchain.ts';
+import { compiled, repositoryRoot } from '../../../support/repository-root.ts';
+import { FULL, isQuick, scenario } from '../../../support/scenario.ts';
+import { codeBlock } from '../../interop/clients/code-block.ts';
+import { toolchain } from '../../interop/clients/toolchain.ts';
 import { build } from '../../interop/install.ts';
-import { engineVersion } from '../../operations/compose/engine.ts';
-import { makeClient } from '../install/client.ts';
+import { findEngine } from '../../operations/compose/engine.ts';
+import { whyNoStack } from '../../operations/compose/stock-images.ts';
 import { REGISTER_HINT, withCluster } from '../install/dev-cluster.ts';
 import { checkExports } from '../install/exports.ts';
-import { emptyProject, freshClone, pack } from '../install/project.ts';
+import { freshClone } from '../install/project.ts';
+import { deployWithoutRollcall, deployWithRollcall } from './deployment.ts';
+import { useGo, useMaven, usePython } from './libraries.ts';
+import { Registries } from './registries.ts';
+import { Terminal } from './terminal.ts';
 
-const OUTPUT = join(repositoryRoot(), 'build/release');
-const HELM_SUITE_MS = 15 * 60_000;
-const PYTHON_PROGRAM = `
-from rollcall_client import Client
-with Client() as client, client.register("wheel", 8080), client.watch("wheel").pick() as found:
-    assert found.port == 8080
-`;
+const engine = findEngine();
+const PARTS = isQuick() ? ' python' : '';
+const PUBLISH = commandsOf('hosting', 'publish') + PARTS;
 
 let home: string;
-let clone: string;
+let publisher: Terminal;
+let fields: Readonly<Record<string, string>>;
 let version: string;
-/** The project in which the server package is installed and running. */
-let server: string;
 let endpoint: string;
+
+const artifact = (name: string): string => join(publisher.directory, 'build/release', name);
+const instructions = (text: string): string => codeBlock(artifact('INSTALL.md'), text);
+const newUser = (name: string, env: NodeJS.ProcessEnv = {}): Terminal =>
+  new Terminal(join(home, 'users', name), { ROLLCALL_ENDPOINTS: endpoint, ...env });
+const pathWith = (directory: string): string => [directory, process.env['PATH']].join(delimiter);
+
+async function startOtherRegistries(registries: Registries): Promise<Record<string, string>> {
+  const key = await publisher.run(`mkdir -m 700 "$GNUPGHOME"
+    gpg --batch --passphrase '' --quick-generate-key release@company.test ed25519`);
+  const files = await registries.startFileServer();
+  // An earlier version, which must stay listed.
+  await publisher.run(
+    `echo v0.0.1 | curl -fsSn -T - ${files['files']}/go/rollcall.local/rollcall/@v/list`,
+  );
+  return {
+    ...files,
+    ...(await registries.startNpm()),
+    ...(engine.kind === 'engine' && (await registries.startImageRegistry())),
+    maven_group: 'test.company',
+    signing_key: /[\dA-F]{40}/.exec(key)?.[0] ?? '',
+  };
+}
 
 aroundAll(async (runScenarios) => {
   using temp = tempDir('release');
   home = temp.path;
-  const changes = await runTool(['git', '-C', repositoryRoot(), 'status', '--porcelain']);
-  if (changes !== '') print(`These uncommitted changes are not in the release:\n${changes}`);
-  clone = await freshClone(home);
-  ({ version } = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8')));
-  rmSync(OUTPUT, { recursive: true, force: true });
-  mkdirSync(OUTPUT, { recursive: true });
-  server = await emptyProject(home, [await pack(clone, OUTPUT)]);
-  await withCluster(server, (address) => {
+  using registries = new Registries(join(home, 'registries'));
+  const owner = new Terminal(await freshClone(home));
+  publisher = new Terminal(owner.directory, registries.credentials);
+  mkdirSync(join(repositoryRoot(), '.tmp'), { recursive: true });
+  symlinkSync(join(repositoryRoot(), '.tmp'), join(owner.directory, '.tmp'));
+  // Every field is replaced, because this checkout may have real addresses.
+  fields = {
+    ...Object.fromEntries(FIELD_NAMES.map((field) => [field, 'none'])),
+    repository: 'https://git.company.test/rollcall.git',
+    ...(await registries.startPypi()),
+    ...(!isQuick() && (await startOtherRegistries(registries))),
+  };
+  owner.write('release.yaml', stringify(fields));
+  await publisher.run(`git config user.name Owner; git config user.email owner@company.test
+    echo .tmp >>.git/info/exclude; git tag | xargs -r git tag --delete
+    ${commandsOf('hosting', 'set the version')}`);
+  print(await owner.run(commandsOf('hosting', 'build') + PARTS));
+  ({ version } = JSON.parse(readFileSync(artifact('release.json'), 'utf8')));
+  // The second run must continue after the parts that the first has published.
+  if (!isQuick())
+    await expect(publisher.run(`TWINE_PASSWORD=wrong ${PUBLISH}`)).rejects.toThrow('403');
+  print(await publisher.run(PUBLISH));
+  const use = (address: string): Promise<void> => {
     endpoint = address;
     return runScenarios();
-  });
+  };
+  await withCluster(repositoryRoot(), use, ['--nodes=1', `--data-dir=${home}/data`]);
 });
 
-stopAtFirstFailure();
-
-scenario('server package', async () => {
-  const programs = join(server, 'node_modules/.bin');
-  assert.equal(await runTool([join(programs, 'rollcall'), '--version']), `${version}\n`);
-  const PATH = [programs, process.env['PATH']].join(delimiter);
-  await build(home, REGISTER_AND_WATCH, { PATH, ROLLCALL_ENDPOINTS: endpoint });
-  return `rollcall-${version}.tgz`;
-});
-
-scenario('Linux archive', async () => {
-  using temp = tempDir('release-archive');
-  const name = `rollcall-${version}-linux-${process.arch}.tar.gz`;
-  const script = join(repositoryRoot(), 'build/packaging/linux-archive.js');
-  await build(OUTPUT, [process.execPath, script, `rollcall-${version}.tgz`]);
-  // The system's programs, without Node.
-  const unpack = `mkdir bin && ln -s /usr/bin/* bin && rm -f bin/node bin/nodejs && tar -xzf "$0"`;
-  await build(temp.path, ['sh', '-c', unpack, join(OUTPUT, name)]);
+/** Runs instructions that end with `rollcall dev`, and uses the `rollcall` of `PATH` on that cluster. */
+async function useServer(name: string, commands: string, PATH: string): Promise<string> {
   const port = await freeBasePort();
-  const env = { PATH: join(temp.path, 'bin'), ROLLCALL_ENDPOINTS: `127.0.0.1:${port}` };
-  using dev = new SpawnedProgram(['rollcall', 'dev', '--nodes=1', `--base-port=${port}`], {
-    env,
-    cwd: temp.path,
-  });
-  await dev.until('the cluster to accept writes', () => REGISTER_HINT.test(dev.output));
-  await build(temp.path, REGISTER_AND_WATCH, env);
-  return name;
-});
-
-scenario('SDK package', async () => {
-  using temp = tempDir('release-sdk');
-  const name = `rollcall-client-${version}.tgz`;
-  await pack(await makeClient(clone), OUTPUT);
-  const project = await emptyProject(temp.path, [join(OUTPUT, name), '@grpc/grpc-js']);
-  await checkExports(project, 'rollcall-client', endpoint);
-  return name;
-});
-
-scenario('Python wheel', async () => {
-  const name = `rollcall_client-${version.replace('-dev', '.dev0')}-py3-none-any.whl`;
-  await shell(
-    home,
-    `python -m venv venv
-    venv/bin/pip wheel --quiet --no-deps --wheel-dir "${OUTPUT}" "${clone}/clients/python"
-    venv/bin/pip install --quiet "${OUTPUT}/${name}"`,
-  );
-  await build(home, ['venv/bin/python', '-c', PYTHON_PROGRAM], { ROLLCALL_ENDPOINTS: endpoint });
-  return name;
-});
-
-scenario('Helm chart', async () => {
-  // Helm's own name for the archive is that of the server package.
-  const name = `rollcall-chart-${version}.tgz`;
-  await build(home, [installKubernetes().helm, 'package', join(clone, 'cluster/helm/rollcall')]);
-  await build(home, ['mv', `rollcall-${version}.tgz`, join(OUTPUT, name)]);
-  await build(home, ['tar', '-xzf', join(OUTPUT, name)]);
-  // A separate process, because the pods need private namespaces.
-  const suites = join(repositoryRoot(), 'build/test/suites.js');
-  using suite = new SpawnedProgram(
-    [process.execPath, suites, 'helm', '--only', 'default values|smoke test'],
-    { env: { HELM_CHART: join(home, 'rollcall') }, onLine: (line) => print(`    ${line}`) },
-  );
-  assert.equal(await suite.exited(HELM_SUITE_MS), 0, suite.output);
-  return name;
-});
-
-const docker = (...args: readonly string[]): Promise<void> => build(clone, ['docker', ...args]);
-
-scenario('image', async ({ skip }) => {
-  skip(engineVersion() === undefined, 'no image was built, because no Docker engine is running');
-  const [name, tag] = [`rollcall-image-${version}.tar`, `rollcall:${version}`];
-  const base = process.env['ROLLCALL_BASE_IMAGE'];
-  const baseFlags = base === undefined ? [] : ['--build-arg', `BASE=${base}`];
-  await docker('build', '--file', 'cluster/Dockerfile', '--tag', tag, ...baseFlags, '.');
-  await docker('save', '--output', join(OUTPUT, name), tag);
-  await docker('load', '--input', join(OUTPUT, name));
-  const run = ['docker', 'run', '--rm', '--network=none'];
-  assert.equal(await runTool([...run, tag, '--version']), `${version}\n`);
-  const dev = ['dev', '--nodes=1', '--data-dir=/var/lib/rollcall'];
-  const container = (await runTool([...run, '--detach', tag, ...dev])).trim();
+  const env = { PATH, ROLLCALL_ENDPOINTS: `127.0.0.1:${port}` };
+  const user = newUser(name, env);
+  const lines = commands.trim().split('\n');
+  await user.run(lines.slice(0, -1).join('\n'));
+  using dev = user.start(`${lines.at(-1)} --base-port=${port}`);
   try {
-    const hasLeader = (): Promise<boolean> =>
-      docker('exec', container, 'rollcall', 'services').then(
-        () => true,
-        () => false,
-      );
-    await pollUntil(hasLeader, { what: 'the node in the container', timeoutMs: 60_000 });
-    await docker('exec', container, ...REGISTER_AND_WATCH);
+    await dev.until('the cluster to accept writes', () => REGISTER_HINT.test(dev.output), 180_000);
+    await build(user.directory, REGISTER_AND_WATCH, env);
   } finally {
-    await docker('rm', '--force', container);
+    dev.killTree();
   }
-  return name;
+  expect(await user.run('rollcall --version')).toBe(`${version}\n`);
+  return `rollcall ${version}`;
+}
+
+scenario(
+  'server package',
+  () =>
+    useServer(
+      'npm',
+      instructions('npx rollcall dev'),
+      pathWith(join(home, 'users/npm/node_modules/.bin')),
+    ),
+  FULL,
+);
+
+scenario(
+  'Linux archive',
+  async () => {
+    // The system's programs, without Node.
+    await newUser('linux').run('mkdir bin; ln -s /usr/bin/* bin; rm -f bin/node bin/nodejs');
+    const commands = instructions('-linux-').replaceAll('x64', process.arch);
+    return useServer('linux', commands, join(home, 'users/linux/bin'));
+  },
+  FULL,
+);
+
+scenario(
+  'Node SDK',
+  async () => {
+    const user = newUser('sdk');
+    await user.run(instructions('rollcall-client@'));
+    await checkExports(user.directory, 'rollcall-client', endpoint);
+    const about = await user.run(
+      `npm view --registry ${fields['npm']} rollcall-client repository.url`,
+    );
+    expect(about).toContain(`git+${fields['repository']}`);
+    return 'its exports and types';
+  },
+  FULL,
+);
+
+scenario('Python client', () => usePython(newUser('python'), instructions('pip install')));
+scenario(
+  'Go module',
+  () =>
+    useGo(
+      newUser('go', { PATH: pathWith(toolchain()), GOROOT: undefined, GOPROXY: undefined }),
+      instructions('go get'),
+    ),
+  FULL,
+);
+scenario('Maven artifacts', () => useMaven(newUser('java'), instructions('<dependency>')), FULL);
+
+async function composeUser({ skip }: TestContext, name: string): Promise<Terminal> {
+  const reason = engine.kind === 'none' ? engine.reason : whyNoStack(engine);
+  skip(reason !== undefined, reason);
+  const project = `rollcall-release-${name}`;
+  const user = newUser(name, { COMPOSE_PROJECT_NAME: project, ROLLCALL_NETWORK: project });
+  await user.run(codeBlock(artifact('README.md'), 'rollcall-compose'));
+  return user;
+}
+
+scenario(
+  'Compose stack',
+  async (context) => {
+    const user = await composeUser(context, 'stack');
+    const image = `${fields['image']}:${version}`;
+    await user.run(`docker image rm rollcall:${version}`);
+    context.onTestFinished(async () => void (await user.run(`docker image rm --force ${image}`)));
+    const summary = await deployWithRollcall(user);
+    expect(await user.run(`docker image inspect ${image}`)).toContain(
+      'image.source": "https://git.company.test/',
+    );
+    for (const file of ['docker-compose.single.yml', 'examples/compose/compose.yaml'])
+      expect(await user.run(`docker compose -f rollcall/${file} config`)).not.toMatch(
+        /build:|pull_policy|:local/,
+      );
+    return summary;
+  },
+  FULL,
+);
+
+scenario(
+  "Compose's own DNS",
+  async (context) => deployWithoutRollcall(await composeUser(context, 'control')),
+  FULL,
+);
+
+scenario(
+  'Helm chart',
+  async ({ skip }) => {
+    skip(engine.kind === 'none', 'the chart needs an image, and no Docker engine is running');
+    const tools = installKubernetes();
+    const install = instructions('helm install').trim();
+    const env = { PATH: pathWith(dirname(tools.helm)), HOME: join(home, 'users/helm') };
+    {
+      await using cluster = await KubernetesCluster.start(tools);
+      await newUser('helm', { ...env, KUBECONFIG: cluster.kubeconfig }).run(`${install}
+      ${install.replace('install rollcall', 'pull --untar')}`);
+      expect(await cluster.kubectl(['get', 'statefulset/rollcall', '-o=wide'])).toContain(
+        `${fields['image']}:${version}`,
+      );
+    }
+    // A separate process, because the pods need private namespaces.
+    const suite = `node ${compiled('test/suites.ts')} helm --only 'smoke test'`;
+    print(
+      await newUser('helm', { ROLLCALL_ENDPOINTS: undefined }).run(
+        `HELM_CHART=$PWD/rollcall ${suite}`,
+      ),
+    );
+    return 'installs without values, and its pods register and find an instance';
+  },
+  FULL,
+);
+
+scenario(
+  'signatures, notices and bills of materials',
+  async () => {
+    const jar = `${fields['maven']}/test/company/rollcall-client/${version}/rollcall-client-${version}`;
+    for (const url of [
+      `${fields['files']}/${version}/SHA256SUMS`,
+      `${jar}.pom`,
+      `${jar}-sources.jar`,
+    ])
+      await publisher.run(
+        `cd ~; curl -fsS -o signed ${url} -o signed.asc ${url}.asc; gpg --verify signed.asc signed`,
+      );
+    const contents = {
+      'THIRD-PARTY-NOTICES.txt': ['\nzod@', '\npreact@', '\nfastify@', 'The LevelDB Authors'],
+      [`rollcall-${version}.cdx.json`]: ['pkg:npm/undici@', 'pkg:npm/classic-level@', '/node@'],
+      [`rollcall-client-${version}.jar.cdx.json`]: ['protobuf-javalite'],
+      [`rollcall-client-${version}.pom`]: ['<scm>', '<name>', '<url>'],
+      ...(engine.kind === 'engine' && {
+        [`rollcall-image-${version}.cdx.json`]: ['pkg:deb/debian/libc6'],
+      }),
+    };
+    for (const [name, expected] of Object.entries(contents)) {
+      const text = await (await fetch(`${fields['files']}/${version}/${name}`)).text();
+      expect(
+        [...expected, 'vitest@'].filter((part) => text.includes(part)),
+        name,
+      ).toEqual(expected);
+    }
+    return `${Object.keys(contents).length} files`;
+  },
+  FULL,
+);
+
+scenario('one version', async () => {
+  expect(version).toMatch(/^[\d.]+$/);
+  expect(await publisher.run('git status --porcelain; git describe')).toBe(`v${version}\n`);
+  await publisher.run('npx vitest run test/repo/versions.test.ts');
+  return `npm version set ${version} everywhere`;
 });
 
-scenario('checksums', async () => {
-  const { length } = readdirSync(OUTPUT);
-  // The wheel and the image are created readable only by their owner.
-  await build(OUTPUT, ['sh', '-c', 'chmod a+r rollcall* && sha256sum rollcall* >SHA256SUMS']);
-  return `SHA256SUMS of ${length} files in ${OUTPUT}`;
+scenario('an unfilled file or an outdated build', async () => {
+  const cases = [
+    [`sed -i 's/^npm:.*/npm: ""/' release.yaml`, 'git checkout .', 'is not filled in: set npm,'],
+    [
+      'sed -i s/git.company/git.other/ release.yaml',
+      'git checkout .',
+      'has changed since the build',
+    ],
+    ['git commit --allow-empty -m later', 'git reset HEAD~', 'from another commit'],
+    ['echo >>build/release/LICENSE', 'cp LICENSE build/release', 'LICENSE: FAILED'],
+    ['touch build/release/notes', 'rm build/release/notes', 'is not part of the build'],
+  ] as const;
+  for (const [change, undo, error] of cases) {
+    await expect(publisher.run(`${change}; ${PUBLISH}`)).rejects.toThrow(error);
+    await publisher.run(undo);
+  }
+  return `${cases.length} cases are rejected`;
 });
+
+scenario(
+  'a second build of a published version',
+  async () => {
+    const again = 'npm run release go; npm run release:publish go';
+    await expect(publisher.run(again)).rejects.toThrow('exists with other content');
+    return 'is rejected';
+  },
+  FULL,
+);

@@ -1,0 +1,75 @@
+# Publishes a tag to the addresses in release.yaml. docs/operations/hosting.md lists the secrets.
+name: Release
+
+on:
+  push:
+    tags: ['v[0-9]*']
+
+permissions:
+  contents: read
+
+# The list of Go versions is read and then replaced.
+concurrency: release
+
+jobs:
+  build:
+    name: build ${{ matrix.arch }}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 40
+    strategy:
+      matrix:
+        include:
+          - {arch: x64, runner: ubuntu-24.04, parts: '', files: '*'}
+          - {arch: arm64, runner: ubuntu-24.04-arm, parts: linux image, files: '*-arm64.*'}
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v3
+      - name: Check that the tag is the version
+        run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
+      - run: npm ci && npm run release ${{ matrix.parts }}
+      - uses: actions/upload-artifact@v6
+        with:
+          name: ${{ matrix.arch }}
+          path: build/release/${{ matrix.files }}
+          if-no-files-found: error
+
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    environment: release
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v3
+      - run: npm ci
+      - uses: actions/download-artifact@v7
+        with:
+          path: build/release
+          merge-multiple: true
+      - run: sha256sum rollcall*-arm64.* >>SHA256SUMS
+        working-directory: build/release
+      - name: Write the credentials
+        env:
+          NETRC: ${{ secrets.NETRC }}
+          NPMRC: ${{ secrets.NPMRC }}
+          DOCKER_CONFIG_JSON: ${{ secrets.DOCKER_CONFIG_JSON || '{}' }}
+          MAVEN_SETTINGS: ${{ secrets.MAVEN_SETTINGS || '<settings/>' }}
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+        run: |
+          umask 077
+          mkdir -p ~/.docker ~/.m2
+          printenv NETRC >~/.netrc
+          printenv NPMRC >~/.npmrc
+          printenv DOCKER_CONFIG_JSON >~/.docker/config.json
+          printenv MAVEN_SETTINGS >~/.m2/settings.xml
+          if [ -n "$SIGNING_KEY" ]; then printenv SIGNING_KEY | gpg --batch --import; fi
+      - run: npm run release:publish
+        env:
+          TWINE_USERNAME: ${{ secrets.TWINE_USERNAME }}
+          TWINE_PASSWORD: ${{ secrets.TWINE_PASSWORD }}

@@ -1,0 +1,52 @@
+// Puts a release's addresses and version into the pages that say how to install it.
+import { cpSync, writeFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { FIELD_NAMES, FIELDS, isLoopback } from './addresses.ts';
+import { mavenVersion, withGroup } from './maven.ts';
+import type { Build, ReleaseRecord } from './part.ts';
+import { edit, read } from './tools.ts';
+
+const INSTALL = 'docs/guides/install.md';
+const PYTHON_README = 'clients/python/README.md';
+const PAGES = ['README.md', INSTALL, 'docs/guides/java.md', 'docs/guides/spring.md'];
+/** A paragraph that explains the example addresses. */
+const PLACEHOLDER_NOTE = /^<!-- placeholders -->\n(?:.+\n)+\n/gm;
+
+export function withAddresses(
+  page: string,
+  { addresses, version }: Pick<ReleaseRecord, 'addresses' | 'version'>,
+): string {
+  let text = withGroup(page, addresses)
+    .replaceAll('<version>VERSION', `<version>${mavenVersion(version)}`)
+    .replaceAll(/(?<![A-Z_`])VERSION\b/g, version);
+  if (isLoopback(addresses.charts ?? '')) text = text.replace(/^helm .*oci:.*/m, '$& --plain-http');
+  for (const field of FIELD_NAMES)
+    text = text.replaceAll(FIELDS[field].example, (example) => addresses[field] ?? example);
+  const hasExample = FIELD_NAMES.some((field) => text.includes(FIELDS[field].example));
+  return hasExample ? text : text.replaceAll(PLACEHOLDER_NOTE, '');
+}
+
+/** For a page that is read outside the repository. */
+function withAbsoluteLinks(
+  { source, commit, addresses: { repository } }: Build,
+  path: string,
+): string {
+  return read(source, path).replaceAll(
+    /!?\[([^\]]+)\]\((?!#|https?:)([^)]+)\)/g,
+    (_, title: string, link: string) => {
+      const target = posix.join(posix.dirname(path), link);
+      if (path === 'README.md' && target.startsWith(INSTALL))
+        return `[${title}](${target.replace(INSTALL, 'INSTALL.md')})`;
+      return repository ? `[${title}](${repository}/blob/${commit}/${target})` : title;
+    },
+  );
+}
+
+export function prepareManual(build: Build): void {
+  const { source, output } = build;
+  for (const page of PAGES) edit(join(source, page), (text) => withAddresses(text, build));
+  writeFileSync(join(source, PYTHON_README), withAbsoluteLinks(build, PYTHON_README));
+  writeFileSync(join(output, 'README.md'), withAbsoluteLinks(build, 'README.md'));
+  writeFileSync(join(output, 'INSTALL.md'), withAbsoluteLinks(build, INSTALL));
+  cpSync(join(source, 'LICENSE'), join(output, 'LICENSE'));
+}

@@ -1,0 +1,75 @@
+// Runs the programs that build and publish a release, and edits the files of its clone.
+import { spawnSync } from 'node:child_process';
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { condaInstall } from '../../test/support/conda.ts';
+import type { Release } from './part.ts';
+
+/** Installed if they are not on the PATH. */
+const CONDA_PACKAGES: Readonly<Record<string, readonly string[]>> = {
+  helm: ['kubernetes-helm=4.2.0'],
+  mvn: ['maven=3.9.16', 'openjdk=17'],
+  python3: ['python=3.14.8'],
+  syft: ['syft=1.44.0'],
+  zip: ['zip=3.0'],
+};
+const VARIABLES = {
+  SYFT_CHECK_FOR_APP_UPDATE: 'false',
+  // An attestation turns an image into an index, which `docker manifest` rejects.
+  BUILDX_NO_DEFAULT_ATTESTATIONS: '1',
+};
+
+function searchPath(program: string): string {
+  const [path = '', packages] = [process.env['PATH'], CONDA_PACKAGES[program]];
+  const has = (name: string): boolean =>
+    path.split(delimiter).some((directory) => existsSync(join(directory, name)));
+  if (program.includes('/') || has(program)) return path;
+  if (packages && has('micromamba')) return [condaInstall(...packages), path].join(delimiter);
+  throw new Error(`${program} is not on the PATH: install it${packages ? ', or micromamba' : ''}`);
+}
+
+/** Returns standard output. Throws with the end of the output unless the exit code is 0. */
+export function run(cwd: string, [program = '', ...args]: readonly string[]): string {
+  const env = { ...process.env, ...VARIABLES, PATH: searchPath(program) };
+  const result = spawnSync(program, args, { cwd, env, encoding: 'utf8', maxBuffer: 256 << 20 });
+  if (result.status === 0) return result.stdout.trim();
+  const output = result.error?.message ?? `${result.stdout}${result.stderr}`.trim().slice(-3000);
+  throw new Error(`${program} ${args.join(' ')} failed:\n${output}`);
+}
+
+/** The file that lists the finished uploads of the build in `output`. */
+export const uploadLog = (output: string): string => `${output}-uploads.log`;
+
+/** Registries reject a second upload of a file, so a repeated publication leaves it out. */
+export function runUpload(
+  { output, scratch }: Release,
+  name: string,
+  command: readonly string[],
+): void {
+  const log = uploadLog(output);
+  if (existsSync(log) && read(log).split('\n').includes(name)) return;
+  run(scratch, command);
+  appendFileSync(log, `${name}\n`);
+}
+
+export function archive({ output }: Release, name: string, cwd: string, folder: string): void {
+  run(cwd, [
+    'tar',
+    '--owner=0',
+    '--group=0',
+    '--mode=a+rX,go-w',
+    '-czf',
+    join(output, name),
+    folder,
+  ]);
+}
+
+export const read = (...path: readonly string[]): string => readFileSync(join(...path), 'utf8');
+
+export function edit(path: string, change: (text: string) => string): void {
+  writeFileSync(path, change(read(path)));
+}
+
+export function writeJson(path: string, value: object): void {
+  writeFileSync(path, `${JSON.stringify(value, undefined, 2)}\n`);
+}

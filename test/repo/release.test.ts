@@ -1,0 +1,57 @@
+// release.yaml, and the installation instructions that a release makes from it.
+import { expect, test } from 'vitest';
+import { FIELD_NAMES, FIELDS, parseAddresses } from '../../packaging/release/addresses.ts';
+import { withAddresses } from '../../packaging/release/manual.ts';
+import { read } from '../../packaging/release/tools.ts';
+import { repositoryRoot } from '../support/repository-root.ts';
+
+test('the committed file is valid and has every field', () => {
+  const text = read(repositoryRoot(), 'release.yaml');
+  expect(() => parseAddresses(text)).not.toThrow();
+  expect(text.match(/^\w+/gm)).toEqual(FIELD_NAMES);
+});
+
+test('an empty or missing field is unfilled, and none is not', () => {
+  const { addresses, unfilled } = parseAddresses('repository: None\nfiles:\nnpm: " "\n');
+  expect(addresses).toEqual({});
+  expect(unfilled).toEqual(FIELD_NAMES.slice(1));
+});
+
+test.each([
+  ['\uFEFFnpm: https://a.test/npm/ \r\n', 'https://a.test/npm'],
+  ['repository: https://a.test/rollcall.git', 'https://a.test/rollcall'],
+  ['pypi: https://a.test/legacy/', 'https://a.test/legacy/'],
+  ['image: registry:5000/rollcall', 'registry:5000/rollcall'],
+  ['signing_key: 0123 4567  8901 2345', '0123456789012345'],
+])('%j is read as %s', (text, value) => {
+  expect(Object.values(parseAddresses(text).addresses)).toEqual([value]);
+});
+
+test.each([
+  ['npm: a.test', 'npm must be'],
+  ['npm: https://npm.example.com/', 'your own value'],
+  ['files: https://user:secret@a.test', /^(?!.*secret).*without credentials/],
+  ['files: https://a.test/$(id)', 'files must be'],
+  ['image: team/rollcall', 'image must be'],
+  ['image: a.test/rollcall:1', 'image must be'],
+  ['charts: https://a.test', 'oci://'],
+  ['charts: oci://a.test\nimage: none', 'charts needs image'],
+  ['chart: none', 'unknown field chart'],
+  ['maven: [a, b]', 'maven must be a single value'],
+])('%j is rejected', (text, error) => {
+  expect(() => parseAddresses(text)).toThrow(error);
+});
+
+test.each(['README.md', 'docs/guides/install.md'])(
+  'a release leaves no placeholder in %s',
+  (path) => {
+    const own = FIELD_NAMES.map((field) => [
+      field,
+      FIELDS[field].example.replace('example', 'own'),
+    ]);
+    const page = read(repositoryRoot(), path);
+    const release = { addresses: Object.fromEntries(own), version: '1.2.3' };
+    expect(withAddresses(page, release)).not.toMatch(/example\.com|VERSION|placeholders/);
+    expect(withAddresses(page, { ...release, addresses: {} })).toContain('placeholders');
+  },
+);
