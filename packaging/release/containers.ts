@@ -7,14 +7,16 @@ import { isLoopback } from './addresses.ts';
 import type { Build, Part } from './part.ts';
 import { archive, edit, run, runUpload } from './tools.ts';
 
-/** What the Compose files mount or refer to. */
+/** What the Compose files mount, and the manual with what it links to. */
 const COMPOSE_PATHS = [
   'cluster/Corefile',
   'cluster/Corefile.single',
   'cluster/wait-for-names.sh',
-  'examples/compose',
+  'cluster/helm',
+  'cluster/prometheus',
+  'examples',
+  'proto',
   'docs',
-  'README.md',
   'LICENSE',
 ];
 
@@ -31,7 +33,8 @@ function packComposeFiles(build: Build): void {
   const { source, scratch, version, addresses } = build;
   const folder = join(scratch, 'compose/rollcall');
   const files = readdirSync(source).filter((name) => /^docker-compose\..*\.yml$/.test(name));
-  for (const path of [...files, ...COMPOSE_PATHS])
+  const pages = readdirSync(source).filter((name) => name.endsWith('.md'));
+  for (const path of [...files, ...pages, ...COMPOSE_PATHS])
     cpSync(join(source, path), join(folder, path), { recursive: true });
   // Without a registry, the image comes from `docker load`.
   const removed = addresses.image === undefined ? ['build'] : ['build', 'pull_policy'];

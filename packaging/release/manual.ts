@@ -33,7 +33,8 @@ function withAbsoluteLinks(
 ): string {
   return read(source, path).replaceAll(
     /!?\[([^\]]+)\]\((?!#|https?:)([^)]+)\)/g,
-    (_, title: string, link: string) => {
+    (whole, title: string, link: string) => {
+      if (whole.startsWith('!')) return '';
       const target = posix.join(posix.dirname(path), link);
       if (path === 'README.md' && target.startsWith(INSTALL))
         return `[${title}](${target.replace(INSTALL, 'INSTALL.md')})`;

@@ -52,6 +52,10 @@ export async function deployWithRollcall(user: Terminal): Promise<string> {
     );
   }
   const [sent] = await nextTotals(user);
+  // A broken version must leave the old one running.
+  user.write('compose.override.yaml', 'services: {green: {healthcheck: {test: exit 1}}}');
+  await expect(user.run(`set +e\n${commandsOf('readme', 'deploy')}`)).rejects.toThrow('unhealthy');
+  await nextTotals(user);
   expect(await logOf(user)).not.toContain('FAILED');
   return `0 of ${deployed} requests failed in ${DEPLOYMENTS} deployments, and 0 of ${sent - deployed} in ${LEADER_KILLS} leader kills`;
 }

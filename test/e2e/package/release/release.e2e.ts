@@ -19,6 +19,7 @@ import { toolchain } from '../../interop/clients/toolchain.ts';
 import { build } from '../../interop/install.ts';
 import { findEngine } from '../../operations/compose/engine.ts';
 import { whyNoStack } from '../../operations/compose/stock-images.ts';
+import { checkLinkedFiles } from '../install/contents.ts';
 import { REGISTER_HINT, withCluster } from '../install/dev-cluster.ts';
 import { checkExports } from '../install/exports.ts';
 import { freshClone } from '../install/project.ts';
@@ -172,6 +173,7 @@ scenario(
   'Compose stack',
   async (context) => {
     const user = await composeUser(context, 'stack');
+    checkLinkedFiles(join(user.directory, 'rollcall'));
     const image = `${fields['image']}:${version}`;
     await user.run(`docker image rm rollcall:${version}`);
     context.onTestFinished(async () => void (await user.run(`docker image rm --force ${image}`)));
