@@ -195,9 +195,11 @@ export class Session {
     this.version++;
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    requestAnimationFrame(() => {
+    const render = (): void => {
       this.#isScheduled = false;
       for (const listener of this.#listeners) listener();
-    });
+    };
+    // Once per frame, but in a task of its own: with layout and paint, it could delay input by 50 ms.
+    requestAnimationFrame(() => setTimeout(render));
   }
 }

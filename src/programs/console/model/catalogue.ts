@@ -51,7 +51,7 @@ export class Catalogue {
   snapshots = 0;
   /** Newest first. */
   readonly events: CatalogueEvent[] = [];
-  readonly hosts = new HostIndex((host) => this.#sortedEntries.delete(host));
+  readonly hosts = new HostIndex((host) => this.#invalidate(host));
   #services = new Map<string, Service>();
   /**
    * Each instance's service, by instance key. An instance ID is unique in its namespace, and the
@@ -234,15 +234,20 @@ export class Catalogue {
     this.hosts.add(entry);
     service.entries.set(entry.key, entry);
     service.changedAtMs = entry.changedAtMs;
-    this.#sortedEntries.delete(service);
+    this.#invalidate(service);
   }
 
   #drop(service: Service, key: string): void {
     this.hosts.remove(service.entries.get(key));
     service.entries.delete(key);
     this.#serviceByKey.delete(key);
-    this.#sortedEntries.delete(service);
+    this.#invalidate(service);
     this.#dropIfUnused(service);
+  }
+
+  #invalidate(group: Group): void {
+    this.#sortedEntries.delete(group);
+    group.found = undefined;
   }
 
   #dropIfUnused(service: Service): void {

@@ -27,7 +27,13 @@ export interface Group {
   changedAtMs: number;
   /** Applies only to a service without instances. */
   lastInstance?: LastInstance;
+  /** The result of the last search, until an instance of the group changes. */
+  found?: { readonly query: string; readonly rows: readonly Row<Group>[] } | undefined;
 }
+
+export type Row<Item extends Group> =
+  | { readonly kind: 'group'; readonly key: string; readonly group: Item }
+  | { readonly kind: 'instance'; readonly key: string; readonly entry: Entry };
 
 export const zeroCounts = (): Counts => ({
   healthy: 0,

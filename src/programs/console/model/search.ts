@@ -1,7 +1,7 @@
 // Searches the console's copy of the registry. A service or host that matches by name is listed
 // without its instances. The others are listed with their matching instances.
 import type { Catalogue } from './catalogue.ts';
-import type { Entry, Group } from './group.ts';
+import type { Entry, Group, Row } from './group.ts';
 import { type DisplayStatus, displayStatus } from './display-status.ts';
 import { GROUP_COLUMNS, sortRows } from './sorting.ts';
 
@@ -12,10 +12,6 @@ export interface SearchQuery {
   readonly sort: string;
 }
 
-export type Row<Item extends Group> =
-  | { readonly kind: 'group'; readonly key: string; readonly group: Item }
-  | { readonly kind: 'instance'; readonly key: string; readonly entry: Entry };
-
 export const wordsOf = (text: string): readonly string[] =>
   text.toLowerCase().split(/\s+/).filter(Boolean);
 
@@ -25,20 +21,31 @@ export function findRows<Item extends Group>(
   { text, status, sort }: SearchQuery,
 ): readonly Row<Item>[] {
   const words = wordsOf(text);
+  const query = `${status} ${text}`;
   const rows: Row<Item>[] = [];
   for (const group of sortRows<Item>(groups, sort, GROUP_COLUMNS)) {
-    const row = { kind: 'group', key: group.key, group } as const;
-    if (status === undefined && words.every((word) => group.key.includes(word))) {
-      rows.push(row);
-      continue;
-    }
-    if (status !== undefined && group.counts[status] === 0) continue;
-    const found = findEntries(catalogue.entries(group), words, status);
-    if (found.length === 0) continue;
-    rows.push(row);
-    for (const entry of found) rows.push({ kind: 'instance', key: `${entry.key} `, entry });
+    if (group.found?.query !== query)
+      group.found = { query, rows: rowsOf(catalogue, group, words, status) };
+    for (const row of group.found.rows) rows.push(row as Row<Item>);
   }
   return rows;
+}
+
+function rowsOf(
+  catalogue: Catalogue,
+  group: Group,
+  words: readonly string[],
+  status: DisplayStatus | undefined,
+): readonly Row<Group>[] {
+  const row = { kind: 'group', key: group.key, group } as const;
+  if (status === undefined && words.every((word) => group.key.includes(word))) return [row];
+  if (status !== undefined && group.counts[status] === 0) return [];
+  const found = findEntries(catalogue.entries(group), words, status);
+  if (found.length === 0) return [];
+  return [
+    row,
+    ...found.map((entry) => ({ kind: 'instance', key: `${entry.key} `, entry }) as const),
+  ];
 }
 
 export function findEntries(

@@ -5,11 +5,11 @@ import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import { type Service, sumCounts, totalOf } from '../model/catalogue.ts';
 import { serviceColumnWidths } from '../model/column-widths.ts';
-import { type Entry, type Group, isDown } from '../model/group.ts';
+import { type Entry, type Group, isDown, type Row } from '../model/group.ts';
 import { pluralize } from '../model/format.ts';
 import { sortByText } from '../model/natural-order.ts';
 import type { ListRoute } from '../model/route.ts';
-import { findRows, type Row } from '../model/search.ts';
+import { findRows } from '../model/search.ts';
 import { sharedPrefixes } from '../../../shared/lib/shared-prefix.ts';
 import { GROUP_COLUMNS, parseOrder } from '../model/sorting.ts';
 import {

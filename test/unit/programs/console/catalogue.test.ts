@@ -105,3 +105,19 @@ test('expiries from the history and the stream count for 15 minutes, and sort fi
   catalogue.purgeRemoved(NOW_MS + 900_000);
   expect(shown(catalogue)).toEqual(['api', 'payment']);
 });
+
+test.each(['services', 'hosts'])('a search of %s keeps its rows until they change', (view) => {
+  const catalogue = new Catalogue();
+  const search = (text = 'blue') => {
+    const groups = view === 'hosts' ? catalogue.hosts.list('') : catalogue.services();
+    return findRows(catalogue, groups, { text, status: 'healthy', sort: '' });
+  };
+  catalogue.apply(messageOf([put(instanceOf('blue-1'))], reset), NOW_MS);
+  expect(search()).toHaveLength(2);
+  expect(search()[1]).toBe(search()[1]);
+  catalogue.apply(messageOf([put(instanceOf('blue-2'))]), NOW_MS);
+  expect(search()).toHaveLength(3);
+  catalogue.apply(messageOf([remove(instanceOf('blue-1'))]), NOW_MS);
+  expect(search()).toHaveLength(2);
+  expect(search('green')).toEqual([]);
+});
