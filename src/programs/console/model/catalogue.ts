@@ -3,7 +3,7 @@
 import type { LastInstance } from '../../../shared/model/outage.ts';
 import { instanceAddress } from '../../../shared/lib/address.ts';
 import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
-import { displayStatus, STATUSES } from './display-status.ts';
+import { displayStatus } from './display-status.ts';
 import { type Counts, type Entry, type Group, isExpiry, zeroCounts } from './group.ts';
 import { HostIndex } from './hosts.ts';
 import type { HistoryEntry, Instance, WatchMessage } from './messages.ts';
@@ -41,7 +41,13 @@ export const totalOf = (counts: Counts): number =>
 
 export function sumCounts(groups: readonly Group[]): Counts {
   const sums = zeroCounts();
-  for (const { counts } of groups) for (const status of STATUSES) sums[status] += counts[status];
+  for (const { counts } of groups) {
+    sums.healthy += counts.healthy;
+    sums.starting += counts.starting;
+    sums.draining += counts.draining;
+    sums.maintenance += counts.maintenance;
+    sums.unhealthy += counts.unhealthy;
+  }
   return sums;
 }
 
@@ -117,14 +123,7 @@ export class Catalogue {
       if (!isLatest || kind !== 'remove' || !isExpiry(reason) || service === undefined) continue;
       const isUnexplained = service.entries.get(key)?.gone?.reason === UNKNOWN_CAUSE.reason;
       if (this.#serviceByKey.has(key) && !isUnexplained) continue;
-      const searchText = searchTextOf(instance);
-      this.#store(service, {
-        key,
-        instance,
-        searchText,
-        changedAtMs: Number(atMs),
-        gone: { reason },
-      });
+      this.#store(service, { ...entryOf(key, instance, Number(atMs)), gone: { reason } });
       this.#serviceByKey.set(key, service);
     }
   }
@@ -203,9 +202,7 @@ export class Catalogue {
       if (previous !== service) this.#drop(previous, key);
     }
     const isLive = this.#unlisted === undefined || this.isLoaded;
-    const changedAtMs = isLive ? nowMs : 0;
-    const searchText = searchTextOf(instance);
-    this.#store(service, { key, instance, searchText, changedAtMs, gone: undefined });
+    this.#store(service, entryOf(key, instance, isLive ? nowMs : 0));
     this.#serviceByKey.set(key, service);
     this.#count(service, instance, 1);
     const last = before?.gone === undefined ? before?.instance : undefined;
@@ -286,6 +283,15 @@ type Cause = Pick<CatalogueEvent, 'reason' | 'actor'>;
  * change history API.
  */
 const UNKNOWN_CAUSE: Cause = { reason: '', actor: '' };
+
+const entryOf = (key: string, instance: Instance, changedAtMs: number): Entry => ({
+  key,
+  instance,
+  address: instanceAddress(instance),
+  searchText: searchTextOf(instance),
+  changedAtMs,
+  gone: undefined,
+});
 
 const searchTextOf = (instance: Instance): string =>
   [

@@ -7,6 +7,7 @@ export interface Entry {
   readonly key: string;
   /** The last known state. */
   readonly instance: Instance;
+  readonly address: string;
   /** All searchable fields, in lower case. */
   readonly searchText: string;
   /** Time of the last change, by the browser's clock. 0 if unchanged since the page loaded. */

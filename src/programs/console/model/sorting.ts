@@ -1,6 +1,5 @@
 // Sort orders of the console's tables. An order is a column name, with a leading `-` if reversed.
 import { outageRank } from '../../../shared/model/outage.ts';
-import { instanceAddress } from '../../../shared/lib/address.ts';
 import { type Entry, expiredIn, type Group, isExpiry, isDown } from './group.ts';
 import { displayStatus, type DisplayStatus } from './display-status.ts';
 import { compareKeys, naturalKey } from './natural-order.ts';
@@ -31,19 +30,23 @@ export function sortRows<Row>(
   columns: SortColumns<Row>,
 ): readonly Row[] {
   const { column, isReversed } = parseOrder(sort, columns);
-  const sign = isReversed ? -1 : 1;
+  const read = columns[column];
   // Most columns have few distinct values, so only those are sorted.
   const byKey = new Map<string | number, Row[]>();
   for (const row of rows) {
-    const value = columns[column]?.(row) ?? '';
+    const value = read?.(row) ?? '';
     const key = typeof value === 'string' ? naturalKey(value) : value;
     const equal = byKey.get(key);
     if (equal === undefined) byKey.set(key, [row]);
     else equal.push(row);
   }
-  return [...byKey.keys()]
-    .toSorted((a, b) => Number(a === '') - Number(b === '') || sign * compareKeys(a, b))
-    .flatMap((key) => byKey.get(key) ?? []);
+  const keys = [...byKey.keys()].filter((key) => key !== '').toSorted(compareKeys);
+  if (isReversed) keys.reverse();
+  keys.push('');
+  // Several times faster than flatMap.
+  const sorted: Row[] = [];
+  for (const key of keys) for (const row of byKey.get(key) ?? []) sorted.push(row);
+  return sorted;
 }
 
 const STATUS_RANKS: Readonly<Record<DisplayStatus, number>> = {
@@ -59,7 +62,7 @@ export const INSTANCE_COLUMNS: SortColumns<Entry> = {
     STATUS_RANKS[isExpiry(gone?.reason) ? 'unhealthy' : displayStatus(instance)],
   id: ({ instance }) => instance.instance_id,
   service: ({ instance }) => instance.service_name,
-  address: ({ instance }) => instanceAddress(instance),
+  address: ({ address }) => address,
   version: ({ instance }) => instance.version,
   zone: ({ instance }) => instance.zone,
   registered: ({ instance }) => Number(instance.registered_at_ms),

@@ -1,6 +1,5 @@
 // The sortable table of the instances of a service or a host, with a status filter. An instance
 // that is not healthy is followed by a row with the reason.
-import { instanceAddress } from '../../../shared/lib/address.ts';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
@@ -32,13 +31,14 @@ interface InstanceRow {
 }
 
 export function InstanceTable({ session, route, group, reasons }: InstanceTableProps): VNode {
-  const { catalogue, version } = session;
+  const byId = session.catalogue.entries(group);
   const { status, sort } = route;
   const isHost = route.view === 'host';
-  const rows = useMemo(() => {
-    const entries = findEntries(catalogue.entries(group), [], status);
-    return withNotes(sortRows(entries, sort, INSTANCE_COLUMNS), reasons);
-  }, [version, group, status, sort, reasons]);
+  const entries = useMemo(
+    () => sortRows(findEntries(byId, [], status), sort, INSTANCE_COLUMNS),
+    [byId, status, sort],
+  );
+  const rows = useMemo(() => withNotes(entries, reasons), [entries, reasons]);
   const headings = [
     ['Instance', 'id'],
     ['State', 'state'],
@@ -117,7 +117,7 @@ function cellsOf(entry: Entry, prefixes: ReadonlyMap<string, number>, isHost: bo
           <CopyOf instance={instance} />
         </span>
       </td>
-      <TextCell text={instanceAddress(instance)} />
+      <TextCell text={entry.address} />
       <TextCell text={instance.version} />
       {isHost ? (
         <td>

@@ -1,5 +1,4 @@
 // The lists of services and of hosts, with the instances that match a search under each row.
-import { instanceAddress } from '../../../shared/lib/address.ts';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
@@ -158,8 +157,7 @@ function instanceCells(
       </td>
       <td>{view === 'hosts' ? instance.namespace : ''}</td>
       <td>
-        <StatusBadge entry={entry} />{' '}
-        <span class="muted wide-only">{instanceAddress(instance)}</span>
+        <StatusBadge entry={entry} /> <span class="muted wide-only">{entry.address}</span>
       </td>
       <TextCell text={view === 'hosts' ? instance.service_name : instance.version} />
       <TextCell text={instance.zone} />
