@@ -20,6 +20,11 @@ const changesPerSecond = 500;
 const warmUpSeconds = 15;
 const stalledSeconds = 60;
 const allowedKibPerReader = 1024;
+/**
+ * On Node 24, V8 enlarges the young generation in steps of up to 50 MiB, also without watchers. A
+ * step on only one of the two followers would outweigh or hide the cost of all watchers.
+ */
+const nodeFlags = ['--min-semi-space-size=16', '--max-semi-space-size=16'];
 
 const { Watch } = clientConstructors().Registry.service;
 type Changes = ReturnType<typeof Watch.responseDeserialize>['changes'];
@@ -213,7 +218,7 @@ async function run(writer: Writer, loaded: ProcessNode, control: ProcessNode): P
 // Each run gets a new cluster, because memory that grew in an earlier run would hide growth.
 for (const [position, ordinal] of ['first', 'second'].entries()) {
   scenario(`stalled watchers on the ${ordinal} follower`, async () => {
-    const cluster = await ProcessCluster.start();
+    const cluster = await ProcessCluster.start({ nodeFlags });
     onTestFinished(() => cluster.stop());
     const leader = await cluster.waitForLeader();
     const followers = cluster.nodes.filter((node) => node !== leader);
