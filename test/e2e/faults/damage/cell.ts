@@ -136,6 +136,8 @@ async function inject(
   for (const path of [...files.slice(from), ...files.slice(0, from)]) {
     const donors = { old: unjoined ?? donorOf(cell, path, old), other: donorOf(cell, path, other) };
     const file = defined(tree.get(path), 'the file was listed');
+    // LevelDB's log is empty after a reopen, and the snapshot is complete without it.
+    if (cell.file === 'sealed-content' && cell.damage === 'delete' && file.size === 0) continue;
     const damaged = damageFile(cell.damage, file, random, donors);
     if (damaged.kind === 'void') {
       ({ why } = damaged);

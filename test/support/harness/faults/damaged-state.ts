@@ -6,6 +6,7 @@ import { ClassicLevel } from 'classic-level';
 import type { Random } from '../../../../src/shared/lib/random.ts';
 import { recordKey } from '../../../../src/core/storage/state/keys.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
+import type { TestbedNode } from '../environments/testbed.ts';
 import { type Fault, NoEffect, affectsAll, affectsOne } from './fault.ts';
 import {
   expectEffect,
@@ -40,8 +41,12 @@ const storedTimeoutMs = 30_000;
 const storedBytes = 32 * 1024;
 
 /** A new store has nothing to lose. */
-const hasRecords = async (dataDir: string): Promise<boolean> =>
-  (await largest(join(dataDir, 'state'), /\.(ldb|log)$/, storedBytes)) !== undefined;
+const untilStored = ({ id, dataDir }: TestbedNode): Promise<void> =>
+  expectEffect(
+    `${id} to have stored its state`,
+    storedTimeoutMs,
+    async () => (await largest(join(dataDir, 'state'), /\.(ldb|log)$/, storedBytes)) !== undefined,
+  );
 
 /** Inverts 64 bytes in the middle of a file. */
 async function flipMiddle(path: string): Promise<void> {
@@ -103,7 +108,7 @@ async function damage(dataDir: string, random: Random): Promise<string> {
  * node starts from the first entry, or from a snapshot if the log is compacted.
  */
 const rebuilt =
-  /the stored state is discarded|state_discarded|snapshot_pull_begun|"running","applied_index":[01][,}]/;
+  /the stored state is discarded|state_discarded|state_missing|snapshot_pull_begun|"running","applied_index":[01][,}]/;
 
 export const damageState: Fault = {
   kind: 'damageState',
@@ -111,6 +116,7 @@ export const damageState: Fault = {
   ...affectsOne,
   durationMs: (random) => random.integer(200, 1500),
   inject: async (ctx) => {
+    await Promise.all(ctx.free().map(untilStored));
     const { node, name, gap } = await pickEither(ctx, 0.4);
     const atMs = monotonicMs();
     const from = logEnd(node);
@@ -149,9 +155,7 @@ export const deleteStateRecord: Fault = {
   inject: async (ctx) => {
     const nodes = ctx.free();
     const node = await pickFollower(ctx);
-    await expectEffect(`${node.id} to have stored its state`, storedTimeoutMs, () =>
-      hasRecords(node.dataDir),
-    );
+    await untilStored(node);
     const atMs = monotonicMs();
     const from = logEnd(node);
     await Promise.all(nodes.map((one) => one.kill('SIGKILL')));
