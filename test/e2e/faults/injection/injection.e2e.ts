@@ -73,6 +73,8 @@ if (isRoot) {
     const command = [...asNobody, ...vitest, ...options, '--testNamePattern', task.name];
     const run = new SpawnedProgram(command, { env: { NO_COLOR: '1' }, sharesGroup: true });
     expect(await run.exited(task.timeout), run.output).toBe(0);
-    return run.output.match(/^(skipped: | *✓ | *↳ ).*/gm)?.join('\n') ?? '';
+    const lines = run.output.match(/^(skipped: | *✓ | *↳ ).*/gm) ?? [];
+    // The checks that need root have run above, so this run has not skipped them.
+    return lines.filter((line) => !/^skipped: [^;]* needs? root$/.test(line)).join('\n');
   });
 }
