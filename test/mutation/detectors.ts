@@ -1,6 +1,7 @@
 // Runs a suite in a child process against a mutated copy of the sources, and parses the outcome.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tempDir } from '../support/disposable.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 import type { Detector, Limits, Outcome } from './mutant.ts';
 import { runChaosDetector } from './chaos-detector.ts';
@@ -90,7 +91,8 @@ interface TestReport {
 
 async function runTests(directory: string, files: readonly string[]): Promise<Outcome> {
   const vitest = join(repositoryRoot(), 'node_modules', 'vitest', 'vitest.mjs');
-  const reportFile = join(directory, 'report.json');
+  using temp = tempDir('mutant-report');
+  const reportFile = join(temp.path, 'report.json');
   const reporter = ['--reporter', 'json', '--outputFile', reportFile];
   const paths = files.map((file) => join('test', file));
   const args = [vitest, 'run', '--root', directory, ...reporter, ...paths];

@@ -53,6 +53,22 @@ export async function runMutant(
  */
 const CONTROL_SEEDS = 40;
 
+type Attempts = Omit<Limits, 'progress'>;
+
+/** The controls that do not depend on a detecting seed. Each test file has its own timeout. */
+export function* fixedControls(
+  detectors: readonly Detector[],
+  attempts: Attempts,
+): Generator<readonly [Detector, Attempts]> {
+  if (detectors.includes(schedules)) yield [schedules, attempts];
+  const files = detectors.flatMap((one) => (one.kind === 'tests' ? one.files : []));
+  for (const file of new Set(files)) yield [tests(file), attempts];
+  for (const one of detectors) if (one.kind === 'scenario') yield [one, attempts];
+  if (!detectors.includes(simulation)) return;
+  for (let offset = 0; offset < CONTROL_SEEDS; offset++)
+    yield [simulation, { seed: attempts.seed + offset, tries: 1 }];
+}
+
 /** Control runs: the same suites on unmodified sources, each run once. */
 export class Controls {
   readonly #workspace: Workspace;
@@ -65,7 +81,7 @@ export class Controls {
     this.#progress = progress;
   }
 
-  async of(detector: Detector, { seed, tries }: Omit<Limits, 'progress'>): Promise<Outcome> {
+  async of(detector: Detector, { seed, tries }: Attempts): Promise<Outcome> {
     const name = `control: ${labelOf(detector)}, seed ${seed}`;
     const known = this.#rows.get(name);
     const row =
@@ -75,18 +91,6 @@ export class Controls {
       );
     this.#rows.set(name, row);
     return (await row).outcome;
-  }
-
-  /** Runs the controls that do not depend on a detecting seed, including the first seeds. */
-  async complete(detectors: readonly Detector[], limits: Omit<Limits, 'progress'>): Promise<void> {
-    const files = detectors.flatMap((one) => (one.kind === 'tests' ? one.files : []));
-    if (detectors.includes(schedules)) await this.of(schedules, limits);
-    if (files.length > 0) await this.of(tests(...new Set(files)), limits);
-    for (const one of detectors) if (one.kind === 'scenario') await this.of(one, limits);
-    if (!detectors.includes(simulation)) return;
-    for (let seed = limits.seed; seed < limits.seed + CONTROL_SEEDS; seed++) {
-      await this.of(simulation, { seed, tries: 1 });
-    }
   }
 
   rows(): Promise<readonly Row[]> {

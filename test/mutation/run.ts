@@ -3,7 +3,7 @@
 import { repositoryRoot } from '../support/repository-root.ts';
 import { usageOrExit } from '../support/usage.ts';
 import type { Detector, Outcome, Mutant } from './mutant.ts';
-import { Controls, runMutant, type Row, timed } from './run-mutant.ts';
+import { Controls, fixedControls, runMutant, type Row, timed } from './run-mutant.ts';
 import { parseOptions, type MutationOptions } from './options.ts';
 import { changedSince, selectMutants } from './selection.ts';
 import { closeWorkspace, openWorkspace, applyMutant, removeMutant } from './workspace.ts';
@@ -46,6 +46,8 @@ async function main(options: MutationOptions, selected: readonly Mutant[]): Prom
     print(row, json);
   };
   const waiting = [...selected];
+  const detectors = selected.flatMap((mutant) => mutant.detectors);
+  const waitingControls = fixedControls(detectors, { seed, tries: options.schedules });
   const work = async (): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
       const { name, area, detectors: suites } = mutant;
@@ -67,10 +69,9 @@ async function main(options: MutationOptions, selected: readonly Mutant[]): Prom
       }
       if (conclusive) removeMutant(tree);
     }
+    for (const [detector, attempts] of waitingControls) await controls.of(detector, attempts);
   };
   await Promise.all(Array.from({ length: workers }, work));
-  const detectors = selected.flatMap((mutant) => mutant.detectors);
-  await controls.complete(detectors, { seed, tries: options.schedules });
   for (const row of await controls.rows()) report(row);
   // Keep the directory for inspection if any outcome was inconclusive.
   if (rows.every(({ outcome }) => outcome.kind !== 'spoilt')) closeWorkspace(workspace);
