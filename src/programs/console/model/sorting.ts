@@ -43,7 +43,6 @@ export function sortRows<Row>(
   const keys = [...byKey.keys()].filter((key) => key !== '').toSorted(compareKeys);
   if (isReversed) keys.reverse();
   keys.push('');
-  // Several times faster than flatMap.
   const sorted: Row[] = [];
   for (const key of keys) for (const row of byKey.get(key) ?? []) sorted.push(row);
   return sorted;
