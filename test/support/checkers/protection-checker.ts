@@ -45,6 +45,8 @@ export class ProtectionChecker {
   readonly #limitMs: number;
   #incident: Incident | undefined;
   #endedMs = -1;
+  /** The last time at which the service had no instance to use, not even a failed one. */
+  #emptyMs: number | undefined;
 
   constructor(name: string, ttlMs: number, limitMs: number) {
     this.#name = name;
@@ -56,10 +58,20 @@ export class ProtectionChecker {
   check(state: ProtectedState): string | undefined {
     const actual = serving(state.seen, this.#name);
     const healthy = serving(state.resolved, this.#name);
+    if (actual.length + healthy.length === 0 && this.#mayStayEmpty(state)) return undefined;
     const expected =
       healthy.length > 0 ? this.#withHealthy(state, healthy, actual) : this.#withoutHealthy(state);
+    this.#emptyMs = expected.length === 0 ? state.nowMs : undefined;
     if (idsOf(actual) === idsOf(expected)) return undefined;
     return `${this.#name} uses [${idsOf(actual)}] instead of [${idsOf(expected)}] at ${state.nowMs} ms`;
+  }
+
+  /**
+   * Only a change starts a last resort, and time alone does not. That matters when a candidate's
+   * window ends, and the split of its service would then give a share to another candidate.
+   */
+  #mayStayEmpty(state: ProtectedState): boolean {
+    return this.#emptyMs !== undefined && this.#withFailed(state, this.#emptyMs).length === 0;
   }
 
   #withoutHealthy(state: ProtectedState): readonly ModelInstance[] {

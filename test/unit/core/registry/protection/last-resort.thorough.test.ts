@@ -194,6 +194,19 @@ test('failover comes first, and a share of 0% is never overridden', () => {
   expect(web.serving()).toMatch(/^w[^ *]+$/);
 });
 
+test('time alone does not fail over to a candidate that has no share in its own service', () => {
+  const web = new Protected();
+  web.add('old', { serviceName: 'west', version: 'v1' });
+  web.add('dark', { serviceName: 'west' });
+  web.define({ name: 'west', split: [subset('v1', 100)] });
+  web.define({ split: [subset('v1', 0)], failover: ['west'] });
+  expect([web.serving(), web.serving('west')]).toEqual(['', 'old']);
+  web.miss('old dark');
+  web.find('dark', 'accepts');
+  web.advance(TTL_MS + 1);
+  expect([web.serving(), web.serving('west')]).toEqual(['', 'old*']);
+});
+
 test('a service that selects some instances of another has a last resort of its own', () => {
   const web = new Protected();
   web.add('a', { serviceName: 'pool', ...label('x') });
