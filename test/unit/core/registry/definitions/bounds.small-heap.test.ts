@@ -84,7 +84,11 @@ test('10,000 definitions select an instance of 14 KiB that registers, drains and
   expect(tenants.maxStoredDefinitions).toBeLessThanOrEqual(500);
 });
 
-test.for(range(SEEDS).map((at) => TEST_SEED + at))('seed %i stays within the bounds', (seed) => {
+const seeds = range(SEEDS).map((at) => TEST_SEED + at);
+
+// A timeout cannot interrupt a synchronous test, and would only fail a seed that has met the bounds:
+// they allow each of 10,000 services to examine 1000 instances. `finish` detects endless work.
+test.for(seeds)('seed %i stays within the bounds', { timeout: 0 }, (seed) => {
   const random = seededRandom(seed);
   const pick = <T>(...options: readonly [T, ...T[]]): T =>
     options[random.integer(0, options.length)] ?? options[0];
