@@ -40,6 +40,8 @@ async function start(whenOutdated: 'serve' | 'fail' = 'fail') {
   await register('a');
   await until('n1 to have the instance', async () => (await first.status()).instances === '1');
   const query = encode(queryOf('pay.default.svc.cluster.local', 'A'));
+  const lookUp = async (): Promise<string> =>
+    (await queryOverUdp({ host: '127.0.0.1', port: dns }, [query], 5000)).rcode;
   const get = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${http}${path}`);
   const getConsul = (parameters: string): Promise<Response> =>
     fetch(`http://127.0.0.1:${consul}/v1/health/service/pay?${parameters}`);
@@ -52,10 +54,11 @@ async function start(whenOutdated: 'serve' | 'fail' = 'fail') {
     register,
     get,
     getConsul,
+    lookUp,
     responses: async () => ({
       ready: (await get('/readyz')).status,
       current: (await get('/readyz?current')).status,
-      dns: (await queryOverUdp({ host: '127.0.0.1', port: dns }, [query], 5000)).rcode,
+      dns: await lookUp(),
       consul: (await getConsul('stale')).status,
     }),
     async [Symbol.asyncDispose]() {
@@ -157,6 +160,18 @@ test('G19: an outdated node serves DNS, but not from the state that it had befor
   // Once no member is current, the old state is the best that there is.
   await Promise.all([env.second.kill(), env.third.kill()]);
   await eventually(env.responses).toEqual({ ...outdated, ready: 200, dns: 'NOERROR' });
+});
+
+test('G25: a node that was frozen gives a resolver no old records to cache', async () => {
+  await using env = borrow();
+  await eventually(env.lookUp).toBe('NOERROR');
+  env.first.signal('SIGSTOP');
+  await env.register('b');
+  await expect(env.lookUp()).rejects.toThrow();
+  const queued = env.lookUp();
+  env.first.signal('SIGCONT');
+  expect(await queued).toBe('SERVFAIL');
+  await eventually(env.lookUp).toBe('NOERROR');
 });
 
 test('G24: a gRPC xDS client that returns to its first address is sent on to the next', async () => {

@@ -3,6 +3,7 @@ import type { ConsulDnsSettings } from '../../shared/config/consul-settings.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { DnsClients } from './client-access.ts';
 import { ConsulZones } from './consul-zones.ts';
+import type { PauseDetector } from './pause-detector.ts';
 import { Resolver, type Pending } from './resolver.ts';
 import { type EdnsOptions, type ParsedQuery, parseQuery, type Question } from './query.ts';
 import { emptyReply, ReplyWriter, truncatedReply } from './reply.ts';
@@ -35,6 +36,7 @@ interface Context {
   readonly services: ServiceCache;
   readonly clients: DnsClients;
   readonly counters: DnsCounters;
+  readonly pauses?: PauseDetector | undefined;
   /** Called when even a TCP response cannot hold all records. */
   readonly onPartial: (name: string) => void;
 }
@@ -106,7 +108,7 @@ export class Responder {
     if (edns !== undefined && edns.version > 0) return RCODE.badVersion;
     if (question.class !== CLASS_IN) return RCODE.refused;
     if (question.type === RR_TYPE.axfr || question.type === RR_TYPE.ixfr) return RCODE.refused;
-    return this.serving ? undefined : RCODE.serverFailure;
+    return this.serving && !this.#context.pauses?.isRecovering ? undefined : RCODE.serverFailure;
   }
 
   #reject(message: Buffer, code: number, query: ParsedQuery): Buffer {

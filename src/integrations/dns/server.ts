@@ -28,8 +28,8 @@ export interface DnsListenerOptions {
   readonly log: Logger;
   readonly zone: string;
   /**
-   * Responds with SERVFAIL while only other members are current. Default: only if this node has
-   * not been current since it started.
+   * Responds with SERVFAIL while only other members are current, and just after a pause. Default:
+   * only in the first case, if this node has not been current since it started.
    */
   readonly failsWhenOutdated?: boolean;
   /** Refuses clients without a network grant even while access control is off. Default: false. */
@@ -119,6 +119,7 @@ class DnsServer implements DnsListener {
       zone,
       consulDatacenter,
       consulDns,
+      failsWhenOutdated: this.#options.failsWhenOutdated,
       connections,
       counters: counters.memory,
     });

@@ -6,6 +6,7 @@ import { retryEphemeral } from '../../shared/lib/ephemeral-port.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import { DnsClients } from './client-access.ts';
+import { PauseDetector } from './pause-detector.ts';
 import { ResponseRateLimiter } from './rate-limit.ts';
 import { Responder } from './responder.ts';
 import { ServiceCache } from './service-cache.ts';
@@ -28,6 +29,8 @@ export interface ThreadData {
   /** The datacenter of the `consul.` zone. Undefined disables that zone. */
   readonly consulDatacenter?: string | undefined;
   readonly consulDns?: ConsulDnsSettings | undefined;
+  /** Responds with SERVFAIL just after a pause, when the node may be outdated without knowing it. */
+  readonly failsWhenOutdated?: boolean | undefined;
   /** The maximum number of concurrent TCP connections per listening address. */
   readonly connections: number;
   readonly counters: SharedArrayBuffer;
@@ -57,6 +60,7 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
   const clients = new DnsClients();
   const onPartial = (name: string): void => warn('dns_answer_cut', name);
   const { consulDatacenter, consulDns } = data;
+  const pauses = data.failsWhenOutdated === true ? new PauseDetector(clock) : undefined;
   const responder = new Responder({
     clock,
     zone,
@@ -65,6 +69,7 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
     services,
     clients,
     counters,
+    pauses,
     onPartial,
   });
   const rateLimit = new ResponseRateLimiter();
@@ -93,6 +98,7 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
         return;
       case 'stop':
         services.queried.stop();
+        pauses?.stop();
         void listeners.close().finally(() => port.close());
     }
   });
