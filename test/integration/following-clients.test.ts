@@ -135,6 +135,33 @@ test('G25: watches and heartbeats continue when every node is replaced at a new 
   await watching;
 });
 
+test('G25: a call does not give up before the client has tried the members that it knows', async () => {
+  await using cluster = await ProcessCluster.start({ nodes: 1 });
+  const voter = await cluster.waitForLeader();
+  const replica = await join(cluster, 'r1', ['--replica']);
+  // With no member left, only `unreachableMs` can end a call before the test's timeout.
+  using client = clientFor([replica.clientAddress], { timeoutMs: 3_600_000, unreachableMs: 0 });
+  const beat = () => client.heartbeat({ beats: [] });
+  const untilRefused = ({ clientAddress }: ProcessNode) =>
+    expect
+      .poll(() => client.status(clientAddress, 1000).catch(String), { timeout: DEADLINE_MS })
+      .toMatch('refused the connection');
+  await until('the client knows the voter', async () => {
+    await beat();
+    return (await client.nodes.findCurrent(replica.clientAddress)) === voter.clientAddress;
+  });
+  await until('the client is back on the replica', async () => {
+    await client.nodes.findCurrent(voter.clientAddress);
+    return client.endpoints.length === 1;
+  });
+  await replica.kill();
+  await untilRefused(replica);
+  expect((await beat()).failures).toEqual([]);
+  await voter.kill();
+  await untilRefused(voter);
+  await expect(beat()).rejects.toMatchObject({ unreachable: true });
+});
+
 test("any token reveals a member's address, which is dropped once another cluster has it", async () => {
   await using cluster = await ProcessCluster.start({ nodes: 1 });
   const voter = await cluster.waitForLeader();

@@ -55,6 +55,8 @@ export class NodeSelector {
   /** The learned address in use. Any other must prove its cluster again before it gets a token. */
   #fallback: string | undefined;
   #firstLookup: Promise<void> | undefined;
+  /** The start of the latest recovery that found no current node. */
+  #exhaustedAt = -Infinity;
   #isRecovering = false;
   #isFollowing = false;
 
@@ -98,8 +100,16 @@ export class NodeSelector {
       return;
     if (endpoint === this.#fallback && (unreachable || fate === 'unknown'))
       this.#fallback = undefined;
-    const hasMore = this.#list.learned.length > 0 || this.#names.length > 0;
-    if (hasMore && !this.#isRecovering) void this.#recover(endpoint);
+    if (this.#hasOtherAddresses && !this.#isRecovering) void this.#recover(endpoint);
+  }
+
+  /** True until the other addresses have been tried without success since `sinceMs`. */
+  mayFindMore(sinceMs: number): boolean {
+    return this.#hasOtherAddresses && this.#exhaustedAt < sinceMs;
+  }
+
+  get #hasOtherAddresses(): boolean {
+    return this.#list.learned.length > 0 || this.#names.length > 0;
   }
 
   /** Takes the membership index from a watch message or heartbeat response. */
@@ -222,9 +232,12 @@ export class NodeSelector {
   async #recover(failed: string): Promise<void> {
     const { runtime, closed } = this.#options;
     this.#isRecovering = true;
-    // The failed address may be back, and be the only one left.
-    if ((await this.findCurrent(failed)) === undefined && this.#list.learned.includes(failed)) {
-      if ((await this.#probe(failed)) !== undefined) this.#fallback ??= failed;
+    const startedAt = runtime.now();
+    if ((await this.findCurrent(failed)) === undefined) {
+      // The failed address may be back, and be the only one left.
+      if (this.#list.learned.includes(failed) && (await this.#probe(failed)) !== undefined)
+        this.#fallback ??= failed;
+      this.#exhaustedAt = startedAt;
     }
     await runtime.sleep(RECOVERY_PAUSE_MS, closed);
     this.#isRecovering = false;

@@ -320,6 +320,7 @@ export class RegistryClient {
         runtime,
         signal: stopRetries ?? signal,
         unreachableMs: this.#unreachableMs,
+        mayFindMore: (sinceMs: number) => nodes.mayFindMore(sinceMs),
         ...(attemptMs === undefined ? {} : { attemptMs }),
       };
       // In a drain, or with a short timeout, one attempt would leave no time for a second node.

@@ -64,6 +64,8 @@ export interface RetryOptions {
   readonly attemptMs?: number;
   /** A call fails after this time if no endpoint has been reachable. Default: 2000. */
   readonly unreachableMs?: number | undefined;
+  /** Suspends `unreachableMs` while the route may still grow. Takes the time at which the call began. */
+  readonly mayFindMore?: (sinceMs: number) => boolean;
   /** If false, an attempt with an unknown outcome is not retried. Default: true. */
   readonly isIdempotent?: boolean;
 }
@@ -130,7 +132,10 @@ export async function withFailover<T>(
             error.retryAfterMs ?? 0,
           )
         : 0;
-      const allUnreachable = reachedAt === undefined && route().every((one) => failures.has(one));
+      const allUnreachable =
+        reachedAt === undefined &&
+        route().every((one) => failures.has(one)) &&
+        options.mayFindMore?.(startedAt) !== true;
       const limitMs = roundOver ? lastRoundMs : options.timeoutMs;
       const retryUntil =
         startedAt +
