@@ -44,6 +44,8 @@ export interface CallContext {
   readonly signal?: AbortSignal;
   /** Stops retries but lets the current attempt finish, so that its outcome is known. */
   readonly stopRetries?: AbortSignal;
+  /** Precedes each attempt. If it resolves with false, the call fails. */
+  readonly precondition?: () => Promise<boolean>;
   /** The timeout including retries, in milliseconds. Default: the client's. */
   readonly timeoutMs?: number;
   /** The timeout of one attempt, in milliseconds. Default: 3000. */
@@ -310,7 +312,8 @@ export class RegistryClient {
     pick: (service: RegistryDefinition) => Method<Request, Response>,
     onResponse?: (endpoint: string, response: Response) => void,
   ): Call<Request, Response> {
-    return async (request, { timeoutMs = this.timeoutMs, attemptMs, signal, stopRetries } = {}) => {
+    return async (request, context = {}) => {
+      const { timeoutMs = this.timeoutMs, attemptMs, signal, stopRetries, precondition } = context;
       const method = pick(clientConstructors().Registry.service);
       const { nodes, runtime } = this;
       if (nodes.ready !== undefined) await nodes.ready;
@@ -319,6 +322,7 @@ export class RegistryClient {
         timeoutMs,
         runtime,
         signal: stopRetries ?? signal,
+        precondition,
         unreachableMs: this.#unreachableMs,
         mayFindMore: (sinceMs: number) => nodes.mayFindMore(sinceMs),
         ...(attemptMs === undefined ? {} : { attemptMs }),

@@ -66,6 +66,8 @@ export interface RetryOptions {
   readonly unreachableMs?: number | undefined;
   /** Suspends `unreachableMs` while the route may still grow. Takes the time at which the call began. */
   readonly mayFindMore?: (sinceMs: number) => boolean;
+  /** Precedes each attempt. If it resolves with false, the call fails. */
+  readonly precondition?: (() => Promise<boolean>) | undefined;
   /** If false, an attempt with an unknown outcome is not retried. Default: true. */
   readonly isIdempotent?: boolean;
 }
@@ -90,6 +92,10 @@ export async function withFailover<T>(
   const isOver = (): boolean =>
     signal?.aborted === true || runtime.now() >= startedAt + options.timeoutMs;
   for (;;) {
+    if (options.precondition !== undefined && !(await options.precondition())) {
+      const fate = maybeApplied ? 'unknown' : 'retry';
+      throw new ClientError('the request no longer applies', { fate, status: 'CANCELLED' });
+    }
     const endpoint = rounds.next;
     const remainingMs = options.timeoutMs - (runtime.now() - startedAt);
     try {

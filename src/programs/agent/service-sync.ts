@@ -30,7 +30,7 @@ type CheckResults = Pick<CheckRunner, 'resultOf'>;
 
 /** For a service whose address may pass to another one. */
 export interface AddressGuard {
-  /** Whether the service has its address now. Precedes each liveness report and registration. */
+  /** Whether the service has its address now. Precedes each attempt to renew or register it. */
   readonly confirm: () => Promise<boolean>;
   /** Aborted once the record is outdated, which ends the retries of those calls. */
   readonly outdated: AbortSignal;
@@ -85,9 +85,10 @@ export class ServiceSync {
 
   /** Resolves with false if the guard prevents it. Rejects with ClientError. */
   async register(instance: InstanceSpec): Promise<boolean> {
-    if (this.#guard && !(await this.#guard.confirm())) return false;
+    const guard = this.#guard;
+    if (guard && !(await guard.confirm())) return false;
     const { client, newRequestId } = this.#context;
-    const options = this.#guard && { stopRetries: this.#guard.outdated };
+    const options = guard && { stopRetries: guard.outdated, precondition: guard.confirm };
     [this.generation = '0'] = (
       await register(client, [instance], newRequestId(), options)
     ).generations;
@@ -127,9 +128,10 @@ export class ServiceSync {
       await this.#report(LIVENESS_CHECK, liveness);
   }
 
-  async #report(check: string, { status, output }: CheckResult): Promise<void> {
-    const stopRetries = this.#guard?.outdated;
-    if (stopRetries?.aborted) return;
+  async #report(check: string, result: CheckResult): Promise<void> {
+    const guard = this.#guard;
+    if (guard?.outdated.aborted) return;
+    const { status, output } = result;
     const { instance, ttlMs } = this.service;
     const request = {
       namespace: instance.namespace,
@@ -144,7 +146,8 @@ export class ServiceSync {
     try {
       await this.#context.client.reportCheck(request, {
         attemptMs,
-        ...(stopRetries && { stopRetries }),
+        ...(guard && { stopRetries: guard.outdated }),
+        ...(guard && result === ALIVE && { precondition: guard.confirm }),
       });
     } catch (error) {
       // The cluster may have a lower limit for the output.
