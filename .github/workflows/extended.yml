@@ -17,7 +17,7 @@ jobs:
       fail-fast: false
       matrix:
         stage: [
-          seeds, tests, chaos, damage, traffic, election, upgrade, upgrade-releases, upgrade-early,
+          seeds, definitions, tests, chaos, damage, traffic, election, upgrade, upgrade-releases, upgrade-early,
           mutants-raft, mutants-storage, mutants-reads, mutants-state, mutants-api,
           deploy, operations, consul, clients, spring, proxies, containers, package, bench, soak]
     steps:
