@@ -1,6 +1,6 @@
 // Selectors filter instances for lists and watches. They test an instance's record, never the kind
 // of change that produced it.
-import { sameBytes, scanBody, utf8 } from './codec/body-scan.ts';
+import { sameBytes, scanBody, utf8, type Visit } from './codec/body-scan.ts';
 import { compareBytewise } from './byte-order.ts';
 import { metadataPair } from './codec/instance-codec.ts';
 import type { InstanceRecord, Status } from './types.ts';
@@ -77,17 +77,20 @@ export function matchesAttributes(selector: Selector, record: InstanceRecord): b
   const wanted = compileSelector(selector);
   const last = wanted.at(-1);
   if (last === undefined) return true;
+  // Only metadata and tags repeat.
+  const endField = last.field + Number(last.field <= TAGS_FIELD);
   let found = 0;
   // A body never repeats a field with the same content, so counting matches is enough.
-  scanBody(record, (field, start, end) => {
+  const visit: Visit = (field, start, end) => {
     for (const { field: wantedField, content } of wanted) {
       if (field === wantedField && sameBytes(record.encoded, start, end, content)) {
         found += 1;
         break;
       }
     }
-    return field <= last.field && found < wanted.length;
-  });
+    return field < endField && found < wanted.length;
+  };
+  scanBody(record, visit, wanted[0]?.field);
   return found === wanted.length;
 }
 

@@ -11,15 +11,53 @@ import type { InstanceRecord } from '../types.ts';
  * Called for each length-delimited field with its number and the byte range of its content. Return
  * false to stop the scan.
  */
-type Visit = (field: number, start: number, end: number) => boolean;
+export type Visit = (field: number, start: number, end: number) => boolean;
 
-/** Scans the client-supplied fields, which are all varints or length-delimited. */
-export function scanBody(
-  record: Pick<InstanceRecord, 'encoded' | 'bodyLength'>,
-  visit: Visit,
-): void {
+/** Caches the offsets in one body, because thousands of services may examine it in a row. */
+let sought: Body | undefined;
+const offsets = new Int32Array(16);
+
+/**
+ * The offset of the first field with at least this number. Hot path: it allocates nothing, and
+ * relies on fields up to 15 being in order and having one-byte keys.
+ */
+function seek(body: Body, field: number): number {
+  if (body !== sought) offsets.fill(0);
+  sought = body;
+  const { encoded, bodyLength } = body;
+  let at = offsets[field] ?? 0;
+  while (at < bodyLength && (encoded[at] ?? 0) >>> 3 < field) {
+    const key = encoded[at++] ?? 0;
+    if ((key & 7) === 2) at += varintAt(encoded, at) + varintLength(encoded, at);
+    else at += varintLength(encoded, at);
+  }
+  offsets[field] = at;
+  return at;
+}
+
+function varintAt(bytes: Uint8Array, start: number): number {
+  let value = 0;
+  let byte = 0x80;
+  for (let at = start, shift = 0; byte >= 0x80; shift += 7) {
+    byte = bytes[at++] ?? 0;
+    value |= (byte & 0x7f) << shift;
+  }
+  return value >>> 0;
+}
+
+function varintLength(bytes: Uint8Array, start: number): number {
+  let at = start;
+  while ((bytes[at] ?? 0) >= 0x80) at++;
+  return at + 1 - start;
+}
+
+/**
+ * Scans the client-supplied fields, which are all varints or length-delimited. Starts at
+ * `firstField`, which is at most 15.
+ */
+export function scanBody(record: Body, visit: Visit, firstField = 0): void {
   const bytes = record.encoded;
-  let at = 0;
+  let at = seek(record, firstField);
   const varint = (): number => {
     let value = 0;
     let shift = 0;
@@ -66,14 +104,15 @@ export type Body = Pick<InstanceRecord, 'encoded' | 'bodyLength'>;
 function findMetadata(record: Body, key: string): Uint8Array | undefined {
   const { encoded } = record;
   let found: Uint8Array | undefined;
-  scanBody(record, (field, start, end) => {
+  const visit: Visit = (field, start, end) => {
     if (field === METADATA && encoded[start + 1] === key.length) {
       let at = 0;
       while (at < key.length && encoded[start + 2 + at] === key.charCodeAt(at)) at++;
       if (at === key.length) found = encoded.subarray(start + 2 + at, end);
     }
     return found === undefined && field <= METADATA;
-  });
+  };
+  scanBody(record, visit, METADATA);
   return found;
 }
 
@@ -101,10 +140,11 @@ const ZONE = 11;
 
 function textOf(record: InstanceRecord, wanted: number): string {
   let text = '';
-  scanBody(record, (field, start, end) => {
+  const visit: Visit = (field, start, end) => {
     if (field === wanted) text = protobuf.util.utf8.read(record.encoded, start, end);
-    return field < wanted;
-  });
+    return false;
+  };
+  scanBody(record, visit, wanted);
   return text;
 }
 
@@ -121,25 +161,13 @@ const PORT = 5;
 const WEIGHT = 12;
 const PORTS = 13;
 
-/**
- * The value of a varint field, or the length of another one; undefined if it is absent. Hot path:
- * it allocates nothing, and relies on fields up to 15 being in order and having one-byte keys.
- */
-function peekField({ encoded, bodyLength }: Body, field: number): number | undefined {
-  let at = 0;
-  while (at < bodyLength) {
-    const key = encoded[at++] ?? 0;
-    if (key >>> 3 > field) break;
-    let content = 0;
-    let byte = 0x80;
-    for (let shift = 0; byte >= 0x80; shift += 7) {
-      byte = encoded[at++] ?? 0;
-      content |= (byte & 0x7f) << shift;
-    }
-    if (key >>> 3 === field) return content >>> 0;
-    if ((key & 7) === 2) at += content;
-  }
-  return undefined;
+/** The value of a varint field, or the length of another one; undefined if it is absent. */
+function peekField(body: Body, field: number): number | undefined {
+  const { encoded, bodyLength } = body;
+  const at = seek(body, field);
+  return at < bodyLength && (encoded[at] ?? 0) >>> 3 === field
+    ? varintAt(encoded, at + 1)
+    : undefined;
 }
 
 export const hasNamedPorts = (record: Body): boolean => peekField(record, PORTS) !== undefined;

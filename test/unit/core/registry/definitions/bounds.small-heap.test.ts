@@ -84,6 +84,14 @@ test('10,000 definitions select an instance of 14 KiB that registers, drains and
   expect(tenants.maxStoredDefinitions).toBeLessThanOrEqual(500);
 });
 
+test('a batch matches 2000 empty services whose split gives it no traffic', () => {
+  const tenants = new Tenants(10_000);
+  const split = [{ selector: inShop({ version: 'v2' }), percent: 100 }];
+  defineAll(tenants, 2000, () => ({ selector: inShop({ services: ['web'] }), split }));
+  const body = batch(300, () => ({ tags: ['web', padding(2)], version: 'v1' }));
+  expect(counter.count(() => tenants.apply(body))).toBeLessThan(MAX_ENTRY_WORK);
+});
+
 const seeds = range(SEEDS).map((at) => TEST_SEED + at);
 
 // A timeout cannot interrupt a synchronous test, and would only fail a seed that has met the bounds:
