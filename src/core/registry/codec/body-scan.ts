@@ -16,23 +16,27 @@ export type Visit = (field: number, start: number, end: number) => boolean;
 /** Caches the offsets in one body, because thousands of services may examine it in a row. */
 let sought: Body | undefined;
 const offsets = new Int32Array(16);
+/** The highest field whose offset is known. */
+let known = 0;
 
 /**
  * The offset of the first field with at least this number. Hot path: it allocates nothing, and
  * relies on fields up to 15 being in order and having one-byte keys.
  */
 function seek(body: Body, field: number): number {
-  if (body !== sought) offsets.fill(0);
+  if (body !== sought) known = 0;
   sought = body;
   const { encoded, bodyLength } = body;
-  let at = offsets[field] ?? 0;
-  while (at < bodyLength && (encoded[at] ?? 0) >>> 3 < field) {
-    const key = encoded[at++] ?? 0;
-    if ((key & 7) === 2) at += varintAt(encoded, at) + varintLength(encoded, at);
-    else at += varintLength(encoded, at);
+  for (let at = offsets[known] ?? 0; known < field; offsets[++known] = at) {
+    while (at < bodyLength && (encoded[at] ?? 0) >>> 3 <= known) {
+      const key = encoded[at++] ?? 0;
+      let byte = encoded[at++] ?? 0;
+      const content = byte < 0x80 ? byte : varintAt(encoded, at - 1);
+      while (byte >= 0x80) byte = encoded[at++] ?? 0;
+      if ((key & 7) === 2) at += content;
+    }
   }
-  offsets[field] = at;
-  return at;
+  return offsets[field] ?? 0;
 }
 
 function varintAt(bytes: Uint8Array, start: number): number {
@@ -43,12 +47,6 @@ function varintAt(bytes: Uint8Array, start: number): number {
     value |= (byte & 0x7f) << shift;
   }
   return value >>> 0;
-}
-
-function varintLength(bytes: Uint8Array, start: number): number {
-  let at = start;
-  while ((bytes[at] ?? 0) >= 0x80) at++;
-  return at + 1 - start;
 }
 
 /**
