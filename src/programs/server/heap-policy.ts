@@ -6,10 +6,8 @@ const SMALL_OLD_BYTES = 80 << 20;
 const MIN_USED = 0.78;
 /** The used fraction at which compaction ends. */
 const COMPACT_USED = 0.95;
-/** On Node 24, a burst or steady churn grows the young generation beyond this, to 128 MB. */
+/** Only a burst grows the young generation beyond this. */
 const SMALL_YOUNG_BYTES = 40 << 20;
-/** Replaces that size while the old generation is large and far above the live data. */
-const TIGHT_YOUNG_BYTES = 12 << 20;
 /** A node whose event loop is this busy has no time for further collections. */
 const SATURATED = 0.99;
 /** A node whose event loop is less busy does not need a large young generation. */
@@ -30,7 +28,7 @@ export interface HeapPolicy {
   readonly isBounded: boolean;
   /** The old generation is fragmented. */
   readonly isCompacting: boolean;
-  /** The young generation is too large for a bounded heap, or for an idle node. */
+  /** A burst has ended, and left a large young generation. */
   readonly isShrinking: boolean;
 }
 
@@ -38,15 +36,12 @@ export const V8_POLICY: HeapPolicy = { isBounded: false, isCompacting: false, is
 
 export function nextHeapPolicy(previous: HeapPolicy, sample: HeapSample): HeapPolicy {
   const { utilization, oldBytes, oldUsedBytes, youngBytes, expectedBytes } = sample;
-  const isStarting = expectedBytes === undefined;
-  const isBounded = isStarting || (utilization < SATURATED && oldBytes > expectedBytes);
-  const isOversized = isBounded && oldBytes > SMALL_OLD_BYTES;
+  const isBounded =
+    expectedBytes === undefined || (utilization < SATURATED && oldBytes > expectedBytes);
   const minUsed = previous.isCompacting ? COMPACT_USED : MIN_USED;
   return {
     isBounded,
-    isCompacting: isOversized && oldUsedBytes < oldBytes * minUsed,
-    isShrinking:
-      (utilization < IDLE || (isBounded && !isStarting)) &&
-      youngBytes > (isOversized ? TIGHT_YOUNG_BYTES : SMALL_YOUNG_BYTES),
+    isCompacting: isBounded && oldBytes > SMALL_OLD_BYTES && oldUsedBytes < oldBytes * minUsed,
+    isShrinking: utilization < IDLE && youngBytes > SMALL_YOUNG_BYTES,
   };
 }

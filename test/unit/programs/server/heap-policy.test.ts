@@ -12,7 +12,7 @@ const sampleOf = (fields: Partial<HeapSample>): HeapSample => ({
   utilization: 0.02,
   oldBytes: 100 * MB,
   oldUsedBytes: 100 * MB,
-  youngBytes: 8 * MB,
+  youngBytes: 32 * MB,
   expectedBytes: 600 * MB,
   ...fields,
 });
@@ -20,35 +20,17 @@ const sampleOf = (fields: Partial<HeapSample>): HeapSample => ({
 const fragmented = { expectedBytes: 10 * MB, oldUsedBytes: 50 * MB };
 
 test.for([
-  ['a heap that follows the live data is left alone', { youngBytes: 32 * MB }, {}],
-  [
-    'a starting node is bounded, and keeps its young generation',
-    { expectedBytes: undefined, youngBytes: 64 * MB, utilization: 0.6 },
-    { isBounded: true },
-  ],
+  ['a heap that follows the live data is left alone', {}, {}],
+  ['a starting node is bounded', { expectedBytes: undefined }, { isBounded: true }],
   ['a heap far above the live data is bounded', { expectedBytes: 10 * MB }, { isBounded: true }],
   ['a fragmented heap is compacted', fragmented, { isBounded: true, isCompacting: true }],
   ['a small heap is not compacted', { ...fragmented, oldBytes: 80 * MB }, { isBounded: true }],
-  ['a saturated node is left alone', { ...fragmented, youngBytes: 128 * MB, utilization: 1 }, {}],
+  ['a saturated node is left alone', { ...fragmented, utilization: 1 }, {}],
   ['an idle node shrinks a large young generation', { youngBytes: 64 * MB }, { isShrinking: true }],
   ['a busy node keeps its young generation', { youngBytes: 64 * MB, utilization: 0.3 }, {}],
 ] as const)('%s', ([, sample, expected]) => {
   expect(nextHeapPolicy(V8_POLICY, sampleOf(sample))).toEqual({ ...V8_POLICY, ...expected });
 });
-
-test.for([
-  { oldMb: 80, youngMb: 32, isShrinking: false },
-  { oldMb: 80, youngMb: 64, isShrinking: true },
-  { oldMb: 100, youngMb: 8, isShrinking: false },
-  { oldMb: 100, youngMb: 16, isShrinking: true },
-])(
-  'a busy, bounded heap of $oldMb MB with a young generation of $youngMb MB shrinks: $isShrinking',
-  ({ oldMb, youngMb, isShrinking }) => {
-    const sizes = { oldBytes: oldMb * MB, youngBytes: youngMb * MB, expectedBytes: 10 * MB };
-    const policy = nextHeapPolicy(V8_POLICY, sampleOf({ ...sizes, utilization: 0.6 }));
-    expect(policy.isShrinking).toBe(isShrinking);
-  },
-);
 
 test('compaction continues beyond the point at which it began', () => {
   const improved = sampleOf({ ...fragmented, oldUsedBytes: 90 * MB });
