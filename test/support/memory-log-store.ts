@@ -71,6 +71,10 @@ export class MemoryLogStore implements LogStore {
     return this.#log.entries.reduce((sum, { payload }) => sum + payload.length, 0);
   }
 
+  get sealedBytes(): number {
+    return this.bytes;
+  }
+
   resume(): void {
     this.resumes++;
   }

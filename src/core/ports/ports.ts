@@ -52,6 +52,8 @@ export interface LogStore {
   readonly atOpen: StoredLog;
   /** Size on disk, including preallocated space. Log compaction bounds it. */
   readonly bytes: number;
+  /** The part of `bytes` that compaction can free: all but the active and the spare segments. */
+  readonly sealedBytes: number;
   /**
    * Whether the log is out of disk space. This is recoverable, because nothing was partly written.
    * `spare`: the next log segment could not be preallocated, but the current one has space.

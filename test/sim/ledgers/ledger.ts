@@ -175,6 +175,9 @@ export class RaftLedger {
       get bytes() {
         return store.bytes;
       },
+      get sealedBytes() {
+        return store.sealedBytes;
+      },
       get outOfSpace() {
         return store.outOfSpace;
       },

@@ -85,7 +85,7 @@ export class LogRetention implements Component {
     const lastIndex = core.raftStatus?.lastIndex ?? 0;
     return this.#atRisk.map(({ peer, index }) => {
       const lag = `${peer} is ${lastIndex - index} entries behind`;
-      const size = `so the retained log has grown to ${mebibytes(logStore.bytes)} MiB`;
+      const size = `so the retained log has grown to ${mebibytes(logStore.sealedBytes)} MiB`;
       const limit = `beyond ${mebibytes(this.#limits.logBytesForTransfer)} MiB ${peer} will need a new snapshot`;
       return `${lag}, ${size}: ${limit}`;
     });
@@ -135,7 +135,7 @@ export class LogRetention implements Component {
    * retain for peers.
    */
   #retainedIndex(): number {
-    if (this.#node.logStore.bytes > this.#limits.logBytesForTransfer)
+    if (this.#node.logStore.sealedBytes > this.#limits.logBytesForTransfer)
       return Number.POSITIVE_INFINITY;
     return Math.min(Number.POSITIVE_INFINITY, ...this.#retainedPeers().map(({ index }) => index));
   }
@@ -155,7 +155,7 @@ export class LogRetention implements Component {
 
   #updateAtRisk(): void {
     const { logStore, log } = this.#node;
-    const isNearLimit = logStore.bytes > this.#limits.logBytesForTransfer / 2;
+    const isNearLimit = logStore.sealedBytes > this.#limits.logBytesForTransfer / 2;
     const target = isNearLimit ? this.#targetIndex() : 0;
     const lagging = new Map<NodeId, RetainedPeer>();
     for (const retained of isNearLimit ? this.#retainedPeers() : []) {

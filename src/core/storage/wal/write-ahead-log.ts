@@ -165,8 +165,11 @@ export class WriteAheadLog implements LogStore {
   }
 
   get bytes(): number {
-    const sectors = this.#segments.reduce((sum, segment) => sum + segment.sectors, 0);
-    return sectors * sectorBytes + this.#spares.bytes;
+    return this.sealedBytes + this.#active.sectors * sectorBytes + this.#spares.bytes;
+  }
+
+  get sealedBytes(): number {
+    return this.#segments.slice(0, -1).reduce((sum, { sectors }) => sum + sectors, 0) * sectorBytes;
   }
 
   stats(): WalStats {

@@ -28,6 +28,7 @@ function setUp() {
     firstIndex: 1,
     lastIndex: 0,
     bytes: 0,
+    preallocatedBytes: 0,
     settled: Number.MAX_SAFE_INTEGER,
     awaits: false,
     peers: [] as PeerView[],
@@ -58,6 +59,9 @@ function setUp() {
     nodeOf({
       logStore: {
         get bytes() {
+          return state.bytes + state.preallocatedBytes;
+        },
+        get sealedBytes() {
           return state.bytes;
         },
       },
@@ -201,6 +205,13 @@ describe('the log is retained', () => {
     state.bytes = 401 * MIB;
     await tick();
     expect(state.compacted).toEqual([100, 4500]);
+  });
+
+  test('without a warning, however much space is preallocated', async () => {
+    const { state, tick } = setUp();
+    Object.assign(state, { lastIndex: 5000, preallocatedBytes: 401 * MIB, peers: [peer(100)] });
+    await tick();
+    expect(state).toMatchObject({ compacted: [100], warnings: [] });
   });
 
   test('with a warning that names the lagging peer, from half the limit on', async () => {

@@ -54,6 +54,14 @@ const names = (disk: MemoryDisk): readonly string[] =>
   disk.paths().map((path) => path.replace('/wal/0000000', '').replace('.wal', ''));
 
 describe('freeing segments', () => {
+  test('frees all sealed bytes, which exclude the active and the spare segments', async () => {
+    const { model, wal } = await filled(3);
+    expect([wal.sealedBytes, wal.bytes]).toEqual([2 * segmentBytes, 4 * segmentBytes]);
+    await untilIdle(wal.append(model.next({ compact: 6 })));
+    expect([wal.sealedBytes, wal.bytes]).toEqual([0, 3 * segmentBytes]);
+    await wal.close();
+  });
+
   test('frees those before the first needed entry, one at a time, oldest first', async () => {
     const { disk, model, wal } = await filled(5);
     const before = wal.bytes;
