@@ -28,7 +28,8 @@ import { allocateRecord } from './record-memory.ts';
 import { currentHash, type RegistryState } from './registry-state.ts';
 import { noteLoadedRecord } from './agents/stored-nodes.ts';
 import type { RegistryMeta, StoredRecord } from './types.ts';
-import { addressesLoader, emptyAddresses } from './addresses/virtual-addresses.ts';
+import { addressesLoader } from './addresses/address-records.ts';
+import { emptyAddresses } from './addresses/virtual-addresses.ts';
 
 interface RemovalRecord {
   readonly rawKey: string;

@@ -14,7 +14,7 @@ import { type RecordHash, verifyRecord } from './record-tracker.ts';
 import { slabCompactor, storedBytes } from './record-memory.ts';
 import type { RegistryState } from './registry-state.ts';
 import type { InstanceRecord } from './types.ts';
-import { addressRecords } from './addresses/virtual-addresses.ts';
+import { addressRecords } from './addresses/address-records.ts';
 
 interface MemoryRecord {
   readonly key: string;

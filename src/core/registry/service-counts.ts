@@ -1,6 +1,7 @@
 // Instance counts by service and status, for monitoring. The number of services is limited, so the
 // ones without a healthy instance are selected first.
 import type { Steps } from '../../shared/lib/time-slicing.ts';
+import { vacantAllocations } from './addresses/virtual-addresses.ts';
 import { countByStatus, findService } from './catalog.ts';
 import { addressKey, type LastInstance, parseKey } from './codec/record-codec.ts';
 import type { ServicePosition } from './contract.ts';
@@ -130,7 +131,7 @@ interface EmptyService {
  * with instances and for a retired service, so that the caller can count the work.
  */
 function* emptyServices(state: State): Generator<EmptyService | undefined> {
-  for (const { key, emptyAt, lastInstance, isRetired } of state.addresses.vacant)
+  for (const { key, emptyAt, lastInstance, isRetired } of vacantAllocations(state.addresses))
     yield isRetired ? undefined : emptyService(key, emptyAt, lastInstance);
   for (const { stored } of definedServices(state.definitions)) {
     const { namespace, name } = stored.definition;

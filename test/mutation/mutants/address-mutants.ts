@@ -19,8 +19,8 @@ export const addressMutants: readonly Mutant[] = [
     'an address moves with the range',
     [simulation, tests('unit/core/registry/addresses/virtual-addresses.thorough.test.ts')],
     'core/registry/addresses/virtual-addresses.ts',
-    'if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, IN_USE);',
-    'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.address;\n    updateAllocation(state, alloc, { ...IN_USE, address });\n  }',
+    'if (isVacant(alloc)) updateAllocation(state, alloc, IN_USE);',
+    'if (isVacant(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.address;\n    updateAllocation(state, alloc, { ...IN_USE, address });\n  }',
   ),
   addresses(
     'an address is released with the last instance',
@@ -43,8 +43,8 @@ export const addressMutants: readonly Mutant[] = [
   addresses(
     'a restart forgets which services are empty',
     tests('unit/core/registry/addresses/virtual-addresses.thorough.test.ts'),
-    'core/registry/addresses/virtual-addresses.ts',
-    'for (const alloc of emptied) addresses.vacant.add(alloc);',
+    'core/registry/addresses/address-records.ts',
+    'for (const { key, packed } of emptied.splice(0)) addresses.vacant.set(key, packed);',
     '',
   ),
 ];

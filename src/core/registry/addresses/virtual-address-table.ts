@@ -5,7 +5,8 @@ import type { VirtualAddressTable, VirtualAddress } from '../contract.ts';
 import { addressKey, parseKey } from '../codec/record-codec.ts';
 import { findDefined } from '../definitions/defined-services.ts';
 import type { RegistryState } from '../registry-state.ts';
-import { type Allocation, needsAllocationCommand } from './virtual-addresses.ts';
+import type { Allocation } from './allocation.ts';
+import { findAllocation, needsAllocationCommand } from './virtual-addresses.ts';
 import { capacityOf } from './virtual-range.ts';
 
 type State = Pick<RegistryState, 'addresses' | 'definitions'>;
@@ -15,7 +16,7 @@ export function findVirtualAddress(
   namespace: string,
   serviceName: string,
 ): VirtualAddress | undefined {
-  return asEntry(state, state.addresses.byService.get(addressKey(namespace, serviceName)));
+  return asEntry(state, findAllocation(state.addresses, addressKey(namespace, serviceName)));
 }
 
 /** If the service has a definition that maps ports, these replace the ports of the instances. */
@@ -42,9 +43,8 @@ export function virtualAddressTable(
     hasAnyIn: (namespace) => state.addresses.perNamespace.has(namespace),
     at(address) {
       const number = ipv4Number(address);
-      return number === undefined
-        ? undefined
-        : asEntry(state, state.addresses.byAddress.get(number));
+      const key = number === undefined ? undefined : state.addresses.byAddress.get(number);
+      return key === undefined ? undefined : asEntry(state, findAllocation(state.addresses, key));
     },
     get version() {
       return state.addresses.changes;

@@ -6,14 +6,11 @@ import { addCount } from '../../../shared/lib/owner-counts.ts';
 import { RETIREMENT_LEVEL, VIRTUAL_IP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import { type Ipv4Range, isWithin } from '../../../shared/lib/ipv4.ts';
-import type { Writable } from '../../../shared/lib/writable.ts';
 import { hasNamedPorts, type Ports, portsOf } from '../codec/body-scan.ts';
 import { type Catalog, findService } from '../catalog.ts';
 import {
   addressKey,
   type LastInstance,
-  loadRange,
-  loadVirtualService,
   NO_NAMED_PORTS,
   parseKey,
   RANGE_KEY,
@@ -24,7 +21,6 @@ import {
 import {
   type RecordHash,
   addRecord,
-  hashLoadedRecord,
   type RecordTracker,
   replaceRecord,
   deleteRecord,
@@ -34,6 +30,14 @@ import type { CommandHeader, RegistryLimits } from '../command.ts';
 import { reservesShares } from '../shares.ts';
 import { hashRecord } from '../state-hash.ts';
 import type { Change, InstanceRecord } from '../types.ts';
+import {
+  type Allocation,
+  allocationOf,
+  isVacant,
+  pack,
+  type PackedAllocation,
+  unpack,
+} from './allocation.ts';
 import { addressAt, capacityOf } from './virtual-range.ts';
 import { recordCursor } from '../traversal.ts';
 import { STATUSES } from '../selector.ts';
@@ -45,23 +49,17 @@ const MAX_PORTS = 256;
 const SCANNED_PER_COMMAND = 500;
 const MAX_REASON_LENGTH = 128;
 
-/**
- * An allocated address. It outlives its service by a day, so it is kept small: one object with the
- * decoded fields. The stored form is encoded on demand.
- */
-export interface Allocation extends RecordHash, Writable<VirtualService> {
-  readonly key: string;
-}
-
 export interface VirtualAddresses {
   /** Undefined until a leader has set it at level 4 or above. */
   range: (RecordHash & { readonly value: Ipv4Range }) | undefined;
-  readonly byService: Map<string, Allocation>;
-  readonly byAddress: Map<number, Allocation>;
+  /** Allocations of services with instances, by key. */
+  readonly inUse: Map<string, Allocation>;
+  /** Allocations of services without instances, by key, in the order in which they became empty. */
+  readonly vacant: Map<string, PackedAllocation>;
+  /** The keys of both. */
+  readonly byAddress: Map<number, string>;
   /** Number of addresses per namespace. Namespaces with none have no entry. */
   readonly perNamespace: Map<string, number>;
-  /** Allocations of services without instances, in the order in which they became empty. */
-  readonly vacant: Set<Allocation>;
   /** Keys of services that have instances but no address. */
   readonly waiting: SortedList<string>;
   /** Number of allocated addresses within the current range. */
@@ -71,7 +69,7 @@ export interface VirtualAddresses {
 }
 
 /** The part of the registry state that this module uses. */
-interface AddressState {
+export interface AddressState {
   readonly addresses: VirtualAddresses;
   readonly catalog: Catalog;
   readonly tracker: RecordTracker;
@@ -82,14 +80,27 @@ interface AddressState {
 export function emptyAddresses(): VirtualAddresses {
   return {
     range: undefined,
-    byService: new Map(),
+    inUse: new Map(),
+    vacant: new Map(),
     byAddress: new Map(),
     perNamespace: new Map(),
-    vacant: new Set(),
     waiting: sortedList((key) => key),
     taken: 0,
     changes: 0,
   };
+}
+
+export const hasAddress = ({ inUse, vacant }: VirtualAddresses, key: string): boolean =>
+  inUse.has(key) || vacant.has(key);
+
+export function findAllocation(addresses: VirtualAddresses, key: string): Allocation | undefined {
+  const packed = addresses.vacant.get(key);
+  return packed === undefined ? addresses.inUse.get(key) : unpack(key, packed);
+}
+
+/** Oldest first. */
+export function* vacantAllocations({ vacant }: VirtualAddresses): Generator<Allocation> {
+  for (const [key, packed] of vacant) yield unpack(key, packed);
 }
 
 /** Queues the existing services for an address after the command level has been raised. */
@@ -100,14 +111,14 @@ export function queueServices(state: AddressState): void {
   let services = 0;
   for (const namespace of catalog.namespaces.values()) services += namespace.services.size;
   // Common case: every service has an address, so startup and snapshots skip the full scan.
-  if (services === addresses.byService.size - addresses.vacant.size) return;
+  if (services === addresses.inUse.size) return;
   // Iterate in sorted order, so that each insertion is an append.
   const nextNamespace = cursorFrom(catalog.sortedNamespaces, undefined, false);
   for (let found = nextNamespace(); found !== undefined; found = nextNamespace()) {
     const next = cursorFrom(found.sortedServices, undefined, false);
     for (let service = next(); service !== undefined; service = next()) {
       const key = addressKey(found.name, service.name);
-      if (!addresses.byService.has(key)) insert(addresses.waiting, key);
+      if (!hasAddress(addresses, key)) insert(addresses.waiting, key);
     }
   }
 }
@@ -149,24 +160,23 @@ function onRemoved(
   const { namespace, serviceName, instanceId } = record;
   if (findService(state.catalog, namespace, serviceName) !== undefined) return;
   const key = addressKey(namespace, serviceName);
-  const alloc = addresses.byService.get(key);
+  const alloc = addresses.inUse.get(key);
   if (alloc === undefined) {
     if (isWaiting(addresses, key)) remove(addresses.waiting, key);
-  } else if (!addresses.vacant.has(alloc)) {
+  } else {
     const reason = removal.reason.slice(0, MAX_REASON_LENGTH).toWellFormed();
     const lastInstance =
       state.level < RETIREMENT_LEVEL
         ? undefined
         : { instanceId, removedAtMs: removal.removedAtMs, reason };
     updateAllocation(state, alloc, { emptyMs: registryTimeMs, emptyAt: at, lastInstance });
-    addresses.vacant.add(alloc);
   }
 }
 
 function onRegistered(state: AddressState, record: InstanceRecord, limits: RegistryLimits): void {
   const { addresses } = state;
   const key = addressKey(record.namespace, record.serviceName);
-  const alloc = addresses.byService.get(key);
+  const alloc = findAllocation(addresses, key);
   if (alloc === undefined) {
     if (isWaiting(addresses, key)) return;
     if (
@@ -176,7 +186,7 @@ function onRegistered(state: AddressState, record: InstanceRecord, limits: Regis
       insert(addresses.waiting, key);
     return;
   }
-  if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, IN_USE);
+  if (isVacant(alloc)) updateAllocation(state, alloc, IN_USE);
   // Until now, the service had only instances without a port.
   const port = alloc.port === 0 ? portsOf(record).port : 0;
   if (port !== 0) updateAllocation(state, alloc, { port });
@@ -192,7 +202,7 @@ const IN_USE = { emptyMs: 0, emptyAt: NO_REVISION, lastInstance: undefined, isRe
 
 /** The address stays reserved, because clients may have cached it. */
 export function markRetired(state: AddressState, key: string): void {
-  const alloc = state.addresses.byService.get(key);
+  const alloc = findAllocation(state.addresses, key);
   if (alloc === undefined || alloc.isRetired) return;
   updateAllocation(state, alloc, { lastInstance: undefined, isRetired: true });
 }
@@ -219,7 +229,9 @@ function assignAddress(state: AddressState, key: string, instances: readonly Por
   if (address === undefined || first === undefined) return false;
   const ports = instances.reduce(mergePorts, NO_NAMED_PORTS);
   const service = { address, port: first.port, ports, ...IN_USE };
-  addAllocation(addresses, key, service, addRecord(tracker, key, storeVirtualService(service)));
+  const hash = addRecord(tracker, key, storeVirtualService(service));
+  addresses.inUse.set(key, allocationOf(key, service, hash));
+  takeAddress(addresses, key, address);
   return true;
 }
 
@@ -241,26 +253,8 @@ function findFreeAddress(
 
 const NO_BYTES = new Uint8Array(0);
 
-function addAllocation(
-  addresses: VirtualAddresses,
-  key: string,
-  { address, port, ports, emptyMs, emptyAt, lastInstance, isRetired }: VirtualService,
-  { hashA, hashB }: RecordHash,
-): void {
-  const alloc = {
-    key,
-    address,
-    port,
-    ports,
-    emptyMs,
-    emptyAt,
-    lastInstance,
-    isRetired,
-    hashA,
-    hashB,
-  };
-  addresses.byService.set(key, alloc);
-  addresses.byAddress.set(address, alloc);
+export function takeAddress(addresses: VirtualAddresses, key: string, address: number): void {
+  addresses.byAddress.set(address, key);
   addCount(addresses.perNamespace, parseKey(key).scope, 1);
   if (isInRange(addresses, address)) addresses.taken += 1;
   addresses.changes += 1;
@@ -273,7 +267,17 @@ function updateAllocation(
 ): void {
   const before = storeVirtualService(alloc);
   Object.assign(alloc, fields);
-  replaceRecord(state.tracker, alloc.key, alloc, before, storeVirtualService(alloc));
+  const { key } = alloc;
+  const { inUse, vacant } = state.addresses;
+  const stored = storeVirtualService(alloc);
+  replaceRecord(state.tracker, key, alloc, before, stored);
+  if (isVacant(alloc)) {
+    inUse.delete(key);
+    vacant.set(key, pack(alloc, stored));
+  } else {
+    vacant.delete(key);
+    inUse.set(key, alloc);
+  }
   state.addresses.changes += 1;
 }
 
@@ -285,13 +289,12 @@ function updateAllocation(
 export function freeAddresses({ addresses, tracker, registryTimeMs }: AddressState): void {
   let freed = 0;
   let last = NO_REVISION;
-  for (const alloc of addresses.vacant) {
+  for (const alloc of vacantAllocations(addresses)) {
     const { address, emptyMs, emptyAt } = alloc;
     if (registryTimeMs - emptyMs < RETENTION_MS || (freed >= FREED_PER_COMMAND && emptyAt !== last))
       return;
     deleteRecord(tracker, alloc.key, alloc, storeVirtualService(alloc));
-    addresses.vacant.delete(alloc);
-    addresses.byService.delete(alloc.key);
+    addresses.vacant.delete(alloc.key);
     addresses.byAddress.delete(address);
     addCount(addresses.perNamespace, parseKey(alloc.key).scope, -1);
     if (isInRange(addresses, address)) addresses.taken -= 1;
@@ -337,10 +340,10 @@ export function needsAllocationCommand(
   limits: RegistryLimits,
 ): boolean {
   const { addresses } = state;
-  const { taken, vacant } = addresses;
+  const { taken } = addresses;
   if (!isSameRange(addresses.range?.value, range)) return true;
   if (taken < capacityOf(range) && nextWaiting(state, limits) !== undefined) return true;
-  const [oldest] = vacant;
+  const [oldest] = vacantAllocations(addresses);
   return oldest !== undefined && nowMs - oldest.emptyMs >= RETENTION_MS;
 }
 
@@ -398,43 +401,9 @@ function setRange({ addresses, tracker }: AddressState, value: Ipv4Range): void 
   countTaken(addresses);
 }
 
-function countTaken(addresses: VirtualAddresses): void {
+export function countTaken(addresses: VirtualAddresses): void {
   addresses.taken = 0;
   for (const address of addresses.byAddress.keys()) {
     if (isInRange(addresses, address)) addresses.taken += 1;
   }
-}
-
-/** Yields every virtual address record, for the scrubber. */
-export function* addressRecords({ range, byService }: VirtualAddresses): Generator<{
-  readonly key: string;
-  readonly hash: RecordHash;
-  stored: Uint8Array;
-}> {
-  if (range !== undefined) {
-    yield { key: RANGE_KEY, hash: range, stored: storeRange(range.value) };
-  }
-  for (const alloc of byService.values()) {
-    yield { key: alloc.key, hash: alloc, stored: storeVirtualService(alloc) };
-  }
-}
-
-/** Loads records from a state store or snapshot, in any order. Call `finish` after the last one. */
-export function addressesLoader(addresses: VirtualAddresses, tracker: RecordTracker) {
-  return {
-    addRange(value: Uint8Array): void {
-      addresses.range = { value: loadRange(value), ...hashLoadedRecord(tracker, RANGE_KEY, value) };
-    },
-    add(key: string, value: Uint8Array): void {
-      const hash = hashLoadedRecord(tracker, key, value);
-      addAllocation(addresses, key, loadVirtualService(value), hash);
-    },
-    finish(state: AddressState): void {
-      const emptied = [...addresses.byService.values()].filter(({ emptyAt }) => emptyAt !== 0);
-      emptied.sort((one, other) => one.emptyAt - other.emptyAt);
-      for (const alloc of emptied) addresses.vacant.add(alloc);
-      countTaken(addresses);
-      queueServices(state);
-    },
-  };
 }

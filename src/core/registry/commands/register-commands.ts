@@ -1,4 +1,5 @@
 // The commands that register instances.
+import { hasAddress } from '../addresses/virtual-addresses.ts';
 import { reservesShares } from '../shares.ts';
 import { addCount } from '../../../shared/lib/owner-counts.ts';
 import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
@@ -243,7 +244,7 @@ function isDown(
   const service = findService(catalog, namespace, serviceName);
   return service
     ? service.ownHealthy === 0
-    : addresses.byService.has(addressKey(namespace, serviceName));
+    : hasAddress(addresses, addressKey(namespace, serviceName));
 }
 
 /** Rejects registrations that make a namespace grow beyond its share of the instances. */

@@ -22,6 +22,7 @@ import {
   uint,
 } from '../../../shared/lib/codec.ts';
 import { revision } from '../../../shared/lib/ids.ts';
+import { hasAddress } from '../addresses/virtual-addresses.ts';
 import { denyDefinition } from '../access/authorize.ts';
 import { canSee } from '../access/view.ts';
 import { findService } from '../catalog.ts';
@@ -169,7 +170,7 @@ export const retireService: CommandSpec<RetireService> = {
     const version = findStored(definitions, namespace, name)?.version ?? 0;
     if (version !== definitionVersion)
       return { kind: 'definitionRejected', revision: current, why: 'version', version };
-    const isKnown = version > 0 || addresses.byService.has(addressKey(namespace, name));
+    const isKnown = version > 0 || hasAddress(addresses, addressKey(namespace, name));
     return isKnown ? undefined : { kind: 'notFound', revision: current };
   },
   apply(state, header, { namespace, name }, at) {

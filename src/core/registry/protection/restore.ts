@@ -1,5 +1,6 @@
 // The period after a restore, in which the registry trusts running instances more than its data.
 // Changing a rule or a constant here requires a new command level.
+import { findAllocation } from '../addresses/virtual-addresses.ts';
 import { countByStatus, findService } from '../catalog.ts';
 import { addressKey } from '../codec/record-codec.ts';
 import { definedServices, queueAll, saveDefinition } from '../definitions/defined-services.ts';
@@ -52,7 +53,7 @@ export function isUnknown(state: RegistryState, namespace: string, name: string)
   const service = findService(state.catalog, namespace, name);
   if (service === undefined) {
     // A virtual address records when its service lost its last instance.
-    const emptyMs = state.addresses.byService.get(addressKey(namespace, name))?.emptyMs ?? 0;
+    const emptyMs = findAllocation(state.addresses, addressKey(namespace, name))?.emptyMs ?? 0;
     return emptyMs <= restore.sinceMs;
   }
   const isStarting = countByStatus(service, 'healthy') === 0;

@@ -106,6 +106,18 @@ describe('a service', () => {
     expectSameAfterRestart(session);
   });
 
+  test('keeps its ports, its reverse entry and an intact record while it is empty', () => {
+    const session = sessionAt();
+    session.apply(put('a', 'web', 65_535, { admin: 200 }));
+    const entry = entryOf(session);
+    session.apply(deregister('a'), { registryTimeMs: 2 ** 40 });
+    for (const one of [session, sessionOf({}, session.contents())]) {
+      expect(entryOf(one)).toEqual(entry);
+      expect(one.registry.virtualIps.at(entry?.address ?? '')).toEqual(entry);
+      expect([one.registry.scrub(100), one.registry.scrubPasses]).toEqual([0, 1]);
+    }
+  });
+
   test('that became empty first loses its address first, also after a restart', () => {
     const session = sessionAt();
     // Deliberately not in name order.
