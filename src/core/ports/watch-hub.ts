@@ -199,7 +199,7 @@ export interface WatchHub {
    * Returns the changes after `revision`, oldest first, as an undo list for reading the state at
    * that revision. Undefined if the ring no longer covers it.
    */
-  changesAbove(revision: Revision): readonly RevisionChanges[] | undefined;
+  changesAbove(revision: Revision): Iterable<RevisionChanges> | undefined;
   /**
    * Lets a time-sliced query keep reading at this revision while later writes are applied.
    * Undefined if the ring no longer covers it.

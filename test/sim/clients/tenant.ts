@@ -67,7 +67,7 @@ export class Tenants {
   isLast(at: number): boolean {
     if (at < 0) return false;
     const above = this.#env.leader().node?.watches.changesAbove(revision(at));
-    return above?.every(({ changes }) => changes.length === 0) === true;
+    return above !== undefined && [...above].every(({ changes }) => changes.length === 0);
   }
 
   get history(): AccessHistory {

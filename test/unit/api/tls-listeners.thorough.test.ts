@@ -122,7 +122,7 @@ describe('a node with certificates', () => {
       client.close();
     }
     expect(await getHttps(ours.files('me'), http.port, '/v1/instances/a', 'DELETE')).toBe('200');
-    const groups = node.watches.changesAbove(before) ?? [];
+    const groups = [...(node.watches.changesAbove(before) ?? [])];
     const actors = groups.flatMap(({ changes }) => changes.map(({ actor }) => actor));
     expect(actors).toEqual(['me', 'node n1', 'me']);
   });

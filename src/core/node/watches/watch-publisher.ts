@@ -228,7 +228,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     return () => this.#definitionListeners.delete(listener);
   }
 
-  changesAbove(revision: Revision): readonly RevisionChanges[] | undefined {
+  changesAbove(revision: Revision): Iterable<RevisionChanges> | undefined {
     return this.#ring.above(revision);
   }
 

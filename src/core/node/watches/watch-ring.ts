@@ -6,7 +6,7 @@ import { parseCopyId } from '../../../shared/model/copy-id.ts';
 import { type Revision, nextRevision, revision } from '../../../shared/lib/ids.ts';
 import { SetMap } from '../../../shared/lib/set-map.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';
-import type { RevisionChanges, InstanceRecord } from '../../registry/index.ts';
+import type { Change, RevisionChanges, InstanceRecord } from '../../registry/index.ts';
 
 export interface WatchRingOptions {
   /** The registry's revision when the ring is created: the oldest state that it can rebuild. */
@@ -25,6 +25,17 @@ const CHANGE_OVERHEAD_BYTES = 200;
  */
 const COMPACT_AT = 1024;
 
+/** Most groups have one change. It is kept alone, because the group would take more memory. */
+type StoredGroup = RevisionChanges | Change;
+
+function storedForm(group: RevisionChanges): StoredGroup {
+  const [first] = group.changes;
+  return first === undefined || group.changes.length > 1 || group.isDerived ? group : first;
+}
+
+const groupOf = (stored: StoredGroup, at: Revision): RevisionChanges =>
+  'changes' in stored ? stored : { revision: at, changes: [stored] };
+
 /** The instances of a namespace that were removed within the ring. */
 interface Removals {
   /** The revision of each instance's last removal. */
@@ -36,7 +47,7 @@ interface Removals {
 /** Holds one change group (the changes of one revision) for every revision in (evicted, last]. */
 export class WatchRing implements RecentChanges {
   readonly #options: WatchRingOptions;
-  #groups: (RevisionChanges | undefined)[] = [];
+  #groups: (StoredGroup | undefined)[] = [];
   /** Position of the oldest group in the array. */
   #head = 0;
   #evictedRevision: Revision;
@@ -64,7 +75,7 @@ export class WatchRing implements RecentChanges {
       group.revision === this.last + 1,
       'change groups are published in the order of their revisions',
     );
-    this.#groups.push(group);
+    this.#groups.push(storedForm(group));
     for (const { before, after } of group.changes) {
       if (before !== undefined && after === undefined) this.#addRemoval(before, group.revision);
     }
@@ -101,21 +112,21 @@ export class WatchRing implements RecentChanges {
    */
   at(target: Revision): RevisionChanges | undefined {
     if (target <= this.#evictedRevision) return undefined;
-    return this.#groups[this.#head + target - this.#evictedRevision - 1];
+    const stored = this.#groups[this.#head + target - this.#evictedRevision - 1];
+    return stored && groupOf(stored, target);
   }
 
   /**
    * All groups above `target`, oldest first. undefined if that revision is too old or not yet
    * reached.
    */
-  above(target: Revision): readonly RevisionChanges[] | undefined {
+  above(target: Revision): Iterable<RevisionChanges> | undefined {
     if (target < this.#evictedRevision || target > this.last) return undefined;
-    const groups = this.#groups.slice(this.#head + target - this.#evictedRevision);
-    return groups.filter((group) => group !== undefined);
+    return groupsOf(this.#groups.slice(this.#head + target - this.#evictedRevision), target);
   }
 
   #dropOldest(): void {
-    const oldest = this.#groups[this.#head];
+    const oldest = this.at(nextRevision(this.#evictedRevision));
     assert(oldest !== undefined, 'the ring has a group at its head');
     this.#groups[this.#head] = undefined;
     this.#head++;
@@ -150,6 +161,18 @@ export class WatchRing implements RecentChanges {
     const copy = parseCopyId(instanceId);
     if (copy !== undefined) removals.copies.delete(copy.originalId, instanceId);
     if (removals.revisions.size === 0) this.#removals.delete(namespace);
+  }
+}
+
+/** Builds the groups on demand, so that the reader can divide the work. */
+function* groupsOf(
+  all: readonly (StoredGroup | undefined)[],
+  above: Revision,
+): Generator<RevisionChanges> {
+  let at = above;
+  for (const stored of all) {
+    at = nextRevision(at);
+    if (stored !== undefined) yield groupOf(stored, at);
   }
 }
 

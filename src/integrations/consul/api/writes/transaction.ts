@@ -153,7 +153,7 @@ function isSuperseded({ node }: ConsulContext, { write: { effect }, since }: Unc
   if (effect.holdsFor(node.registry.get(namespace, instanceId))) return false;
   const groups = node.watches.changesAbove(since);
   if (groups === undefined) return true;
-  return groups.some(({ changes }) =>
+  return [...groups].some(({ changes }) =>
     changes.some(({ before, after }) => {
       const record = after ?? before;
       const isSame = record?.instanceId === instanceId && record.namespace === namespace;

@@ -232,3 +232,5 @@ export function viewOf(registry: Registry, parts: Selector): Map<string, number>
 }
 
 export const at = revision;
+
+export const arrayOf = <T>(items: Iterable<T> | undefined): T[] | undefined => items && [...items];

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { ListCache } from '../../../../../src/api/handlers/list-cache.ts';
 import { createCatalogue, selector } from '../catalogue.ts';
-import { at, Watcher, viewOf, WatchFixture } from './watch-fixture.ts';
+import { arrayOf, at, Watcher, viewOf, WatchFixture } from './watch-fixture.ts';
 
 /** The stored records and metadata of a registry with these instances. */
 function contentWith(count: number) {
@@ -45,12 +45,12 @@ describe('a snapshot install', () => {
   test('discards the earlier history, cached lists and cached messages', () => {
     const env = new WatchFixture();
     for (let i = 0; i < 3; i++) env.publish(env.catalogue.register({ id: `a-${i}` }));
-    expect(env.hub.changesAbove(at(1))).toHaveLength(2);
-    expect(env.hub.changesAbove(at(3))).toEqual([]);
+    expect(arrayOf(env.hub.changesAbove(at(1)))).toHaveLength(2);
+    expect(arrayOf(env.hub.changesAbove(at(3)))).toEqual([]);
     env.install(contentWith(6));
     expect(env.hub.changesAbove(at(1))).toBeUndefined();
     expect(env.hub.changesAbove(at(3))).toBeUndefined();
-    expect(env.hub.changesAbove(at(6))).toEqual([]);
+    expect(arrayOf(env.hub.changesAbove(at(6)))).toEqual([]);
   });
 
   test('invalidates cached lists', () => {
@@ -71,6 +71,6 @@ describe('a snapshot install', () => {
     env.install(contentWith(3));
     env.clock.flush();
     expect(watcher.received).toHaveLength(1);
-    expect(env.hub.changesAbove(at(1))).toHaveLength(2);
+    expect(arrayOf(env.hub.changesAbove(at(1)))).toHaveLength(2);
   });
 });

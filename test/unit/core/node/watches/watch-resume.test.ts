@@ -1,7 +1,7 @@
 // Resuming a watch from a token, on any node (G5, G11).
 import { describe, expect, test } from 'vitest';
 import { createCatalogue } from '../catalogue.ts';
-import { at, Watcher, WatchFixture } from './watch-fixture.ts';
+import { arrayOf, at, Watcher, WatchFixture } from './watch-fixture.ts';
 
 const OTHER_CLUSTER = 'ffffffffffffffffffffffffffffffff';
 
@@ -142,7 +142,7 @@ describe('a resumed watch', () => {
 describe('changesAbove', () => {
   test('covers exactly the range from the oldest state in the ring to the current one', () => {
     const [node] = twoNodes(20, 20, { ringChanges: 10 });
-    const above = (revision: number) => node.hub.changesAbove(at(revision))?.length;
+    const above = (revision: number) => arrayOf(node.hub.changesAbove(at(revision)))?.length;
     expect([above(9), above(10), above(15), above(20), above(21)]).toEqual([
       undefined,
       10,

@@ -5,6 +5,7 @@ import { WatcherGroupIndex } from '../../../../../src/core/node/watches/watcher-
 import { WatchRing } from '../../../../../src/core/node/watches/watch-ring.ts';
 import type { RevisionChanges } from '../../../../../src/core/registry/index.ts';
 import { createCatalogue, selector } from '../catalogue.ts';
+import { arrayOf } from './watch-fixture.ts';
 
 const unlimited = { evictedRevision: revision(0), maxChanges: 1e9, maxBytes: 1e9 };
 
@@ -23,12 +24,14 @@ describe('the ring', () => {
     const ring = new WatchRing({ ...unlimited, maxChanges: 3 });
     const [first, second, third, fourth] = groupsOf(4);
     for (const group of [first, second, third]) if (group !== undefined) ring.push(group);
-    expect([ring.evictedRevision, ring.last, ring.above(revision(0))?.length]).toEqual([0, 3, 3]);
+    expect([ring.evictedRevision, ring.last, arrayOf(ring.above(revision(0)))?.length]).toEqual([
+      0, 3, 3,
+    ]);
     if (fourth !== undefined) ring.push(fourth);
     expect([ring.evictedRevision, ring.last]).toEqual([1, 4]);
     expect(ring.above(revision(0))).toBeUndefined();
     expect(ring.at(revision(1))).toBeUndefined();
-    expect(ring.above(revision(1))).toEqual([second, third, fourth]);
+    expect(arrayOf(ring.above(revision(1)))).toEqual([second, third, fourth]);
   });
 
   test('counts the changes of a group, and keeps the newest group however large it is', () => {
@@ -38,7 +41,7 @@ describe('the ring', () => {
     const large = catalogue.register(...['b', 'c', 'd', 'e'].map((id) => ({ id }))).group;
     for (const group of [small, large]) if (group !== undefined) ring.push(group);
     expect([ring.evictedRevision, ring.last]).toEqual([1, 2]);
-    expect(ring.at(revision(2))).toBe(large);
+    expect(ring.at(revision(2))).toStrictEqual(large);
   });
 
   test('stays within its byte limit (G17)', () => {
@@ -60,7 +63,7 @@ describe('the ring', () => {
     const ring = new WatchRing({ ...unlimited, maxChanges: 100 });
     for (const group of groupsOf(5000)) {
       ring.push(group);
-      expect(ring.at(ring.last)).toBe(group);
+      expect(ring.at(ring.last)).toStrictEqual(group);
     }
     expect(ring.evictedRevision).toBe(4900);
     for (let at = 4901; at <= 5000; at++) expect(ring.at(revision(at))?.revision).toBe(at);

@@ -129,8 +129,8 @@ describe('agent/service/register', () => {
     const { registry, watches } = api.env.node;
     const { revision } = registry;
     await api.register({ ID: id, Name: 'moved', Port: 80, Check: TTL });
-    const changes = watches.changesAbove(revision)?.flatMap((group) => group.changes);
-    const statuses = changes?.map(({ after }) => after?.status ?? 'removed');
+    const changes = [...(watches.changesAbove(revision) ?? [])].flatMap((group) => group.changes);
+    const statuses = changes.map(({ after }) => after?.status ?? 'removed');
     expect(statuses).toEqual(agent === AGENT ? ['healthy'] : ['healthy', 'removed']);
     expect(api.instance(id)?.origin?.source).toBe('consul');
     expect(api.instance(`${id}:0-other`)).toBeDefined();
