@@ -9,6 +9,7 @@ import {
 const MB = 1 << 20;
 
 const sampleOf = (fields: Partial<HeapSample>): HeapSample => ({
+  elapsedMs: 1000,
   utilization: 0.02,
   oldBytes: 100 * MB,
   oldUsedBytes: 100 * MB,
@@ -25,11 +26,24 @@ test.for([
   ['a heap far above the live data is bounded', { expectedBytes: 10 * MB }, { isBounded: true }],
   ['a fragmented heap is compacted', fragmented, { isBounded: true, isCompacting: true }],
   ['a small heap is not compacted', { ...fragmented, oldBytes: 80 * MB }, { isBounded: true }],
-  ['a saturated node is left alone', { ...fragmented, utilization: 1 }, {}],
+  [
+    'a saturated node is left alone',
+    { ...fragmented, utilization: 1, elapsedMs: 5000 },
+    { saturatedMs: 5000 },
+  ],
   ['an idle node shrinks a large young generation', { youngBytes: 64 * MB }, { isShrinking: true }],
   ['a busy node keeps its young generation', { youngBytes: 64 * MB, utilization: 0.3 }, {}],
 ] as const)('%s', ([, sample, expected]) => {
   expect(nextHeapPolicy(V8_POLICY, sampleOf(sample))).toEqual({ ...V8_POLICY, ...expected });
+});
+
+test('only five seconds of uninterrupted saturation lift the bound', () => {
+  let policy = V8_POLICY;
+  const bounded = [1, 1, 1, 1, 0.9, 1, 1, 1, 1, 1, 0.9].map((utilization) => {
+    policy = nextHeapPolicy(policy, sampleOf({ ...fragmented, utilization }));
+    return policy.isBounded;
+  });
+  expect(bounded).toEqual([...Array.from({ length: 9 }, () => true), false, true]);
 });
 
 test('compaction continues beyond the point at which it began', () => {
