@@ -75,3 +75,18 @@ test.for(['--heap-growing-percent', '--optimize-for-size'])('V8 has the flag %s'
     `${flag} `,
   );
 });
+
+test('resetting --max-semi-space-size lets a worker thread have its own limit', () => {
+  const script = `
+    const start = () => new Promise((resolve) => {
+      const code = "require('worker_threads').parentPort.postMessage(require('v8').getHeapStatistics().heap_size_limit)";
+      const resourceLimits = { maxYoungGenerationSizeMb: 6 };
+      new (require('worker_threads').Worker)(code, { eval: true, resourceLimits }).on('message', resolve);
+    });
+    start().then(async (before) => {
+      require('v8').setFlagsFromString('--max-semi-space-size=0');
+      console.log(String((before - (await start())) / 2 ** 20));
+    });`;
+  const savedMb = execFileSync(process.execPath, ['--max-semi-space-size=16', '-e', script]);
+  expect(Number(savedMb)).toBeGreaterThanOrEqual(24);
+});

@@ -1,5 +1,6 @@
 // Starts a worker thread of the node.
 import { join } from 'node:path';
+import { setFlagsFromString } from 'node:v8';
 import { type Transferable, Worker } from 'node:worker_threads';
 import { bundleDirectory } from '../../shared/lib/bundle-directory.ts';
 
@@ -15,6 +16,8 @@ const resourceLimits = { maxYoungGenerationSizeMb: 6 };
 
 /** `file` is the name of an entry point that rolldown.config.ts builds into dist/cli/server. */
 export function startThread<Out, In>(file: string, workerData: unknown): Thread<Out, In> {
+  // This option would override `resourceLimits`. The main thread has read it already.
+  setFlagsFromString('--max-semi-space-size=0');
   const worker = new Worker(join(bundleDirectory(), 'server', file), {
     workerData,
     resourceLimits,
