@@ -1,7 +1,7 @@
 // Splits a gRPC body into length-prefixed messages. The 5-byte prefix holds the compressed flag and
 // the length.
 import { type Status, status } from './status.ts';
-import { gunzipSync, inflateSync } from 'node:zlib';
+import { constants, gunzipSync, inflateSync } from 'node:zlib';
 
 export const MESSAGE_PREFIX_BYTES = 5;
 /**
@@ -149,7 +149,9 @@ export function decompress(body: Buffer, encoding: string, byteLimit: number): B
     throw new MessageError(status.UNIMPLEMENTED, details);
   }
   try {
-    const limits = { maxOutputLength: byteLimit };
+    // A message keeps its output buffer alive, which has 16 KiB by default.
+    const chunkSize = Math.min(constants.Z_DEFAULT_CHUNK, constants.Z_MIN_CHUNK + 8 * body.length);
+    const limits = { maxOutputLength: byteLimit, chunkSize };
     return encoding === 'gzip' ? gunzipSync(body, limits) : inflateSync(body, limits);
   } catch (error) {
     if (!(error instanceof RangeError)) {

@@ -1,6 +1,7 @@
 // Message reassembly from chunks of any size, and the memory cost of a declared length.
+import { deflateSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { MessageReader } from '../../../../../src/shared/net/grpc/message-reader.ts';
+import { decompress, MessageReader } from '../../../../../src/shared/net/grpc/message-reader.ts';
 
 const MAX = 1 << 23;
 
@@ -32,4 +33,16 @@ test('a large declared length allocates little memory', () => {
   });
   expect(readers).toHaveLength(50);
   expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(50 * 100_000);
+});
+
+test.for([
+  ['gzip', gzipSync],
+  ['deflate', deflateSync],
+] as const)('small %s messages keep little memory alive', ([encoding, compress]) => {
+  const body = compress('hello');
+  const messages = Array.from({ length: 1000 }, () => decompress(body, encoding, MAX));
+  const buffers = [...new Set(messages.map(({ buffer }) => buffer))];
+  expect(buffers.reduce((sum, { byteLength }) => sum + byteLength, 0)).toBeLessThan(1 << 20);
+  for (const message of [Buffer.alloc(0), Buffer.alloc(100_000, 'abc')])
+    expect(decompress(compress(message), encoding, MAX).equals(message)).toBe(true);
 });
