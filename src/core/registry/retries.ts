@@ -2,7 +2,11 @@
 // client retries it or with which token. A result never reveals a change that the client may not
 // see.
 import { teamOf } from '../../shared/lib/fair-limit.ts';
-import { SHARES_LEVEL, FINGERPRINT_KEY_LEVEL } from '../../shared/model/command-levels.ts';
+import {
+  EARLIER_RESULT_LEVEL,
+  SHARES_LEVEL,
+  FINGERPRINT_KEY_LEVEL,
+} from '../../shared/model/command-levels.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { canSee, type View } from './access/view.ts';
 import {
@@ -36,6 +40,10 @@ export function deduplicatedResult(
     // Do not reapply a write just because the client has switched to another token.
     if (isSameBody && tookEffect(state, first.result))
       return resultForOtherGrant(state, request, first, limits);
+    // Access control may have been enabled between two attempts of one client.
+    const isEarlier = first.grant === undefined && state.level >= EARLIER_RESULT_LEVEL;
+    const visible = isSameBody && isEarlier ? visibleResult(state, request, first) : undefined;
+    if (visible !== undefined) return visible;
     if (isSameGrant) return { kind: 'requestIdReused', revision: state.revision };
   }
   return undefined;
@@ -126,18 +134,31 @@ function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
  */
 function resultForOtherGrant(
   state: RegistryState,
-  { body, grant: number }: WriteIdentity,
+  request: WriteIdentity,
   first: StoredDeduplicationEntry,
   limits: RegistryLimits,
 ): ApplyResult {
   if (state.level < FINGERPRINT_KEY_LEVEL || state.grants.access === undefined) return first.result;
+  return (
+    visibleResult(state, request, first) ??
+    noopResult(state, request.body, request.grant, limits) ?? {
+      kind: 'requestIdReused',
+      revision: state.revision,
+    }
+  );
+}
+
+/** The first result, if the grant of the retry may see it. */
+function visibleResult(
+  state: RegistryState,
+  { body, grant: number }: WriteIdentity,
+  first: StoredDeduplicationEntry,
+): ApplyResult | undefined {
   const grant = effectiveGrant(state, number);
   if (grant !== undefined && specOf(body).canSeeResult?.(grant, body, first.serviceName)) {
     return withoutHidden(first.result, grant.view);
   }
-  return (
-    noopResult(state, body, number, limits) ?? { kind: 'requestIdReused', revision: state.revision }
-  );
+  return undefined;
 }
 
 /** Removes the replaced instances that are outside the view. */

@@ -102,6 +102,8 @@ export const EVIDENCE_LEVEL = 21;
 export const GRANT_AUTHORS_LEVEL = 21;
 /** Bounded logs and tables keep a share for each namespace or team. */
 export const SHARES_LEVEL = 21;
+/** A retry gets a result that was stored before access control, even if the write had no effect. */
+export const EARLIER_RESULT_LEVEL = 21;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 21;

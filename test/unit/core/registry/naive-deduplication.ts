@@ -32,12 +32,22 @@ export class NaiveDeduplicationTable {
     this.#windowMs = windowMs;
   }
 
-  /** Returns the principal's own entry, or that of a write that was already applied. */
-  find(command: Command, nowMs: number, level: number): NaiveDeduplicationEntry | undefined {
+  /**
+   * Returns the principal's own entry, that of a write that was already applied, or one from before
+   * access control that the principal can see.
+   */
+  find(
+    command: Command,
+    nowMs: number,
+    level: number,
+    canSee: (entry: NaiveDeduplicationEntry) => boolean,
+  ): NaiveDeduplicationEntry | undefined {
     this.#all = this.#all.filter(({ timeMs }) => nowMs - timeMs < this.#windowMs);
     const { grant } = command.header;
     const isSame = ({ fingerprint }: NaiveDeduplicationEntry): boolean =>
       fingerprint === command.fingerprint;
+    const isEarlier = (one: NaiveDeduplicationEntry): boolean =>
+      level >= 21 && one.grant === undefined && canSee(one);
     const known = [
       this.#lookup(command, 'all'),
       this.#lookup(command, 'grant', (one) => one.grant === grant),
@@ -46,7 +56,7 @@ export class NaiveDeduplicationTable {
     return known.find(
       (one) =>
         one !== undefined &&
-        (one.grant === grant || (isSame(one) && tookEffect(one.result, level))),
+        (one.grant === grant || (isSame(one) && (tookEffect(one.result, level) || isEarlier(one)))),
     );
   }
 

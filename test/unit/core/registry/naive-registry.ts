@@ -62,7 +62,9 @@ export class NaiveRegistry {
     this.timeMs = Math.max(this.timeMs, header.registryTimeMs);
     if (header.requestId === '') return this.#applyBody(command);
     const { timeMs, level } = this;
-    const known = this.#dedup.find(command, timeMs, level);
+    const known = this.#dedup.find(command, timeMs, level, ({ service }) =>
+      this.#access.canSeeResult(command, service),
+    );
     if (known !== undefined && known.grant !== header.grant)
       return this.#resultForOther(command, known);
     if (known?.fingerprint === fingerprint) return known.result;

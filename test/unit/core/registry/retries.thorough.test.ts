@@ -60,6 +60,22 @@ describe('a write rejected with one token and applied with a second', () => {
   });
 });
 
+test.for([
+  [21, 'all:*', true],
+  [21, 'all:default/web', false],
+  [20, 'all:*', false],
+] as const)(
+  'at level %i, a retry with %s gets a result from before access control: %s',
+  ([level, rule, isKept]) => {
+    const session = sessionOf({}, undefined, level);
+    const first = session.apply(deregister('a'), retry).result;
+    const { send } = fixtureOf({ client: rule }, session);
+    send('bootstrap', at('a', 'web'));
+    const anew = expect.objectContaining({ kind: 'deregistered', existed: true });
+    expect(send('client', deregister('a'), retry)).toEqual(isKept ? first : anew);
+  },
+);
+
 test('a grant is created once, whichever principal retries the call', () => {
   const fixture = at7({ one: 'all:*', two: 'all:*' });
   const made = makeGrant('ci', 'read:*');
