@@ -2,6 +2,7 @@
 // stores the instance as it was before the change. The state after the change comes from the
 // instance's next entry, or from the registry if there is none.
 import { ThresholdLimit } from '../../../shared/lib/dynamic-threshold.ts';
+import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { mapInSteps, type Steps } from '../../../shared/lib/time-slicing.ts';
@@ -26,9 +27,10 @@ import type { HistoryPage } from '../../ports/registry-node.ts';
 import { JournalServices } from './journal-services.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { StateFlusher } from '../state/state-flusher.ts';
+import { UNREADABLE } from '../state/state-scrub.ts';
 import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
-interface Context extends Pick<Environment, 'registry' | 'stateStore' | 'slicer'> {
+interface Context extends Pick<Environment, 'registry' | 'stateStore' | 'slicer' | 'fatal'> {
   readonly flusher: StateFlusher;
   readonly hub: NodeWatchHub;
 }
@@ -216,7 +218,7 @@ export class History {
 
   /** Loads the entries at the given positions, omitting any that the journal no longer retains. */
   async #load(positions: readonly number[]): Promise<ReadonlyMap<number, JournalEntry>> {
-    const { registry, flusher, stateStore, slicer } = this.#node;
+    const { registry, flusher, slicer } = this.#node;
     const blocks = new Map(
       positions.flatMap((position) => {
         const block = registry.journal.block(position);
@@ -226,7 +228,7 @@ export class History {
     const evicted = [...blocks.values()].filter(({ cached }) => cached === undefined);
     const unwritten = flusher.unwritten(new Set(evicted.map(({ key }) => key)));
     const stored = evicted.filter(({ key }) => !unwritten.has(key));
-    const values = await stateStore.read(stored.map(({ key }) => key));
+    const values = await this.#readStored(stored.map(({ key }) => key));
     const read = new Map(stored.map(({ key }, at) => [key, values[at]]));
     const entries = new Map<number, JournalEntry>();
     const decode = ({ key, cached, hash, first }: JournalBlock): void => {
@@ -242,6 +244,15 @@ export class History {
     };
     await slicer.run(mapInSteps([...blocks.values()], decode));
     return entries;
+  }
+
+  async #readStored(keys: readonly string[]): Promise<readonly (Uint8Array | undefined)[]> {
+    try {
+      return await this.#node.stateStore.read(keys);
+    } catch (error) {
+      this.#node.fatal(EXIT.diskError, UNREADABLE, error);
+      throw new RegistryError('shuttingDown', UNREADABLE);
+    }
   }
 }
 

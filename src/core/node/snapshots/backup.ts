@@ -138,7 +138,7 @@ export class Backups {
         throw new RegistryError('behind', 'this node installed a snapshot meanwhile: retry');
       }
       this.#node.fatal(EXIT.diskError, UNREADABLE, error);
-      throw error;
+      throw new RegistryError('shuttingDown', UNREADABLE);
     }
   }
 }

@@ -2,6 +2,7 @@
 // restarts and snapshots.
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Deferred, deferred } from '../../../../../src/shared/lib/deferred.ts';
+import { EXIT } from '../../../../../src/shared/lib/exit-codes.ts';
 import { serviceHash } from '../../../../../src/core/registry/codec/journal-codec.ts';
 import type { JournalQuery, PastChange } from '../../../../../src/core/registry/index.ts';
 import {
@@ -162,6 +163,20 @@ describe('the history', () => {
     const view = { scopes: [{ namespace: 'default', service: own }], key: own };
     expect(await read(cluster, 'n1', { view })).toEqual(['1 a ->1 @ ']);
     expect(await read(cluster, 'n1', { view, namespace: 'default' })).toEqual(['1 a ->1 @ ']);
+  });
+
+  test('stops the node if its disk fails, and sends the caller to another node', async () => {
+    let isFailing = false;
+    const beforeRead = (): void => {
+      if (isFailing) throw new Error('EIO');
+    };
+    const cluster = await start({ state: () => ({ beforeRead }) });
+    await cluster.finish(cluster.write('n1', registration('a')));
+    isFailing = true;
+    await expect(read(cluster, 'n1')).rejects.toMatchObject({ code: 'shuttingDown' });
+    expect(cluster.fatals.splice(0)).toEqual([
+      { id: 'n1', code: EXIT.diskError, reason: 'the state on disk cannot be read back' },
+    ]);
   });
 
   test('limits concurrent reads', async () => {

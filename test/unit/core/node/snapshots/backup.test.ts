@@ -15,10 +15,10 @@ import {
 import { StateModel } from '../../../../support/state-batches.ts';
 import { nodeOf } from '../node-of.ts';
 
-async function setUp({ flushed = 3, quorum = true } = {}) {
+async function setUp({ flushed = 3, quorum = true, beforeRead = (): void => undefined } = {}) {
   const clock = new FakeClock();
   const disk = emptyMemoryState();
-  const stateStore = new MemoryStateStore(disk);
+  const stateStore = new MemoryStateStore(disk, { beforeRead });
   const put = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`k${at}`, 'x'.repeat(50)]));
   const batch = new StateModel().next({ put });
   const hash = hashOfRecords(batch.records, batch.meta);
@@ -98,6 +98,16 @@ describe('a backup', () => {
         /^the state on disk is damaged: its 40 records at index 3 have the hash/,
       ),
     ]);
+  });
+
+  test('stops the node if its disk fails, and sends the caller to another node', async () => {
+    const { state, open } = await setUp({
+      beforeRead: () => {
+        throw new Error('EIO');
+      },
+    });
+    await expect(restOf(open())).rejects.toMatchObject({ code: 'shuttingDown' });
+    expect(state.fatals).toEqual(['the state on disk cannot be read back']);
   });
 
   test('is rejected without a quorum, because it could miss acknowledged writes', async () => {
