@@ -11,6 +11,8 @@ export interface PollOptions {
   readonly timeoutMs?: number;
   /** Default 10. */
   readonly everyMs?: number;
+  /** A measure of the work done. The timeout restarts whenever it reaches a new maximum. */
+  readonly progress?: () => number;
   /** Additional details for the timeout error. */
   readonly explain?: () => string;
 }
@@ -20,7 +22,9 @@ export async function pollUntil(
   condition: () => boolean | Promise<boolean>,
   options: PollOptions,
 ): Promise<void> {
-  const deadline = performance.now() + (options.timeoutMs ?? HANG_MS);
+  const { timeoutMs = HANG_MS, progress = () => 0 } = options;
+  let deadline = performance.now() + timeoutMs;
+  let furthest = progress();
   let last: Error | undefined;
   for (;;) {
     try {
@@ -29,7 +33,10 @@ export async function pollUntil(
     } catch (error) {
       last = error instanceof Error ? error : new Error('not an Error', { cause: error });
     }
-    if (performance.now() > deadline) {
+    if (progress() > furthest) {
+      furthest = progress();
+      deadline = performance.now() + timeoutMs;
+    } else if (performance.now() > deadline) {
       const detail = last === undefined ? '' : `; last error: ${last.message}`;
       const evidence = options.explain === undefined ? '' : `\n${options.explain()}`;
       throw new Error(`timed out waiting for ${options.what}${detail}${evidence}`);

@@ -135,10 +135,11 @@ async function readHashes(testbed: Testbed): Promise<RunRecord['hashes']> {
 /** Reads every node's final state once the cluster is idle. */
 export async function readFinals(testbed: Testbed): Promise<Pick<RunRecord, 'finals' | 'hashes'>> {
   const hashes = await readHashes(testbed);
-  const finals: RunRecord['finals'][number][] = [];
-  for (const { id, clientAddress } of testbed.nodes) {
-    const { instances, ...others } = await finalList(id, clientAddress);
-    finals.push({ ...others, instances: [...instances] });
-  }
+  const finals = await Promise.all(
+    testbed.nodes.map(async ({ id, clientAddress }) => {
+      const { instances, ...others } = await finalList(id, clientAddress);
+      return { ...others, instances: [...instances] };
+    }),
+  );
   return { hashes, finals };
 }

@@ -8,6 +8,7 @@ import {
   logSince,
   restartNode,
   pickEither,
+  expectCatchUp,
   tryStatus,
 } from './node-state.ts';
 import { corruptFrame } from './torn-tail.ts';
@@ -46,10 +47,9 @@ export const corruptLog: Fault = {
           (await logSince(node, from)).includes('"log_given_up"'),
         );
         const startedAtMs = monotonicMs();
-        await expectEffect(`${node.id} to be a voter again`, rejoinTimeoutMs, async () => {
-          const view = await tryStatus(node);
-          const own = view?.members.find(({ node_id: id }) => id === node.id);
-          return own?.learner === false && view?.leader_id !== '' && view?.problems.length === 0;
+        await expectCatchUp(node, `${node.id} to be a voter again`, rejoinTimeoutMs, (view) => {
+          const own = view.members.find(({ node_id: id }) => id === node.id);
+          return own?.learner === false && view.leader_id !== '' && view.problems.length === 0;
         });
         const tookMs = (monotonicMs() - startedAtMs).toFixed(0);
         return `${where}; quarantined, a voter again after ${tookMs} ms`;

@@ -4,6 +4,7 @@ import type { TestbedNode } from '../environments/testbed.ts';
 import { type Fault, affectsOne } from './fault.ts';
 import {
   statusOf,
+  expectCatchUp,
   expectEffect,
   logEnd,
   logSince,
@@ -33,7 +34,7 @@ async function untilCompactedPast(
 }
 
 async function expectSnapshot(node: TestbedNode, from: number): Promise<string> {
-  await expectEffect(`${node.id} to install a snapshot`, installTimeoutMs, async () =>
+  await expectCatchUp(node, `${node.id} to install a snapshot`, installTimeoutMs, async () =>
     (await logSince(node, from)).includes('"snapshot_installed"'),
   );
   const installed = (await logSince(node, from)).split('"snapshot_installed"').length - 1;

@@ -3,10 +3,12 @@ import { statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
-import { pollUntil } from '../../poll.ts';
+import { type PollOptions, pollUntil } from '../../poll.ts';
 import { isGone } from '../../process-state.ts';
 import type { TestbedNode } from '../environments/testbed.ts';
 import { type FaultContext, ViolationError, NoEffect } from './fault.ts';
+
+type NodeStatus = Awaited<ReturnType<TestbedNode['status']>>;
 
 /** Rejects with NoEffect unless the process exits soon. A zombie counts as exited. */
 export async function expectGone(node: TestbedNode, pid: number): Promise<void> {
@@ -18,12 +20,33 @@ export async function expectEffect(
   what: string,
   timeoutMs: number,
   condition: () => boolean | Promise<boolean>,
+  options: Pick<PollOptions, 'everyMs' | 'progress'> = {},
 ): Promise<void> {
   try {
-    await pollUntil(condition, { what, timeoutMs, everyMs: 20 });
+    await pollUntil(condition, { what, timeoutMs, everyMs: 20, ...options });
   } catch (cause) {
     throw new NoEffect(cause instanceof Error ? cause.message : what, { cause });
   }
+}
+
+/**
+ * Waits for the status of a node that may need a snapshot first. The timeout restarts while the
+ * transfer advances, because its duration depends on the speed of the host and the age of the run.
+ */
+export async function expectCatchUp(
+  node: TestbedNode,
+  what: string,
+  timeoutMs: number,
+  condition: (status: NodeStatus) => boolean | Promise<boolean>,
+): Promise<void> {
+  let receivedMiB = 0;
+  const isMet = async (): Promise<boolean> => {
+    const status = await node.status(timeoutMs);
+    receivedMiB = Number(/([\d.]+) MiB so far/.exec(status.problems.join())?.[1] ?? 0);
+    return condition(status);
+  };
+  // Each poll opens a connection, which takes CPU time from the transfer.
+  await expectEffect(what, timeoutMs, isMet, { everyMs: 100, progress: () => receivedMiB });
 }
 
 /** The current size of a node's log output; 0 if it is empty. */
@@ -45,9 +68,7 @@ export async function logSince(node: TestbedNode, from: number): Promise<string>
 }
 
 /** The node's status; undefined if it does not respond within a second. */
-export async function tryStatus(
-  node: TestbedNode,
-): Promise<Awaited<ReturnType<TestbedNode['status']>> | undefined> {
+export async function tryStatus(node: TestbedNode): Promise<NodeStatus | undefined> {
   try {
     return await node.status(1000);
   } catch {
@@ -59,7 +80,7 @@ export async function tryStatus(
 const statusTimeoutMs = 30_000;
 
 /** Polls until the node returns its status; rejects with NoEffect on timeout. */
-export async function statusOf(node: TestbedNode): ReturnType<TestbedNode['status']> {
+export async function statusOf(node: TestbedNode): Promise<NodeStatus> {
   let status = await tryStatus(node);
   await expectEffect(`${node.id} to respond`, statusTimeoutMs, async () => {
     status ??= await tryStatus(node);

@@ -1,20 +1,18 @@
 // Faults: rolling restart (SIGTERM) and rolling upgrade, with the leader last. Each node hands
 // over, finishes its work and exits with 0.
 import { monotonicMs } from '../../monotonic-clock.ts';
-import { pollUntil } from '../../poll.ts';
 import type { TestbedNode } from '../environments/testbed.ts';
 import { type FaultContext, ViolationError, type Fault, NoEffect } from './fault.ts';
-import { statusOf, idsOf, logEnd, logSince, restartNode } from './node-state.ts';
+import { expectCatchUp, statusOf, idsOf, logEnd, logSince, restartNode } from './node-state.ts';
 
 /** Waits for the condition that docs/operations/operations.md gives to operators. */
 async function untilCaughtUp(ctx: FaultContext, node: TestbedNode): Promise<void> {
   const expected = Number((await statusOf(await ctx.leader())).commit_index);
-  await pollUntil(
-    async () => {
-      const { applied_index: applied, leader_id: leader } = await node.status();
-      return leader !== '' && Number(applied) >= expected;
-    },
-    { what: `${node.id} to catch up after its restart`, timeoutMs: 30_000, everyMs: 30 },
+  await expectCatchUp(
+    node,
+    `${node.id} to catch up after its restart`,
+    30_000,
+    ({ applied_index: applied, leader_id: leader }) => leader !== '' && Number(applied) >= expected,
   );
 }
 
