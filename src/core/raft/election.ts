@@ -41,16 +41,18 @@ function startPreVote(state: RaftState, reason: string): void {
 
 /**
  * "On conversion to candidate" (Raft paper, section 5.2). `countOwnVote` counts the node's own vote
- * once it is durable.
+ * once it is durable. A leadership transfer has no pre-vote.
  */
-function startElection(state: RaftState, failoverTicks: number, transfer: boolean): void {
+function startElection(state: RaftState, preVote: PreCandidate | undefined): void {
+  const transfer = preVote === undefined;
   state.term = nextTerm(state.term);
   state.votedFor = state.id;
   state.elections += 1;
   // Use a full timeout even during fast failover, because the responses wait for disk writes.
-  const timer = { ...randomTimer(state), failoverTicks };
+  const timer = { ...randomTimer(state), failoverTicks: preVote?.timer.failoverTicks ?? 0 };
   const reason = transfer ? 'leadership transfer' : 'won the pre-vote';
-  const role: Candidate = { kind: 'candidate', ballot: new Map(), timer, retries: 0 };
+  const preVotes: Ballot = preVote?.ballot ?? new Map();
+  const role: Candidate = { kind: 'candidate', ballot: new Map(), preVotes, timer, retries: 0 };
   enterRole(state, role, reason);
   requestVotes(state, role, transfer);
 }
@@ -70,17 +72,22 @@ function requestVotes(state: RaftState, { ballot }: Candidate, transfer: boolean
 }
 
 /**
- * True while no voter has rejected this candidate, so the missing votes may only be delayed by slow
- * disks. The candidate then stays in its term: a new term would require every vote to be written
- * again, and no election would finish if a disk write takes longer than the election timeout.
- * Retries are bounded because messages may be lost and the other nodes may elect a leader without
- * this one.
+ * True while the votes that this candidate needs may only be delayed by slow disks. The candidate
+ * then stays in its term: a new term would require every vote to be written again, and no election
+ * would finish if a disk write takes longer than the election timeout. After a rejection, it counts
+ * only on the voters that granted its pre-vote, because any other may be down. Retries are bounded
+ * because messages may be lost and the other nodes may elect a leader without this one.
  */
-function canStillWin({ ballot, retries }: Candidate): boolean {
-  return retries < MAX_RETRIES && ![...ballot.values()].includes(false);
+function canStillWin(state: RaftState, { ballot, preVotes, retries }: Candidate): boolean {
+  if (![...ballot.values()].includes(false)) return retries < MAX_RETRIES;
+  const expected = [...preVotes].filter(([voter]) => !state.deadPeers.has(voter));
+  const result = tallyVotes(state, new Map([...expected, ...ballot]));
+  return result === 'won' && retries < MAX_CONTESTED_RETRIES;
 }
 
 const MAX_RETRIES = 8;
+/** Lower, because two candidates that wait for the same lost voter block each other. */
+const MAX_CONTESTED_RETRIES = 2;
 
 /**
  * Resends RequestVote in the same term after an undecided election timeout. Sends nothing until the
@@ -122,7 +129,7 @@ export function handlePreVote(state: RaftState, from: NodeId, request: PreVote):
  */
 function awaitsVote(state: RaftState): boolean {
   const { role } = state;
-  if (role.kind === 'candidate') return canStillWin(role);
+  if (role.kind === 'candidate') return canStillWin(state, role);
   return state.votedFor !== undefined && state.durableVoteTerm !== state.term;
 }
 
@@ -132,6 +139,9 @@ export function handlePreVoteResponse(
   response: PreVoteResponse,
 ): void {
   const role = state.role;
+  if (role.kind === 'candidate' && response.voteGranted && response.term === state.term) {
+    role.preVotes.set(from, true);
+  }
   if (role.kind !== 'preCandidate') return;
   if (response.voteGranted && response.term !== state.term + 1) return;
   // A delayed rejection from an earlier attempt must not overwrite a granted pre-vote.
@@ -227,7 +237,7 @@ export function tickElection(state: RaftState, countsSilence: boolean): void {
   timer.elapsedTicks += 1;
   if (timer.failoverTicks > 0) timer.failoverTicks -= 1;
   if (timer.elapsedTicks < timer.timeoutTicks) return;
-  if (role.kind === 'candidate' && canStillWin(role)) return waitForVotes(state, role);
+  if (role.kind === 'candidate' && canStillWin(state, role)) return waitForVotes(state, role);
   const blocker = campaignBlocker(state);
   if (blocker !== undefined) return skipCampaign(state, role, blocker);
   return startPreVote(state, timer.failoverTicks > 0 ? 'the leader is gone' : 'election timeout');
@@ -266,13 +276,11 @@ function skipCampaign(
  */
 export function handleTimeoutNow(state: RaftState, from: NodeId): void {
   followLeader(state, from);
-  if (campaignBlocker(state) === undefined) startElection(state, 0, true);
+  if (campaignBlocker(state) === undefined) startElection(state, undefined);
 }
 
 function countPreVotes(state: RaftState, role: PreCandidate): void {
-  if (tallyVotes(state, role.ballot) === 'won') {
-    startElection(state, role.timer.failoverTicks, false);
-  }
+  if (tallyVotes(state, role.ballot) === 'won') startElection(state, role);
 }
 
 function countVotes(state: RaftState, role: Candidate): void {

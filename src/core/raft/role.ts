@@ -45,7 +45,9 @@ export function becomeFollower(
   assert(term >= state.term, 'the term never decreases');
   if (leader !== undefined) state.elections = 0;
   else if (term > state.term) state.elections += 1;
-  const timer = leader === undefined ? retryTimer(state) : randomTimer(state);
+  // A candidate for the next term ends fast failover, because it needs time to persist its vote.
+  const isRetry = leader === undefined && term !== state.term + 1;
+  const timer = isRetry ? retryTimer(state) : randomTimer(state);
   if (term > state.term) {
     state.term = term;
     state.votedFor = undefined;

@@ -89,6 +89,8 @@ export interface PreCandidate {
 export interface Candidate {
   readonly kind: 'candidate';
   readonly ballot: Ballot;
+  /** The responses to the pre-vote for this term, including late ones. */
+  readonly preVotes: Ballot;
   timer: ElectionTimer;
   /** Number of RequestVote retries in this term while waiting for votes to be persisted. */
   retries: number;

@@ -65,8 +65,8 @@ export const electionMutants: readonly Mutant[] = [
     'a candidate counts its own vote before it is durable',
     schedules,
     'core/raft/election.ts',
-    "{ kind: 'candidate', ballot: new Map(), timer, retries: 0 }",
-    "{ kind: 'candidate', ballot: new Map([[state.id, true]]), timer, retries: 0 }",
+    "{ kind: 'candidate', ballot: new Map(), preVotes, timer, retries: 0 }",
+    "{ kind: 'candidate', ballot: new Map([[state.id, true]]), preVotes, timer, retries: 0 }",
   ),
   elections(
     'a candidate requests votes before its own vote is durable',
@@ -154,8 +154,8 @@ export const electionMutants: readonly Mutant[] = [
     'an election times out while slow disks persist the votes',
     scenario('a leader is elected however long the disks take to write a vote'),
     'core/raft/election.ts',
-    'return retries < MAX_RETRIES && ',
-    'return retries < 0 && ',
+    'return retries < MAX_RETRIES;',
+    'return retries < 0;',
     patch(
       'core/raft/election.ts',
       'return state.votedFor !== undefined && state.durableVoteTerm !== state.term;',

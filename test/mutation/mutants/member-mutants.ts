@@ -48,7 +48,7 @@ export const memberMutants: readonly Mutant[] = [
     scenario('a removed node does not disrupt the leader'),
     'core/raft/election.ts',
     "return startPreVote(state, timer.failoverTicks > 0 ? 'the leader is gone' : 'election timeout');",
-    'return startElection(state, 0, false);',
+    "return startElection(state, { kind: 'preCandidate', ballot: new Map(), timer });",
     patch(
       'core/raft/receive.ts',
       'return !request.transfer && hasLeaderContact(state);',

@@ -190,6 +190,15 @@ describe('leader stickiness', () => {
     expect(ticksToPreVote(node)).toBeLessThanOrEqual(5);
   });
 
+  test('fast failover ends if another node has won the pre-vote for the same term', () => {
+    const node = startNode();
+    node.receive(n2, heartbeat(1));
+    node.step({ kind: 'peerDisconnected', peer: n2 });
+    ticksToPreVote(node);
+    node.receive(n3, { kind: 'preVoteResponse', term: inTerm(2), voteGranted: false });
+    expect(ticksToPreVote(node)).toBeGreaterThanOrEqual(30);
+  });
+
   test('a split vote is retried soon during fast failover, otherwise after the timeout', () => {
     const fast = startNode();
     fast.receive(n2, heartbeat(1));
@@ -213,6 +222,52 @@ describe('leader stickiness', () => {
     node.step({ kind: 'peerDisconnected', peer: n2 });
     node.receive(n3, requestVote(2, [0, 0]));
     expect(ticksToPreVote(node)).toBeGreaterThanOrEqual(30);
+  });
+});
+
+describe('a candidate that a rival has rejected', () => {
+  /** Counts the repeated vote requests to n2, which has granted the pre-vote, until the next one. */
+  function retriesOf(node: SingleNode): number {
+    let retries = 0;
+    while (node.raft.view().role === 'candidate') {
+      node.tick();
+      retries += sentTo(node.settle(), n2, 'requestVote').length;
+    }
+    return retries;
+  }
+
+  test('waits two more timeouts for a majority that granted its pre-vote', () => {
+    const node = startNode();
+    node.becomeCandidate();
+    node.vote(n3, false);
+    expect(retriesOf(node)).toBe(2);
+  });
+
+  test('does not wait for a voter whose process is gone', () => {
+    const node = startNode();
+    node.becomeCandidate();
+    node.vote(n3, false);
+    node.step({ kind: 'peerDisconnected', peer: n2 });
+    expect(retriesOf(node)).toBe(0);
+  });
+
+  test('does not wait for a voter that has been silent since the pre-vote', () => {
+    const node = startNode();
+    node.timeOut();
+    node.grantPreVotes(n3);
+    node.settle();
+    node.vote(n3, false);
+    expect(retriesOf(node)).toBe(0);
+  });
+
+  test('counts on a voter whose pre-vote arrived late', () => {
+    const node = startNode();
+    node.timeOut();
+    node.grantPreVotes(n3);
+    node.settle();
+    node.receive(n2, { kind: 'preVoteResponse', term: inTerm(1), voteGranted: true });
+    node.vote(n3, false);
+    expect(retriesOf(node)).toBe(2);
   });
 });
 

@@ -50,7 +50,8 @@ describe('the leader dies', () => {
     { syncTicks: [0, 0, 70], seen: false, within: 2 * 70 + 140 },
     { syncTicks: [55, 55, 55], seen: true, within: 3 * 55 + 10 },
     { syncTicks: [150, 150, 150], seen: true, within: 3 * 150 + 10 },
-    { syncTicks: [35, 35, 35, 35, 35], seen: true, within: 1000 },
+    { syncTicks: [35, 35, 35, 35, 35], seen: true, within: 300 },
+    { syncTicks: [0, 0, 70, 70, 70], seen: true, within: 2 * 70 + 10 },
     { syncTicks: [0, 0, 70, 70, 70], seen: false, within: 1500 },
   ])(
     'with syncs of $syncTicks ticks and death detected: $seen, a new leader takes over within $within',

@@ -142,10 +142,10 @@ describe('Figure 2, Rules: candidates', () => {
     expect(node.raft.view()).toMatchObject({ role: 'follower', term: 1, leader: n3 });
   });
 
-  test('line 4: after a timeout it starts a new election if a voter has rejected it', () => {
+  test('line 4: after a timeout it starts a new election if a voter that it needs has rejected it', () => {
     const node = startNode();
     node.becomeCandidate();
-    node.vote(n3, false);
+    node.vote(n2, false);
     node.timeOut();
     node.settle();
     node.grantPreVotes(n2);
