@@ -32,6 +32,11 @@ const MAX_WAITS = 3;
 const isImpaired = ({ lost, corrupt, lostWrites, needsSnapshot, state }: Machine): boolean =>
   lost || corrupt || lostWrites || needsSnapshot || state.damaged;
 
+function hasMajorityWithout(machine: Machine, voters: readonly Machine[]): boolean {
+  const intact = voters.filter((one) => one !== machine && !isImpaired(one));
+  return 2 * intact.length > voters.length;
+}
+
 /**
  * Whether the machine may lose its data. The cluster must have formed, and a majority of voters
  * must remain regardless of any membership change in flight.
@@ -40,10 +45,8 @@ export function mayLose(
   { members, changing, machines }: Pick<DamageContext, 'members' | 'changing' | 'machines'>,
   machine: Machine,
 ): boolean {
-  if (changing()) return false;
   const voters = members();
-  const intact = voters.filter((one) => one !== machine && !isImpaired(one));
-  if (2 * intact.length <= voters.length) return false;
+  if (changing() || !hasMajorityWithout(machine, voters)) return false;
   if (machine.rejoining) return machine.losses < MAX_LOSSES;
   if ([...machines.values()].some(({ rejoining }) => rejoining)) return false;
   if (machine.node === undefined || machine.node.status().revision === 0) return false;
@@ -140,6 +143,7 @@ export class Damage {
   #damageStaged(machine: Machine, { how, downMs }: StateDamageAction): void {
     const { coverage, startAfter, trace } = this.#env;
     if (this.#env.healed() || !machine.needsSnapshot) return;
+    if (!hasMajorityWithout(machine, this.#env.members())) return;
     machine.crash(false);
     const done = machine.state.damage(how, undefined);
     if (done !== undefined) {
