@@ -104,6 +104,8 @@ export const GRANT_AUTHORS_LEVEL = 21;
 export const SHARES_LEVEL = 21;
 /** A retry gets a result that was stored before access control, even if the write had no effect. */
 export const EARLIER_RESULT_LEVEL = 21;
+/** Resolving an unchanged service again changes no weight. */
+export const STABLE_WEIGHTS_LEVEL = 21;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 21;

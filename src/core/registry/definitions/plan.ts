@@ -1,5 +1,9 @@
 // Compares a service's records with what its definition requires, and lists the writes. Read-only.
-import { PORT_SHARES_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import {
+  PORT_SHARES_LEVEL,
+  PROTECTION_LEVEL,
+  STABLE_WEIGHTS_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { groupBy } from '../../../shared/lib/group-by.ts';
 import { recordCost } from '../catalog.ts';
 import { type FailoverSources, type Source, subsetIn } from './failover-sources.ts';
@@ -64,8 +68,11 @@ export function planWrites(membership: Membership, allowance: number): Plan {
   }));
   const scale = chooseScale(weighted, stored.scale);
   const lists = weighted.map((subset) => {
-    const weights = assignWeights(subset, scale);
-    const { group } = subset;
+    const { group, isUniform } = subset;
+    let weights = assignWeights(subset, scale);
+    // The next resolution reads the common factor from the rounded weights, so round as it will.
+    if (isUniform && group.members.some(({ level }) => level >= STABLE_WEIGHTS_LEVEL))
+      weights = assignWeights({ ...subset, current: weights }, scale);
     return writesFor(group.members, (_, at) => ({
       status: 'healthy',
       weight: weights[at] ?? 1,

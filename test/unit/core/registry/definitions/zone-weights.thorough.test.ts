@@ -1,7 +1,11 @@
 // SDKs of 0.3.0 infer a subset from the ratio of weight to registered weight, and prefer their zone
 // only within a subset. Instances in several zones therefore need the same ratio.
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL, PORT_SHARES_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import {
+  NEWEST_LEVEL,
+  PORT_SHARES_LEVEL,
+  PROTECTION_LEVEL,
+} from '../../../../../src/shared/model/command-levels.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
 import { deregister, register, registerBatch } from '../fixtures.ts';
 import {
@@ -57,6 +61,25 @@ test.for([
     check();
   },
 );
+
+/** The number of records that a follow-up entry without any work rewrites, for each size. */
+function needlessWrites(level: number): readonly number[] {
+  return range(20).map((extra) => {
+    const { apply, groups, registry } = newSession(level);
+    const weighted = (at: number) => ({ ...instance(at), weight: 7 + 10 * (at % 4) });
+    apply(registerBatch(...range(11 + extra).map(weighted)));
+    apply(put(registry, { split: [subset('v1', 100)] }));
+    groups.length = 0;
+    const services = [{ namespace: 'default', name: 'web', version: 1, scan: undefined }];
+    apply({ kind: 'resolveDefinitions', memberLimit: MEMBER_LIMIT, services });
+    return groups.flatMap(({ changes }) => changes).length;
+  });
+}
+
+test('resolving an unchanged service changes no weight, except in the entries of 0.5.0', () => {
+  expect(Math.max(...needlessWrites(NEWEST_LEVEL))).toBe(0);
+  expect(Math.max(...needlessWrites(PROTECTION_LEVEL))).toBeGreaterThan(0);
+});
 
 test('the upgrade makes unequal weights equal', () => {
   const { registry, write, check } = splitService(30, 10, PORT_SHARES_LEVEL);
