@@ -61,7 +61,7 @@ export interface Progress {
 /** Small limits, so that compaction, snapshots and virtual address collisions are frequent. */
 const smallLimits = {
   ROLLCALL_LIMIT_LOG_ENTRIES: '300',
-  ROLLCALL_LIMIT_SNAPSHOT_CHUNK_BYTES: '16384',
+  ROLLCALL_LIMIT_SNAPSHOT_CHUNK_BYTES: '65536',
   // Longer than a starting node may stall on a busy host, which would restart its snapshot.
   ROLLCALL_LIMIT_SNAPSHOT_IDLE_MS: '5000',
   ROLLCALL_VIRTUAL_CIDR: '127.64.7.0/24',

@@ -25,7 +25,7 @@ export class TaskGroup {
         this.#sleepers.delete(wake);
         resolve();
       };
-      const timer = setTimeout(wake, forMs);
+      const timer = setTimeout(wake, Math.max(0, forMs));
       this.#sleepers.add(wake);
     });
   }
