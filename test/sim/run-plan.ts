@@ -113,8 +113,15 @@ async function converge(sim: Simulation, when: string): Promise<void> {
   const { definitions, network, raftLimits } = plan.parameters;
   const isSlow = definitions && network.sitesMs && raftLimits.maxInflightMessages === 2;
   const sendingMs = isSlow ? ledger.committed.length * SEND_ENTRY_MS : 0;
-  const withinMs = CONVERGENCE_MS + applyingMs + sendingMs;
+  const withinMs = CONVERGENCE_MS + applyingMs + sendingMs + repeatedTransferMs(sim);
   await until(sim, withinMs, () => sim.converged, `everything converged ${when}`);
+}
+
+/** A corrupt record shows only at the end of a transfer, so the link must carry the state twice. */
+function repeatedTransferMs({ plan, coverage, members }: Simulation): number {
+  const { bytesPerMs } = plan.parameters.network;
+  if (bytesPerMs === undefined || coverage.of('chunksGarbled') === 0) return 0;
+  return Math.max(...members.map(({ state }) => state.bytes)) / bytesPerMs;
 }
 
 async function until(

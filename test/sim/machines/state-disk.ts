@@ -94,6 +94,11 @@ export class StateDisk {
     return this.damaged || this.failWrites > 0;
   }
 
+  /** The size of the stored values. */
+  get bytes(): number {
+    return [...this.#state.records.values()].reduce((sum, { length }) => sum + length, 0);
+  }
+
   /** Copies the current content, to restore it later or on another machine. */
   copy(): OwnedState {
     return copied({ state: this.#state, owner: this.#owner });
