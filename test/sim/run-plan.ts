@@ -11,7 +11,7 @@ import { removeRecord } from '../support/checkers/instance-text.ts';
 import { verifyAddresses } from './ledgers/addresses.ts';
 import { verifyChecks } from './clients/checked.ts';
 import type { Coverage } from './coverage.ts';
-import type { Plan } from './plan/plan.ts';
+import { hasAgents, type Plan } from './plan/plan.ts';
 import { everything } from './clients/reader.ts';
 import { contentOf, putRecord } from './clients/record-text.ts';
 import { replayOrder, type ReplayedOrder } from './ledgers/replay-order.ts';
@@ -109,10 +109,13 @@ async function converge(sim: Simulation, when: string): Promise<void> {
   const { plan, ledger } = sim;
   // A node that lost its state reapplies the whole log, using two thirds of its time.
   const applyingMs = 1.5 * ledger.committed.length * (plan.parameters.applyMs ?? 0);
-  // Definitions lengthen the log, which a small window sends between sites a few entries at a time.
+  // Definitions and agents lengthen the log, which a small window sends between sites a few entries
+  // at a time.
   const { definitions, network, raftLimits } = plan.parameters;
-  const isSlow = definitions && network.sitesMs && raftLimits.maxInflightMessages === 2;
-  const sendingMs = isSlow ? ledger.committed.length * SEND_ENTRY_MS : 0;
+  const isLong = definitions === true || hasAgents(plan);
+  const isSlow = isLong && network.sitesMs && raftLimits.maxInflightMessages === 2;
+  const lastIndexes = sim.members.map(({ node }) => node?.status().lastIndex ?? 0);
+  const sendingMs = isSlow ? Math.max(ledger.committed.length, ...lastIndexes) * SEND_ENTRY_MS : 0;
   const withinMs = CONVERGENCE_MS + applyingMs + sendingMs + repeatedTransferMs(sim);
   await until(sim, withinMs, () => sim.converged, `everything converged ${when}`);
 }

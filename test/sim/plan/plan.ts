@@ -156,7 +156,8 @@ export function withDefinitions(plan: Plan): Plan {
   );
 }
 
-const hasAgents = ({ actions }: Plan): boolean => actions.some(({ client }) => client === 'agent');
+export const hasAgents = ({ actions }: Plan): boolean =>
+  actions.some(({ client }) => client === 'agent');
 
 /** The same plan with an agent, which has no token and so needs a plan without access control. */
 export const withAgents = (plan: Plan): Plan =>
