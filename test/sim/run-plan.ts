@@ -63,11 +63,14 @@ export async function runPlan(plan: Plan, options: SimulationOptions = {}): Prom
     const stableFromMs = Math.max(timeline.nowMs, sim.leaderSinceMs);
     const { highestTerm } = sim;
     const { doubleRetransmits } = sim.network.counts;
+    const transfers = sim.coverage.of('transfersStarted');
     await timeline.run(timeline.nowMs + SILENCE_MS);
     await converge(sim, 'at the end');
     const toMs = timeline.nowMs;
     const hadLongDelay = sim.network.counts.doubleRetransmits > doubleRetransmits;
-    if (sim.highestTerm !== highestTerm && !hadLongDelay) {
+    // The leader may wait for the target of a transfer after the operator has given up.
+    const wasRequested = hasTransfer(plan) && sim.coverage.of('transfersStarted') > transfers;
+    if (sim.highestTerm !== highestTerm && !hadLongDelay && !wasRequested) {
       const evidence = `the term rose from ${highestTerm} to ${sim.highestTerm} while nothing was wrong`;
       sim.violations.push({ guarantee: 'G16', evidence });
     }
@@ -104,6 +107,9 @@ export async function runPlan(plan: Plan, options: SimulationOptions = {}): Prom
     levels: new Set(commands.flatMap((one) => [levelOfCommand(one), requiredLevel(one.body)])),
   };
 }
+
+const hasTransfer = ({ actions }: Plan): boolean =>
+  actions.some(({ action }) => action.kind === 'operate' && action.operation.kind === 'transfer');
 
 async function converge(sim: Simulation, when: string): Promise<void> {
   const { plan, ledger } = sim;
