@@ -18,13 +18,14 @@ import type {
   WriteRequest,
   FormationFrame,
 } from '../../ports/peer-protocol.ts';
+import type { Message } from '../../raft/index.ts';
 import {
   type PresentedCredentials,
   type Authentication,
   resolveGrant,
 } from '../../registry/index.ts';
 import { PeerRequests } from '../peers/peer-requests.ts';
-import { isResponse } from '../peers/raft-traffic.ts';
+import { isRequest, isResponse } from '../peers/raft-traffic.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Barrier } from '../drains/barrier.ts';
@@ -52,7 +53,10 @@ import type { OverloadGrace } from '../leases/overload-grace.ts';
 import type { CallerSearch } from '../callers/caller-search.ts';
 
 interface Context
-  extends Pick<Environment, 'clock' | 'limits' | 'quorumMs' | 'firstId' | 'registry'> {
+  extends Pick<
+    Environment,
+    'clock' | 'limits' | 'quorumMs' | 'firstId' | 'registry' | 'transport'
+  > {
   readonly core: RaftHandle;
   readonly writes: Writes;
   readonly leases: Leases;
@@ -201,13 +205,11 @@ export class PeerDispatcher implements Component {
   }
 
   #dispatch(from: NodeId, frame: PeerFrame): void {
-    const { writes, router, snapshotSource, snapshotPull, core, peers } = this.#node;
+    const { writes, router, snapshotSource, snapshotPull, peers } = this.#node;
     const { members, streams, hashes, barrier, checks } = this.#node;
     switch (frame.kind) {
       case 'raft':
-        if (!this.#isTrusted(from)) return;
-        if (isResponse(frame.message) && !peers.isFromMember(from)) return;
-        return core.push({ kind: 'message', from, message: frame.message });
+        return this.#onRaftMessage(from, frame.message);
       case 'formation':
         return streams.onFormation(from, frame);
       case 'writeRequest':
@@ -271,6 +273,17 @@ export class PeerDispatcher implements Component {
         this.#appliedProbes.resolve(frame.id, true);
         return barrier.onResponse(from, frame);
     }
+  }
+
+  #onRaftMessage(from: NodeId, message: Message): void {
+    const { peers, core, transport } = this.#node;
+    if (!this.#isTrusted(from)) {
+      // The peer's handshake may predate its readmission. The next one shows its newer log.
+      if (isRequest(message)) transport.closeInbound(from);
+      return;
+    }
+    if (isResponse(message) && !peers.isFromMember(from)) return;
+    core.push({ kind: 'message', from, message });
   }
 
   #onMemberFrame(

@@ -119,6 +119,23 @@ describe('a node whose log is lost', () => {
     await expectInSync(cluster, 10);
   });
 
+  test('leads a node that saw only the first step of its readmission', async () => {
+    const ids = ['n1', 'n2', 'n3', 'n4', 'n5'];
+    const cluster = await MemoryCluster.elected({ ids });
+    await populate(cluster, 3);
+    const leader = cluster.leader() ?? '';
+    const [victim = '', lagging = ''] = cluster.followers();
+    await corrupt(cluster, victim);
+    await cluster.clock.until(() => !cluster.members(lagging).includes(victim), 'the removal');
+    cluster.network.cut(leader, lagging);
+    await cluster.clock.until(() => cluster.members(leader) === ids.join(' '), 'the promotion');
+    await cluster.change(leader, { kind: 'transfer', nodeId: nodeId(victim) });
+    cluster.network.heal();
+    await restored(cluster, ids.join(' '));
+    expect(cluster.leader()).toBe(victim);
+    await expectInSync(cluster, 3);
+  });
+
   test('waits indefinitely when two of three lose their logs, because writes may be lost', async () => {
     const cluster = await MemoryCluster.elected();
     await populate(cluster, 3);

@@ -225,17 +225,17 @@ describe('leader stickiness', () => {
   });
 });
 
-describe('a candidate that a rival has rejected', () => {
-  /** Counts the repeated vote requests to n2, which has granted the pre-vote, until the next one. */
-  function retriesOf(node: SingleNode): number {
-    let retries = 0;
-    while (node.raft.view().role === 'candidate') {
-      node.tick();
-      retries += sentTo(node.settle(), n2, 'requestVote').length;
-    }
-    return retries;
+/** Counts the repeated vote requests to n2, which has granted the pre-vote, until the next one. */
+function retriesOf(node: SingleNode): number {
+  let retries = 0;
+  while (node.raft.view().role === 'candidate') {
+    node.tick();
+    retries += sentTo(node.settle(), n2, 'requestVote').length;
   }
+  return retries;
+}
 
+describe('a candidate that a rival has rejected', () => {
   test('waits two more timeouts for a majority that granted its pre-vote', () => {
     const node = startNode();
     node.becomeCandidate();

@@ -33,7 +33,11 @@ function leader(): { state: RaftState; role: Leader } {
   const one = state();
   one.term = term(3);
   const timer = randomTimer(one);
-  enterRole(one, { kind: 'candidate', ballot: new Map(), timer, retries: 0 }, 'test');
+  enterRole(
+    one,
+    { kind: 'candidate', ballot: new Map(), preVotes: new Map(), timer, retries: 0 },
+    'test',
+  );
   becomeLeader(one);
   if (one.role.kind !== 'leader') throw new Error('not a leader');
   return { state: one, role: one.role };

@@ -62,11 +62,12 @@ test.for([
   },
 );
 
+const weighted = (at: number) => ({ ...instance(at), weight: 7 + 10 * (at % 4) });
+
 /** The number of records that a follow-up entry without any work rewrites, for each size. */
 function needlessWrites(level: number): readonly number[] {
   return range(20).map((extra) => {
     const { apply, groups, registry } = newSession(level);
-    const weighted = (at: number) => ({ ...instance(at), weight: 7 + 10 * (at % 4) });
     apply(registerBatch(...range(11 + extra).map(weighted)));
     apply(put(registry, { split: [subset('v1', 100)] }));
     groups.length = 0;
