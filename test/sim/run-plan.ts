@@ -41,7 +41,6 @@ const TIMEOUT_MS = 6000;
  */
 const SILENCE_MS = 3400;
 const POLL_MS = 20;
-const SEND_ENTRY_MS = 10;
 const everyChange = {
   namespace: '*',
   serviceName: '',
@@ -115,15 +114,18 @@ async function converge(sim: Simulation, when: string): Promise<void> {
   const { plan, ledger } = sim;
   // A node that lost its state reapplies the whole log, using two thirds of its time.
   const applyingMs = 1.5 * ledger.committed.length * (plan.parameters.applyMs ?? 0);
-  // Definitions and agents lengthen the log, which a small window sends between sites a few entries
-  // at a time.
-  const { definitions, network, raftLimits } = plan.parameters;
-  const isLong = definitions === true || hasAgents(plan);
-  const isSlow = isLong && network.sitesMs && raftLimits.maxInflightMessages === 2;
-  const lastIndexes = sim.members.map(({ node }) => node?.status().lastIndex ?? 0);
-  const sendingMs = isSlow ? Math.max(ledger.committed.length, ...lastIndexes) * SEND_ENTRY_MS : 0;
-  const withinMs = CONVERGENCE_MS + applyingMs + sendingMs + repeatedTransferMs(sim);
+  const withinMs = CONVERGENCE_MS + applyingMs + sendingMs(sim) + repeatedTransferMs(sim);
   await until(sim, withinMs, () => sim.converged, `everything converged ${when}`);
+}
+
+/** Definitions and agents lengthen the log, which a window of two messages sends slowly. */
+function sendingMs({ plan, ledger, members }: Simulation): number {
+  const { definitions, network, raftLimits } = plan.parameters;
+  if (raftLimits.maxInflightMessages > 2 || !(definitions === true || hasAgents(plan))) return 0;
+  const lastIndexes = members.map(({ node }) => node?.status().lastIndex ?? 0);
+  // Two entries for each round trip between the farthest sites.
+  const [farthest = 0, next = 0] = (network.sitesMs ?? []).toSorted((a, b) => b - a);
+  return Math.max(ledger.committed.length, ...lastIndexes) * (farthest + next);
 }
 
 /** A corrupt record shows only at the end of a transfer, so the link must carry the state twice. */
