@@ -225,13 +225,14 @@ export class SnapshotSource implements Component {
 
   /**
    * Whether to reuse the transfer, because the request may be a resend from before the first
-   * response arrived. If the log is compacted beyond the snapshot's index, the peer already has
-   * this snapshot and needs a newer one.
+   * response arrived. If all of it was sent, or the log is compacted beyond the snapshot's index, the
+   * peer may already have this snapshot and need a newer one.
    */
-  #isReusable({ starts, openedMs, view }: Transfer): boolean {
+  #isReusable({ starts, hashed, openedMs, view }: Transfer): boolean {
     const { clock, core } = this.#node;
     const { index } = view.header;
-    return starts.length <= 2 && index >= core.compactedIndex && clock.now() < openedMs + REUSE_MS;
+    const isAtStart = hashed <= 1 && hashed < starts.length;
+    return isAtStart && index >= core.compactedIndex && clock.now() < openedMs + REUSE_MS;
   }
 
   /** Returns undefined if too many snapshots are open or this node has no state to serve. */

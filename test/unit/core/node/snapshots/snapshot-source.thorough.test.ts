@@ -38,6 +38,25 @@ test('a chunk requested again while queued is sent once, for the newest request'
   expect(node.failures).toEqual([]);
 });
 
+test.for([
+  { records: 50, snapshots: 1 },
+  { records: 1, snapshots: 2 },
+])(
+  'a repeated first request reuses a snapshot of $records records unless all of it was sent',
+  async ({ records, snapshots }) => {
+    const clock = new FakeClock();
+    const node = new SourceNode(clock);
+    await node.fill(records);
+    const ids = new Set<string>();
+    for (const id of [1, 2]) {
+      const request = { kind: 'snapshotRequest', id, snapshotId: '', chunk: 0 } as const;
+      node.source.serve(OTHER, request, ({ snapshotId }) => ids.add(snapshotId));
+      await clock.settle();
+    }
+    expect(ids.size).toBe(snapshots);
+  },
+);
+
 test('a corrupt state is detected during the transfer, and its last chunk is not sent (G13)', async () => {
   const env = new TransferFixture();
   const source = env.node();
