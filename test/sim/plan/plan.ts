@@ -187,19 +187,19 @@ function withActions(
   };
 }
 
-/**
- * Copies and agents make snapshots larger, so that they have more than one large chunk. A narrow
- * link must carry a chunk before the snapshot is closed as idle.
- */
+/** Copies and agents make snapshots larger, so that they have more than one large chunk. */
 function forLargerStates(parameters: Parameters): Parameters {
+  const { network } = parameters;
+  if (network.bytesPerMs === undefined) return parameters;
+  return { ...parameters, network: { ...network, bytesPerMs: 2 * network.bytesPerMs } };
+}
+
+/** A narrow link must carry a window of chunks before the snapshot is closed as idle. */
+function forNarrowLinks(parameters: Parameters): Parameters {
   const { network, retention } = parameters;
   if (network.bytesPerMs === undefined) return parameters;
   const idleSnapshotMs = Math.max(retention.idleSnapshotMs ?? 0, 2000);
-  return {
-    ...parameters,
-    network: { ...network, bytesPerMs: 2 * network.bytesPerMs },
-    retention: { ...retention, idleSnapshotMs },
-  };
+  return { ...parameters, retention: { ...retention, idleSnapshotMs } };
 }
 
 /**
@@ -223,7 +223,7 @@ export const replayOf = (plan: Plan): string =>
   `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --access-control' : ''}${plan.parameters.definitions ? ' --service-definitions' : ''}${hasAgents(plan) ? ' --agents' : ''}`;
 
 export function drawPlan(seed: number, chaosMs: number): Plan {
-  const drawn = drawParameters(seed, chaosMs);
+  const drawn = forNarrowLinks(drawParameters(seed, chaosMs));
   const slowDisks = drawSlowDisks(seed, drawn);
   const parameters = slowDisks.length > 0 ? withWholeBatches(drawn) : drawn;
   const random = seededRandom(seed ^ 0x2545f491);
