@@ -114,7 +114,7 @@ async function converge(sim: Simulation, when: string): Promise<void> {
   const { plan, ledger } = sim;
   // A node that lost its state reapplies the whole log, using two thirds of its time.
   const applyingMs = 1.5 * ledger.committed.length * (plan.parameters.applyMs ?? 0);
-  const withinMs = CONVERGENCE_MS + applyingMs + sendingMs(sim) + repeatedTransferMs(sim);
+  const withinMs = CONVERGENCE_MS + applyingMs + sendingMs(sim) + transferMs(sim);
   await until(sim, withinMs, () => sim.converged, `everything converged ${when}`);
 }
 
@@ -128,11 +128,11 @@ function sendingMs({ plan, ledger, members }: Simulation): number {
   return Math.max(ledger.committed.length, ...lastIndexes) * (farthest + next);
 }
 
-/** A corrupt record shows only at the end of a transfer, so the link must carry the state twice. */
-function repeatedTransferMs({ plan, coverage, members }: Simulation): number {
-  const { bytesPerMs } = plan.parameters.network;
-  if (bytesPerMs === undefined || coverage.of('chunksGarbled') === 0) return 0;
-  return Math.max(...members.map(({ state }) => state.bytes)) / bytesPerMs;
+/** The time that a narrow link needs for a snapshot. A corrupt record shows only at its end. */
+function transferMs({ plan, coverage, members }: Simulation): number {
+  const { bytesPerMs = Number.POSITIVE_INFINITY } = plan.parameters.network;
+  const transfers = coverage.of('chunksGarbled') > 0 ? 2 : 1;
+  return (transfers * Math.max(...members.map(({ state }) => state.bytes))) / bytesPerMs;
 }
 
 async function until(
