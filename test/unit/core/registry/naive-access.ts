@@ -165,6 +165,11 @@ export class NaiveAccess {
       : { ...rest, replaced: { count: reported.length, reported } };
   }
 
+  /** Only administrators create grants here, so each grant is a team of its own. */
+  teamOf({ header }: Command): string {
+    return [...this.#grants].find(([, { number }]) => number === header.grant)?.[0] ?? '';
+  }
+
   #grantOf({ header }: Command): NaiveGrant | undefined {
     return [...this.#grants.values()].find(({ number }) => number === header.grant);
   }

@@ -13,10 +13,11 @@ export interface NaiveDeduplicationEntry {
   readonly result: ApplyResult;
   /** The service of an instance named only by id. */
   readonly service: string | undefined;
+  readonly team: string;
   readonly timeMs: number;
 }
 
-type NewEntry = Pick<NaiveDeduplicationEntry, 'result' | 'service' | 'timeMs'> & {
+type NewEntry = Pick<NaiveDeduplicationEntry, 'result' | 'service' | 'team' | 'timeMs'> & {
   readonly level: number;
 };
 
@@ -71,8 +72,17 @@ export class NaiveDeduplicationTable {
     const { fingerprint } = command;
     for (const scope of scopes) {
       this.#all.push({ key: keyOf(command), scope, grant, fingerprint, ...fields });
-      if (this.#all.length > this.#capacity) this.#all.shift();
+      if (this.#all.length > this.#capacity) this.#evict();
     }
+  }
+
+  /** Evicts from the largest team. A tie goes to that of the oldest entry, then to the first name. */
+  #evict(): void {
+    const teams = this.#all.map(({ team }) => team);
+    const sizeOf = (name: string): number => teams.filter((team) => team === name).length;
+    const names = [teams[0] ?? '', ...[...new Set(teams)].toSorted()];
+    const max = Math.max(...names.map(sizeOf));
+    this.#all.splice(teams.indexOf(names.find((name) => sizeOf(name) === max) ?? ''), 1);
   }
 
   #lookup(

@@ -73,7 +73,8 @@ export class NaiveRegistry {
     const service = named && this.#find(named.namespace, named.instanceId)?.serviceName;
     const result = this.#applyBody(command);
     if (result.kind === 'unknownCaller') return result;
-    this.#dedup.add(command, { result, service, timeMs, level });
+    const team = level >= 21 ? this.#access.teamOf(command) : '';
+    this.#dedup.add(command, { result, service, team, timeMs, level });
     return result;
   }
 
