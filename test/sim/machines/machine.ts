@@ -223,7 +223,8 @@ export class Machine {
   }
 
   get lostWrites(): boolean {
-    if ((this.node?.status().lastIndex ?? 0) >= this.#forgotten) this.#forgotten = 0;
+    // The last index also covers a snapshot that is not on disk yet.
+    if ((this.node?.status().appliedIndex ?? 0) >= this.#forgotten) this.#forgotten = 0;
     return this.#forgotten > 0;
   }
 
