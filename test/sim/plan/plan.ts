@@ -289,14 +289,19 @@ function drawChecks(seed: number, chaosMs: number): readonly (readonly [number, 
 
 /**
  * Makes a batch one write. With the small frames and segments of other seeds it would be a dozen
- * slow ones.
+ * slow ones. Their windows would carry fewer entries for each sync than the clients write.
  */
 function withWholeBatches(parameters: Parameters): Parameters {
   return {
     ...parameters,
     maxFrameBytes: 1 << 20,
     segmentBytes: 64 << 10,
-    raftLimits: { ...parameters.raftLimits, diskStallTicks: 100 },
+    raftLimits: {
+      ...parameters.raftLimits,
+      diskStallTicks: 100,
+      maxInflightMessages: 256,
+      maxInflightBytes: 8 << 20,
+    },
   };
 }
 
