@@ -127,7 +127,7 @@ const HEAD_START_MS = 1000;
 /** The seed's plan with access control: the same actions slightly later, plus tenants. */
 export function drawGuardedPlan(seed: number, chaosMs: number): Plan {
   const open = drawPlan(seed, chaosMs);
-  const parameters = { ...open.parameters, chaosMs: chaosMs + HEAD_START_MS };
+  const parameters = { ...forMoreWrites(open), chaosMs: chaosMs + HEAD_START_MS };
   const later = open.actions.map((one) => ({ ...one, atMs: one.atMs + HEAD_START_MS }));
   const added = drawAccess(seed, parameters.chaosMs).map(
     ([atMs, client, does], position): Planned => ({
@@ -149,7 +149,7 @@ export function withDefinitions(plan: Plan): Plan {
   return withActions(
     {
       seed,
-      parameters: { ...forLargerStates(parameters), definitions: true, holdLevelUntilMs },
+      parameters: { ...forLargerStates(plan), definitions: true, holdLevelUntilMs },
       actions,
     },
     drawn,
@@ -164,7 +164,7 @@ export const withAgents = (plan: Plan): Plan =>
   hasAgents(plan) || isGuarded(plan)
     ? plan
     : withActions(
-        { ...plan, parameters: forLargerStates(plan.parameters) },
+        { ...plan, parameters: forLargerStates(plan) },
         drawAgents(plan.seed, plan.parameters.chaosMs),
       );
 
@@ -188,18 +188,26 @@ function withActions(
 }
 
 /** Copies and agents make snapshots larger, so that they have more than one large chunk. */
-function forLargerStates(parameters: Parameters): Parameters {
+function forLargerStates(plan: Plan): Parameters {
+  const parameters = forMoreWrites(plan);
   const { network } = parameters;
   if (network.bytesPerMs === undefined) return parameters;
   return { ...parameters, network: { ...network, bytesPerMs: 2 * network.bytesPerMs } };
 }
 
-/** A narrow link must carry a window of chunks before the snapshot is closed as idle. */
-function forNarrowLinks(parameters: Parameters): Parameters {
-  const { network, retention } = parameters;
-  if (network.bytesPerMs === undefined) return parameters;
+/**
+ * Fits the limits to a plan with further clients. A narrow link must carry a window of chunks before
+ * the snapshot is closed as idle, and each sync of a slow disk the entries of its duration.
+ */
+function forMoreWrites({ seed, parameters }: Plan): Parameters {
+  const { network, retention, raftLimits } = parameters;
   const idleSnapshotMs = Math.max(retention.idleSnapshotMs ?? 0, 2000);
-  return { ...parameters, retention: { ...retention, idleSnapshotMs } };
+  const window = { maxInflightMessages: 256, maxInflightBytes: 8 << 20 };
+  return {
+    ...parameters,
+    ...(network.bytesPerMs !== undefined && { retention: { ...retention, idleSnapshotMs } }),
+    ...(drawSlowDisks(seed, parameters).length > 0 && { raftLimits: { ...raftLimits, ...window } }),
+  };
 }
 
 /**
@@ -223,7 +231,7 @@ export const replayOf = (plan: Plan): string =>
   `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --access-control' : ''}${plan.parameters.definitions ? ' --service-definitions' : ''}${hasAgents(plan) ? ' --agents' : ''}`;
 
 export function drawPlan(seed: number, chaosMs: number): Plan {
-  const drawn = forNarrowLinks(drawParameters(seed, chaosMs));
+  const drawn = drawParameters(seed, chaosMs);
   const slowDisks = drawSlowDisks(seed, drawn);
   const parameters = slowDisks.length > 0 ? withWholeBatches(drawn) : drawn;
   const random = seededRandom(seed ^ 0x2545f491);
@@ -289,19 +297,14 @@ function drawChecks(seed: number, chaosMs: number): readonly (readonly [number, 
 
 /**
  * Makes a batch one write. With the small frames and segments of other seeds it would be a dozen
- * slow ones. Their windows would carry fewer entries for each sync than the clients write.
+ * slow ones.
  */
 function withWholeBatches(parameters: Parameters): Parameters {
   return {
     ...parameters,
     maxFrameBytes: 1 << 20,
     segmentBytes: 64 << 10,
-    raftLimits: {
-      ...parameters.raftLimits,
-      diskStallTicks: 100,
-      maxInflightMessages: 256,
-      maxInflightBytes: 8 << 20,
-    },
+    raftLimits: { ...parameters.raftLimits, diskStallTicks: 100 },
   };
 }
 
