@@ -121,7 +121,7 @@ async function converge(sim: Simulation, when: string): Promise<void> {
 /** Definitions and agents lengthen the log, which a window of two messages sends slowly. */
 function sendingMs({ plan, ledger, members }: Simulation): number {
   const { definitions, network, raftLimits } = plan.parameters;
-  if (raftLimits.maxInflightMessages > 2 || !(definitions === true || hasAgents(plan))) return 0;
+  if (raftLimits.maxInflightMessages !== 2 || !(definitions === true || hasAgents(plan))) return 0;
   const lastIndexes = members.map(({ node }) => node?.status().lastIndex ?? 0);
   // Two entries for each round trip between the farthest sites.
   const [farthest = 0, next = 0] = (network.sitesMs ?? []).toSorted((a, b) => b - a);

@@ -1,3 +1,4 @@
+// The timeout of a poll measures the time without progress.
 import { expect, test } from 'vitest';
 import { pollUntil } from './poll.ts';
 
