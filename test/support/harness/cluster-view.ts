@@ -1,6 +1,7 @@
 // Queries all nodes for the cluster's leader, health and final state.
 import { setTimeout as delay } from 'node:timers/promises';
 import type { StatusResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
+import { CatchUp } from './catch-up.ts';
 import { finalList } from './final-list.ts';
 import { monotonicMs } from '../monotonic-clock.ts';
 import { pollUntil } from '../poll.ts';
@@ -64,6 +65,7 @@ export async function findLeader(testbed: Testbed): Promise<TestbedNode> {
  */
 export async function untilHealthy(testbed: Testbed, signal: AbortSignal): Promise<void> {
   let summary = '';
+  const catchUp = new CatchUp();
   const beganAtMs = monotonicMs();
   try {
     await pollUntil(
@@ -80,14 +82,11 @@ export async function untilHealthy(testbed: Testbed, signal: AbortSignal): Promi
           .join('\n');
         const leader = leaderOf(results);
         if (leader === undefined || results.length < testbed.nodes.length) return false;
-        // A node behind the leader's compaction point needs a snapshot, however small its lag.
-        const required = Math.max(
-          Number(leader.status.commit_index) - toleratedLag,
-          Number(leader.status.first_index) - 1,
-        );
-        return results.every(
-          ({ status }) =>
-            status.leader_id === leader.node.id && Number(status.applied_index) >= required,
+        if (results.some(({ status }) => status.leader_id !== leader.node.id)) return false;
+        const { first_index: first, commit_index: commit } = leader.status;
+        return catchUp.isReached(
+          { firstIndex: Number(first), commitIndex: Number(commit) },
+          results.map(({ status }) => Number(status.applied_index)),
         );
       },
       { what: 'all nodes to be healthy', timeoutMs: healthyTimeoutMs, everyMs: 50 },
@@ -104,9 +103,6 @@ export async function untilHealthy(testbed: Testbed, signal: AbortSignal): Promi
     );
   }
 }
-
-/** Entries that may be in flight to a node under load. */
-const toleratedLag = 500;
 
 /**
  * Each node's state hash once all have applied the same index, or the current hashes after 20 s.
