@@ -202,6 +202,9 @@ export function utf8(text: string): Uint8Array {
   return bytes;
 }
 
+/** Up to this length, a loop avoids the cost of a view and a native call. */
+const MAX_LOOP_BYTES = 64;
+
 /** Whether `bytes` from `start` to `end` equals `wanted`. */
 export function sameBytes(
   bytes: Uint8Array,
@@ -210,6 +213,8 @@ export function sameBytes(
   wanted: Uint8Array,
 ): boolean {
   if (end - start !== wanted.length) return false;
+  if (wanted.length > MAX_LOOP_BYTES)
+    return Buffer.compare(bytes.subarray(start, end), wanted) === 0;
   for (let index = 0; index < wanted.length; index++) {
     if (bytes[start + index] !== wanted[index]) return false;
   }
