@@ -8,7 +8,7 @@ import type { RegistryState } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
 import { findDefined } from './defined-services.ts';
 import { type Definition, fallbackShares, sharesOf, withoutRules } from './definition.ts';
-import { type Member, memberOf, type StatusView } from './members.ts';
+import { type Eligibility, memberOf, type StatusView } from './members.ts';
 
 /** The instances that are registered under a service's name and get traffic there. */
 export interface Source {
@@ -76,7 +76,7 @@ export class FailoverSources {
 }
 
 /** The subset that a failover member has in its source. */
-export const subsetIn = ({ members }: Source, { original }: Member): number =>
+export const subsetIn = ({ members }: Source, { original }: Eligibility): number =>
   members.get(original) ?? 0;
 
 /**

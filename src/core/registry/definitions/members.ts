@@ -60,6 +60,29 @@ export interface Member {
 /** Lets a membership be computed as if some instances had another status. Undefined: their own. */
 export type StatusView = (original: InstanceEntry) => Status | undefined;
 
+/** What decides whether an instance gets a copy. It costs a fraction of a whole member. */
+export type Eligibility = Pick<
+  Member,
+  'role' | 'original' | 'record' | 'subset' | 'status' | 'hasPort'
+>;
+
+export function eligibilityOf(
+  definition: Definition,
+  original: InstanceEntry,
+  isOwn = false,
+): Eligibility {
+  const { record } = original;
+  const role = isOwn ? 'own' : selects(definition, record) ? 'selected' : 'failover';
+  return {
+    role,
+    original,
+    record,
+    subset: subsetOf(definition, record),
+    status: ownStatus(record),
+    hasPort: hasPortIn(role === 'selected' ? definition.ports : [], record),
+  };
+}
+
 /** `published` is the original itself, its copy, or undefined for an instance that may get one. */
 export function newMember(
   state: RegistryState,
@@ -67,9 +90,8 @@ export function newMember(
   original: InstanceEntry,
   published?: InstanceEntry,
 ): Member {
-  const { record } = original;
   const isOwn = published === original;
-  const role = isOwn ? 'own' : selects(definition, record) ? 'selected' : 'failover';
+  const { role, record, subset, status, hasPort } = eligibilityOf(definition, original, isOwn);
   const ports = role === 'selected' ? definition.ports : [];
   return {
     definition,
@@ -80,12 +102,12 @@ export function newMember(
     published,
     listing: published && listingOf(published.record),
     isOutdated: !isOwn && !(published && isCurrentCopy(state, published.record, record, ports)),
-    subset: subsetOf(definition, record),
+    subset,
     remoteSubset: remoteSubsetOf(record),
     zone: zoneOf(record),
     registeredWeight: registeredWeightOf(record),
-    status: ownStatus(record),
-    hasPort: hasPortIn(ports, record),
+    status,
+    hasPort,
   };
 }
 
@@ -160,7 +182,7 @@ export function membersOf(
   return members;
 }
 
-export const isServing = ({ status, subset }: Member, shares: readonly number[]): boolean =>
+export const isServing = ({ status, subset }: Eligibility, shares: readonly number[]): boolean =>
   status === 'healthy' && shares[subset] !== 0;
 
 export const isListedAs = (

@@ -6,7 +6,15 @@ import type { RegistryState } from '../registry-state.ts';
 import { capacityOf, freeFanOut } from './capacity.ts';
 import { type Definition, fallbackShares, sharesOf } from './definition.ts';
 import { copyOrder, type FailoverSources, type Source, subsetIn } from './failover-sources.ts';
-import { growthOf, isServing, type Member, membersOf, newMember } from './members.ts';
+import {
+  type Eligibility,
+  eligibilityOf,
+  growthOf,
+  isServing,
+  type Member,
+  membersOf,
+  newMember,
+} from './members.ts';
 
 interface MembershipInput {
   readonly stored: StoredDefinition;
@@ -98,7 +106,7 @@ export class Membership {
     return this.#limits.has('instance') && !this.#limits.has('free') ? 'instance' : undefined;
   }
 
-  #view(member: Member): Member {
+  #view<T extends Eligibility>(member: T): T {
     const status = this.sources.view(member.original);
     return status === undefined ? member : { ...member, status };
   }
@@ -107,7 +115,7 @@ export class Membership {
     const healthy = new Counts();
     for (const member of this.members) if (member.status === 'healthy') healthy.add(kindOf(member));
     for (const entry of candidates) {
-      const member = this.#view(newMember(this.#state, this.#definition, entry));
+      const member = this.#view(eligibilityOf(this.#definition, entry));
       const isHealthy = member.status === 'healthy';
       const isAdmitted =
         this.#hasFanOut(member, isHealthy && !healthy.has(kindOf(member))) &&
@@ -129,14 +137,14 @@ export class Membership {
     const { name, minHealthy } = this.#definition;
     // Instances without a port serve DNS clients, so only instances with one can improve on them.
     const needsPort = this.#qualified >= minHealthy;
-    const qualifies = (member: Member): boolean =>
+    const qualifies = (member: Eligibility): boolean =>
       member.role === 'failover' &&
       isServing(member, this.shares) &&
       (member.hasPort || !needsPort);
     const healthy = new Counts();
-    const keyOf = (member: Member): number =>
+    const keyOf = (member: Eligibility): number =>
       kindOf(member) * source.shares.length + subsetIn(source, member);
-    const count = (member: Member): number => {
+    const count = (member: Eligibility): number => {
       this.#count(member);
       return healthy.add(keyOf(member));
     };
@@ -155,19 +163,19 @@ export class Membership {
       if (this.isDeferred && this.#callable >= minHealthy) return;
       if (copied.has(original)) continue;
       this.examined += 1;
-      const member = this.#view(newMember(this.#state, this.#definition, original));
+      const member = this.#view(eligibilityOf(this.#definition, original));
       if (qualifies(member) && this.#hasFanOut(member, !healthy.has(keyOf(member))))
         this.#admit(member, count(member));
     }
   }
 
-  #count({ hasPort }: Member): void {
+  #count({ hasPort }: Eligibility): void {
     this.#qualified += 1;
     if (hasPort) this.#callable += 1;
   }
 
   /** An instance at its fan-out limit does not count, so that another one can take its place. */
-  #hasFanOut({ record }: Member, isFirstCopy: boolean): boolean {
+  #hasFanOut({ record }: Eligibility, isFirstCopy: boolean): boolean {
     if (freeFanOut(this.#state, record, isFirstCopy) > 0) return true;
     this.#limits.add('instance');
     return false;
@@ -195,7 +203,7 @@ export class Membership {
    * `peers` counts the healthy members of the same kind. The first is exempt from the allowance,
    * and `min_healthy` of them may use the reserve.
    */
-  #admit(member: Member, peers: number): boolean {
+  #admit({ original, record }: Eligibility, peers: number): boolean {
     const isExempt = peers < this.#definition.minHealthy;
     if ((isExempt ? this.#reserve : this.#capacity) <= 0) {
       this.#limits.add(isExempt ? 'reserve' : 'free');
@@ -205,15 +213,15 @@ export class Membership {
       this.isDeferred = true;
       return false;
     }
-    this.#spend(recordCost(member.record));
-    this.#allowance -= recordCost(member.record);
-    this.members.push(member);
+    this.#spend(recordCost(record));
+    this.#allowance -= recordCost(record);
+    this.members.push(this.#view(newMember(this.#state, this.#definition, original)));
     return true;
   }
 }
 
 /** Members of one kind can replace each other. */
-const kindOf = ({ subset, hasPort }: Member): number => 2 * subset + Number(hasPort);
+const kindOf = ({ subset, hasPort }: Eligibility): number => 2 * subset + Number(hasPort);
 
 class Counts extends Map<number, number> {
   /** Returns the count before the increment. */

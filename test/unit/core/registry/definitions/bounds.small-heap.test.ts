@@ -92,7 +92,17 @@ test('a batch matches 2000 empty services whose split gives it no traffic', () =
   expect(counter.count(() => tenants.apply(body))).toBeLessThan(MAX_ENTRY_WORK);
 });
 
-const seeds = range(SEEDS).map((at) => TEST_SEED + at);
+test('2500 services lose their only copy, and select their whole failover service', () => {
+  const tenants = new Tenants(1000);
+  tenants.write(batch(1));
+  defineAll(tenants, 2500, () => ({ selector: inShop({ services: ['web'] }), failover: ['web'] }));
+  tenants.apply(batch(1000, () => ({ tags: ['web'], version: 'v1' })));
+  expect(counter.count(() => tenants.apply(leave('i0')))).toBeLessThan(MAX_ENTRY_WORK);
+});
+
+/** One entry compares thousands of copies of 14 KiB with their originals. */
+const LARGE_COPIES_SEED = 296_155_594;
+const seeds = [LARGE_COPIES_SEED, ...range(SEEDS).map((at) => TEST_SEED + at)];
 
 // A timeout cannot interrupt a synchronous test, and would only fail a seed that has met the bounds:
 // they allow each of 10,000 services to examine 1000 instances. `finish` detects endless work.
