@@ -2,3 +2,5 @@
 import { describeSeeds } from './seed-suite.ts';
 
 describeSeeds(1, 20);
+// One snapshot chunk occupies a narrow link for more than a second.
+describeSeeds(432_719_815, 1);

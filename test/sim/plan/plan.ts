@@ -195,19 +195,19 @@ function forLargerStates(plan: Plan): Parameters {
   return { ...parameters, network: { ...network, bytesPerMs: 2 * network.bytesPerMs } };
 }
 
-/**
- * Fits the limits to a plan with further clients. A narrow link must carry a window of chunks before
- * the snapshot is closed as idle, and each sync of a slow disk the entries of its duration.
- */
+/** With further clients, each sync of a slow disk must carry the entries of its duration. */
 function forMoreWrites({ seed, parameters }: Plan): Parameters {
-  const { network, retention, raftLimits } = parameters;
-  const idleSnapshotMs = Math.max(retention.idleSnapshotMs ?? 0, 2000);
+  if (drawSlowDisks(seed, parameters).length === 0) return parameters;
   const window = { maxInflightMessages: 256, maxInflightBytes: 8 << 20 };
-  return {
-    ...parameters,
-    ...(network.bytesPerMs !== undefined && { retention: { ...retention, idleSnapshotMs } }),
-    ...(drawSlowDisks(seed, parameters).length > 0 && { raftLimits: { ...raftLimits, ...window } }),
-  };
+  return { ...parameters, raftLimits: { ...parameters.raftLimits, ...window } };
+}
+
+/** No transfer can finish if its snapshot is closed as idle while the link carries a chunk. */
+function forNarrowLinks(parameters: Parameters): Parameters {
+  const { network, retention } = parameters;
+  if (network.bytesPerMs === undefined) return parameters;
+  const idleSnapshotMs = Math.max(retention.idleSnapshotMs ?? 0, 2000);
+  return { ...parameters, retention: { ...retention, idleSnapshotMs } };
 }
 
 /**
@@ -231,7 +231,7 @@ export const replayOf = (plan: Plan): string =>
   `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --access-control' : ''}${plan.parameters.definitions ? ' --service-definitions' : ''}${hasAgents(plan) ? ' --agents' : ''}`;
 
 export function drawPlan(seed: number, chaosMs: number): Plan {
-  const drawn = drawParameters(seed, chaosMs);
+  const drawn = forNarrowLinks(drawParameters(seed, chaosMs));
   const slowDisks = drawSlowDisks(seed, drawn);
   const parameters = slowDisks.length > 0 ? withWholeBatches(drawn) : drawn;
   const random = seededRandom(seed ^ 0x2545f491);
