@@ -10,6 +10,8 @@ import { termsOf } from './log-terms.ts';
 import { MembershipLedger } from './membership-ledger.ts';
 import { type KnownDisk, MessageLedger } from './message-ledger.ts';
 
+type Status = Pick<NodeStatus, 'role' | 'term' | 'commitIndex' | 'stateHash' | 'stateHashIndex'>;
+
 interface NodeLog {
   /**
    * The term of each entry at position index - 1: as submitted to the disk, and as known durable.
@@ -42,6 +44,8 @@ export class RaftLedger {
   /** Every entry ever written, with its predecessor, by index and term. */
   readonly #entries = new Map<number, { readonly what: string; readonly entry: LogEntry }>();
   readonly #committed: number[] = [];
+  /** The term in which each entry was committed, which may be later than its own. */
+  readonly #committedIn: number[] = [];
   readonly #hashes = new Map<number, string>();
   readonly #votes = new Map<string, string>();
   readonly #applied = new Map<string, number>();
@@ -199,7 +203,7 @@ export class RaftLedger {
   }
 
   /** Checks the status that a node reports after an event. */
-  check(node: string, status: NodeStatus): void {
+  check(node: string, status: Status): void {
     this.#checkCommits(node, status);
     const index = status.stateHashIndex;
     if (this.#applied.get(node) === index) return;
@@ -234,7 +238,7 @@ export class RaftLedger {
       this.#report('G14', `${node} lost its disk and writes before readmission`);
     }
     if (truncateAfter !== undefined) {
-      if (truncateAfter < this.#committed.length && this.#holdsCommitted(log, truncateAfter)) {
+      if (!this.#mayTruncate(log, truncateAfter, entries[0])) {
         this.#report('raft', `${node} truncates committed entries after ${truncateAfter}`);
       }
       log.submitted.length = truncateAfter;
@@ -253,8 +257,15 @@ export class RaftLedger {
     log.submitted = this.#termsUpTo(point, log.submitted);
   }
 
-  #holdsCommitted(log: NodeLog, after: number): boolean {
-    return log.submitted[after] !== undefined && log.submitted[after] === this.#committed[after];
+  /**
+   * Leader Completeness holds from the term of the commit. A node that has not stored that term was
+   * not in the quorum, and must still accept an earlier leader's delayed, conflicting entry.
+   */
+  #mayTruncate(log: NodeLog, after: number, replacement: LogEntry | undefined): boolean {
+    const held = log.submitted[after];
+    if (held === undefined || held !== this.#committed[after]) return true;
+    if (replacement === undefined || replacement.term === held) return false;
+    return Math.max(log.term, replacement.term) < (this.#committedIn[after] ?? 0);
   }
 
   #append(node: string, log: NodeLog, entry: LogEntry): void {
@@ -339,7 +350,7 @@ export class RaftLedger {
    * 5.4.2: a leader commits by counting replicas only for entries of its own term. Earlier entries
    * are committed indirectly.
    */
-  #checkCommitTerm(node: string, log: NodeLog, { commitIndex, term, role }: NodeStatus): void {
+  #checkCommitTerm(node: string, log: NodeLog, { commitIndex, term, role }: Status): void {
     const before = this.#committedBefore.get(term);
     if (role !== 'leader' || before === undefined || commitIndex <= before) return;
     const of = log.submitted[commitIndex - 1];
@@ -350,7 +361,7 @@ export class RaftLedger {
     );
   }
 
-  #checkCommits(node: string, status: NodeStatus): void {
+  #checkCommits(node: string, status: Status): void {
     const { commitIndex, term } = status;
     const log = this.#logs.get(node);
     if (log === undefined) return;
@@ -367,6 +378,7 @@ export class RaftLedger {
         this.#report('G1', evidence);
       }
       this.#committed.push(of);
+      this.#committedIn.push(log.submitted[commitIndex - 1] ?? of);
       const entry = this.#entries.get(keyOf(index, of))?.entry;
       if (entry === undefined) continue;
       this.#commands.push(entry);
