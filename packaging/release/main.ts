@@ -42,18 +42,21 @@ function build(parts: Parts, scratch: string): void {
   run(root, ['git', 'clone', '--quiet', '--config=core.autocrlf=false', root, source]);
   const [commit = '', time = ''] = run(source, ['git', 'log', '-1', '--format=%H %cI']).split(' ');
   const { version } = JSON.parse(read(source, 'package.json')) as { readonly version: string };
-  const built: string[] = [];
+  const available = parts.filter(([name, part]) => {
+    const reason = part.whySkipped?.();
+    if (reason !== undefined) print(`${name} skipped: ${reason}`);
+    return reason === undefined;
+  });
+  const built = available.map(([name]) => name);
+  const missing = PARTS.map(([name]) => name).filter((name) => !built.includes(name));
   const record: ReleaseRecord = { version, commit, time, addresses, parts: built };
   const context = { ...record, source, scratch, output };
   for (const path of [output, uploadLog(output)]) rmSync(path, { recursive: true, force: true });
   mkdirSync(output, { recursive: true });
-  prepareManual(context);
-  for (const [name, part] of parts) {
-    const reason = part.whySkipped?.();
-    print(reason === undefined ? `building ${name}` : `${name} skipped: ${reason}`);
-    if (reason !== undefined) continue;
+  prepareManual(context, missing);
+  for (const [name, part] of available) {
+    print(`building ${name}`);
     part.build(context);
-    built.push(name);
   }
   writeJson(join(output, 'release.json'), record);
   const files = readdirSync(output);
@@ -61,10 +64,11 @@ function build(parts: Parts, scratch: string): void {
   run(output, ['chmod', 'a+r', ...files]);
   writeFileSync(join(output, 'SHA256SUMS'), `${run(output, ['sha256sum', ...files])}\n`);
   print(`Rollcall ${version} is in ${output}.`);
+  const limit = parts.length < PARTS.length ? parts.map(([name]) => ` ${name}`).join('') : '';
   print(
     unfilled.length > 0
       ? 'To publish it, fill in release.yaml and build again.'
-      : 'To publish it, run `npm run release:publish`.',
+      : `To publish it, run \`npm run release:publish${limit}\`.`,
   );
 }
 

@@ -26,6 +26,13 @@ export function withAddresses(
   return hasExample ? text : text.replaceAll(PLACEHOLDER_NOTE, '');
 }
 
+/** Puts a warning below the title, because the page has commands for every part. */
+export function withMissingParts(page: string, missing: readonly string[]): string {
+  if (missing.length === 0) return page;
+  const warning = `**This release lacks the parts ${missing.join(', ')}.** Commands that need them fail.`;
+  return page.replace('\n\n', `\n\n${warning}\n\n`);
+}
+
 /** For a page that is read outside the repository. */
 function withAbsoluteLinks(
   { source, commit, addresses: { repository } }: Build,
@@ -43,11 +50,13 @@ function withAbsoluteLinks(
   );
 }
 
-export function prepareManual(build: Build): void {
+export function prepareManual(build: Build, missing: readonly string[]): void {
   const { source, output } = build;
   for (const page of PAGES) edit(join(source, page), (text) => withAddresses(text, build));
   writeFileSync(join(source, PYTHON_README), withAbsoluteLinks(build, PYTHON_README));
   writeFileSync(join(output, 'README.md'), withAbsoluteLinks(build, 'README.md'));
-  writeFileSync(join(output, 'INSTALL.md'), withAbsoluteLinks(build, INSTALL));
+  // Not in the clone: the arm64 files of a complete release come from a limited build.
+  const install = withMissingParts(withAbsoluteLinks(build, INSTALL), missing);
+  writeFileSync(join(output, 'INSTALL.md'), install);
   cpSync(join(source, 'LICENSE'), join(output, 'LICENSE'));
 }

@@ -1,7 +1,7 @@
 // release.yaml, and the installation instructions that a release makes from it.
 import { expect, test } from 'vitest';
 import { FIELD_NAMES, FIELDS, parseAddresses } from '../../packaging/release/addresses.ts';
-import { withAddresses } from '../../packaging/release/manual.ts';
+import { withAddresses, withMissingParts } from '../../packaging/release/manual.ts';
 import { read } from '../../packaging/release/tools.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
@@ -55,3 +55,11 @@ test.each(['README.md', 'docs/guides/install.md'])(
     expect(withAddresses(page, { ...release, addresses: {} })).toContain('placeholders');
   },
 );
+
+test('the installation page names the parts that a release lacks', () => {
+  const page = read(repositoryRoot(), 'docs/guides/install.md');
+  expect(withMissingParts(page, [])).toBe(page);
+  expect(withMissingParts(page, ['image', 'chart'])).toMatch(
+    /^# Installation\n\n.*lacks the parts image, chart\./,
+  );
+});
