@@ -227,11 +227,16 @@ scenario(
   'signatures, notices and bills of materials',
   async () => {
     const jar = `${fields['maven']}/test/company/rollcall-client/${version}/rollcall-client-${version}`;
-    for (const url of [
-      `${fields['files']}/${version}/SHA256SUMS`,
-      `${jar}.pom`,
-      `${jar}-sources.jar`,
-    ])
+    const user = newUser('gpg', { GNUPGHOME: join(home, 'users/gpg') });
+    user.write(
+      'rollcall.asc',
+      await publisher.run(`gpg --export --armor ${fields['signing_key']}`),
+    );
+    await user.run(`chmod 700 .; curl -fsSO ${fields['files']}/${version}/SHA256SUMS`);
+    const verify = instructions('gpg --verify');
+    await user.run(verify);
+    await expect(user.run(`echo >>SHA256SUMS\n${verify}`)).rejects.toThrow('BAD signature');
+    for (const url of [`${jar}.pom`, `${jar}-sources.jar`])
       await publisher.run(
         `cd ~; curl -fsS -o signed ${url} -o signed.asc ${url}.asc; gpg --verify signed.asc signed`,
       );
