@@ -57,7 +57,8 @@ export async function runPlan(plan: Plan, options: SimulationOptions = {}): Prom
   if (sim.violations.length === 0) {
     sim.heal();
     await converge(sim, 'after the faults');
-    await until(sim, TIMEOUT_MS, () => sim.idle, 'every client has an outcome');
+    if (await timesOut(sim, TIMEOUT_MS, () => sim.idle))
+      reportTimeout(sim, TIMEOUT_MS, 'every client has an outcome');
     await sim.checkLiveness();
     const stableFromMs = Math.max(timeline.nowMs, sim.leaderSinceMs);
     const { highestTerm } = sim;
@@ -111,12 +112,18 @@ const hasTransfer = ({ actions }: Plan): boolean =>
   actions.some(({ action }) => action.kind === 'operate' && action.operation.kind === 'transfer');
 
 async function converge(sim: Simulation, when: string): Promise<void> {
-  const { plan, ledger } = sim;
-  // A node that lost its state reapplies the whole log, using two thirds of its time.
-  const applyingMs = 1.5 * ledger.committed.length * (plan.parameters.applyMs ?? 0);
-  const withinMs = CONVERGENCE_MS + applyingMs + sendingMs(sim) + transferMs(sim);
-  await until(sim, withinMs, () => sim.converged, `everything converged ${when}`);
+  const holds = (): boolean => sim.converged;
+  if (!(await timesOut(sim, CONVERGENCE_MS, holds))) return;
+  // Measured late, because writes that a partition held reach the log only after it has ended.
+  // Measured once, so that a log that keeps growing cannot extend the wait.
+  const workMs = applyingMs(sim) + sendingMs(sim) + transferMs(sim);
+  if (await timesOut(sim, workMs, holds))
+    reportTimeout(sim, CONVERGENCE_MS + workMs, `everything converged ${when}`);
 }
+
+/** A node that lost its state reapplies the whole log, using two thirds of its time. */
+const applyingMs = ({ plan, ledger }: Simulation): number =>
+  1.5 * ledger.committed.length * (plan.parameters.applyMs ?? 0);
 
 /** Definitions and agents lengthen the log, which a window of two messages sends slowly. */
 function sendingMs({ plan, ledger, members }: Simulation): number {
@@ -135,23 +142,20 @@ function transferMs({ plan, coverage, members }: Simulation): number {
   return (transfers * Math.max(...members.map(({ state }) => state.bytes))) / bytesPerMs;
 }
 
-async function until(
-  sim: Simulation,
-  withinMs: number,
-  holds: () => boolean,
-  what: string,
-): Promise<void> {
+/** Runs until the condition holds, a violation is found or the time has passed. */
+async function timesOut(sim: Simulation, withinMs: number, holds: () => boolean): Promise<boolean> {
   const byMs = sim.timeline.nowMs + withinMs;
-  while (!holds()) {
-    if (sim.violations.length > 0) return;
-    if (sim.timeline.nowMs >= byMs) {
-      const evidence = `${withinMs} ms timeout waiting until ${what}: ${sim.summary()}`;
-      sim.violations.push({ guarantee: 'G6', evidence });
-      return;
-    }
+  while (!holds() && sim.violations.length === 0) {
+    if (sim.timeline.nowMs >= byMs) return true;
     sim.startAll();
     await sim.timeline.run(sim.timeline.nowMs + POLL_MS);
   }
+  return false;
+}
+
+function reportTimeout(sim: Simulation, afterMs: number, what: string): void {
+  const evidence = `${afterMs} ms timeout waiting until ${what}: ${sim.summary()}`;
+  sim.violations.push({ guarantee: 'G6', evidence });
 }
 
 async function historyOf(

@@ -4,3 +4,5 @@ import { describeSeeds } from './seed-suite.ts';
 describeSeeds(1, 20);
 // One snapshot chunk occupies a narrow link for more than a second.
 describeSeeds(432_719_815, 1);
+// Nine tenths of the log arrive after the faults have ended, on nodes that apply slowly.
+describeSeeds(12_152_669, 1);
