@@ -53,7 +53,11 @@ describe.concurrent('checks without a cluster', () => {
     const file = join(scratch.path, `${language}.txt`);
     await shell(scratch.path, `${program} >"${file}"`, setup.python.newest);
     const surface = readFileSync(file, 'utf8').trimEnd().split('\n');
-    expect(removedSinceReleases(language, surface)).toEqual({ c66c229: [], e4e68b3: [] });
+    expect(removedSinceReleases(language, surface)).toEqual({
+      c66c229: [],
+      e4e68b3: [],
+      '6e9394e': [],
+    });
   });
 
   test('the generated code matches clients/wire.proto', async () => {
@@ -119,7 +123,10 @@ describe.concurrent('this release', () => {
   );
   javaTest('Java: unused watches end, and start again', FULL, () => java.unusedWatches(setup));
   javaTest('Java: the API of every release exists', async () =>
-    expect(removedSinceReleases('java', await java.surface())).toEqual({ e4e68b3: [] }),
+    expect(removedSinceReleases('java', await java.surface())).toEqual({
+      e4e68b3: [],
+      '6e9394e': [],
+    }),
   );
 });
 
