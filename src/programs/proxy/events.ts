@@ -2,6 +2,7 @@
 
 export interface RouteName {
   readonly namespace: string;
+  /** `*` for a listener that routes by host name. */
   readonly service: string;
   /** A named port, or undefined for the instances' main port. */
   readonly port: string | undefined;

@@ -1,11 +1,11 @@
 // One client connection in HTTP mode. Serves its requests one at a time, in order.
 import type { Socket } from 'node:net';
 import { clientAddress } from './affinity.ts';
-import type { AttemptsParts } from './http-attempts.ts';
 import { type Downstream, Exchange } from './http-exchange.ts';
 import { type Message, MessageParser } from './http-parser.ts';
 import { parseRejection, type Rejection, requestHead } from './http-request.ts';
 import { CLIENT_IDLE_MS, errorResponse } from './http-response.ts';
+import type { HttpRouter } from './http-router.ts';
 import { reset, resetAfterWrites } from './splice.ts';
 
 /**
@@ -22,16 +22,16 @@ export class HttpConnection implements Downstream {
   readonly parser = new MessageParser('request');
   isDraining = false;
   isFirstRequest = true;
-  readonly #parts: AttemptsParts;
+  readonly #router: HttpRouter;
   #exchange: Exchange | undefined;
   /** No further request is served: the connection is closing, or has become a tunnel. */
   #isDone = false;
   /** Limits the wait for the head of the next request, or the lingering close. */
   #timer: NodeJS.Timeout;
 
-  constructor(socket: Socket, parts: AttemptsParts) {
+  constructor(socket: Socket, router: HttpRouter) {
     this.socket = socket;
-    this.#parts = parts;
+    this.#router = router;
     this.address = clientAddress(socket);
     this.#timer = setTimeout(() => this.#closeIfIdle(), CLIENT_IDLE_MS);
     socket.on('data', this.#onData).on('end', this.advance).on('drain', this.advance);
@@ -59,7 +59,7 @@ export class HttpConnection implements Downstream {
     try {
       this.#serve();
     } catch (error) {
-      this.#parts.route.recordFailure(error);
+      this.#router.status.recordFailure(error);
       reset(this.socket);
     }
   };
@@ -100,8 +100,9 @@ export class HttpConnection implements Downstream {
       this.#reject(parseRejection(error), request);
     } else if (request !== undefined) {
       const head = requestHead(request, this.address);
-      if (head.kind === 'request') return new Exchange(this, request, head, this.#parts);
-      this.#reject(head, request);
+      const target = head.kind === 'request' ? this.#router.find(head.host) : head;
+      if ('kind' in target) this.#reject(target, request);
+      else if (head.kind === 'request') return new Exchange(this, request, head, target);
     } else if (this.socket.readableEnded) this.#close();
     return undefined;
   }

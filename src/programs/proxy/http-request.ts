@@ -15,6 +15,8 @@ export interface RequestHead {
   readonly kind: 'request';
   /** The request line and header section for the instance. */
   readonly text: string;
+  /** The host of an absolute target, or else the Host header, or else ''. */
+  readonly host: string;
   readonly isChunked: boolean;
   /** The declared Content-Length, or 0. */
   readonly contentLength: number;
@@ -30,7 +32,7 @@ export interface RequestHead {
 
 const ABSOLUTE_FORM = /^https?:\/\/([^/?#@]+)([/?].*)?$/i;
 
-const rejection = (status: number, reason: string): Rejection => ({
+export const rejection = (status: number, reason: string): Rejection => ({
   kind: 'rejection',
   status,
   reason,
@@ -63,7 +65,8 @@ export function requestHead(request: Message, clientAddress: string): RequestHea
       name === 'x-forwarded-proto' ||
       name === 'x-forwarded-host',
   );
-  text += forwardedLines(fields, clientAddress, authority ?? fields.get('host') ?? '');
+  const host = authority ?? fields.get('host') ?? '';
+  text += forwardedLines(fields, clientAddress, host);
   if (/\btrailers\b/i.test(fields.get('te') ?? '')) text += 'TE: trailers\r\n';
 
   const protocol = upgradeProtocol(request, fields);
@@ -75,6 +78,7 @@ export function requestHead(request: Message, clientAddress: string): RequestHea
   return {
     kind: 'request',
     text,
+    host,
     isChunked: framing === 'chunked',
     contentLength: typeof framing === 'number' ? framing : 0,
     mayTunnel,
@@ -92,7 +96,7 @@ function validate({ method, version, fields, framing }: Message): Rejection | un
   }
   if (fields.isRepeated('host')) return rejection(400, 'the request has more than one Host header');
   if (version === '1.1' && !fields.has('host')) {
-    return rejection(400, 'the request has no Host header');
+    return rejection(400, 'the request has no Host header: add one, as in "Host: SERVICE"');
   }
   if (method === 'CONNECT' && framing !== 0) {
     return rejection(400, 'a CONNECT request cannot have a body');

@@ -1,24 +1,21 @@
-// The listener of one service in HTTP mode, with its pool of upstream connections.
+// A listener in HTTP mode, for one service or for all.
 import { Server } from 'node:net';
 import { KEEP_ALIVE } from './dial.ts';
 import { HttpConnection } from './http-connection.ts';
-import { Pool } from './http-pool.ts';
-import type { Route } from './route.ts';
+import type { HttpRouter } from './http-router.ts';
 import type { ServerParts } from './tcp-server.ts';
 
 export class HttpServer extends Server {
   readonly #clients = new Set<HttpConnection>();
-  readonly #pool: Pool;
+  readonly #router: HttpRouter;
 
-  constructor(route: Route, options: ServerParts, now: () => number) {
+  constructor(router: HttpRouter, { connections, inactivityMs = 0 }: ServerParts) {
     super({ allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE });
-    const { connections, connectMs, affinity, inactivityMs = 0, reuse = 'always' } = options;
-    this.#pool = new Pool(() => route.balancer.picker.instances, now, reuse);
-    const parts = { route, connectMs, affinity, pool: this.#pool };
+    this.#router = router;
     this.on('connection', (socket) => {
       if (!connections.admit(socket)) return;
-      route.connections += 1;
-      const client = new HttpConnection(socket.setTimeout(inactivityMs), parts);
+      router.status.connections += 1;
+      const client = new HttpConnection(socket.setTimeout(inactivityMs), router);
       this.#clients.add(client);
       socket.once('close', () => this.#clients.delete(client));
     });
@@ -27,7 +24,7 @@ export class HttpServer extends Server {
   /** Stops listening. Open connections close after their current response. */
   override close(callback?: (error?: Error) => void): this {
     for (const client of this.#clients) client.drain();
-    this.#pool.close();
+    this.#router.close();
     return super.close(callback);
   }
 }

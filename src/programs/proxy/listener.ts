@@ -1,17 +1,16 @@
-// Listens on one address for a service. A bind failure is reported once and retried until it
-// succeeds.
+// Listens on one address for clients. A bind failure is reported once and retried until it succeeds.
 import type { Server } from 'node:net';
 import type { ClientRuntime } from '../../client/index.ts';
 import type { ListenAddress, EmitEvent } from './events.ts';
 import { addOwnAddress } from './own-addresses.ts';
-import type { Route } from './route.ts';
+import type { RouteStatus } from './route.ts';
 
 const RETRY_MS = 5000;
 /** Large enough for a burst of connections, such as after a pause of this process. */
 const BACKLOG = 4096;
 
 export interface ListenerParts {
-  readonly route: Route;
+  readonly route: RouteStatus;
   readonly at: ListenAddress;
   readonly create: () => Server;
   readonly runtime: ClientRuntime;
@@ -31,10 +30,6 @@ export class Listener {
   constructor(parts: ListenerParts) {
     this.#parts = parts;
     this.firstAttempt = new Promise((resolve) => void this.#run(resolve));
-  }
-
-  get route(): Route {
-    return this.#parts.route;
   }
 
   /** Stops listening. Accepted connections stay open. */

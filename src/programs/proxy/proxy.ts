@@ -5,9 +5,13 @@ import { deferred } from '../../shared/lib/deferred.ts';
 import { type Affinity, affinityOption } from './affinity.ts';
 import { Connections } from './connections.ts';
 import type { ListenAddress, RouteName, EmitEvent } from './events.ts';
+import { HostRouter } from './host-router.ts';
+import type { AttemptsParts } from './http-attempts.ts';
+import { Pool } from './http-pool.ts';
+import { fixedRouter } from './http-router.ts';
 import { HttpServer } from './http-server.ts';
 import { Listener } from './listener.ts';
-import { Route } from './route.ts';
+import { MAX_WATCHED, Route, type RouteStatus } from './route.ts';
 import { type ServerParts, tcpServer } from './tcp-server.ts';
 import { PolicyServer } from './policy-server.ts';
 
@@ -34,16 +38,11 @@ export interface ProxyOptions extends Pick<ServerParts, 'inactivityMs' | 'reuse'
   readonly emit: EmitEvent;
 }
 
-/**
- * Maximum number of services watched eagerly. Further services are watched from their first
- * connection, since few hosts call that many.
- */
-const MAX_WATCHED = 256;
-
 export class Proxy {
   readonly #options: ProxyOptions;
   readonly #connections: Connections;
-  readonly #listeners = new Set<Listener>();
+  readonly #listeners = new Map<Listener, RouteStatus>();
+  #hostRouter: HostRouter | undefined;
   /** Resolves once any listener accepts connections. */
   readonly #opened = deferred<void>();
 
@@ -52,8 +51,9 @@ export class Proxy {
     this.#connections = new Connections(options.maxConnections, options.emit);
   }
 
-  get routes(): readonly Route[] {
-    return [...this.#listeners].map(({ route }) => route);
+  /** The counters of each service, and of the listeners that route by host name. */
+  get routes(): readonly RouteStatus[] {
+    return [...this.#services, ...(this.#hostRouter ? [this.#hostRouter.status] : [])];
   }
 
   get openConnections(): number {
@@ -62,27 +62,23 @@ export class Proxy {
 
   /** Serves the service at `at` until the returned listener is closed. */
   open(name: RouteName, at: ListenAddress): Listener {
-    const { client, runtime, policy, zone, affinity, emit } = this.#options;
-    const { namespace, service, port } = name;
-    const lbOptions = {
-      namespace,
-      policy,
-      timeoutMs: this.#options.callTimeoutMs,
-      maxAttempts: this.#options.maxAttempts,
-      ...(zone && { zone }),
-      ...(port && { port }),
-      ...affinityOption(affinity),
-    };
-    const route = new Route(name, () => client.caller(service, lbOptions), emit);
-    // Start the watch now, so that the instances are known if the registry becomes unavailable.
-    // `explain` is called only for that side effect.
-    if (this.#listeners.size < MAX_WATCHED) route.balancer.explain();
-    const create = (): Server => this.#serverFor(route);
-    const onClose = (): void => void this.#listeners.delete(listener);
-    const onOpen = (): void => this.#opened.resolve();
-    const listener = new Listener({ route, at, create, runtime, emit, onOpen, onClose });
-    this.#listeners.add(listener);
-    return listener;
+    const route = this.#createRoute(name);
+    if (this.#listeners.size < MAX_WATCHED) route.watch();
+    return this.#listen(route, at, () => this.#serverFor(route));
+  }
+
+  /** Creates the router for `openByHost`. The caller supplies it with the registry's services. */
+  routeByHost(namespace: string): HostRouter {
+    const { runtime, emit } = this.#options;
+    const createTarget = (name: RouteName): AttemptsParts =>
+      this.#createTarget(this.#createRoute(name));
+    this.#hostRouter = new HostRouter({ namespace, createTarget, now: () => runtime.now(), emit });
+    return this.#hostRouter;
+  }
+
+  /** Serves the router's services at `at`, in HTTP mode. */
+  openByHost(router: HostRouter, at: ListenAddress): Listener {
+    return this.#listen(router.status, at, () => new HttpServer(router, this.#serverParts));
   }
 
   /**
@@ -91,13 +87,13 @@ export class Proxy {
    * with a ClientError if the registry rejects a watch.
    */
   async ready(signal: AbortSignal): Promise<void> {
-    const listeners = [...this.#listeners];
+    const listeners = [...this.#listeners.keys()];
     await Promise.all(listeners.map(({ firstAttempt }) => firstAttempt));
     signal.addEventListener('abort', () => this.#opened.resolve(), { once: true });
     if (listeners.length > 0 && !signal.aborted) await this.#opened.promise;
-    const watched = listeners.slice(0, MAX_WATCHED);
+    const watched = this.#services.filter(({ isWatched }) => isWatched);
     try {
-      await Promise.all(watched.map(({ route }) => route.balancer.ready({ min: 0, signal })));
+      await Promise.all(watched.map(({ balancer }) => balancer.ready({ min: 0, signal })));
     } catch (error) {
       if (!signal.aborted) throw error;
     }
@@ -108,7 +104,7 @@ export class Proxy {
    * close. Resolves with the number of connections that had to be reset.
    */
   async shutDown(timeoutMs: number): Promise<number> {
-    for (const listener of this.#listeners) listener.close();
+    for (const listener of this.#listeners.keys()) listener.close();
     const finished = new AbortController();
     const deadline = this.#options.runtime.sleep(timeoutMs, finished.signal);
     const remaining = await this.#connections.end(deadline);
@@ -116,10 +112,53 @@ export class Proxy {
     return remaining;
   }
 
+  get #services(): readonly Route[] {
+    const listening = [...this.#listeners.values()].filter((route) => route instanceof Route);
+    return [...listening, ...(this.#hostRouter?.routes ?? [])];
+  }
+
+  get #serverParts(): ServerParts {
+    return { ...this.#options, connections: this.#connections };
+  }
+
+  #createRoute(name: RouteName): Route {
+    const { client, policy, zone, affinity, emit } = this.#options;
+    const { namespace, service, port } = name;
+    const lbOptions = {
+      namespace,
+      policy,
+      timeoutMs: this.#options.callTimeoutMs,
+      maxAttempts: this.#options.maxAttempts,
+      ...(zone && { zone }),
+      ...(port && { port }),
+      ...affinityOption(affinity),
+    };
+    return new Route(name, () => client.caller(service, lbOptions), emit);
+  }
+
+  #createTarget(route: Route): AttemptsParts {
+    const { runtime, connectMs, affinity, reuse = 'always' } = this.#options;
+    const pool = new Pool(
+      () => route.balancer.picker.instances,
+      () => runtime.now(),
+      reuse,
+    );
+    return { route, pool, connectMs, affinity };
+  }
+
+  #listen(route: RouteStatus, at: ListenAddress, create: () => Server): Listener {
+    const { runtime, emit } = this.#options;
+    const onClose = (): void => void this.#listeners.delete(listener);
+    const onOpen = (): void => this.#opened.resolve();
+    const listener = new Listener({ route, at, create, runtime, emit, onOpen, onClose });
+    this.#listeners.set(listener, route);
+    return listener;
+  }
+
   #serverFor(route: Route): Server {
-    const { http, runtime } = this.#options;
-    const parts = { ...this.#options, connections: this.#connections };
-    const createHttp = (): Server => new HttpServer(route, parts, () => runtime.now());
+    const { http } = this.#options;
+    const parts = this.#serverParts;
+    const createHttp = (): Server => new HttpServer(fixedRouter(this.#createTarget(route)), parts);
     if (http === true) return createHttp();
     const tcp = tcpServer(route, parts);
     // The policy states only the main port's protocol.

@@ -2,11 +2,10 @@
 import type { ServiceCaller } from '../../client/index.ts';
 import type { RouteName, EmitEvent } from './events.ts';
 
-export class Route {
+/** The failure state and counters of a service, or of a listener that routes by host name. */
+export class RouteStatus {
   readonly name: RouteName;
   readonly #emit: EmitEvent;
-  readonly #createBalancer: () => ServiceCaller;
-  #balancer: ServiceCaller | undefined;
   #isFailing = false;
   /** Client connections accepted since the proxy started. */
   connections = 0;
@@ -17,16 +16,9 @@ export class Route {
   /** Retries after a failed attempt. HTTP mode only. */
   retries = 0;
 
-  constructor(name: RouteName, createBalancer: () => ServiceCaller, emit: EmitEvent) {
+  constructor(name: RouteName, emit: EmitEvent) {
     this.name = name;
-    this.#createBalancer = createBalancer;
     this.#emit = emit;
-  }
-
-  /** The service's load balancer and retry budget. The first access starts the service's watch. */
-  get balancer(): ServiceCaller {
-    this.#balancer ??= this.#createBalancer();
-    return this.#balancer;
   }
 
   recordSuccess(): void {
@@ -42,3 +34,43 @@ export class Route {
     this.#emit({ kind: 'failing', route: this.name, error });
   }
 }
+
+export class Route extends RouteStatus {
+  readonly #createBalancer: () => ServiceCaller;
+  #balancer: ServiceCaller | undefined;
+
+  constructor(name: RouteName, createBalancer: () => ServiceCaller, emit: EmitEvent) {
+    super(name, emit);
+    this.#createBalancer = createBalancer;
+  }
+
+  /** The service's load balancer and retry budget. The first access starts the service's watch. */
+  get balancer(): ServiceCaller {
+    this.#balancer ??= this.#createBalancer();
+    return this.#balancer;
+  }
+
+  get isWatched(): boolean {
+    return this.#balancer !== undefined;
+  }
+
+  /**
+   * Starts the watch before the first client arrives, so that the proxy sees a restart begin and
+   * knows the instances if the registry becomes unavailable.
+   */
+  watch(): void {
+    this.#balancer ??= this.#createBalancer();
+  }
+}
+
+/**
+ * Maximum number of services watched eagerly. Further services are watched from their first
+ * connection, since few hosts call that many.
+ */
+export const MAX_WATCHED = 256;
+
+/**
+ * How long a route outlives its service. A service that is being replaced, or whose instances all
+ * expired, may return. Until then its last known instances can still be tried.
+ */
+export const KEEP_ROUTE_MS = 60_000;

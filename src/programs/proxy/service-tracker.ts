@@ -12,6 +12,7 @@ import {
   watch,
 } from '../../client/index.ts';
 import type { Consistency } from '../../shared/schema/gen/rollcall/v1/Consistency.ts';
+import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { ServiceSummary__Output } from '../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import type { VirtualService } from './virtual-listeners.ts';
 
@@ -26,6 +27,8 @@ export interface TrackerParts {
   readonly services: readonly string[];
   /** Called with each list, at most once a second. */
   readonly onList: (services: readonly VirtualService[]) => void;
+  /** Called as soon as the watch reports a new or changed instance. */
+  readonly onInstance?: (instance: Instance__Output) => void;
   /**
    * Called with the reason if no registry node responds before the first list. Later outages are
    * reported by the per-service watches.
@@ -44,11 +47,12 @@ const RETRY_MS = 5000;
 const FIRST_LIST_MS = 3000;
 const DEFINITION_POLL_MS = 3000;
 
-interface ServiceId {
+export interface ServiceId {
   readonly namespace: string;
   readonly service_name: string;
 }
-const keyOf = ({ namespace, service_name: name }: ServiceId): string => `${namespace}/${name}`;
+export const keyOf = ({ namespace, service_name: name }: ServiceId): string =>
+  `${namespace}/${name}`;
 
 function addressesOf(summary: ServiceSummary__Output): VirtualService {
   const { namespace, service_name, virtual_address, virtual_port, virtual_ports } = summary;
@@ -162,10 +166,11 @@ export class ServiceTracker {
         if (allFailed) void this.#listFromCache(signal);
       },
     })) {
-      const isNew = changes.some(
-        ({ kind, instance }) => kind === 'PUT' && instance !== null && this.#isNew(instance),
-      );
-      if (isNew) this.#changeSignal.abort();
+      for (const { kind, instance } of changes) {
+        if (kind !== 'PUT' || instance === null) continue;
+        this.#parts.onInstance?.(instance);
+        if (this.#isNew(instance)) this.#changeSignal.abort();
+      }
     }
   }
 

@@ -2,6 +2,7 @@
 // named port.
 import type { ServiceSummary__Output } from '../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import type { ListenAddress, RouteName } from './events.ts';
+import { KEEP_ROUTE_MS } from './route.ts';
 
 export type VirtualService = Pick<
   ServiceSummary__Output,
@@ -25,12 +26,6 @@ export interface VirtualListenersParts {
   readonly now: () => number;
 }
 
-/**
- * How long a listener outlives its service. A service that is being replaced, or whose instances
- * all expired, may return. Until then its last known instances can still be tried.
- */
-const KEEP_LISTENER_MS = 60_000;
-
 export class VirtualListeners {
   readonly #parts: VirtualListenersParts;
   readonly #listeners = new Map<string, OpenListener>();
@@ -51,7 +46,7 @@ export class VirtualListeners {
       else {
         open.missingSinceMs ??= nowMs;
         // Close immediately if the address now belongs to another service.
-        if (next === undefined && nowMs - open.missingSinceMs < KEEP_LISTENER_MS) continue;
+        if (next === undefined && nowMs - open.missingSinceMs < KEEP_ROUTE_MS) continue;
         open.listener.close();
         this.#listeners.delete(key);
       }

@@ -22,6 +22,7 @@ import { type Reuse, REUSE_MODES } from '../../proxy/http-pool.ts';
 import { Proxy, type ProxyOptions } from '../../proxy/proxy.ts';
 import type { RouteName } from '../../proxy/events.ts';
 import { serveAll } from '../../proxy/serve-all.ts';
+import { serveByHost } from '../../proxy/serve-by-host.ts';
 import {
   addClientOptions,
   choiceArg,
@@ -84,6 +85,8 @@ export function addProxy(program: Command, context: CliContext): void {
         'healthy instances, so that clients need no registry integration. To expose one service ' +
         'on a specific address:\n' +
         '  rollcall proxy --service payment --listen 127.0.0.1:8000\n' +
+        'To expose every HTTP service on one address, as in http://payment.localhost:8000/:\n' +
+        '  rollcall proxy --http --listen 127.0.0.1:8000\n' +
         'With --json, print one JSON line per event.',
     )
     .option(
@@ -93,7 +96,7 @@ export function addProxy(program: Command, context: CliContext): void {
     )
     .option(
       '--listen <address>',
-      'host:port to use instead of the virtual address; one per --service',
+      'host:port to use instead of the virtual address; one per --service, or with --http and no --service for all services by host name',
       collect,
     )
     .option('--http', 'parse HTTP/1.1 and balance each request separately')
@@ -174,7 +177,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const { json = false, namespace = 'default' } = flags;
   asFlagError(() => namespace === '*' || validNamespace(namespace));
   const names = (flags.service ?? []).map((text) => parseRoute(text, namespace));
-  if (namespace === '*' && flags.listen !== undefined) {
+  if (namespace === '*' && flags.listen !== undefined && names.length > 0) {
     throw new ConfigError(
       '--namespace: "*" can match several services: specify one namespace with --listen',
     );
@@ -186,6 +189,8 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const stop = context.interruption();
   const log = proxyLog(context, json);
   const logger = clientLogger(log, stop);
+  const onOutage = (reason: string): void =>
+    log.write('warn', 'registry', `the registry is unavailable, retrying: ${reason}`);
   const cacheFile = cacheFileOf(flags, context, log);
   const setReloadTarget = reloadOnHangup(context, log);
   await withClient(
@@ -210,12 +215,10 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
           if (!stop.aborted) log.write('info', 'ready', 'ready');
         };
         const serve = async (): Promise<void> => {
-          if (addresses.length === 0) {
-            const onOutage = (reason: string): void =>
-              log.write('warn', 'registry', `the registry is unavailable, retrying: ${reason}`);
-            const serveOptions = { registry, runtime, namespace, only: names, onOutage, ready };
-            return serveAll(proxy, { ...serveOptions, cacheFile }, stop);
-          }
+          const serveOptions = { registry, runtime, namespace, cacheFile, onOutage, ready };
+          if (addresses.length === 0)
+            return serveAll(proxy, { ...serveOptions, only: names }, stop);
+          if (names.length === 0) return serveByHost(proxy, addresses, serveOptions, stop);
           for (const [position, at] of addresses.entries()) {
             const name = names[position];
             if (name !== undefined) proxy.open(name, at);
@@ -316,12 +319,15 @@ async function missingWarnings(
 async function listenAddressesOf({
   service: services = [],
   listen = [],
+  http,
 }: ProxyFlags): Promise<readonly Address[]> {
   if (listen.length === 0) return [];
-  if (listen.length !== services.length) {
+  const isByHost = http === true && services.length === 0;
+  if (!isByHost && listen.length !== services.length) {
     const [first = 'payment'] = services;
     const example = `--service ${first} --listen 127.0.0.1:8000`;
-    throw new ConfigError(`--listen: one is needed for each --service, as in ${example}`);
+    const other = services.length === 0 ? ', or add --http to route by host name' : '';
+    throw new ConfigError(`--listen: one is needed for each --service, as in ${example}${other}`);
   }
   return checkBindable(listen, '--listen');
 }

@@ -49,6 +49,9 @@ export function proxyLog(context: CliContext, json: boolean): ProxyLog {
 
 /** Formats a route: `payment`, `payment:metrics` (named port) or `payment in shop` (namespace). */
 function nameOf({ namespace, service, port }: RouteName): string {
+  if (service === '*') {
+    return `every service${namespace === '*' ? '' : ` in namespace ${namespace}`} by host name`;
+  }
   const where = namespace === 'default' ? '' : ` in ${namespace}`;
   return `${service}${port === undefined ? '' : `:${port}`}${where}`;
 }

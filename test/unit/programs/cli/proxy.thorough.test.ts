@@ -4,7 +4,7 @@ import { runProgram } from '../../../../src/programs/cli/program.ts';
 import { systemRuntime } from '../../../../src/programs/server/system-clock.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { instance, startFixture } from '../../api/grpc/server-fixture.ts';
-import { dialTo, received, tcpInstance } from '../proxy/proxy-fixture.ts';
+import { dialTo, rawInstance, received, tcpInstance } from '../proxy/proxy-fixture.ts';
 import { FakeContext } from '../../../support/cli-context.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { freePorts } from '../../../support/free-ports.ts';
@@ -98,6 +98,30 @@ describe('rollcall proxy', () => {
     expect(await run.exitCode).toBe(0);
   });
 
+  test('routes by host name to a service that appears after it has started', async () => {
+    await using env = await startFixture();
+    await using server = await rawInstance((socket) => socket.end('HTTP/1.1 204 Late\r\n\r\n'));
+    const [metrics = 0] = await freePorts(1);
+    const run = new Run(`--http --listen 127.0.0.1:0 --metrics 127.0.0.1:${metrics}`, env.address);
+    await run.logged(/^(ready)$/);
+    const port = await run.logged(/^127\.0\.0\.1:(\d+) forwards to every service /);
+    const get = (host: string): Promise<string> =>
+      received(dialTo(Number(port)).end(`GET / HTTP/1.1\r\nHost: ${host}\r\n\r\n`));
+    expect(await get('late')).toContain('there is no service late');
+    const record = instance({ service_name: 'late', host: '127.0.0.1', port: server.port });
+    await rpc(env.registry(), 'register', { instance: record });
+    const isServed = async (): Promise<boolean> => (await get('late')).includes('204 Late');
+    await pollUntil(isServed, { what: 'the new service', timeoutMs: 10_000 });
+    expect(await get('other')).toContain('503');
+    const text = await (await fetch(`http://127.0.0.1:${metrics}/metrics`)).text();
+    expect(text).toContain('requests_total{namespace="default",service="late",port=""} 1\n');
+    expect(new Set(text.match(/service="[^"]*"/g))).toEqual(
+      new Set(['service="late"', 'service="*"']),
+    );
+    run.context.interrupt();
+    expect(await run.exitCode).toBe(0);
+  });
+
   test('reports a missing service, and waits for it', async () => {
     await using env = await startFixture();
     const record = instance({ instance_id: 'p', service_name: 'payment' });
@@ -126,6 +150,8 @@ describe('rollcall proxy', () => {
 
   test.each([
     ['--listen 127.0.0.1:0', '--listen: one is needed for each --service, as in --service payment'],
+    ['--listen 127.0.0.1:0', 'or add --http to route by host name'],
+    ['--http --service a --service b --listen 127.0.0.1:0', 'one is needed for each --service'],
     ['--namespace A', '--namespace: invalid name "A"'],
     ['--service S_1 --listen 127.0.0.1:0', '--service: invalid name "S_1"'],
     ['--service 127.0.0.1:80', '--service: "127.0.0.1:80" is an address: use a service name'],
