@@ -90,6 +90,7 @@ test('golden files exist for the first version, the first release and the curren
       'a6967ec-text',
       'c66c229',
       'e4e68b3',
+      '6e9394ed',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);

@@ -22,6 +22,7 @@ import { listenerAddress } from '../../support/listener-address.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { ProcessCluster } from '../../support/process-cluster.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
+import { SpawnedProgram } from '../../support/spawned-program.ts';
 import { MARKED_TEXT } from '../../support/unusual-text.ts';
 import { readIdentity } from '../../../src/core/storage/data-dir/identity.ts';
 import type { QuarantinedDir, GoldenManifest } from './manifest.ts';
@@ -121,6 +122,7 @@ async function runCluster(workspace: Workspace, name: string, count: number): Pr
     if (workspace.hasGrants) await defineServices(cluster);
     if (workspace.hasGrants) await registerThroughConsul(cluster);
     if (workspace.hasGrants) await startLastResort(cluster);
+    if (workspace.hasGrants) await electActive(workspace, cluster);
     if (workspace.hasGrants) await retryWithTokens(cluster, enableAccess(workspace, cluster));
     const hash = await cluster.waitForEqualHashes();
     if (count >= 100) {
@@ -241,6 +243,17 @@ async function startLastResort({ endpoints }: ProcessCluster): Promise<void> {
   });
   const removal = { instance_id: 'protected-1', keep_last: true, request_id: 'golden-protected' };
   await rejects(rpc(registry, 'deregister', removal, TIMEOUT_MS), /protected/);
+}
+
+/** The lease and the standby of `run --single`. Both processes are killed, so their records stay. */
+async function electActive({ main }: Workspace, { endpoints }: ProcessCluster): Promise<void> {
+  const flags = `run --single --service elected --ttl-ms 1h --endpoints ${endpoints.join(',')}`;
+  const command = [process.execPath, main, ...flags.split(' '), '--', 'sleep', '60'];
+  using holder = new SpawnedProgram(command);
+  await holder.prints('active, with fencing token');
+  using standby = new SpawnedProgram(command);
+  await standby.prints('standby: ');
+  for (const candidate of [standby, holder]) candidate.killGroup('SIGKILL');
 }
 
 /** Enables access control with one grant of each kind. Returns the directory of the tokens. */

@@ -7,12 +7,13 @@ import { repositoryRoot } from '../../support/repository-root.ts';
 import { removedSinceReleases } from './release-records.ts';
 import { publicSurface } from './surface.ts';
 
-test('the protos, commands, settings, routes, metrics, chart values, Compose names, labels, Spring properties and exports of every release exist', async () => {
+test('the protos, commands, settings, routes, metrics, chart values, Compose names, labels, Spring properties, election records, release files and exports of every release exist', async () => {
   expect(removedSinceReleases('rollcall', await publicSurface())).toEqual({
     '3b0f2b9': [],
     a6967ec: [],
     c66c229: [],
     e4e68b3: [],
+    '6e9394ed': [],
   });
 });
 

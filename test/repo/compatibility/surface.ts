@@ -5,8 +5,10 @@ import { Command } from 'commander';
 import protobuf from 'protobufjs';
 import { BlockingQueries } from '../../../src/integrations/consul/api/blocking-queries.ts';
 import { consulRoutes } from '../../../src/integrations/consul/api/server.ts';
+import { releaseReason } from '../../../src/client/election/lease.ts';
 import { loadCommands } from '../../../src/programs/cli/commands/all.ts';
 import { EXIT } from '../../../src/shared/lib/exit-codes.ts';
+import { activeId, CAMPAIGN_KEY, STANDBY_KEY } from '../../../src/shared/model/election.ts';
 import { fields } from '../../../src/shared/config/fields.ts';
 import { metricsServer } from '../../../src/programs/proxy/metrics.ts';
 import type { Proxy } from '../../../src/programs/proxy/proxy.ts';
@@ -20,12 +22,21 @@ import { repositoryRoot } from '../../support/repository-root.ts';
 import { chartSurface } from './chart-surface.ts';
 import { composeSurface } from './compose-surface.ts';
 import { labelSurface } from './label-surface.ts';
+import { releaseSurface } from './release-surface.ts';
 import { sdkSurface } from './sdk-surface.ts';
 import { springSurface } from './spring-surface.ts';
 
 const PREFIXES = ['/v1', '', '/registry'];
 /** Routes outside the OpenAPI document. */
 const PAGES = ['/', '/metrics', '/openapi.json', '/healthz', '/readyz'];
+
+/** Candidates of different releases take part in one election. */
+const ELECTION_SURFACE = [
+  `election lease ${activeId('SERVICE')}`,
+  `election metadata ${CAMPAIGN_KEY}`,
+  `election metadata ${STANDBY_KEY}`,
+  `election reason ${releaseReason('TOKEN')}`,
+];
 
 function* protoSurface(object: protobuf.ReflectionObject): Generator<string> {
   const name = object.fullName.slice(1);
@@ -141,6 +152,8 @@ export async function publicSurface(): Promise<readonly string[]> {
     ...springSurface(join(root, 'clients/java')),
     ...metricsIn((await http.fetch('/metrics')).text),
     ...(await proxyMetrics()),
+    ...ELECTION_SURFACE,
+    ...releaseSurface(root),
     ...packageSurface(root),
     ...sdkSurface('rollcall', join(root, 'src/client/sdk.ts')),
     ...sdkSurface('rollcall/testing', join(root, 'src/client/testing/test-registry.ts')),

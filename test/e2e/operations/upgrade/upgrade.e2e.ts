@@ -29,6 +29,7 @@ interface Earlier {
 
 /** Newest first. */
 const earlierBuilds: readonly Earlier[] = [
+  { commit: '6e9394ed', what: 'release 0.6.0', canRollBack: true, level: 21 },
   { commit: 'e4e68b3', what: 'release 0.5.0', canRollBack: true, level: 20 },
   { commit: 'c66c229', what: 'release 0.4.0', canRollBack: true, level: 19 },
   { commit: 'a6967ec', what: 'release 0.3.0', canRollBack: true, level: 13 },
