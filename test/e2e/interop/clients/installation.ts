@@ -37,7 +37,7 @@ export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Pr
   copyFileSync(join(PROGRAMS, 'driver.go'), join(goModule, 'main.go'));
   if (existsSync(join(checkout, 'clients/go/check.go')))
     copyFileSync(join(PROGRAMS, 'driver_unreleased.go'), join(goModule, 'unreleased.go'));
-  const goEdit = codeBlock('internals/releases.md', 'go mod edit').replaceAll(
+  const goEdit = codeBlock('guides/clients-from-checkout.md', 'go mod edit').replaceAll(
     repositoryRoot(),
     checkout,
   );
@@ -47,14 +47,14 @@ export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Pr
 /** Resolves with the programs of a virtual environment that has the client's current sources. */
 async function installPython(name: 'oldest' | 'newest'): Promise<string> {
   const interpreter = name === 'oldest' ? toolchain() : condaInstall('python=3.14.8');
-  const [pipInstall] = codeBlock('internals/releases.md', 'pip install').split('\n');
+  const [pipInstall] = codeBlock('guides/clients-from-checkout.md', 'pip install').split('\n');
   const pins = `${HERE}/requirements-${name}.txt`;
   const client = readdirSync(join(CLIENTS, 'python/src'), { recursive: true, encoding: 'utf8' })
     .filter((path) => /\.(pyi?|typed)$/.test(path))
     .map((path) => `clients/python/src/${path}`);
   const inputs = [
     pins,
-    'docs/internals/releases.md',
+    'docs/guides/clients-from-checkout.md',
     'clients/python/pyproject.toml',
     ...client.toSorted(),
   ];
