@@ -11,6 +11,11 @@ const PYTHON_README = 'clients/python/README.md';
 const PAGES = ['README.md', INSTALL, 'docs/guides/java.md', 'docs/guides/spring.md'];
 /** A paragraph that explains the example addresses. */
 const PLACEHOLDER_NOTE = /^<!-- placeholders -->\n(?:.+\n)+\n/gm;
+/** Steps for a checkout, followed by a comment with the steps that replace them in a release. */
+const VARIANTS = /^<!-- in a checkout -->\n([^]*?)^<!-- in a release\n([^]*?)^-->\n/gm;
+
+const hasExample = (text: string): boolean =>
+  FIELD_NAMES.some((field) => text.includes(FIELDS[field].example));
 
 export function withAddresses(
   page: string,
@@ -22,8 +27,10 @@ export function withAddresses(
   if (isLoopback(addresses.charts ?? '')) text = text.replace(/^helm .*oci:.*/m, '$& --plain-http');
   for (const field of FIELD_NAMES)
     text = text.replaceAll(FIELDS[field].example, (example) => addresses[field] ?? example);
-  const hasExample = FIELD_NAMES.some((field) => text.includes(FIELDS[field].example));
-  return hasExample ? text : text.replaceAll(PLACEHOLDER_NOTE, '');
+  text = text.replaceAll(VARIANTS, (_, checkout: string, release: string) =>
+    hasExample(release) ? checkout : release,
+  );
+  return hasExample(text) ? text : text.replaceAll(PLACEHOLDER_NOTE, '');
 }
 
 /** Puts a warning below the title, because the page has commands for every part. */

@@ -106,7 +106,7 @@ describe('the documents', () => {
     expect(brokenLinks('docs/a.md', '[x](lost.md) [y](../README.md#no-such-heading)')).toHaveLength(
       2,
     );
-    expect(brokenLinks('docs/a.md', '[x](glossary.md) [y](../README.md#install)')).toEqual([]);
+    expect(brokenLinks('docs/a.md', '[x](glossary.md) [y](../README.md#first-steps)')).toEqual([]);
     expect(missingFiles('docs/a.md', '`node/lost.ts`, `core/node/runtime/inputs.ts`')).toEqual([
       'docs/a.md: node/lost.ts',
     ]);

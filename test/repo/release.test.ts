@@ -51,10 +51,17 @@ test.each(['README.md', 'docs/guides/install.md'])(
     ]);
     const page = read(repositoryRoot(), path);
     const release = { addresses: Object.fromEntries(own), version: '1.2.3' };
-    expect(withAddresses(page, release)).not.toMatch(/example\.com|VERSION|placeholders/);
-    expect(withAddresses(page, { ...release, addresses: {} })).toContain('placeholders');
+    expect(withAddresses(page, release)).not.toMatch(/example\.com|VERSION|placeholders|npm ci/);
   },
 );
+
+test('a release without addresses keeps the steps for a checkout, and explains its placeholders', () => {
+  const pageOf = (path: string): string =>
+    withAddresses(read(repositoryRoot(), path), { addresses: {}, version: '1.2.3' });
+  expect(pageOf('README.md')).toContain('npm ci && npm start');
+  expect(pageOf('README.md')).not.toContain('example.com');
+  expect(pageOf('docs/guides/install.md')).toContain('placeholders');
+});
 
 test('the installation page names the parts that a release lacks', () => {
   const page = read(repositoryRoot(), 'docs/guides/install.md');

@@ -36,7 +36,10 @@ export async function installJava(): Promise<{ client: string; starter: string }
     const options = { recursive: true, filter: (path: string) => basename(path) !== 'target' };
     for (const path of ['java', 'wire.proto'])
       cpSync(join(CLIENTS, path), join(cwd, 'clients', path), options);
-    const command = codeBlock('guides/clients-from-checkout.md', 'mvn ').replace(repositoryRoot(), '.');
+    const command = codeBlock('guides/clients-from-checkout.md', 'mvn ').replace(
+      repositoryRoot(),
+      '.',
+    );
     return maven(cwd, `${command.trim()} -Plint`);
   });
   const jarOf = (module: string): string => {

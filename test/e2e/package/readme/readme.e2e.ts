@@ -53,8 +53,18 @@ async function assertDeregistered(service: string): Promise<void> {
   assert.match(await response.text(), /"instances":\[\]/);
 }
 
-scenario('quick start', async () => {
-  const [register = '', watch = '', curl = ''] = example(README, 'rollcall register').split('\n');
+scenario('first steps', async () => {
+  const steps = codeBlock(README, '$ npx').split(/^\$ /m).slice(1);
+  for (const step of steps) {
+    const [command = '', ...output] = step.split('\n');
+    assert.equal(await outputOf(command), output.join('\n'));
+  }
+  await outputOf('npx rollcall deregister payment-1');
+  return `${steps.length} commands print what the README shows`;
+});
+
+scenario('register and watch', async () => {
+  const [register = '', watch = '', curl = ''] = example(README, 'rollcall watch').split('\n');
   for (const _ of TWICE) {
     using instance = terminal(register);
     await instance.prints('registered payment');
