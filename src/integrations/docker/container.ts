@@ -23,6 +23,11 @@ interface Networking {
   readonly published: ReadonlyMap<number, readonly Binding[]>;
 }
 
+export interface Healthcheck {
+  readonly command: readonly string[];
+  readonly timeoutMs: number;
+}
+
 export interface Container extends Networking {
   readonly id: string;
   readonly name: string;
@@ -33,6 +38,7 @@ export interface Container extends Networking {
   readonly exitCode: number;
   /** Undefined without a HEALTHCHECK. */
   readonly health: { readonly status: string; readonly output: string } | undefined;
+  readonly healthcheck: Healthcheck | undefined;
   readonly exposedPorts: readonly number[];
   readonly stopSignal: number | undefined;
   readonly stopTimeoutMs: number;
@@ -89,6 +95,9 @@ export interface InspectJson {
   readonly Config: {
     readonly Labels: JsonMap<string>;
     readonly ExposedPorts?: JsonMap<unknown>;
+    /** The timeout is in nanoseconds. */
+    readonly Healthcheck?: { Test?: readonly string[] | null; Timeout?: number } | null;
+    readonly Shell?: readonly string[] | null;
     readonly StopSignal?: string;
     readonly StopTimeout?: number | null;
   };
@@ -117,6 +126,7 @@ export interface EventJson {
 }
 
 const DEFAULT_STOP_TIMEOUT_SECONDS = 10;
+const DEFAULT_HEALTHCHECK_TIMEOUT_MS = 30_000;
 const [SIGRTMIN, SIGRTMAX] = [34, 64];
 /** Containers use Linux's numbers, which differ from those of macOS for these signals. */
 export const SIGNALS = { ...constants.signals, SIGUSR1: 10, SIGUSR2: 12, SIGCONT: 18, SIGPWR: 30 };
@@ -149,6 +159,17 @@ const attachmentsOf = (settings: NetworkJson | null): readonly Attachment[] =>
     }))
     .filter(({ address }) => address);
 
+function healthcheckOf({
+  Healthcheck: check,
+  Shell: shell,
+}: InspectJson['Config']): Healthcheck | undefined {
+  const [kind, ...words] = check?.Test ?? [];
+  const timeoutMs = (check?.Timeout ?? 0) / 1e6 || DEFAULT_HEALTHCHECK_TIMEOUT_MS;
+  if (kind === 'CMD') return { command: words, timeoutMs };
+  if (kind !== 'CMD-SHELL') return undefined;
+  return { command: [...(shell?.length ? shell : ['/bin/sh', '-c']), ...words], timeoutMs };
+}
+
 export function parseContainer(json: InspectJson): Container {
   const { State: state, Config: config, NetworkSettings: settings } = json;
   const { Status: health, Log: log } = state.Health ?? {};
@@ -165,6 +186,7 @@ export function parseContainer(json: InspectJson): Container {
     status: state.Status === 'running' && !state.Running ? 'stopping' : state.Status,
     exitCode: state.ExitCode,
     health: health && health !== 'none' ? { status: health, output } : undefined,
+    healthcheck: healthcheckOf(config),
     exposedPorts: byTcpPort(config.ExposedPorts).map(([port]) => port),
     stopSignal: signalNumber(config.StopSignal || 'SIGTERM'),
     stopTimeoutMs: stopSeconds < 0 ? Number.POSITIVE_INFINITY : stopSeconds * 1000,

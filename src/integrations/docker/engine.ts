@@ -31,6 +31,11 @@ interface InfoJson {
   readonly SecurityOptions: readonly string[] | null;
 }
 
+interface ExecJson {
+  readonly Running: boolean;
+  readonly ExitCode: number | null;
+}
+
 /** The newest tested version is 1.52. */
 const MAX_MINOR_VERSION = 52;
 const REQUEST_TIMEOUT_MS = 5000;
@@ -91,6 +96,11 @@ export class Engine {
 
   /** Podman sends no event when a stop begins. It only changes the container's status. */
   get announcesStops(): boolean {
+    return !this.#isPodman;
+  }
+
+  /** Docker waits for one interval. Podman runs a HEALTHCHECK at once, or without systemd never. */
+  get delaysFirstHealthcheck(): boolean {
     return !this.#isPodman;
   }
 
@@ -166,6 +176,22 @@ export class Engine {
     await this.#call('POST', path, signal, readText).catch(ignoring(404, 409));
   }
 
+  /** Starts a command with the container's user and environment. Resolves with the exec's id. */
+  async exec(id: string, command: readonly string[], signal: AbortSignal): Promise<string> {
+    const post = (path: string, body: object): Promise<string> =>
+      this.#call('POST', this.#prefix + path, signal, readText, { body });
+    const created = await post(`/containers/${id}/exec`, { Cmd: command });
+    const { Id: execId } = JSON.parse(created) as { Id: string };
+    await post(`/exec/${execId}/start`, { Detach: true });
+    return execId;
+  }
+
+  /** Undefined while the command runs. */
+  async exitCodeOf(execId: string, signal: AbortSignal): Promise<number | undefined> {
+    const exec = await this.#get<ExecJson>(`/exec/${execId}/json`, signal);
+    return exec.Running ? undefined : (exec.ExitCode ?? undefined);
+  }
+
   /** Resolves once the stream is open. `onEnd` is called when it has ended, for any reason. */
   subscribe(
     sinceMs: number,
@@ -185,7 +211,9 @@ export class Engine {
           if (EVENT_FILTERS.type.includes(json.Type)) onEvent(parseEvent(json));
         });
       };
-      void this.#call('GET', path, signal, read, STREAM_TIMEOUT_MS).catch(reject).then(onEnd);
+      void this.#call('GET', path, signal, read, { timeoutMs: STREAM_TIMEOUT_MS })
+        .catch(reject)
+        .then(onEnd);
     });
   }
 
@@ -208,11 +236,12 @@ export class Engine {
     path: string,
     signal: AbortSignal,
     read: (response: IncomingMessage) => Promise<T>,
-    timeoutMs = REQUEST_TIMEOUT_MS,
+    { timeoutMs = REQUEST_TIMEOUT_MS, body }: { timeoutMs?: number; body?: object } = {},
   ): Promise<T> {
     const url = new URL(this.#origin + path);
-    const options = { method, agent: this.#agent, socketPath: this.#socketPath };
-    return exchange({ url, options, signal, timeoutMs }, async (response) => {
+    const headers = body ? { 'content-type': 'application/json' } : {};
+    const options = { method, headers, agent: this.#agent, socketPath: this.#socketPath };
+    return exchange({ url, options, body, signal, timeoutMs }, async (response) => {
       const { statusCode: status = 0 } = response;
       if (status >= 200 && status < 300) return read(response);
       const detail = (await readText(response)).slice(0, MAX_ERROR_LENGTH).replaceAll(/\s+/g, ' ');

@@ -3,7 +3,9 @@
 import { readCheckText } from '../../shared/input/check-definition.ts';
 import { MAX_WEIGHT } from '../../shared/model/instance/defaults.ts';
 import { MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
+import { MAX_RESTART_TIMEOUT_MS, RESTART_TIMEOUT_KEY } from '../../shared/model/restart-timeout.ts';
 import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
+import { readMilliseconds } from '../../shared/model/values/duration.ts';
 import { integerReader, quoted, readName } from '../../shared/model/values/fields.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
@@ -24,9 +26,10 @@ export interface Labels {
   readonly check: HealthCheck | undefined;
 }
 
-const NAMES = 'service port namespace tags version zone weight check network stop-signal'.split(
-  ' ',
-);
+const NAMES =
+  'service port namespace tags version zone weight check network stop-signal restart-timeout'.split(
+    ' ',
+  );
 const KNOWN = new RegExp(`^rollcall\\.(?:${NAMES.join('|')}|(?:meta|port)\\..+)$`);
 const LABEL_BY_FIELD: Readonly<Record<string, string>> = {
   service_name: 'service',
@@ -112,7 +115,10 @@ export function readLabels(container: Container): Labels {
       version: labels['rollcall.version'] ?? '',
       zone: labels['rollcall.zone'] ?? '',
       weight: read('rollcall.weight', integerReader(1, MAX_WEIGHT)) ?? 0,
-      metadata: Object.fromEntries(below('rollcall.meta.')),
+      metadata: {
+        ...Object.fromEntries(below('rollcall.meta.')),
+        ...read('rollcall.restart-timeout', restartMetadata),
+      },
     },
     port,
     ports: below(`${PORT_LABEL}.`).map(([name, text]) => [
@@ -130,6 +136,12 @@ function readServiceName(path: string, text: string): string {
     path,
     `${name} is reserved for the registry's own records: use another name`,
   );
+}
+
+function restartMetadata(path: string, text: string): Readonly<Record<string, string>> {
+  const ms = readMilliseconds(path, text);
+  if (ms <= MAX_RESTART_TIMEOUT_MS) return { [RESTART_TIMEOUT_KEY]: String(ms) };
+  throw new InputError(path, `${quoted(text)} is too long: use at most 1h`);
 }
 
 function checkSignal(path: string, text: string): void {

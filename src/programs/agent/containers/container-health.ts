@@ -1,5 +1,4 @@
 // The check results of one run of a container: its state, its HEALTHCHECK and the agent's probe.
-import type { ClientRuntime } from '../../../client/index.ts';
 import { CONNECTION_REFUSED } from '../../../core/ports/prober.ts';
 import type { Container } from '../../../integrations/docker/container.ts';
 import {
@@ -10,6 +9,7 @@ import {
 } from '../check-runner.ts';
 import type { LocalCheck } from '../host-service.ts';
 import { type ServiceRecord, STATE_CHECK } from './container-record.ts';
+import { type HealthcheckContext, passesEarly, STARTING_INTERVAL_MS } from './early-healthcheck.ts';
 
 type OnChange = (check: LocalCheck, result: CheckResult) => void;
 
@@ -20,11 +20,10 @@ const DETACHED: CheckResult = {
 };
 /** For this long, a probe that has never passed leaves the instance STARTING. */
 const START_PERIOD_MS = 30_000;
-const STARTING_INTERVAL_MS = 250;
 const LATE_START_INTERVAL_MS = 750;
 
 export class ContainerHealth {
-  readonly #runtime: ClientRuntime;
+  readonly #context: HealthcheckContext;
   readonly #checks: readonly LocalCheck[];
   readonly #runner: CheckRunner;
   /** Runs the TCP probe of the state check. */
@@ -32,6 +31,8 @@ export class ContainerHealth {
   readonly #isAssigned: boolean;
   readonly #onChange: OnChange;
   readonly #closed = new AbortController();
+  /** Set once the agent runs the HEALTHCHECK itself, and aborted by the first verdict. */
+  #early: AbortController | undefined;
   #container: Container | undefined;
   #isEngineAvailable = true;
   #reportsStarting = true;
@@ -47,12 +48,12 @@ export class ContainerHealth {
   #startup: CheckResult | undefined;
 
   constructor(
-    runtime: ClientRuntime,
-    run: RunCheck,
+    context: HealthcheckContext,
     { service: { checks }, isAssigned, isProbedDirectly }: ServiceRecord,
     onChange: OnChange,
   ) {
-    this.#runtime = runtime;
+    const { runtime, runCheck: run } = context;
+    this.#context = context;
     this.#checks = checks;
     this.#onChange = onChange;
     this.#runner = new CheckRunner(runtime, run, () => this.#notify());
@@ -78,11 +79,12 @@ export class ContainerHealth {
     this.#isEngineAvailable = isEngineAvailable;
     if (isEngineAvailable) this.#addressLoss = undefined;
     if (status !== 'starting') this.#wasHealthy = status === 'healthy';
+    if (this.#wasHealthy === undefined) void this.#checkEarly(container);
     this.#applyState();
   }
 
-  /** The registry shows that the HEALTHCHECK has passed in this run. */
-  inheritPass(): void {
+  /** The registry's record, or the agent's own exec, shows that the HEALTHCHECK has passed. */
+  notePass(): void {
     this.#wasHealthy ??= true;
     this.#applyState();
   }
@@ -112,11 +114,20 @@ export class ContainerHealth {
 
   close(): void {
     this.#closed.abort();
+    this.#early?.abort();
     this.#runner.replace([]);
     this.#stateRunner.replace([]);
   }
 
+  async #checkEarly(container: Container): Promise<void> {
+    const [state] = this.#checks;
+    if (state === undefined || this.#early !== undefined) return;
+    this.#early = new AbortController();
+    if (await passesEarly(this.#context, container, state, this.#early.signal)) this.notePass();
+  }
+
   #applyState(): void {
+    if (this.#wasHealthy !== undefined) this.#early?.abort();
     const [state, probe] = this.#checks;
     const isInDoubt = this.#isUntested || this.#container?.health?.status === 'starting';
     const isProbed = this.#isEngineAvailable
@@ -148,7 +159,8 @@ export class ContainerHealth {
 
   async #awaitFirstPass(probe: LocalCheck, run: RunCheck): Promise<void> {
     const { signal } = this.#closed;
-    const lateAtMs = this.#runtime.now() + START_PERIOD_MS;
+    const { runtime } = this.#context;
+    const lateAtMs = runtime.now() + START_PERIOD_MS;
     while (!signal.aborted) {
       const { result, output } = await run(probe, signal);
       if (signal.aborted) return;
@@ -158,11 +170,11 @@ export class ContainerHealth {
         ]);
         return this.#notify();
       }
-      const isLate = this.#runtime.now() >= lateAtMs;
+      const isLate = runtime.now() >= lateAtMs;
       if (isLate) this.reportStartingAsFailure();
       if (result === 'failed') this.#startup = { status: 'unhealthy', output };
       this.#notify();
-      await this.#runtime.sleep(isLate ? LATE_START_INTERVAL_MS : STARTING_INTERVAL_MS, signal);
+      await runtime.sleep(isLate ? LATE_START_INTERVAL_MS : STARTING_INTERVAL_MS, signal);
     }
   }
 }

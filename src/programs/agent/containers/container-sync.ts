@@ -1,20 +1,21 @@
 // Keeps the registry's record of one container equal to its state, and drains it before a stop.
 import { isDeepStrictEqual } from 'node:util';
-import { ClientError, pendingWatchers } from '../../../client/index.ts';
+import { ClientError } from '../../../client/index.ts';
 import type { Container } from '../../../integrations/docker/container.ts';
 import type { Kills } from '../../../integrations/docker/container-watch.ts';
 import type { Engine } from '../../../integrations/docker/engine.ts';
 import { withLabelName } from '../../../integrations/docker/labels.ts';
 import { formatAddress } from '../../../shared/lib/address.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
+import { blockersText } from '../../../shared/model/blockers-text.ts';
 import { describeResult, type RunCheck } from '../check-runner.ts';
 import type { HostService } from '../host-service.ts';
 import { deregister, ServiceSync, type SyncContext, type SyncScope } from '../service-sync.ts';
 import { readRecord } from '../takeover.ts';
+import { drainContainer, STOPPING } from './container-drain.ts';
 import { ContainerHealth } from './container-health.ts';
 import { type ContainerRecord, type ServiceRecord, STATE_CHECK } from './container-record.ts';
 import { type Stop, stopOf } from './container-stop.ts';
-import { blockersText } from '../../../shared/model/blockers-text.ts';
 
 export interface ContainerContext extends SyncContext {
   readonly engine: Engine;
@@ -40,7 +41,6 @@ interface Registration {
   isRejected?: boolean;
 }
 
-const STOPPING = 'container is stopping';
 const RETRY_MS = 250;
 /** The id belongs to this container, whichever agent has registered it. */
 const ANY_GENERATION = '0';
@@ -121,12 +121,13 @@ export class ContainerSync {
   #newRegistration(record: ServiceRecord): Registration {
     const {
       client: { runtime },
+      engine,
       runCheck,
       wake,
       log,
       ttlMs,
     } = this.#context;
-    const health = new ContainerHealth(runtime, runCheck, record, (check, result) => {
+    const health = new ContainerHealth({ runtime, engine, runCheck }, record, (check, result) => {
       log(result.status === 'healthy' ? 'info' : 'warn', 'check', describeResult(check, result));
       wake();
     });
@@ -183,7 +184,7 @@ export class ContainerSync {
     if (sync !== this.#registration?.sync) return;
     const isSameRun =
       Number(before?.instance.registered_at_ms) > Number(this.#observed?.container.startedAtMs);
-    if (isSameRun && before?.results.get(STATE_CHECK)?.status === 'healthy') health.inheritPass();
+    if (isSameRun && before?.results.get(STATE_CHECK)?.status === 'healthy') health.notePass();
     if (checks.some((one) => before?.results.has(one.definition.name) && !health.resultOf(one)))
       health.reportStartingAsFailure();
     // An operator's drain also survives a change of the agent's address.
@@ -237,16 +238,17 @@ export class ContainerSync {
 
   /** Ends after `drainMs`, even if the registry is unavailable. `sync` confirms the removal. */
   async #drain(drainMs: number, ended: AbortSignal): Promise<void> {
-    if (this.service === undefined) return;
-    const { client, newRequestId, log } = this.#context;
-    const { key, instance } = this.service;
-    const { namespace, instance_id } = instance;
-    const request = { namespace, instance_id, reason: STOPPING, request_id: newRequestId() };
+    const { service } = this;
+    if (service === undefined) return;
+    const { client, log } = this.#context;
+    const { key } = service;
     const done = new AbortController();
     const drain = await Promise.race([
       // A registration that is in flight must not follow the removal.
       this.#syncing.then(() =>
-        done.signal.aborted ? undefined : pendingWatchers(client, request, drainMs, done.signal),
+        done.signal.aborted
+          ? undefined
+          : drainContainer(this.#context, service, drainMs, done.signal),
       ),
       client.runtime.sleep(drainMs, AbortSignal.any([ended, done.signal])).then(() => undefined),
     ]);

@@ -159,6 +159,26 @@ scenario('health, pause, SIGHUP, a restart with a new port, and a crash', async 
   return `moved from ${first} to ${second}`;
 });
 
+scenario('a HEALTHCHECK counts before its first interval, once it passes in time', async () => {
+  const agent = agentOf(docker);
+  const start = (name: string, command: string, ...more: string[]): Promise<string> =>
+    docker.run(name, ...PUBLISHED, `--health-cmd=${command}`, '--health-interval=1h', ...more);
+  const hasRun = (id: string, times: number): Promise<void> =>
+    until('the HEALTHCHECK to run', async () => {
+      return (await docker.cli('exec', id, 'busybox', 'cat', '/runs')).length >= times;
+    });
+  const slow = await start('slow', 'sleep 1; printf x >>/runs', '--health-timeout=100ms');
+  await hasRun(slow, 1);
+  const late = await start('late', 'printf x >>/runs; test -e /ready');
+  await hasRun(late, 3);
+  expect(await catalogue.journal(), agent.output).not.toContain('"HEALTHY"');
+  await docker.cli('exec', late, 'touch', '/ready');
+  await servesAt('late', await docker.publishedAddress(late));
+  expect(await docker.inspect(late, '.State.Health.Status')).toBe('starting');
+  await catalogue.becomes('slow', 'STARTING');
+  return 'healthy while Docker reports starting';
+});
+
 scenario(
   'a published port without a server is not healthy',
   async () => {

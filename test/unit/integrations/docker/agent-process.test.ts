@@ -127,6 +127,30 @@ test.concurrent('a stop deregisters, and the real signal waits for requests in f
   expect(engine.signals).toEqual([SIGTERM]);
 });
 
+test.concurrent.for([
+  ['', 1],
+  ['0', 1],
+  ['10s', 0],
+] as const)(
+  'the last instance drains with the restart timeout "%s" and %i warnings',
+  async ([timeout, warnings]) => {
+    using host = await fixture();
+    const { catalogue, engine } = host;
+    const play = (state: string): void =>
+      engine.play(state, host.port, (json) =>
+        json.replaceAll('"Labels":{', `$&"rollcall.restart-timeout":"${timeout}",`),
+      );
+    play('drained');
+    const agent = host.start();
+    await catalogue.becomes('drained', 'HEALTHY');
+    expect(await catalogue.rollcall(['protect', 'drained']).exited()).toBe(0);
+    play('drained stopping');
+    await agent.prints(`drained ${catalogue.namespace}/`);
+    await catalogue.becomes('drained');
+    expect(agent.count('is the last instance')).toBe(warnings);
+  },
+);
+
 test.concurrent('an agent that starts during a stop retries the signal, without a registry', async () => {
   using host = await fixture('brief stopping');
   host.relay.failing = /\/kill\?/;

@@ -44,6 +44,7 @@ test('labels become fields, and ports are translated to the published ones', asy
     tags: 'x, y',
     weight: '5',
     'meta.team': 'pay',
+    'restart-timeout': ' 1m 30s',
     'port.admin': '9000',
     check: '{http: 9000/up, interval: 2s}',
   });
@@ -54,7 +55,7 @@ test('labels become fields, and ports are translated to the published ones', asy
     port,
     tags: ['x', 'y'],
     weight: 5,
-    metadata: { team: 'pay' },
+    metadata: { team: 'pay', 'rollcall.restart-timeout-ms': '90000' },
     ports: { admin },
   };
   const probe = { port: admin, definition: { intervalMs: 2000, target: { path: '/up', port: 0 } } };
@@ -76,6 +77,9 @@ test.each([
   ['weight', '0'],
   ['tag', 'x'],
   ['stop-signal', 'SIGNONE'],
+  ['restart-timeout', 'soon'],
+  ['restart-timeout', '-1'],
+  ['restart-timeout', '61m'],
   ['check', '{'],
   ['check', '{tcp: 8080, interval: 1ms}'],
   ['check', '{command: ls}'],
