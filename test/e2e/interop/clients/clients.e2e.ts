@@ -56,7 +56,7 @@ describe.concurrent('checks without a cluster', () => {
     expect(removedSinceReleases(language, surface)).toEqual({
       c66c229: [],
       e4e68b3: [],
-      '6e9394e': [],
+      '6e9394ed': [],
     });
   });
 
@@ -125,7 +125,7 @@ describe.concurrent('this release', () => {
   javaTest('Java: the API of every release exists', async () =>
     expect(removedSinceReleases('java', await java.surface())).toEqual({
       e4e68b3: [],
-      '6e9394e': [],
+      '6e9394ed': [],
     }),
   );
 });
