@@ -19,6 +19,7 @@ type attempt struct {
 	instance Instance // A copy, which needs no lock.
 	tried    []target // By the earlier attempts of the request.
 	began    time.Time
+	epoch    int
 
 	isProbe, hasFailed, isReleased bool
 }
@@ -46,8 +47,10 @@ func (v *view) pick(eligible func(*endpoint) bool) *attempt {
 		}
 	}
 	v.inFlight[targetOf(e.Instance)]++
-	return &attempt{view: v, endpoint: e, instance: e.Instance, began: now, isProbe: isProbe}
+	return &attempt{view: v, endpoint: e, instance: e.Instance, began: now, epoch: v.epoch, isProbe: isProbe}
 }
+
+func anyEndpoint(*endpoint) bool { return true }
 
 // draw chooses by weight. The share of an endpoint that is not eligible stays in its subset if
 // possible, so that a failure does not shift traffic to a canary.
@@ -88,7 +91,7 @@ func (a *attempt) retry(ctx context.Context, wasSent bool) *attempt {
 	}
 	a.view.mu.Lock()
 	defer a.view.mu.Unlock()
-	return a.next(wasSent, func(*endpoint) bool { return true })
+	return a.next(wasSent, anyEndpoint)
 }
 
 // next requires the lock.

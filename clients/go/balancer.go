@@ -12,7 +12,9 @@ import (
 
 const balancerName = "rollcall_weighted"
 
-func init() { balancer.Register(base.NewBalancerBuilder(balancerName, pickerBuilder{}, base.Config{})) }
+func init() {
+	balancer.Register(holdingBuilder{base.NewBalancerBuilder(balancerName, pickerBuilder{}, base.Config{})})
+}
 
 // A backend is the attribute that links a resolved address to its endpoint.
 type backend struct {
@@ -46,10 +48,7 @@ type picker struct {
 
 func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	v := p.view
-	call, ok := info.Ctx.Value(grpcCallKey{}).(*grpcCall)
-	if !ok {
-		call = &grpcCall{} // A later interceptor has replaced the context.
-	}
+	call := callOf(info.Ctx)
 	isReady := func(e *endpoint) bool { return p.ready[e] != nil }
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -102,10 +101,18 @@ func grpcOutcome(done balancer.DoneInfo) outcome {
 type grpcCall struct {
 	failed        *attempt
 	err           error
+	heldIn        *wait
 	hasOwnRetries bool // The application's retry policy decides, and not the call policy.
 }
 
 type grpcCallKey struct{}
+
+func callOf(ctx context.Context) *grpcCall {
+	if call, ok := ctx.Value(grpcCallKey{}).(*grpcCall); ok {
+		return call
+	}
+	return &grpcCall{} // A later interceptor has replaced the context.
+}
 
 func (m *methodConfigs) track(ctx context.Context, method string) context.Context {
 	return context.WithValue(ctx, grpcCallKey{}, &grpcCall{hasOwnRetries: m.prepare(method).RetryPolicy != nil})

@@ -29,6 +29,12 @@ type backend struct {
 }
 
 func serveGRPC(t *testing.T, client *rollcall.Client, service, version string, options ...grpc.ServerOption) *backend {
+	return serveGRPCWith(t, client, rollcall.Instance{Service: service, Version: version}, rollcall.WithStatus(rollcall.Healthy), options...)
+}
+
+func serveGRPCWith(
+	t *testing.T, client *rollcall.Client, instance rollcall.Instance, option rollcall.RegisterOption, options ...grpc.ServerOption,
+) *backend {
 	b, listener := &backend{}, listen(t)
 	count := func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 		if b.calls.Add(1); b.isUnavailable.Load() {
@@ -40,8 +46,7 @@ func serveGRPC(t *testing.T, client *rollcall.Client, service, version string, o
 	healthpb.RegisterHealthServer(b, health.NewServer())
 	go b.Serve(listener)
 	t.Cleanup(b.Stop)
-	instance := rollcall.Instance{Service: service, Version: version}
-	b.Registration = must(client.Register(background, instance, rollcall.WithListener(listener)))
+	b.Registration = must(client.Register(background, instance, rollcall.WithListener(listener), option))
 	return b
 }
 

@@ -59,6 +59,21 @@ func WithStatus(status Status) RegisterOption {
 	}}
 }
 
+// WithRestartTimeout sets how long callers hold their requests for a successor, if this is the last
+// instance when it drains or deregisters. At most 1 h. Default: 0, so those requests fail at once.
+func WithRestartTimeout(timeout time.Duration) RegisterOption {
+	return RegisterOption{func(r *Registration) error {
+		if timeout < 0 || timeout > maxRestartTimeout || (timeout > 0 && timeout < time.Millisecond) {
+			return fmt.Errorf("invalid restart timeout %v: use 0, or 1ms to 1h, such as 10*time.Second", timeout)
+		}
+		if r.record.Metadata == nil {
+			r.record.Metadata = map[string]string{}
+		}
+		r.record.Metadata[restartTimeoutKey] = strconv.FormatInt(timeout.Milliseconds(), 10)
+		return nil
+	}}
+}
+
 // Status is the state that an instance reports for itself.
 type Status int32
 

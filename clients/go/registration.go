@@ -19,6 +19,8 @@ import (
 	"rollcall.local/rollcall/internal/wire"
 )
 
+const healthPollInterval = 100 * time.Millisecond
+
 // A Registration is an instance that this process keeps registered.
 type Registration struct {
 	client     *Client
@@ -49,7 +51,8 @@ type Registration struct {
 }
 
 // Register registers an instance, sends its heartbeats, and registers it again if the registry
-// loses it. Call it once the port accepts connections.
+// loses it. Call it once the port accepts connections. An instance with checks receives traffic
+// only once they pass: see [Registration.WaitHealthy].
 //
 // While the registry is unavailable, Register retries until ctx ends. After it has returned, ctx
 // has no effect: the registration lasts until [Registration.Deregister] or [Client.Close].
@@ -129,6 +132,45 @@ func (r *Registration) Wait(ctx context.Context) error {
 		}
 	}
 	return r.startErr
+}
+
+// WaitHealthy waits until the registry lists the instance as healthy, so that callers can use it.
+// Report readiness to a deployment only then. It fails at once for an instance that is draining, in
+// maintenance mode or at 0 % of a traffic split.
+func (r *Registration) WaitHealthy(ctx context.Context) error {
+	ctx, cancel := r.whileActive(ctx)
+	defer cancel()
+	if err := r.Wait(ctx); err != nil {
+		return err
+	}
+	for {
+		found, err := r.read(ctx)
+		if err != nil {
+			return fmt.Errorf("rollcall: get %s: %w", r.ID(), err)
+		}
+		if found.GetStatus() == wire.Status_HEALTHY && found.Generation == r.Generation() {
+			return nil
+		}
+		err = fmt.Errorf("rollcall: %s is not healthy: see `rollcall explain --service %s`", r.ID(), r.record.ServiceName)
+		if found.GetStatus() == wire.Status_DRAINING || found.GetMaintenance() ||
+			found.GetCondition() == "maintenance" || found.GetCondition() == "zero_share" {
+			return err
+		}
+		if !sleep(ctx, healthPollInterval) {
+			return fmt.Errorf("%w: %w", err, context.Cause(ctx))
+		}
+	}
+}
+
+// read returns the record that has the instance's ID, or nil.
+func (r *Registration) read(ctx context.Context) (*wire.Instance, error) {
+	request := &wire.GetInstanceRequest{Namespace: r.record.Namespace, InstanceId: r.ID()}
+	var response wire.GetInstanceResponse
+	err := r.client.nodes.call(ctx, &rpc{method: "Registry/GetInstance", request: request, response: &response})
+	if status.Code(err) == codes.NotFound {
+		return nil, nil
+	}
+	return response.Instance, err
 }
 
 // ID returns the instance's ID.
@@ -307,13 +349,11 @@ func (r *Registration) confirm(ctx context.Context) error {
 	if !r.unconfirmed {
 		return nil
 	}
-	request := &wire.GetInstanceRequest{Namespace: r.record.Namespace, InstanceId: r.ID()}
-	var response wire.GetInstanceResponse
-	err := r.client.nodes.call(ctx, &rpc{method: "Registry/GetInstance", request: request, response: &response})
-	if err != nil && status.Code(err) != codes.NotFound {
+	found, err := r.read(ctx)
+	if err != nil {
 		return err
 	}
-	if found, own := response.Instance, r.record; found != nil &&
+	if own := r.record; found != nil &&
 		found.ServiceName == own.ServiceName && found.Host == own.Host && found.Port == own.Port {
 		r.generation.Store(found.Generation)
 	}

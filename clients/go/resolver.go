@@ -24,7 +24,9 @@ const firstListTimeout = 10 * time.Second
 //
 // Calls are balanced by weight over the connected instances, avoid those that fail, and delay their
 // instance's drain until they end. With TLS, an instance must have the service's name in its
-// certificate. The method configs of a [grpc.WithDefaultServiceConfig] apply if it is among options.
+// certificate. While the last instance restarts, calls wait for its successor: see
+// [WithRestartTimeout]. The method configs of a [grpc.WithDefaultServiceConfig] apply if it is
+// among options.
 func (c *Client) DialOptions(options ...grpc.DialOption) []grpc.DialOption {
 	configs := newMethodConfigs(options)
 	// The interceptors come last, so that a retry by one of the application's is a new call.
@@ -98,6 +100,7 @@ type serviceResolver struct {
 }
 
 type resolverInput struct {
+	phase   phase
 	table   *table
 	policy  *wire.CallPolicy
 	methods *map[string]grpc.MethodConfig
@@ -128,7 +131,7 @@ func (r *serviceResolver) update() <-chan struct{} {
 	defer r.mu.Unlock()
 	v := r.view
 	v.mu.Lock()
-	input, changed, err := resolverInput{v.currentTable(), v.policy, r.configs.entries.Load()}, v.changed, r.problem()
+	input, changed, err := resolverInput{v.phase(), v.currentTable(), v.policy, r.configs.entries.Load()}, v.changed, r.problem()
 	isNew := input != r.last || err == ErrClosed
 	var addresses []resolver.Address
 	if r.last = input; isNew && err == nil {
@@ -139,10 +142,12 @@ func (r *serviceResolver) update() <-chan struct{} {
 		}
 	}
 	v.mu.Unlock()
-	if r.hadAddresses = r.hadAddresses || len(addresses) > 0; isNew && r.hadAddresses {
+	if r.hadAddresses = r.hadAddresses || len(addresses) > 0 || input.phase.wait != nil; isNew && r.hadAddresses {
 		config := serviceConfig(r.channel, input.policy, *input.methods)
 		// The only error is an empty list, which is explained below.
-		_ = r.channel.UpdateState(resolver.State{Addresses: addresses, ServiceConfig: config})
+		_ = r.channel.UpdateState(resolver.State{
+			Addresses: addresses, ServiceConfig: config, Attributes: attributes.New(phaseKey{}, input.phase),
+		})
 	}
 	if err != nil {
 		r.channel.ReportError(err)

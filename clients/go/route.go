@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptrace"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -15,15 +16,18 @@ type route struct {
 	service   *Service
 	instances http.RoundTripper
 	used      time.Time
+
+	mu    sync.Mutex
+	epoch int // Of the pooled connections.
 }
 
 func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
-	a, err := r.service.firstAttempt(request.Context())
+	ctx, cancel, a, err := r.service.begin(request.Context())
 	if err != nil {
+		cancel()
 		closeBody(request)
 		return nil, err
 	}
-	ctx, cancel := r.service.withTimeout(request.Context())
 	body := request.Body
 	var stream *streamedBody
 	if body != nil && body != http.NoBody && request.GetBody == nil {
@@ -38,7 +42,8 @@ func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
 		isUnavailable := err != nil ||
 			(response.StatusCode >= http.StatusBadGateway && response.StatusCode <= http.StatusGatewayTimeout)
 		var next *attempt
-		if isUnavailable && (mayResend || (!wasSent && (stream == nil || stream.isUnread()))) {
+		isUnsent := !wasSent && (stream == nil || stream.isUnread())
+		if isUnavailable && (mayResend || isUnsent) {
 			next = a.retry(ctx, wasSent)
 		}
 		if next == nil && err == nil {
@@ -50,7 +55,9 @@ func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
 			_ = response.Body.Close()
 		}
 		endAttempt(nil)
-		a.release()
+		if a.release(); next == nil && isUnsent {
+			next, err = r.service.retryOnSuccessor(ctx, a, err)
+		}
 		if a = next; a == nil {
 			cancel()
 			return nil, err
@@ -71,6 +78,7 @@ func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
 func (r *route) send(
 	ctx context.Context, a *attempt, request *http.Request, body io.ReadCloser,
 ) (response *http.Response, wasSent bool, err error) {
+	r.closeConnectionsBefore(a.epoch)
 	var isTraced, isConnected atomic.Bool
 	routed := request.Clone(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) {
@@ -90,6 +98,17 @@ func (r *route) send(
 		a.record(a.outcomeOf(ctx, err))
 	}
 	return response, err == nil || !isTraced.Load() || isConnected.Load(), err
+}
+
+// closeConnectionsBefore keeps a request for a successor from a connection to its predecessor, which
+// may have had the same address.
+func (r *route) closeConnectionsBefore(epoch int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.epoch < epoch {
+		r.epoch = epoch
+		closeIdle(r.instances)
+	}
 }
 
 func isIdempotent(request *http.Request) bool {

@@ -3,6 +3,7 @@ package rollcall
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -133,7 +134,7 @@ func (s *Service) Confirmed() time.Time {
 
 // Pick draws an instance by weight, or returns [ErrNoInstance]. It blocks only until the first list
 // has arrived. Call done when the request has finished: a drain of the instance waits for that.
-// Pick does not learn of failures; [Service.Do] does.
+// Pick does not learn of failures, and does not wait for a successor; [Service.Do] does.
 func (s *Service) Pick(ctx context.Context) (instance Instance, done func(), err error) {
 	a, err := s.firstAttempt(ctx)
 	if err != nil {
@@ -145,31 +146,42 @@ func (s *Service) Pick(ctx context.Context) (instance Instance, done func(), err
 // Do calls request with an instance, for protocols other than HTTP and gRPC. It applies the call
 // policy's timeout, and a drain waits for it. An error counts against the instance's circuit
 // breaker. If that error is from dialing the instance, Do calls request again with another one, so
-// request must not dial after it has sent something.
+// request must not dial after it has sent something. While the last instance restarts, Do waits for
+// its successor: see [WithRestartTimeout].
 func (s *Service) Do(ctx context.Context, request func(context.Context, Instance) error) error {
-	a, err := s.firstAttempt(ctx)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := s.withTimeout(ctx)
+	ctx, cancel, a, err := s.begin(ctx)
 	defer cancel()
 	for a != nil {
 		func(current *attempt) {
 			defer current.release()
 			err, a = request(ctx, current.instance), nil
 			result := current.outcomeOf(ctx, err)
-			if current.record(result); result == unreachable {
-				a = current.retry(ctx, false)
+			if current.record(result); result != unreachable {
+				return
+			}
+			if a = current.retry(ctx, false); a == nil {
+				current.release()
+				a, err = s.retryOnSuccessor(ctx, current, err)
 			}
 		}(a)
 	}
 	return err
 }
 
+// begin starts a request under the timeout of the call policy, which includes the time that it is held.
+func (s *Service) begin(ctx context.Context) (context.Context, context.CancelFunc, *attempt, error) {
+	a, err := s.firstAttempt(ctx)
+	ctx, cancel := s.withTimeout(ctx)
+	if errors.Is(err, ErrNoInstance) {
+		a, err = s.awaitSuccessor(ctx)
+	}
+	return ctx, cancel, a, err
+}
+
 func (s *Service) firstAttempt(ctx context.Context) (a *attempt, err error) {
 	awaitErr := s.await(ctx, func(*table) bool {
 		s.budget.recordRequest()
-		if a = s.pick(func(*endpoint) bool { return true }); a == nil {
+		if a = s.pick(anyEndpoint); a == nil {
 			err = s.noInstanceError()
 		}
 		return true

@@ -28,7 +28,8 @@ const maxRoutes = 1024
 // Requests follow the service's call policy, and avoid instances that fail. A request is retried on
 // another instance if it was not sent. After a broken connection, 502, 503 or 504, it is retried
 // only if it is idempotent and has no body or has GetBody. A drain of the instance waits until the
-// response body is read or closed.
+// response body is read or closed. While the last instance restarts, requests wait for its
+// successor: see [WithRestartTimeout].
 func (c *Client) Transport(base *http.Transport, queries ...Query) http.RoundTripper {
 	t := &clientTransport{
 		client: c, base: base, others: http.DefaultTransport,

@@ -27,11 +27,15 @@ type view struct {
 	healthy    map[string]*endpoint // Nil before the first complete state.
 	retained   map[string]*endpoint // On probation, or lost by the registry.
 	excluded   map[string]bool      // Registered, but not healthy or without the port.
+	standbys   map[string]bool      // The candidates of an election.
+	wait       *wait                // Nil unless requests are held for a successor.
+	epoch      int                  // The number of waits that have ended.
 	table      *table               // Built on demand, so that a burst of changes is sorted once.
 	inFlight   map[target]int
 	policy     *wire.CallPolicy
 	budget     retryBudget
 	unreadable bool
+	isLost     bool // See markLost.
 	fromCache  bool
 	confirmed  time.Time
 	err        error         // The last failure of the watch.
@@ -79,13 +83,28 @@ func newView(ctx context.Context, namespace string, query Query) *view {
 
 // apply takes a complete state or the changes of one message.
 func (v *view) apply(reset bool, changes []*wire.Change) {
-	before := v.healthy
+	isLost := v.isLost
+	v.isLost = false
+	before, hadHealthy := v.healthy, len(v.healthy) > 0
 	if reset {
 		v.healthy, v.excluded, v.table = make(map[string]*endpoint, len(changes)), map[string]bool{}, nil
+		v.standbys = map[string]bool{}
 	}
+	var departed []*endpoint
 	for _, change := range changes {
-		v.applyChange(change, before[change.Instance.InstanceId])
+		id := change.Instance.InstanceId
+		e := before[id]
+		if v.applyChange(change, e); hadHealthy && e != nil && isDeparture(change) {
+			departed = append(departed, e)
+		}
+		if reset {
+			delete(before, id)
+		}
 	}
+	if reset && !isLost {
+		departed = slices.AppendSeq(departed, maps.Values(before))
+	}
+	v.updateWait(departed)
 	v.notify()
 }
 
@@ -99,6 +118,10 @@ func (v *view) applyChange(change *wire.Change, wasHealthy *endpoint) {
 	delete(v.healthy, id)
 	delete(v.retained, id)
 	delete(v.excluded, id)
+	delete(v.standbys, id)
+	if _, isStandby := record.Metadata[standbyKey]; isStandby {
+		v.standbys[id] = true
+	}
 	if isPut && record.Status == wire.Status_HEALTHY && instance.Port != 0 {
 		if e == nil || e.generation != record.Generation || targetOf(e.Instance) != targetOf(instance) {
 			e = &endpoint{generation: record.Generation}
@@ -131,7 +154,7 @@ func isFailure(change *wire.Change) bool {
 // markLost keeps the instances that the next complete state lacks, because it comes from a
 // registry that has lost its state.
 func (v *view) markLost() {
-	if !v.healthyOnly {
+	if v.isLost = true; !v.healthyOnly {
 		maps.Copy(v.retained, v.healthy)
 	}
 }

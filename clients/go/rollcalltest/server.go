@@ -37,6 +37,7 @@ func (r *Registry) handle(_ any, stream grpc.ServerStream) error {
 		"Status": &wire.StatusRequest{}, "Heartbeat": &wire.HeartbeatRequest{},
 		"Register": &wire.RegisterRequest{}, "Deregister": &wire.DeregisterRequest{},
 		"SetStatus": &wire.SetStatusRequest{}, "ReportCheck": &wire.ReportCheckRequest{},
+		"GetInstance": &wire.GetInstanceRequest{},
 	}[path.Base(method)]
 	if request == nil {
 		return status.Errorf(codes.Unimplemented, "rollcalltest does not implement %s", method)
@@ -80,6 +81,11 @@ func (r *Registry) respond(request proto.Message) proto.Message {
 			}
 		}
 		return response
+	case *wire.GetInstanceRequest:
+		if one := r.records[request.InstanceId]; one != nil {
+			return &wire.GetInstanceResponse{Instance: one.listed()}
+		}
+		return &wire.GetInstanceResponse{}
 	case *wire.HeartbeatRequest:
 		return &wire.HeartbeatResponse{}
 	}
@@ -103,9 +109,7 @@ func (r *Registry) sendState(w *watcher) {
 	message := &wire.WatchResponse{Revision: r.revision, Reset_: true}
 	for _, one := range r.records {
 		if one.matches(w.selector) {
-			instance := proto.CloneOf(one.Instance)
-			instance.Status = one.status()
-			message.Changes = append(message.Changes, &wire.Change{Kind: wire.Change_PUT, Instance: instance})
+			message.Changes = append(message.Changes, &wire.Change{Kind: wire.Change_PUT, Instance: one.listed()})
 		}
 	}
 	_ = w.stream.SendMsg(message) // RecvMsg reports a broken stream.
@@ -144,6 +148,12 @@ func (r *Registry) sendProgress(w *watcher) {
 			r.mu.Unlock()
 		}
 	}
+}
+
+func (one *record) listed() *wire.Instance {
+	instance := proto.CloneOf(one.Instance)
+	instance.Status = one.status()
+	return instance
 }
 
 func (one *record) status() wire.Status {

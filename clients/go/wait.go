@@ -1,0 +1,139 @@
+package rollcall
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"rollcall.local/rollcall/internal/wire"
+)
+
+const (
+	restartTimeoutKey = "rollcall.restart-timeout-ms"
+	maxRestartTimeout = time.Hour
+	// The lease of an election has the first key, and a candidate that waits for it the second.
+	campaignKey, standbyKey = "rollcall.campaign", "rollcall.standby"
+	handoverTimeout         = 30 * time.Second
+	maxHeld                 = 10_000
+)
+
+// A wait lasts from the planned departure of the last healthy instance until a successor is listed,
+// or its restart timeout has passed. Requests are held meanwhile. The view's lock guards it.
+type wait struct {
+	held  int
+	timer *time.Timer
+	ended chan struct{}
+}
+
+// isDeparture reports whether the change takes a healthy instance out of rotation on purpose.
+func isDeparture(change *wire.Change) bool {
+	record := change.Instance
+	if change.Kind != wire.Change_PUT {
+		return !isFailure(change) && change.Reason != "address_reused"
+	}
+	return record.Condition == "draining" ||
+		(record.Condition == "" && record.Status == wire.Status_DRAINING && !record.Maintenance)
+}
+
+func restartTimeoutOf(metadata map[string]string, hasStandby bool) time.Duration {
+	value, isSet := metadata[restartTimeoutKey]
+	if _, isLease := metadata[campaignKey]; !isSet && isLease && hasStandby {
+		return handoverTimeout
+	}
+	ms, err := strconv.ParseUint(value, 10, 32)
+	if timeout := milliseconds(uint32(ms)); err == nil && timeout <= maxRestartTimeout {
+		return timeout
+	}
+	return 0
+}
+
+// updateWait follows a complete message, in which these instances have departed. It requires the
+// lock, as does endWait.
+func (v *view) updateWait(departed []*endpoint) {
+	if len(v.healthy) > 0 {
+		v.endWait()
+		return
+	}
+	var timeout time.Duration
+	for _, e := range departed {
+		if !e.lastResort {
+			timeout = max(timeout, restartTimeoutOf(e.Metadata, len(v.standbys) > 0))
+		}
+	}
+	if timeout == 0 {
+		return
+	}
+	w := &wait{ended: make(chan struct{})}
+	w.timer = time.AfterFunc(timeout, func() {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		if v.wait == w {
+			v.endWait()
+			v.notify()
+		}
+	})
+	v.wait = w
+}
+
+func (v *view) endWait() {
+	if w := v.wait; w != nil {
+		w.timer.Stop()
+		close(w.ended)
+		v.wait = nil
+		v.epoch++
+	}
+}
+
+// Held returns the number of requests that wait for the successor of the last instance, at most
+// 10,000. It includes those of transports and channels with an equal query. See [WithRestartTimeout].
+func (s *Service) Held() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.wait == nil {
+		return 0
+	}
+	return s.wait.held
+}
+
+// awaitSuccessor holds a request while a wait is on, and then starts an attempt on any instance.
+func (s *Service) awaitSuccessor(ctx context.Context) (*attempt, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for w := s.wait; w != nil; w = s.wait {
+		if w.held == maxHeld {
+			return nil, s.noInstanceError()
+		}
+		w.held++
+		s.mu.Unlock()
+		select {
+		case <-w.ended:
+		case <-ctx.Done():
+		case <-s.closed:
+		case <-s.ctx.Done():
+		}
+		s.mu.Lock()
+		w.held--
+		if ctx.Err() != nil {
+			return nil, fmt.Errorf("%w: %w", s.noInstanceError(), ctx.Err())
+		} else if s.ctx.Err() != nil || isClosed(s.closed) {
+			return nil, ErrClosed
+		}
+	}
+	if a := s.pick(anyEndpoint); a != nil {
+		return a, nil
+	}
+	return nil, s.noInstanceError()
+}
+
+// retryOnSuccessor continues an unsent request that has no other instance to try. It returns err
+// unless the service has restarted since the attempt, which must be released, or is restarting.
+func (s *Service) retryOnSuccessor(ctx context.Context, last *attempt, err error) (*attempt, error) {
+	s.mu.Lock()
+	isRestart := s.wait != nil || s.epoch != last.epoch
+	s.mu.Unlock()
+	if !isRestart || ctx.Err() != nil {
+		return nil, err
+	}
+	return s.awaitSuccessor(ctx)
+}

@@ -1,0 +1,100 @@
+package rollcall
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"rollcall.local/rollcall/internal/wire"
+)
+
+func putWith(id string, status wire.Status, condition string, metadata ...string) *wire.Change {
+	change := put(id, 1)
+	change.Instance.Status, change.Instance.Condition = status, condition
+	change.Instance.Metadata = map[string]string{}
+	for at := 0; at < len(metadata); at += 2 {
+		change.Instance.Metadata[metadata[at]] = metadata[at+1]
+	}
+	return change
+}
+
+func restarting(id, ms string) *wire.Change {
+	return putWith(id, wire.Status_HEALTHY, "", restartTimeoutKey, ms)
+}
+
+func removal(id, reason string) *wire.Change {
+	return &wire.Change{Kind: wire.Change_REMOVE, Instance: &wire.Instance{InstanceId: id}, Reason: reason}
+}
+
+func TestOnlyAPlannedDepartureOfTheLastInstanceStartsAWait(t *testing.T) {
+	type changes = []*wire.Change
+	a, left := restarting("a", "60000"), removal("a", "deregistered")
+	lease := putWith("a", wire.Status_HEALTHY, "", campaignKey, "x")
+	standby := putWith("b", wire.Status_STARTING, "starting", standbyKey, "b")
+	for name, c := range map[string]struct {
+		state, changes changes
+		waits          bool
+	}{
+		"deregistration":    {changes{a}, changes{left}, true},
+		"own reason":        {changes{a}, changes{removal("a", "deployment")}, true},
+		"drain":             {changes{a}, changes{putWith("a", wire.Status_DRAINING, "draining")}, true},
+		"drain on old node": {changes{a}, changes{putWith("a", wire.Status_DRAINING, "")}, true},
+		"largest timeout":   {changes{a, put("b", 2)}, changes{left, removal("b", "")}, true},
+		"standby":           {changes{lease}, changes{left, standby}, true},
+		"maintenance":       {changes{a}, changes{putWith("a", wire.Status_DRAINING, "maintenance")}, false},
+		"failed check":      {changes{a}, changes{putWith("a", wire.Status_UNHEALTHY, "failing"), left}, false},
+		"expiry":            {changes{a}, changes{removal("a", "ttl_expired")}, false},
+		"reused address":    {changes{a}, changes{removal("a", "address_reused")}, false},
+		"another instance":  {changes{a, put("b", 2)}, changes{left}, false},
+		"never listed":      {nil, changes{a, left}, false},
+		"default":           {changes{put("a", 1)}, changes{left}, false},
+		"no standby":        {changes{lease, standby}, changes{left, removal("b", "")}, false},
+		"standby and 0": {
+			changes{putWith("a", wire.Status_HEALTHY, "", campaignKey, "x", restartTimeoutKey, "0"), standby}, changes{left}, false,
+		},
+		"last resort": {changes{putWith("a", wire.Status_HEALTHY, "last_resort", restartTimeoutKey, "60000")}, changes{left}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newService()
+			s.apply(true, c.state)
+			s.apply(false, c.changes)
+			want(t, s.wait != nil, c.waits)
+		})
+	}
+}
+
+func TestResetStartsAWaitUnlessTheStateWasLost(t *testing.T) {
+	for _, isLost := range []bool{false, true} {
+		s := newService()
+		if s.apply(true, []*wire.Change{restarting("a", "60000")}); isLost {
+			s.markLost()
+		}
+		s.apply(true, nil)
+		want(t, s.wait == nil, isLost)
+	}
+}
+
+func TestInvalidRestartTimeoutIsZero(t *testing.T) {
+	for _, value := range []string{"", "10s", "-1", "+1", " 1", "1.5", "1e3", "3600001", "99999999999"} {
+		want(t, restartTimeoutOf(map[string]string{restartTimeoutKey: value, campaignKey: "x"}, true), 0)
+	}
+	want(t, restartTimeoutOf(map[string]string{restartTimeoutKey: "3600000"}, false), time.Hour)
+}
+
+func TestHeldRequestsAreLimited(t *testing.T) {
+	s := newService()
+	s.apply(true, []*wire.Change{restarting("a", "600000")})
+	s.apply(true, nil)
+	results := make(chan error)
+	for range maxHeld + 1 {
+		go func() { results <- s.Do(context.Background(), func(context.Context, Instance) error { return nil }) }()
+	}
+	want(t, errors.Is(<-results, ErrNoInstance), true)
+	want(t, s.Held(), maxHeld)
+	s.Close()
+	for range maxHeld {
+		want(t, <-results, ErrClosed)
+	}
+	want(t, s.Held(), 0)
+}
