@@ -1,12 +1,14 @@
 """The routing and retry rules that the adapters for HTTP libraries share."""
 
+import math
 import re
 import time
-from collections.abc import Collection, Container, Iterator
-from contextlib import closing, contextmanager
+from collections.abc import Callable, Collection, Container, Iterator
+from contextlib import contextmanager
 
 from ._balancer import Picked, pick
 from ._client import Client
+from ._restart import MAX_HELD
 from ._service import Service
 
 # Servers close idle connections without notice, gunicorn after 2 s, and a POST is not retried.
@@ -35,9 +37,12 @@ class Router:
         if name in self._services:
             yield self._services[name]
             return
-        with closing(self._client._watch(name)) as service:
+        service = self._client._watch(name)
+        try:
             service._watch.outlives_users = True
             yield service
+        finally:
+            service._release()
 
 
 def is_service(host: str, port: int | None) -> bool:
@@ -53,16 +58,49 @@ def is_idempotent(method: str, headers: Container[str]) -> bool:
 
 
 class Attempts:
-    """The attempts of one request. ``picked`` is the current one, which the adapter releases."""
+    """The attempts of one request. ``picked`` is the current one, which the adapter releases.
 
-    def __init__(self, first: Picked, may_resend: bool, has_own_timeout: bool) -> None:
-        self.picked = first
+    The adapter calls ``prepare`` before each attempt. ``read_timeout`` is the application's, which
+    limits the time that the request is held unless the call policy's timeout applies.
+    """
+
+    picked: Picked
+
+    def __init__(
+        self,
+        service: Service,
+        may_resend: bool,
+        has_own_timeout: bool,
+        read_timeout: float | None,
+        avoided: Collection[str] = (),
+    ) -> None:
+        self.has_picked = False
+        self.time_held = 0.0
+        self._service = service
+        self._view = view = service._view
         self._may_resend = may_resend
+        self._avoided = avoided
         self._tried: set[str] = set()
-        self._timeout = 0 if has_own_timeout else first.view.policy.timeout_ms / 1000
+        self._needs_successor = False
+        self._timeout = 0 if has_own_timeout else view.policy.timeout_ms / 1000
         self._deadline = time.monotonic() + self._timeout
-        with first.view.monitor:
-            first.view.budget.record_request()
+        self._hold_until = time.monotonic() + (self._timeout or read_timeout or math.inf)
+        with view.monitor:
+            view.budget.record_request()
+
+    def prepare(self) -> None:
+        """Holds the request while the last instance restarts. Raises a RollcallError."""
+        while not self.has_picked and (timeout := self._pick_or_hold()):
+            with self._holding() as has_ended:
+                self._service._until(has_ended, timeout)
+
+    async def aprepare(self) -> None:
+        while not self.has_picked and (timeout := self._pick_or_hold()):
+            with self._holding() as has_ended:
+                await self._service._auntil(has_ended, timeout)
+
+    def less_time_held(self, timeout: float | None) -> float | None:
+        return timeout and max(0.001, timeout - self.time_held)
 
     @property
     def time_left(self) -> float | None:
@@ -96,7 +134,53 @@ class Attempts:
 
     def retries_error(self, error: Exception, *, was_sent: bool, is_timeout: bool) -> bool:
         self.picked.fail(error)
-        return not (was_sent and is_timeout) and self._advance(was_sent)
+        if was_sent:
+            return not is_timeout and self._advance(was_sent)
+        return self._advance(was_sent) or self._moves_to_successor()
+
+    def _moves_to_successor(self) -> bool:
+        """The successor may have the address that has failed."""
+        view = self._view
+        with view.monitor:
+            if not view.is_waiting and view.epoch == self.picked.epoch:
+                return False
+        self.picked.release()
+        self._tried.clear()
+        self.has_picked, self._needs_successor = False, True
+        return True
+
+    def _pick_or_hold(self) -> float:
+        """Returns how long to hold the request, or 0 once it has an instance."""
+        service, view = self._service, self._view
+        with view.monitor:
+            _, instances = service._snapshot()
+            now = time.monotonic()
+            is_held = now < view.wait_until and (self._needs_successor or not instances)
+            is_late = now >= self._hold_until and (
+                is_held or self._needs_successor or self.time_held
+            )
+            if is_late or (is_held and view.held >= MAX_HELD):
+                raise service._no_instance()
+            if is_held:
+                view.held += 1
+                self._epoch = view.epoch
+                return min(view.wait_until, self._hold_until) - now
+            self.picked, self.has_picked = service._pick(self._avoided), True
+            return 0
+
+    @contextmanager
+    def _holding(self) -> Iterator[Callable[[], bool]]:
+        view, began = self._view, time.monotonic()
+        try:
+            yield (
+                lambda: (
+                    not view.is_waiting or view.epoch != self._epoch or self._service._has_failed()
+                )
+            )
+        finally:
+            self.time_held += time.monotonic() - began
+            with view.monitor:
+                view.held -= 1
 
     def _max_attempts(self, was_sent: bool) -> int:
         limit = self.picked.view.policy.max_attempts or _DEFAULT_ATTEMPTS

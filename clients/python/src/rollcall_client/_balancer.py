@@ -42,6 +42,7 @@ class Picked:
     def __init__(self, view: View, instance: Instance) -> None:
         self.instance = instance
         self.view = view
+        self.epoch = view.epoch
         self._owner = os.getpid()
         self._began = time.monotonic()
         self._generation = view.record_of(instance).generation

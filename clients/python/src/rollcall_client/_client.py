@@ -32,6 +32,7 @@ from ._lease import DRAIN_TIMEOUT, Lease
 from ._nodes import Nodes
 from ._process import PerProcess
 from ._registration import Registration, Status, parse_status
+from ._restart import restart_metadata
 from ._runtime import Runtime
 from ._service import Service
 from ._signals import defer_signals
@@ -104,6 +105,7 @@ class Client:
         tags: Sequence[str] = (),
         metadata: Mapping[str, str] | None = None,
         ports: Mapping[str, int] | None = None,
+        restart_timeout: float | None = None,
         on_fenced: Callable[[], object] | None = None,
     ) -> Registration:
         """Registers an instance in the background, and again whenever the registry loses it.
@@ -119,6 +121,8 @@ class Client:
             check: An HTTP path, ``tcp``, ``grpc``, an object such as HttpCheck, or a list of these.
             weight: The relative share of traffic; 0 means 100.
             ports: Additional named ports.
+            restart_timeout: How long callers hold their requests for a successor, if this is the
+                last instance when it drains or deregisters. At most 3600. Default: 0.
             on_fenced: Called in a background thread when another process has registered the id.
         """
         if not (ttl_ms := milliseconds("ttl", ttl)):
@@ -149,6 +153,7 @@ class Client:
             metadata=metadata,
             ports=ports,
         )
+        record.metadata.update(restart_metadata(restart_timeout))
         if is_wildcard(record.host):
             record.host = ""
         runtime = self._runtime.get()

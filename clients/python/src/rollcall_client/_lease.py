@@ -207,6 +207,22 @@ class Lease:
         log.warning("%s is deregistered, but watchers may still use it%s", self.id, blockers)
         return False
 
+    def read(self, deadline: float, stop: threading.Event | None = None) -> wire.Instance:
+        """Returns the record that has the instance's id, or an empty one."""
+        request = wire.GetInstanceRequest(namespace=self._namespace, instance_id=self.id)
+        try:
+            return self._nodes.call(
+                "Registry/GetInstance",
+                request,
+                wire.GetInstanceResponse,
+                deadline=deadline,
+                stop=stop,
+            ).instance
+        except RejectedError as error:
+            if error.code is not StatusCode.NOT_FOUND:
+                raise
+            return wire.Instance()
+
     def _require_check_support(self) -> None:
         """Polls, because a new cluster raises its command level after its first election."""
         checks, polls = self._record.checks, 0
@@ -228,18 +244,9 @@ class Lease:
         """Adopts the generation that a Register call with an unknown outcome has created."""
         if not self._unconfirmed:
             return
-        request = wire.GetInstanceRequest(namespace=self._namespace, instance_id=self.id)
-        try:
-            found = self._nodes.call(
-                "Registry/GetInstance", request, wire.GetInstanceResponse, deadline=deadline
-            ).instance
-        except RejectedError as error:
-            if error.code is not StatusCode.NOT_FOUND:
-                raise
-        else:
-            identity = attrgetter("service_name", "host", "port")
-            if identity(found) == identity(self._record):
-                self.generation = found.generation
+        found, identity = self.read(deadline), attrgetter("service_name", "host", "port")
+        if identity(found) == identity(self._record):
+            self.generation = found.generation
         self._unconfirmed = False
 
     def _recall_lifecycle(self) -> None:

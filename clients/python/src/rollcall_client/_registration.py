@@ -6,11 +6,19 @@ import asyncio
 import threading
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Literal
 
 from . import _wire_pb2 as wire
 from ._checks import CheckStatus
-from ._errors import ClosedError, FencedError, OutcomeUnknownError, RollcallError, log
+from ._errors import (
+    ClosedError,
+    FencedError,
+    OutcomeUnknownError,
+    RollcallError,
+    UnavailableError,
+    log,
+)
 from ._lease import DRAIN_TIMEOUT, Lease
 from ._monitor import Monitor
 from ._nodes import ATTEMPT_TIMEOUT, Nodes
@@ -26,6 +34,7 @@ _STATUSES = {
 }
 # How long an unavailable registry may delay the start or the shutdown of a service.
 _OUTAGE_TIMEOUT = 5.0
+_HEALTH_POLL_INTERVAL = 0.1
 
 
 def parse_status(status: Status) -> tuple[wire.Status, wire.Instance.Lifecycle]:
@@ -88,7 +97,8 @@ class Registration:
         """Waits for the first registration. Returns False if it is still being retried.
 
         Raises RejectedError, FencedError or ClosedError if the registration has ended. In a forked
-        child, it returns the state at the time of the fork.
+        child, it returns the state at the time of the fork. An instance with checks receives
+        traffic only once they pass: see ``wait_healthy``.
         """
         if self._nodes.inherited:
             return self._is_registered()
@@ -98,6 +108,29 @@ class Registration:
         if self._nodes.inherited:
             return self._is_registered()
         return await self._monitor.auntil(self._is_registered, timeout)
+
+    def wait_healthy(self, timeout: float = 30) -> bool:
+        """Waits until the registry lists the instance as healthy, so that callers can use it.
+
+        Report readiness to a deployment only then. Returns False after the timeout, and at once for
+        an instance that is draining, in maintenance mode or at 0 % of a traffic split. Raises as
+        ``ready`` does.
+        """
+        self._require_owner()
+        deadline, lease = time.monotonic() + timeout, self._lease
+        while self.ready(max(0, deadline - time.monotonic())) and time.monotonic() < deadline:
+            with suppress(UnavailableError):
+                found = lease.read(deadline, lease.stop)
+                if found.status == wire.HEALTHY and found.generation == self.generation:
+                    return True
+                is_excluded = found.condition in ("maintenance", "zero_share")
+                if is_excluded or found.maintenance or found.status == wire.DRAINING:
+                    return False
+            lease.stop.wait(_HEALTH_POLL_INTERVAL)
+        return False
+
+    async def await_healthy(self, timeout: float = 30) -> bool:
+        return await asyncio.to_thread(self.wait_healthy, timeout)
 
     def set_status(self, status: Status, timeout: float = 30) -> None:
         """Changes the status, also for later re-registrations.

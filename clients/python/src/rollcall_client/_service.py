@@ -45,6 +45,11 @@ class Service:
         watch = self._watches.peek()
         return time.monotonic() - watch.view.confirmed_at if watch else float("inf")
 
+    @property
+    def held(self) -> int:
+        """The requests of adapters that wait for the last instance's successor; at most 10,000."""
+        return self._view.held
+
     def instances(self, timeout: float | None = LIST_TIMEOUT) -> tuple[Instance, ...]:
         """Returns the list, sorted by id."""
         self._until(self._is_after(0), timeout)
@@ -83,21 +88,26 @@ class Service:
 
         Finish the request inside the block: a drain of the instance waits until it is left. A
         connection error or timeout that leaves the block counts for its circuit breaker, as do
-        repeated cancellations.
+        repeated cancellations. Unlike the adapters, it does not wait for a successor.
         """
         return Pick(self, timeout)
 
     def close(self) -> None:
         """Ends the watch, unless an equal query shares it. Drains then no longer wait for it."""
+        self._release()
+        if watch := self._watches.peek():
+            watch.view.monitor.notify_all()
+
+    async def aclose(self) -> None:
+        await asyncio.to_thread(self.close)
+
+    def _release(self) -> None:
+        """Closes a service on which nothing waits, without waking the held requests of its view."""
         runtime = self._runtime.get()
         with runtime.lock:
             was_closed, self._closed = self._closed, True
         if not was_closed and (watch := self._watches.peek()):
-            watch.view.monitor.notify_all()
             runtime.release(watch, self._user)
-
-    async def aclose(self) -> None:
-        await asyncio.to_thread(self.close)
 
     @property
     def _watch(self) -> Watch:

@@ -9,14 +9,14 @@ import requests
 from requests.adapters import HTTPAdapter
 from urllib3.connection import HTTPConnection, HTTPSConnection
 
-from ._view import Instance
+from ._balancer import Picked
 
 
 @dataclass
 class Attempt:
     """urllib3 has one timeout for the TCP connection, the TLS handshake and sending."""
 
-    instance: Instance
+    picked: Picked
     tcp_timeout: float | None
     send_timeout: float | None
     failed_to_connect: bool = False
@@ -32,9 +32,11 @@ class _Connection(HTTPConnection):
         super().__init__(*args, **options)
         self._idle_timeout = idle_timeout
         self._reusable_until = 0.0
+        self._epoch = 0
 
     def connect(self) -> None:
         attempt = _current.get()
+        self._epoch = attempt.picked.epoch
         self._connected_timeout, self.timeout = self.timeout, attempt.tcp_timeout
         attempt.failed_to_connect = True
         super().connect()
@@ -63,6 +65,9 @@ class _Connection(HTTPConnection):
 
     @property
     def is_connected(self) -> bool:
+        attempt = _current.get(None)
+        if attempt and attempt.picked.epoch != self._epoch:
+            return False  # The instance has restarted at the same address.
         return time.monotonic() < self._reusable_until and super().is_connected
 
 
@@ -87,7 +92,7 @@ class InstanceAdapter(HTTPAdapter):
     def get_connection_with_tls_context(
         self, request: Any, verify: Any, proxies: Any = None, cert: Any = None
     ) -> Any:
-        instance = _current.get().instance
+        instance = _current.get().picked.instance
         origin, tls = self.build_connection_pool_key_attributes(request, verify, cert)
         options = {**tls, "server_hostname": origin["host"]}
         pool: Any = self.poolmanager.connection_from_host(

@@ -1,5 +1,6 @@
 """The local list of a service's instances, and the requests in flight to them."""
 
+import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
@@ -11,6 +12,7 @@ from ._breaker import Breaker, RetryBudget
 from ._config import join_address
 from ._errors import RollcallError
 from ._monitor import Monitor
+from ._restart import STANDBY_KEY, is_draining, restart_timeout_of
 
 _MAX_IN_USE = 256
 # Long enough for an instance to register again.
@@ -55,6 +57,8 @@ class Update(NamedTuple):
     is_last_resort: bool = False
     generation: int = 0
     subset: str = ""
+    is_departure: bool = False  # A drain or a deregistration.
+    is_standby: bool = False
 
 
 @dataclass
@@ -80,6 +84,10 @@ class View:
         self.healthy: dict[str, Update] = {}
         self.breakers: dict[str, Breaker] = {}  # Only of healthy instances that have failed.
         self.cumulative_weights: list[int] = []
+        self.wait_until = -float("inf")  # Until then, requests are held for a successor.
+        self.epoch = 0  # Counts those waits.
+        self.held = 0
+        self._standbys: set[str] = set()
         self._port_name = port_name
         self._on_unused = on_unused
         self._probations: dict[str, _Probation] = {}
@@ -103,6 +111,10 @@ class View:
     def has_requests(self) -> bool:
         return bool(self._in_flight)
 
+    @property
+    def is_waiting(self) -> bool:
+        return time.monotonic() < self.wait_until
+
     def record_of(self, instance: Instance) -> Update:
         return self.healthy.get(instance.id) or Update(None)
 
@@ -113,9 +125,16 @@ class View:
     def apply(self, reset: bool, changes: list[tuple[str, Update]], is_lost: bool = False) -> None:
         """``is_lost``: the registry has lost its state, so what the reset lacks may still run."""
         gone = self.healthy.keys() - dict(changes).keys() if reset else set()
-        is_changed = reset
-        for key, update in [*changes, *((key, Update(None, is_lost)) for key in gone)]:
+        is_changed, had_healthy, departed = reset, bool(self.healthy), []
+        missing = Update(None, is_lost, is_departure=not is_lost)
+        if reset:
+            self._standbys.clear()
+        for key, update in [*changes, *((key, missing) for key in gone)]:
             before = self.healthy.pop(key, Update(None))
+            # An instance from the cache file has no generation.
+            if update.is_departure and before.generation and not before.is_last_resort:
+                departed.append(before.instance)
+            (self._standbys.add if update.is_standby else self._standbys.discard)(key)
             is_changed |= bool(before.instance or update.instance or key in self._probations)
             if update.instance:
                 self.healthy[key] = update
@@ -126,6 +145,10 @@ class View:
             elif before.instance and (key in gone or not before.is_last_resort):
                 instance = replace(before.instance, probation=True)
                 self._probations[key] = _Probation(instance, is_lost=key in gone)
+        if self.healthy:
+            self.wait_until = -float("inf")
+        elif had_healthy:
+            self._start_wait(one for one in departed if one)
         if is_changed:
             self._publish()
 
@@ -165,6 +188,12 @@ class View:
             partial=wire.PartialAcknowledgement(revision=revision, in_use=in_use)
         )
 
+    def _start_wait(self, departed: Iterable[Instance]) -> None:
+        timeouts = (restart_timeout_of(one.metadata, bool(self._standbys)) for one in departed)
+        if timeout := max(timeouts, default=0):
+            self.wait_until = time.monotonic() + timeout
+            self.epoch += 1
+
     def _publish(self) -> None:
         self._sorted = None
         self.version += 1
@@ -184,11 +213,18 @@ class View:
         record = change.instance
         port = record.ports.get(self._port_name) if self._port_name else record.port
         if change.kind != wire.Change.PUT:
-            return Update(None, change.reason in _FAILURE_REASONS)
+            has_failed = change.reason in _FAILURE_REASONS
+            is_departure = not has_failed and change.reason != "address_reused"
+            return Update(None, has_failed, is_departure=is_departure)
         if record.status != wire.HEALTHY or not port:
             is_deliberate = record.maintenance or record.condition == "maintenance"
             has_failed = record.status == wire.UNHEALTHY and change.reason != "address_reused"
-            return Update(None, has_failed and not is_deliberate)
+            return Update(
+                None,
+                has_failed and not is_deliberate,
+                is_departure=is_draining(record),
+                is_standby=STANDBY_KEY in record.metadata,
+            )
         instance = Instance(
             service=record.service_name,
             id=record.instance_id,

@@ -3,7 +3,7 @@
 import weakref
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NamedTuple, TypeVar
 from urllib.request import getproxies, proxy_bypass
 
 import httpx
@@ -17,7 +17,7 @@ from ._attempts import (
     is_service,
     shortest,
 )
-from ._balancer import is_cancellation
+from ._balancer import Picked, is_cancellation
 from ._client import Client
 from ._errors import RollcallError, log
 from ._process import PerProcess
@@ -32,6 +32,16 @@ _CONNECT_ERRORS = (httpx.ConnectError, httpx.ConnectTimeout)
 _LOCAL_ERRORS = (httpx.PoolTimeout, httpx.LocalProtocolError, httpx.UnsupportedProtocol)
 
 Pool = TypeVar("Pool")
+
+
+class _PoolKey(NamedTuple):
+    view: View
+    epoch: int
+
+    def is_retired(self) -> bool:
+        with self.view.monitor:
+            is_replaced = self.epoch < self.view.epoch and not self.view.has_requests
+        return self.view.is_retired or is_replaced
 
 
 class _Routing(Generic[Pool]):
@@ -51,9 +61,11 @@ class _Routing(Generic[Pool]):
             key, self._create_pool(**self._options | overrides)
         )
 
-    def _instance_pool(self, url: httpx.URL, view: View) -> Pool:
+    def _instance_pool(self, url: httpx.URL, picked: Picked) -> Pool:
         # Services may share an address, but a TLS connection is verified for one name only.
-        return self._pool(view if url.scheme == "https" else "http", proxy=None)
+        # A successor may have the address of its predecessor, but must not get its connections.
+        is_shared = url.scheme != "https" and not picked.epoch
+        return self._pool("http" if is_shared else _PoolKey(picked.view, picked.epoch), proxy=None)
 
     def _other_pool(self, url: httpx.URL) -> Pool:
         """httpx ignores the environment's proxies once a client has a transport."""
@@ -70,7 +82,7 @@ class _Routing(Generic[Pool]):
     def _retired_pools(self) -> Iterator[Pool]:
         pools = self._pools.get()
         for key in list(pools):
-            if isinstance(key, View) and key.is_retired and (pool := pools.pop(key, None)):
+            if isinstance(key, _PoolKey) and key.is_retired() and (pool := pools.pop(key, None)):
                 yield pool
 
 
@@ -78,6 +90,7 @@ class Transport(_Routing[httpx.HTTPTransport], httpx.BaseTransport):
     """Sends a request for a host without a dot to an instance of that service, with retries.
 
     A service without an instance raises ``httpx.ConnectError``, caused by a RollcallError.
+    While its last instance restarts, a request first waits for the successor.
 
     Args:
         services: Watches with a filter or a named port, to use for their names.
@@ -92,11 +105,12 @@ class Transport(_Routing[httpx.HTTPTransport], httpx.BaseTransport):
             return self._other_pool(request.url).handle_request(request)
         for pool in self._retired_pools():
             pool.close()
-        with _Exchange(request) as exchange:
-            with self._router.service(request.url.host) as service:
-                service.instances(exchange.list_timeout)
-                pool = self._instance_pool(request.url, exchange.begin(service))
+        with _Exchange(request) as exchange, self._router.service(request.url.host) as service:
+            service.instances(exchange.list_timeout)
+            attempts = exchange.begin(service)
             while True:
+                attempts.prepare()
+                pool = self._instance_pool(request.url, attempts.picked)
                 with exchange.attempt(exchange.trace) as routed:
                     response = pool.handle_request(routed)
                     if exchange.accepts(response):
@@ -118,11 +132,12 @@ class AsyncTransport(_Routing[httpx.AsyncHTTPTransport], httpx.AsyncBaseTranspor
             return await self._other_pool(request.url).handle_async_request(request)
         for pool in self._retired_pools():
             await pool.aclose()
-        with _Exchange(request) as exchange:
-            with self._router.service(request.url.host) as service:
-                await service.ainstances(exchange.list_timeout)
-                pool = self._instance_pool(request.url, exchange.begin(service))
+        with _Exchange(request) as exchange, self._router.service(request.url.host) as service:
+            await service.ainstances(exchange.list_timeout)
+            attempts = exchange.begin(service)
             while True:
+                await attempts.aprepare()
+                pool = self._instance_pool(request.url, attempts.picked)
                 with exchange.attempt(exchange.atrace) as routed:
                     response = await pool.handle_async_request(routed)
                     if exchange.accepts(response):
@@ -148,25 +163,26 @@ class _Exchange:
         return self
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
-        if error and self._has_begun:
+        if error and self._has_begun and self._attempts.has_picked:
             self._attempts.picked.release()
-        elif isinstance(error, RollcallError):
+        if isinstance(error, RollcallError):
             raise httpx.ConnectError(str(error)) from error
 
-    def begin(self, service: Service) -> View:
+    def begin(self, service: Service) -> Attempts:
         request = self._request
         is_buffered = isinstance(request.stream, httpx.ByteStream)
         may_resend = is_buffered and is_idempotent(request.method, request.headers)
-        self._attempts = Attempts(service._pick(), may_resend, self._has_own_timeout)
+        read = self._timeouts.get("read")
+        self._attempts = Attempts(service, may_resend, self._has_own_timeout, read)
         self._has_begun = True
-        return self._attempts.picked.view
+        return self._attempts
 
     @contextmanager
     def attempt(self, trace: object) -> Iterator[httpx.Request]:
         """Suppresses an error that is to be retried."""
         request, attempts = self._request, self._attempts
         instance = attempts.picked.instance
-        timeouts = self._timeouts
+        timeouts = {**self._timeouts, "read": attempts.less_time_held(self._timeouts.get("read"))}
         if left := attempts.time_left:
             timeouts = httpx.Timeout(left, connect=min(left, CONNECT_TIMEOUT)).as_dict()
         self._has_left_pool = False

@@ -35,6 +35,7 @@ class Adapter(BaseAdapter):
     """Sends a request for a host without a dot to an instance of that service, with retries.
 
     A service without an instance raises ``requests.ConnectionError``, caused by a RollcallError.
+    While its last instance restarts, a request first waits for the successor.
 
     Args:
         services: Watches with a filter or a named port, to use for their names.
@@ -97,34 +98,40 @@ class Adapter(BaseAdapter):
         try:
             with self._router.service(name) as service:
                 service.instances(wait or LIST_TIMEOUT)
-                first = service._pick(tried)
+                may_resend = is_safe and not self.max_retries
+                read = _read_timeout(own) if own else None
+                attempts = Attempts(service, may_resend, own is not None, read, tried)
+                attempts.prepare()
+                try:
+                    response = self._attempt(attempts, routed, own, **tls)
+                except BaseException as error:
+                    if is_cancellation(error):
+                        attempts.picked.cancel()
+                    attempts.picked.release()
+                    raise
+                finally:
+                    tried.add(attempts.picked.instance.address)
         except RollcallError as error:
             raise requests.ConnectionError(str(error), request=request) from error
-        attempts = Attempts(first, is_safe and not self.max_retries, own is not None)
-        try:
-            response = self._attempt(attempts, routed, own, **tls)
-        except BaseException as error:
-            if is_cancellation(error):
-                attempts.picked.cancel()
-            attempts.picked.release()
-            raise
-        finally:
-            tried.add(attempts.picked.instance.address)
         _release_after_body(response.raw, attempts)
         # Redirects and authentication continue from these.
         vars(response).update(request=request, connection=self)
         return response
 
     def _attempt(self, attempts: Attempts, request: Any, own: Any, **tls: Any) -> requests.Response:
-        began = time.monotonic()
+        began = time.monotonic() - attempts.time_held
         while True:
+            attempts.prepare()
             left = attempts.time_left
             timeout = own.clone() if own else Timeout(left, CONNECT_TIMEOUT, left)
+            if own and attempts.time_held:
+                read = attempts.less_time_held(_read_timeout(own))
+                timeout = Timeout(connect=own.connect_timeout, read=read)
             if own and own.total:
                 timeout.total = left = max(0.001, began + own.total - time.monotonic())
             connect = Timeout.resolve_default_timeout(timeout.connect_timeout)
             tcp = shortest(connect, attempts.connect_limit(left))
-            attempt = Attempt(attempts.picked.instance, tcp, _send_timeout(timeout))
+            attempt = Attempt(attempts.picked, tcp, _send_timeout(timeout))
             try:
                 response = self._instances.get().send_attempt(
                     attempt, request, timeout=timeout, **tls
@@ -159,11 +166,15 @@ def _parse_timeout(timeout: Any) -> Timeout | None:
     return Timeout(connect=connect, read=read)
 
 
-def _send_timeout(timeout: Timeout) -> float | None:
-    """The read timeout, but no less than urllib3 allows, which is the connect timeout."""
+def _read_timeout(timeout: Timeout) -> float | None:
     started = timeout.clone()
     started.start_connect()
-    connect, read = Timeout.resolve_default_timeout(started.connect_timeout), started.read_timeout
+    return started.read_timeout
+
+
+def _send_timeout(timeout: Timeout) -> float | None:
+    """The read timeout, but no less than urllib3 allows, which is the connect timeout."""
+    connect, read = Timeout.resolve_default_timeout(timeout.connect_timeout), _read_timeout(timeout)
     return None if connect is None or read is None else max(connect, read)
 
 

@@ -3,7 +3,8 @@
 import itertools
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from copy import copy
 from typing import Any
 
 from google.protobuf.message import Message
@@ -74,12 +75,13 @@ class _MemoryWatch(Watch):
         self.view.confirmed_at = time.monotonic()
         return timeout
 
-    def show(self, records: list[wire.Instance]) -> None:
+    def show(self, records: Iterable[wire.Instance]) -> None:
         view = self.view
         puts = [wire.Change(kind="PUT", instance=one) for one in records if self._matches(one)]
-        updates = [(key, one) for key, one in view.decode(puts) if one.instance]
+        updates = view.decode(puts)
+        healthy = {key: one for key, one in updates if one.instance}
         with view.monitor:
-            if not view.version or dict(updates) != view.healthy:
+            if not view.version or healthy != view.healthy:
                 view.apply(True, updates)
 
     def _matches(self, record: wire.Instance) -> bool:
@@ -102,14 +104,15 @@ class _MemoryRuntime(Runtime):
 
     def _create_watch(self, selector: wire.Selector, port: str | None, saved: SavedList) -> Watch:
         watch = _MemoryWatch(self.nodes, selector, port, saved)
-        watch.show(self._passing())
+        watch.show(map(self._listed, self._records.values()))
         return watch
 
-    def _passing(self) -> list[wire.Instance]:
-        passing = {wire.PASSING, wire.WARNING}
-        return [
-            one for key, one in self._records.items() if {*self._results[key].values()} <= passing
-        ]
+    def _listed(self, record: wire.Instance) -> wire.Instance:
+        listed = copy(record)
+        passes = {*self._results[record.instance_id].values()} <= {wire.PASSING, wire.WARNING}
+        if record.status == wire.HEALTHY and not passes:
+            listed.status = wire.STARTING
+        return listed
 
     def _apply(self, request: Any) -> dict[str, Any]:
         response = {}
@@ -117,6 +120,8 @@ class _MemoryRuntime(Runtime):
             record = self._records.get(getattr(request, "instance_id", ""))
             if isinstance(request, wire.RegisterRequest):
                 response = self._register(request.instance)
+            elif isinstance(request, wire.GetInstanceRequest):
+                return {"instance": record and self._listed(record)}
             elif not record or record.generation != request.generation:
                 pass
             elif isinstance(request, wire.SetStatusRequest):
@@ -127,7 +132,7 @@ class _MemoryRuntime(Runtime):
                 del self._records[record.instance_id], self._results[record.instance_id]
             for watch in self.watches.values():
                 assert isinstance(watch, _MemoryWatch)
-                watch.show(self._passing())
+                watch.show(map(self._listed, self._records.values()))
         return response
 
     def _register(self, record: wire.Instance) -> dict[str, Any]:
