@@ -5,7 +5,7 @@ import { levelOfCommand, requiredLevel } from '../../src/core/registry/commands/
 import { checkAccess } from '../support/checkers/access-checker.ts';
 import { checkAvailability, type Successes } from '../support/checkers/availability-checker.ts';
 import { checkHistory } from '../support/checkers/check-history.ts';
-import { checkDrains } from '../support/checkers/drain-checker.ts';
+import { checkDrains, withoutLastInstances } from '../support/checkers/drain-checker.ts';
 import type { FinalList, History, JournalRecord, Violation } from '../support/checkers/history.ts';
 import { removeRecord } from '../support/checkers/instance-text.ts';
 import { verifyAddresses } from './ledgers/addresses.ts';
@@ -83,7 +83,7 @@ export async function runPlan(plan: Plan, options: SimulationOptions = {}): Prom
       ...checkAvailability(sim.health.readyTimes(), successesOf(sim)),
       ...sim.health.violations,
       ...checkDrains(
-        sim.records.drains,
+        withoutLastInstances(sim.records.drains, replayed.order, sim.appliedAtMs),
         sim.watchers.flatMap(({ acking }) => acking ?? []),
       ),
       ...verifyChecks(sim),

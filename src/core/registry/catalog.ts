@@ -133,6 +133,9 @@ export function countByStatus(service: ServiceEntry, status: Status): number {
   return service.byStatus.get(status)?.size ?? 0;
 }
 
+export const hasHealthy = (service: ServiceEntry | undefined): boolean =>
+  service !== undefined && countByStatus(service, 'healthy') > 0;
+
 /** Whether the record, which may be a copy, is listed as healthy although its instance has failed. */
 export const isLastResort = (record: InstanceRecord): boolean =>
   record.status === 'healthy' &&

@@ -8,7 +8,7 @@ import { grantTable } from './access/grants.ts';
 import type { View } from './access/view.ts';
 import { type AgentTable, agentTable } from './agents/agents.ts';
 import { applyCommand, raiseLevel, type StateMachine } from './apply.ts';
-import { findInstance, findService } from './catalog.ts';
+import { hasHealthy, findInstance, findService } from './catalog.ts';
 import type { ApplyResult, CommandBody, RegisterItem, RegistryLimits } from './command.ts';
 import { noopResult } from './commands/command-table.ts';
 import type {
@@ -91,6 +91,8 @@ export interface Registry extends StateMachine {
   readonly registryTimeMs: number;
   /** Number of instances of the service, in any status. */
   countOf(namespace: string, serviceName: string): number;
+  /** Whether the service lists a healthy instance, which may be a copy or a last resort. */
+  hasHealthy(namespace: string, serviceName: string): boolean;
   /** Instance counts by status for up to `limit` services, including recently emptied ones. */
   countServices(limit: number): Steps<ServiceCounts>;
   /** The part of `countServices` that has no instances. */
@@ -202,6 +204,7 @@ export function createRegistry(
       return state.registryTimeMs;
     },
     countOf: (namespace, name) => findService(state.catalog, namespace, name)?.total ?? 0,
+    hasHealthy: (namespace, name) => hasHealthy(findService(state.catalog, namespace, name)),
     countServices: (limit) => countServices(state, limit),
     emptyServices: (limit, isWanted) => listEmptyServices(state, limit, isWanted),
     revisionOf: (namespace, name) => findService(state.catalog, namespace, name)?.revision,

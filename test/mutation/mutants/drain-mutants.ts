@@ -3,14 +3,15 @@ import { chaos, inArea, type Mutant, tests } from '../mutant.ts';
 
 const drains = inArea('drains');
 const barrier = tests('unit/core/node/drains/barrier.thorough.test.ts');
+const lastInstance = tests('unit/core/node/drains/last-instance.thorough.test.ts');
 
 export const drainMutants: readonly Mutant[] = [
   drains(
     'a barrier ignores the watchers of a dead leader',
     [barrier, chaos(['killLeader'])],
     'core/node/drains/barrier.ts',
-    'pending += counts.get(member) ?? ASSUMED_PENDING;',
-    'pending += counts.get(member) ?? (this.#node.peers.isConnected(member) ? ASSUMED_PENDING : 0);',
+    'pending += count?.pending ?? ASSUMED_PENDING;',
+    'pending += count?.pending ?? (this.#node.peers.isConnected(member) ? ASSUMED_PENDING : 0);',
   ),
   drains(
     'a barrier misses a watcher that moves during a leader change',
@@ -39,5 +40,19 @@ export const drainMutants: readonly Mutant[] = [
     'core/node/drains/pending-watchers.ts',
     'if (!health.serving || registry.revision < revision) return undefined;',
     'if (!health.serving) return undefined;',
+  ),
+  drains(
+    'a drain takes every instance for the last one',
+    lastInstance,
+    'core/node/drains/drain-subject.ts',
+    'if (registry.hasHealthy(namespace, name) || registry',
+    'if (registry',
+  ),
+  drains(
+    'the drain of a last instance does not wait for reports of requests in flight',
+    lastInstance,
+    'core/node/drains/drain-rule.ts',
+    'return mayReport || drain',
+    'return drain',
   ),
 ];

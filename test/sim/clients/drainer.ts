@@ -54,5 +54,11 @@ async function awaitWatchers(
   const pending = reply.value;
   env.trace('drainer', `${instanceId} at revision ${at}: ${pending} watchers pending`);
   if (pending === 0) coverage.count('drains');
-  records.drains.push({ instanceId, invokedAtMs, returnedAtMs: timeline.nowMs, pending });
+  records.drains.push({
+    instanceId,
+    invokedAtMs,
+    returnedAtMs: timeline.nowMs,
+    pending,
+    revision: at,
+  });
 }

@@ -40,7 +40,7 @@ export interface Records {
   readonly readsBegun: Attempt[];
   readonly beats: HeartbeatRecord[];
   readonly keeps: KeepAliveRecord[];
-  readonly drains: DrainRecord[];
+  readonly drains: (DrainRecord & { readonly revision: number })[];
 }
 
 export interface ClientContext {

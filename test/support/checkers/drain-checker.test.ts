@@ -1,7 +1,7 @@
 // Tests the drain checker: a drained instance can stop without failing any call (G19).
 import { expect, test } from 'vitest';
 import { putOf } from './change-records.ts';
-import { checkDrains, type AckingWatcher } from './drain-checker.ts';
+import { checkDrains, type AckingWatcher, withoutLastInstances } from './drain-checker.ts';
 import type { ChangeRecord, WatchMessageRecord } from './history.ts';
 
 const put = (status: string, id = 'a') => putOf(id, 'm', `orders ${status} 1 1 m serving`);
@@ -67,4 +67,23 @@ test('a watcher that still holds a copy of the instance is a violation', () => {
   const watcher = watcherOf([copy, { atMs: 200, changes: [{ ...removal, instanceId: 'a@web' }] }]);
   expect(checkDrains(drained(199), [watcher])).toMatchObject([{ guarantee: 'G19' }]);
   expect(checkDrains(drained(200), [watcher])).toEqual([]);
+});
+
+test('a drain is exempt only if its service was empty before it returned', () => {
+  const order = [
+    [put('HEALTHY'), put('HEALTHY', 'b')],
+    [removal],
+    [put('DRAINING', 'b')],
+    [put('HEALTHY', 'c')],
+  ];
+  const covered = (returnedAtMs: number, revision = 2) =>
+    withoutLastInstances(
+      drained(returnedAtMs).map((drain) => Object.assign(drain, { revision })),
+      order,
+      [10, 100, 200, 300],
+    );
+  expect(covered(199)).toHaveLength(1);
+  expect(covered(200)).toEqual([]);
+  expect(covered(400)).toEqual([]);
+  expect(covered(400, 4)).toHaveLength(1);
 });

@@ -1,7 +1,13 @@
 // Checks G19: once a drain returns with no pending watchers, no acknowledging watcher considers the
 // instance or a copy of it healthy. All times use one clock. A watcher records a message when it
 // applies it, before acknowledging it.
-import type { DrainRecord, LookupRecord, Violation, WatchMessageRecord } from './history.ts';
+import type {
+  ChangeRecord,
+  DrainRecord,
+  LookupRecord,
+  Violation,
+  WatchMessageRecord,
+} from './history.ts';
 import { addressOf } from './instance-text.ts';
 
 /** A watcher that acknowledges messages. */
@@ -36,6 +42,38 @@ export function checkDrains(
 }
 
 const originalOf = (id: string): string => id.split('@', 1)[0] ?? id;
+
+/**
+ * Omits the drains of last instances, which G19 does not cover: a service that had listed the
+ * instance or a copy had no healthy instance between the drain's change and its return. `order` and
+ * `appliedAtMs` have one element for each revision.
+ */
+export function withoutLastInstances<Drain extends DrainRecord & { readonly revision: number }>(
+  drains: readonly Drain[],
+  order: readonly (readonly ChangeRecord[])[],
+  appliedAtMs: readonly number[],
+): readonly Drain[] {
+  const healthy = new Map<string, string>();
+  const servicesOf = new Map<string, Set<string>>();
+  const covered = new Set(drains);
+  for (const [at, changes] of order.entries()) {
+    for (const { kind, instanceId, content } of changes) {
+      const [service = '', status = ''] = content.split(' ', 2);
+      const original = originalOf(instanceId);
+      if (kind === 'put')
+        servicesOf.set(original, (servicesOf.get(original) ?? new Set()).add(service));
+      if (status.toUpperCase() === 'HEALTHY') healthy.set(instanceId, service);
+      else healthy.delete(instanceId);
+    }
+    const served = new Set(healthy.values());
+    for (const drain of covered) {
+      if (at + 1 < drain.revision || (appliedAtMs[at] ?? Infinity) > drain.returnedAtMs) continue;
+      const services = [...(servicesOf.get(drain.instanceId) ?? [])];
+      if (services.some((service) => !served.has(service))) covered.delete(drain);
+    }
+  }
+  return [...covered];
+}
 
 /**
  * When a watcher last stopped considering each instance and all its copies healthy; Infinity if it

@@ -3,8 +3,8 @@ import type { Steps } from '../../../shared/lib/time-slicing.ts';
 import { durationText } from '../../../shared/lib/time-text.ts';
 import type { DrainTarget } from '../../ports/registry-node.ts';
 import type { WatchUser } from '../../ports/watch-hub.ts';
+import { mustWaitFor, usesInstance } from '../drains/drain-rule.ts';
 import { DrainSubject } from '../drains/drain-subject.ts';
-import { isBehind, usesInstance } from '../drains/pending-watchers.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Health } from '../runtime/health.ts';
 import type { CallerSources } from './local-callers.ts';
@@ -23,7 +23,8 @@ export function* localBlockers(
   const { registry, hub, holders, health, self } = node;
   if (!health.serving || registry.revision < target.revision)
     return [`node ${self.nodeId} has not applied the change`];
-  const drain = { subject: new DrainSubject(target, target.revision, hub.recent, registry) };
+  const subject = new DrainSubject(target, target.revision, hub.recent, registry);
+  const drain = { subject, isReportOverdue: false };
   const nowMs = node.clock.now();
   const lag = (sinceMs = Number.POSITIVE_INFINITY): string =>
     sinceMs > nowMs ? 'is behind' : `is ${durationText(nowMs - sinceMs)} behind`;
@@ -33,8 +34,8 @@ export function* localBlockers(
   let visited = 0;
   for (const holder of holders.all()) {
     if (++visited % ENTRIES_PER_STEP === 0) yield ENTRIES_PER_STEP;
+    if (!mustWaitFor(drain, holder, holders)) continue;
     const isUsing = usesInstance(drain, holder);
-    if (!isUsing && !isBehind(drain, holder)) continue;
     const { user = `a watcher of node ${self.nodeId}` } = holder;
     const state = isUsing ? 'has requests in flight' : lag(holder.behindSinceMs);
     if (typeof user === 'string') shared.set(holder, user);

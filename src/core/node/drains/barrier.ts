@@ -6,6 +6,7 @@ import type { NodeId } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { DrainResponse, Member } from '../../ports/peer-protocol.ts';
 import type { DrainTarget, DrainBarrier } from '../../ports/registry-node.ts';
+import { RECONNECT_TIMEOUT_MS, REPORT_TIMEOUT_MS } from './drain-rule.ts';
 import type { DrainQuery, PendingWatchers } from './pending-watchers.ts';
 import { buildHistory } from './instance-history.ts';
 import type { Component } from '../runtime/component.ts';
@@ -30,9 +31,10 @@ interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId' | 'regi
 interface PendingDrain {
   readonly id: number;
   readonly target: DrainTarget;
+  readonly sinceMs: number;
   readonly untilMs: number;
   /** The latest count of pending watchers from each member. */
-  readonly counts: Map<NodeId, number>;
+  readonly counts: Map<NodeId, { readonly pending: number; readonly atMs: number }>;
   readonly done: (pending: number) => void;
   resendAtMs: number;
 }
@@ -103,6 +105,7 @@ export class Barrier implements DrainBarrier, Component {
       const drain: PendingDrain = {
         id,
         target: this.#hideIfInvisible(target),
+        sinceMs: this.#node.clock.now(),
         untilMs,
         counts: new Map(),
         resendAtMs: 0,
@@ -139,7 +142,7 @@ export class Barrier implements DrainBarrier, Component {
   onResponse(from: NodeId, { id, pending }: Omit<DrainResponse, 'kind'>): void {
     const drain = this.#waiting.get(id);
     if (drain === undefined) return;
-    drain.counts.set(from, pending);
+    drain.counts.set(from, { pending, atMs: this.#node.clock.now() });
     if (this.#pendingCount(drain) === 0) this.#finish(drain);
   }
 
@@ -201,15 +204,28 @@ export class Barrier implements DrainBarrier, Component {
     );
   }
 
-  #pendingCount({ counts }: PendingDrain): number {
+  #pendingCount({ id, counts, sinceMs }: PendingDrain): number {
+    const { self, pendingWatchers } = this.#node;
+    const isLast = pendingWatchers.isLast(`${self.nodeId} ${id}`);
     let pending = 0;
-    for (const member of this.#members()) pending += counts.get(member) ?? ASSUMED_PENDING;
+    for (const member of this.#members()) {
+      const count = counts.get(member);
+      if (isLast && this.#isUnreachable(member, count?.atMs ?? sinceMs)) continue;
+      pending += count?.pending ?? ASSUMED_PENDING;
+    }
     return pending;
+  }
+
+  #isUnreachable(member: NodeId, silentSinceMs: number): boolean {
+    const { self, peers, clock } = this.#node;
+    const timeoutMs = peers.isConnected(member) ? REPORT_TIMEOUT_MS : RECONNECT_TIMEOUT_MS;
+    return member !== self.nodeId && clock.now() - silentSinceMs >= timeoutMs;
   }
 
   #finish(drain: PendingDrain): void {
     if (!this.#waiting.delete(drain.id)) return;
+    const pending = this.#pendingCount(drain);
     for (const member of this.#members()) this.#query(drain, member, 0);
-    drain.done(this.#pendingCount(drain));
+    drain.done(pending);
   }
 }

@@ -34,6 +34,8 @@ export class DrainSubject {
   readonly #evictedUpTo: number;
   /** The cached results of `healthyUntil`, because thousands of watchers share a selector. */
   readonly #healthyUntil = new Map<Selector, number>();
+  /** The services that have listed the instance or a copy. */
+  readonly #services: ReadonlySet<string>;
   /** The namespace's deleted definitions that the audit log still has. Built on first use. */
   #deletedNames: ReadonlySet<string> | undefined;
 
@@ -48,6 +50,11 @@ export class DrainSubject {
     this.#registry = registry;
     this.#histories = Array.from(ids, (id) =>
       buildHistory({ namespace, instanceId: id }, revision, changes, registry.get(namespace, id)),
+    );
+    // If the history of the instance or a copy is unknown, so are its services.
+    const isKnown = this.#histories.every(({ services }) => services.size > 0);
+    this.#services = new Set(
+      isKnown ? this.#histories.flatMap(({ services }) => [...services]) : [],
     );
     this.#evictedUpTo = Math.min(changes.evictedRevision, revision);
   }
@@ -79,6 +86,23 @@ export class DrainSubject {
     if (originalsOf(inUse).has(instanceId) && coversNamespace(selector, namespace)) return true;
     const isNamed = inUse.has(instanceId) || inUse.has(ALL_IN_USE);
     return isNamed && this.#histories.some((history) => history.mayMatch(selector));
+  }
+
+  /**
+   * Whether the callers of these services have no instance to move to, also by failover. An empty
+   * list means all services.
+   */
+  isLastFor(services: readonly string[] = []): boolean {
+    const { namespace } = this.#name;
+    const registry = this.#registry;
+    let isLast = false;
+    for (const name of services.length === 0 ? this.#services : services) {
+      if (!this.#services.has(name)) continue;
+      if (registry.hasHealthy(namespace, name) || registry.definitions.isPending(namespace, name))
+        return false;
+      isLast = true;
+    }
+    return isLast;
   }
 
   /** A service whose definition was deleted counts too, because it may have had copies. */

@@ -33,13 +33,13 @@ const MAX_STATES = 64;
 
 /** One instance as of a revision at which it is out of rotation. */
 export class InstanceHistory {
+  /** The services that the instance is known to have been in; empty if unknown. */
+  readonly services: ReadonlySet<string>;
   readonly #namespace: string;
   /** Newest first. */
   readonly #states: readonly PastState[];
   /** States below this revision are unknown. */
   readonly #knownFrom: number;
-  /** The services that the instance is known to have been in; empty if unknown. */
-  readonly #services: ReadonlySet<string>;
 
   constructor(
     { namespace }: InstanceName,
@@ -51,7 +51,7 @@ export class InstanceHistory {
     this.#states = states;
     this.#knownFrom = knownFrom;
     const known = states.map(({ record }) => record.serviceName);
-    this.#services = new Set(current === undefined ? known : [...known, current.serviceName]);
+    this.services = new Set(current === undefined ? known : [...known, current.serviceName]);
   }
 
   /**
@@ -72,20 +72,20 @@ export class InstanceHistory {
   mayMatch({ namespace, services, view }: Selector): boolean {
     if (namespace !== '*' && namespace !== this.#namespace) return false;
     if (!this.isVisibleIn(view)) return false;
-    if (services.length === 0 || this.#services.size === 0) return true;
-    return services.some((service) => this.#services.has(service));
+    if (services.length === 0 || this.services.size === 0) return true;
+    return services.some((service) => this.services.has(service));
   }
 
   /** Whether `view` covers every service that the instance may have been in. */
   isWithin(view: View | undefined): boolean {
-    if (this.#services.size === 0) return canSeeAllIn(view, this.#namespace);
-    return [...this.#services].every((service) => canSee(view, this.#namespace, service));
+    if (this.services.size === 0) return canSeeAllIn(view, this.#namespace);
+    return [...this.services].every((service) => canSee(view, this.#namespace, service));
   }
 
   /** Whether the instance was ever in a service visible in `view`, as far as is known. */
   isVisibleIn(view: View | undefined): boolean {
-    if (this.#services.size === 0) return canSeeAnyIn(view, this.#namespace);
-    return [...this.#services].some((service) => canSee(view, this.#namespace, service));
+    if (this.services.size === 0) return canSeeAnyIn(view, this.#namespace);
+    return [...this.services].some((service) => canSee(view, this.#namespace, service));
   }
 }
 

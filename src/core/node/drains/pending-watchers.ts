@@ -4,6 +4,13 @@
 // state.
 import type { Revision } from '../../../shared/lib/ids.ts';
 import type { StateHolder, StateHolders } from '../watches/holders.ts';
+import {
+  type Drain,
+  isBehind,
+  mustWaitFor,
+  REPORT_TIMEOUT_MS,
+  usesInstance,
+} from './drain-rule.ts';
 import { DrainSubject } from './drain-subject.ts';
 import type { InstanceName } from './instance-history.ts';
 import type { Component } from '../runtime/component.ts';
@@ -24,8 +31,9 @@ export interface DrainQuery extends InstanceName {
   readonly reportDurationMs: number;
 }
 
-interface PendingQuery {
+interface PendingQuery extends Drain {
   readonly query: DrainQuery;
+  readonly sinceMs: number;
   readonly untilMs: number;
   readonly report: (pending: number) => void;
   subject: DrainSubject | undefined;
@@ -65,10 +73,25 @@ export class PendingWatchers implements Component {
     this.#requests.delete(key);
     if (query.reportDurationMs === 0) return;
     if (before === undefined && this.#requests.size >= MAX_QUERIES) return;
-    const untilMs = this.#node.clock.now() + query.reportDurationMs;
-    const { subject, pending } = before ?? { subject: undefined, pending: [] };
-    this.#requests.set(key, { query, untilMs, report, subject, pending, reported: undefined });
+    const nowMs = this.#node.clock.now();
+    const { subject, pending = [], sinceMs = nowMs } = before ?? {};
+    this.#requests.set(key, {
+      query,
+      sinceMs,
+      untilMs: nowMs + query.reportDurationMs,
+      // The requester keeps resending, so this needs no timer.
+      isReportOverdue: nowMs - sinceMs >= REPORT_TIMEOUT_MS,
+      report,
+      subject,
+      pending,
+      reported: undefined,
+    });
     this.changed();
+  }
+
+  /** Whether the instance of this request has left all its callers without an instance. */
+  isLast(key: string): boolean {
+    return this.#requests.get(key)?.subject?.isLastFor() === true;
   }
 
   /** Schedules one check for all changes of this iteration. */
@@ -138,7 +161,9 @@ export class PendingWatchers implements Component {
   /** Re-adds a watcher that had stopped counting as pending but now uses the instance. */
   onInUseAdded(holder: StateHolder): void {
     for (const request of this.#requests.values()) {
-      if (!usesInstance(request, holder) || isBehind(request, holder)) continue;
+      if (!usesInstance(request, holder)) continue;
+      // A watcher that is behind is still listed, unless the drain has stopped waiting for it.
+      if (isBehind(request, holder) && !request.isReportOverdue) continue;
       if (this.#isPending(request, holder) && !request.pending.includes(holder))
         this.#add(request, holder);
     }
@@ -163,19 +188,6 @@ export class PendingWatchers implements Component {
   }
 
   #isPending(request: PendingQuery, holder: StateHolder | undefined): boolean {
-    if (holder === undefined) return false;
-    return (
-      (isBehind(request, holder) || usesInstance(request, holder)) &&
-      this.#node.holders.isTracked(holder)
-    );
+    return holder !== undefined && mustWaitFor(request, holder, this.#node.holders);
   }
 }
-
-type Drain = Pick<PendingQuery, 'subject'>;
-
-/** Whether the holder may still act on a state in which the instance was healthy. */
-export const isBehind = ({ subject }: Drain, holder: StateHolder): boolean =>
-  subject !== undefined && holder.oldestRevisionInUse < subject.healthyUntil(holder.selector);
-
-export const usesInstance = ({ subject }: Drain, { inUse, selector }: StateHolder): boolean =>
-  inUse !== undefined && subject?.isInUse(inUse, selector) === true;

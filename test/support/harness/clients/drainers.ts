@@ -24,10 +24,31 @@ export function startDrainers(ctx: ClientContext): void {
     const client = `${name}.leaver${position}`;
     const pace = { pauseMs: PAUSE_MS, maxOpen: MAX_OPEN, random };
     let count = 0;
-    ctx.work.start(
-      runOpenLoop(ctx.work, pace, () => runInstance(ctx, client, random, `d.${client}.${count++}`)),
-    );
+    const run = () => runInstance(ctx, client, random, `d.${client}.${count++}`);
+    const start = async (): Promise<void> => {
+      if (await registerResidents(ctx, client, random)) await runOpenLoop(ctx.work, pace, run);
+    };
+    ctx.work.start(start());
   }
+}
+
+/** G19 does not cover a last instance, so each service gets one that stays. False if stopped. */
+async function registerResidents(
+  ctx: ClientContext,
+  client: string,
+  random: Random,
+): Promise<boolean> {
+  for (const service of SERVICES) {
+    const ids = [`d.${client}.${service}`];
+    const action = { kind: 'register', ids, service, ttlMs: LONG_TTL_MS } as const;
+    for (let isRegistered = false; !isRegistered; ) {
+      if (ctx.work.stopping) return false;
+      const job = { client, random, mark: ctx.nextMark(), searched: false, patient: true };
+      const response = await write(ctx, job, { ...action, generation: 'any', retries: true });
+      isRegistered = response?.rejected === false;
+    }
+  }
+  return true;
 }
 
 async function runInstance(

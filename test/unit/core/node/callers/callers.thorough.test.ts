@@ -50,6 +50,7 @@ async function withdraw(): Promise<() => Promise<readonly string[]>> {
 }
 
 test('a drain names only the watchers that it waits for, on any node', async () => {
+  await cluster.register('n1', 'pay-2');
   const [quick, frozen] = [await watch('n2', 'quick'), await watch('n3', 'frozen')];
   const blockers = await withdraw();
   quick.acknowledge();

@@ -13,10 +13,11 @@ afterEach(async () => {
   await cluster.stop();
 });
 
-/** Three nodes, one instance, and on each node a watcher that has acknowledged it. */
+/** Three nodes, two instances, and on each node a watcher that has acknowledged them. */
 async function withWatchers(): Promise<ReadonlyMap<string, WatchClient>> {
   cluster = await MemoryCluster.elected();
   await cluster.register('n1', 'pay-1');
+  await cluster.register('n1', 'pay-2');
   await cluster.waitForSync();
   const watchers = new Map(cluster.ids.map((id) => [id, new WatchClient(cluster.node(id))]));
   await cluster.clock.settle();
@@ -68,7 +69,7 @@ describe('a drain', () => {
     await advance(300);
     for (const [id, watcher] of watchers) {
       expect([id, drained.pending]).toEqual([id, undefined]);
-      expect(watcher.healthy, 'it was notified').toEqual(new Set());
+      expect(watcher.healthy, 'it was notified').toEqual(new Set(['pay-2']));
       watcher.acknowledge();
       await advance(100);
     }

@@ -54,10 +54,10 @@ class DrainEnv extends WatchFixture {
   }
 }
 
-/** a of service s0 and b of s1 are healthy at revision 1. */
+/** a and its peer of service s0, and b of s1, are healthy at revision 1. */
 function setUp(limits = {}): DrainEnv {
   const env = new DrainEnv(limits);
-  env.publish(env.catalogue.register({ id: 'a' }, { id: 'b', service: 's1' }));
+  env.publish(env.catalogue.register({ id: 'a' }, { id: 'peer' }, { id: 'b', service: 's1' }));
   return env;
 }
 

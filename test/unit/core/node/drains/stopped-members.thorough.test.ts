@@ -18,8 +18,9 @@ async function shutDown(cluster: MemoryCluster, id: string): Promise<void> {
   cluster.ports.set(`memory:${id}`, 'failed');
 }
 
-/** Drains an instance that has no watchers. */
+/** Drains an instance that has no watchers, and is not the last of its service. */
 async function drain(cluster: MemoryCluster, at: string, timeoutMs: number) {
+  await cluster.register(at, 'pay-2');
   await cluster.register(at, 'pay-1');
   const instance = { namespace: 'default', instanceId: 'pay-1' };
   const removal = { kind: 'deregister', ...instance, generation: revision(0), reason: '' } as const;

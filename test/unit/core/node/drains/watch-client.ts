@@ -29,8 +29,11 @@ export class WatchClient {
   #received = { revision: revision(0), resumeToken: '' };
   #ackedToken = '';
   readonly #user: WatchUser | undefined;
+  readonly #progressMs: number | undefined;
 
-  constructor(node: RegistryNode, user?: WatchUser) {
+  /** Without `progressMs`, the node takes it for an SDK of 0.2.0. */
+  constructor(node: RegistryNode, user?: WatchUser, progressMs?: number) {
+    this.#progressMs = progressMs;
     this.#user = user;
     this.moveTo(node);
   }
@@ -51,6 +54,7 @@ export class WatchClient {
         end: () => undefined,
       },
       acknowledges: true,
+      progressMs: this.#progressMs,
       ...(this.#user && { user: this.#user }),
     });
   }
@@ -61,9 +65,9 @@ export class WatchClient {
     this.#cursor?.close('broken');
   }
 
-  acknowledge(): void {
+  acknowledge(inUse: readonly string[] = []): void {
     this.#ackedToken = this.#received.resumeToken;
-    this.#cursor?.acknowledge(this.#received.revision);
+    this.#cursor?.acknowledge(this.#received.revision, inUse);
   }
 
   #onMessage(text: string): void {
