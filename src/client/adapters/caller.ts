@@ -76,6 +76,16 @@ export class ServiceCaller {
     return this.#parts.view.ready(options);
   }
 
+  /** Whether the last instance has left on purpose, so that requests wait for its successor. */
+  get isWaiting(): boolean {
+    return this.#parts.view.restart.isOn;
+  }
+
+  /** The number of requests that wait for a successor. */
+  get held(): number {
+    return this.#parts.view.restart.held;
+  }
+
   /** Whether requests are routed by an affinity key. */
   get hasAffinity(): boolean {
     return this.#parts.affinity !== undefined;
@@ -96,13 +106,13 @@ export class ServiceCaller {
 
   /**
    * Picks the instance for a request's first attempt. Like `pick`, but waits up to 5 s if the
-   * registry has not sent the instance list yet.
+   * registry has not sent the instance list yet, and for the successor of a restarting instance.
    */
   async first(signal?: AbortSignal, key?: string): Promise<Picked> {
     const picked = this.picker.pick(undefined, key);
     if (picked !== undefined) return picked;
     const { view, runtime } = this.#parts;
-    if (view.freshness.revision !== '') return this.pick(key);
+    if (view.freshness.revision !== '') return this.successor(signal, key);
     const stop = new AbortController();
     const signals = signal === undefined ? [stop.signal] : [stop.signal, signal];
     const timeout = runtime.sleep(FIRST_RESPONSE_MS, stop.signal);
@@ -115,6 +125,17 @@ export class ServiceCaller {
     } finally {
       stop.abort();
     }
+    return this.pick(key);
+  }
+
+  /**
+   * Like `pick`, but first holds the request while `isWaiting`, even beside an instance on
+   * probation. Rejects with the signal's reason.
+   */
+  async successor(signal?: AbortSignal, key?: string): Promise<Picked> {
+    const { restart } = this.#parts.view;
+    // The successor may leave in the same batch of messages that lists it.
+    while (restart.isOn && (await restart.hold(signal)));
     return this.pick(key);
   }
 
@@ -146,6 +167,8 @@ export class ServiceCaller {
       // A signal replaces the call policy's timeout, but not the caller's own.
       timeoutMs: () => (init?.signal ? (this.#parts.timeoutMs ?? 0) : this.timeoutMs),
       pickFirst: (signal: AbortSignal | undefined) => this.first(signal, key),
+      isWaiting: () => this.isWaiting,
+      pickSuccessor: (signal: AbortSignal | undefined) => this.successor(signal, key),
     };
     return serviceFetch(parts, input, init);
   }

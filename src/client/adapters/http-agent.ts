@@ -3,6 +3,7 @@
 import { errorMonitor } from 'node:events';
 import { Agent, type AgentOptions, ClientRequest, type IncomingMessage } from 'node:http';
 import { isIP, type Socket } from 'node:net';
+import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { ServiceCaller } from './caller.ts';
 import { afterConnectLimit } from './connect-limit.ts';
@@ -92,17 +93,27 @@ export class ServiceAgent extends Agent {
     // Wait a microtask: the affinity header may be set just after `http.request` has returned.
     if (caller.hasAffinity) await Promise.resolve();
     const key = caller.keyOf((name) => [request.getHeader(name) ?? []].flat().join('; '));
-    const first = await caller.first(destroyed, key);
-    if (request.destroyed) {
-      first.cancel();
-      return failRequest(request);
-    }
+    // The time limits include the wait for a successor, but not that for the first list.
+    const first = caller.isWaiting ? undefined : await caller.first(destroyed, key);
     const ownMs = target.timeout ?? this.#timeoutMs;
     const hasOwnTimeout = ownMs !== undefined || request.listenerCount('timeout') > 0;
     if (!hasOwnTimeout && caller.timeoutMs > 0) limitDuration(request, caller.timeoutMs);
     const deadlineMs = performance.now() + ((hasOwnTimeout ? ownMs : caller.timeoutMs) || Infinity);
     const attempts = caller.tries(undefined, key);
+    const hold = (pick: Promise<Picked>): void => {
+      // Without a socket, node:http does not apply the request's `timeout` option.
+      const timer = ownMs ? setTimeout(() => request.emit('timeout'), ownMs) : undefined;
+      pick
+        .finally(() => clearTimeout(timer))
+        .then((picked) => connect(attempts.recordAttempt(picked)))
+        .catch((error: unknown) => failRequest(request, error));
+    };
     const connect = (picked: Picked): void => {
+      if (request.destroyed) {
+        picked.cancel();
+        return failRequest(request);
+      }
+      const mayWait = restartTimeoutOf(picked.instance.metadata, true) > 0;
       // A request can take only one socket, so it gets a new one once no retry can follow.
       request.onSocket = (socket: Socket | undefined, error?: unknown) => {
         const use = (failure?: unknown): void => {
@@ -111,23 +122,27 @@ export class ServiceAgent extends Agent {
           if (socket?.connecting) emitLookup(request, picked);
           onSocket.call(request, socket, failure);
         };
-        if (!socket?.connecting || request.destroyed || !attempts.hasAlternative) return use(error);
+        if (!socket?.connecting || request.destroyed || !(mayWait || attempts.hasAlternative))
+          return use(error);
         awaitConnection(socket, deadlineMs - performance.now(), destroyed, (failure) => {
           // The request or the agent was destroyed.
           if (socket.destroyed && failure === undefined) request.destroy();
           const isFailed = failure !== undefined || (socket.connecting && attempts.hasAlternative);
           const next = isFailed && !request.destroyed ? attempts.another(false) : undefined;
-          if (next === undefined) return use(failure);
+          const isHeld = next === undefined && failure !== undefined && caller.isWaiting;
+          if (next === undefined && !isHeld) return use(failure);
           socket.on('error', () => undefined).destroy();
           picked.fail(failure);
           picked[Symbol.dispose]();
-          connect(next);
+          if (next === undefined) hold(caller.successor(destroyed, key));
+          else connect(next);
         });
       };
       // The Host header is already set to the service name.
       addRequest.call(this, request, { ...target, host: picked.host, port: picked.port });
     };
-    connect(attempts.recordAttempt(first));
+    if (first === undefined) hold(caller.first(destroyed, key));
+    else connect(attempts.recordAttempt(first));
   }
 }
 

@@ -14,6 +14,10 @@ export interface FetchParts {
   readonly timeoutMs: () => number;
   /** Picks the first attempt's instance once the list has loaded. Throws if none is available. */
   pickFirst(signal: AbortSignal | undefined): Promise<Picked>;
+  /** See `ServiceCaller.isWaiting`. */
+  isWaiting(): boolean;
+  /** See `ServiceCaller.successor`. */
+  pickSuccessor(signal: AbortSignal | undefined): Promise<Picked>;
 }
 
 export async function serviceFetch(
@@ -25,14 +29,18 @@ export async function serviceFetch(
   const origin = `${parts.protocol}://${service}`;
   const target = resolveTarget(input, origin);
   const method = methodOf(input, init);
-  return instrumentCall({ service, method, now }, (progress) =>
-    send(parts, { target, init, mayRetry: isSafeToResend(method, input, init) }, progress),
-  );
+  const isReplayable = hasReplayableBody(input, init);
+  return instrumentCall({ service, method, now }, (progress) => {
+    const mayRetry =
+      isReplayable && isIdempotent(method, headersOf(input, init).has('idempotency-key'));
+    return send(parts, { target, init, isReplayable, mayRetry }, progress);
+  });
 }
 
 interface FetchRequest {
   readonly target: string | URL | Request;
   readonly init: RequestInit;
+  readonly isReplayable: boolean;
   readonly mayRetry: boolean;
 }
 
@@ -42,7 +50,7 @@ async function send(
   progress: CallProgress,
 ): Promise<Response> {
   const { name: service, protocol } = parts;
-  const { target, init, mayRetry } = request;
+  const { target, init, isReplayable, mayRetry } = request;
   let signal = init.signal ?? (target instanceof Request ? target.signal : undefined);
   const record = (picked: Picked): Picked => {
     progress.tried.push(picked.instance);
@@ -56,9 +64,11 @@ async function send(
   const pickForRedirect = (previous: Picked): Picked | undefined =>
     parts.attempts.pickForRedirect(previous);
   const given = init.dispatcher as Dispatcher | undefined;
-  let picked = record(parts.attempts.recordAttempt(await parts.pickFirst(signal)));
+  // The time limit includes the wait for a successor, but not that for the first list.
+  const first = parts.isWaiting() ? undefined : await parts.pickFirst(signal);
   signal = withTimeout(signal, parts.timeoutMs());
   const deadlineMs = performance.now() + (parts.timeoutMs() || Infinity);
+  let picked = record(parts.attempts.recordAttempt(first ?? (await parts.pickFirst(signal))));
   for (;;) {
     const { headers } = progress;
     const exchange = new Exchange(picked, {
@@ -89,8 +99,9 @@ async function send(
       if (!exchange.isDispatched) picked.cancel();
       const next =
         mayRetry && exchange.wasSent && !exchange.hasResponse ? pickNext(true) : undefined;
-      if (next === undefined) throw error;
-      picked = next;
+      const isUnsent = exchange.isDispatched && !exchange.wasSent && isReplayable;
+      if (next === undefined && !(isUnsent && parts.isWaiting())) throw error;
+      picked = next ?? record(parts.attempts.recordAttempt(await parts.pickSuccessor(signal)));
     }
   }
 }
@@ -121,12 +132,10 @@ const methodOf = (input: string | URL | Request, init: RequestInit): string =>
 export const headersOf = (input: string | URL | Request, init?: RequestInit): Headers =>
   new Headers(init?.headers ?? (input instanceof Request ? input.headers : undefined));
 
-/** True if the request is idempotent and its body can be replayed. */
-function isSafeToResend(method: string, input: string | URL | Request, init: RequestInit): boolean {
+function hasReplayableBody(input: string | URL | Request, init: RequestInit): boolean {
   const from = input instanceof Request ? input : undefined;
   const body = init.body ?? from?.body ?? undefined;
-  if (body !== undefined && !isBufferedBody(body)) return false;
-  return isIdempotent(method, headersOf(input, init).has('idempotency-key'));
+  return body === undefined || isBufferedBody(body);
 }
 
 const isBufferedBody = (body: unknown): boolean =>

@@ -1,11 +1,14 @@
 // A view of a service filtered by tags and port. Lists the healthy instances or, if there are none,
 // recently failed instances as a last resort (`probation`).
 import { portOf } from '../../shared/model/endpoint.ts';
+import { STANDBY_KEY } from '../../shared/model/election.ts';
+import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
 import { countEach, trafficSummary } from '../../shared/model/no-traffic-reason.ts';
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import type { WatchedService } from './watched-service.ts';
 import type { Instance } from './instance.ts';
+import { RestartWait } from './restart-wait.ts';
 import type { ListListener, Freshness, ReadyOptions, ServiceView } from './service-view.ts';
 import type { CallPolicy } from '../../shared/model/call-policy.ts';
 
@@ -17,6 +20,7 @@ export interface Filter {
 }
 
 export class FilteredView implements ServiceView {
+  readonly restart: RestartWait;
   readonly #service: WatchedService;
   readonly #filter: Filter;
   readonly #runtime: ClientRuntime;
@@ -29,6 +33,7 @@ export class FilteredView implements ServiceView {
     this.#service = service;
     this.#filter = filter;
     this.#runtime = runtime;
+    this.restart = new RestartWait(runtime, service.closed);
     this.#instances = this.#choose();
     service.listen(() => this.#update());
   }
@@ -186,6 +191,19 @@ export class FilteredView implements ServiceView {
     const next = this.#choose();
     if (next.length === before.length && next.every((one, at) => one === before[at])) return;
     this.#instances = next;
+    if (next.some(isHealthy)) this.restart.end();
+    else if (before.some(isHealthy)) this.restart.start(this.#restartTimeoutMs());
     for (const listener of this.#listeners) listener(next);
   }
+
+  /** The longest restart timeout of this view's instances that have just left on purpose. */
+  #restartTimeoutMs(): number {
+    const { departed, records } = this.#service;
+    const hasStandby = [...records].some(({ instance }) => STANDBY_KEY in instance.metadata);
+    return departed
+      .filter((one) => this.#matches(one))
+      .reduce((ms, { metadata }) => Math.max(ms, restartTimeoutOf(metadata, hasStandby)), 0);
+  }
 }
+
+const isHealthy = ({ probation }: Instance): boolean => !probation;

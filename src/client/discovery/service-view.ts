@@ -2,6 +2,7 @@
 // depend on. Backed by the registry, a static list or the test registry.
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { Instance } from './instance.ts';
+import type { RestartWait } from './restart-wait.ts';
 import type { CallPolicy } from '../../shared/model/call-policy.ts';
 
 export interface Freshness {
@@ -37,6 +38,8 @@ export interface ServiceView {
   readonly instances: readonly Instance[];
   readonly freshness: Freshness;
   readonly callPolicy: CallPolicy;
+  /** On while the last instance has left on purpose, and its successor is expected. */
+  readonly restart: Pick<RestartWait, 'isOn' | 'held' | 'hold'>;
   /**
    * Resolves once `min` instances receive traffic. Rejects with the signal's reason, or with a
    * ClientError if the registry rejects the watch.

@@ -80,6 +80,11 @@ export class Service {
     return this.#parts.view.freshness;
   }
 
+  /** The number of requests that wait for the successor of a restarting instance, at most 10,000. */
+  get heldRequests(): number {
+    return this.#parts.caller.held;
+  }
+
   /**
    * Resolves once `min` instances (default 1) receive traffic. Rejects with the signal's reason, or
    * with a ClientError if the registry rejects the watch.

@@ -86,8 +86,11 @@ export class WatchedService {
   rejection: ClientError | undefined;
   /** The instances that this process still uses, whose drains must wait. */
   readonly holds = new DrainHolds();
+  /** While listeners are notified of a message: the healthy instances that it withdrew on purpose. */
+  departed: Instance[] = [];
+  /** Aborted when the client closes. */
+  readonly closed: AbortSignal;
   readonly #runtime: ClientRuntime;
-  readonly #closed: AbortSignal;
   readonly #fetchChecks: FetchChecks;
   readonly #records = new Map<string, CachedRecord>();
   readonly #probations = new Map<string, Probation>();
@@ -103,7 +106,7 @@ export class WatchedService {
     this.namespace = namespace;
     this.name = name;
     this.#runtime = runtime;
-    this.#closed = closed;
+    this.closed = closed;
     this.#fetchChecks = fetchChecks;
   }
 
@@ -230,6 +233,8 @@ export class WatchedService {
     const isLastResort = record.condition === 'last_resort';
     this.#records.set(id, { instance, exclusion, ...(isLastResort && { isLastResort }) });
     const hasFailed = !isLastResort && categoryOf(record) === 'failing';
+    if (wasHealthy(before) && conditionOf(record) === 'draining')
+      this.departed.push(before.instance);
     if (!isUnchanged && hasFailed && !missedHeartbeats && record.checks.length > 0)
       void this.#loadCheckOutput(instance, record);
     if (!hasFailed || reason === 'address_reused') this.#probations.delete(id);
@@ -259,6 +264,8 @@ export class WatchedService {
     const before = this.#records.get(id);
     this.#records.delete(id);
     const hasFailed = FAILURE_REASONS.has(reason);
+    if (!hasFailed && reason !== 'address_reused' && wasHealthy(before))
+      this.departed.push(before.instance);
     if (!hasFailed) this.#probations.delete(id);
     else if (wasHealthy(before) || (before?.isLastResort && reason === FORGOTTEN))
       this.#startProbation(before.instance, reason === FORGOTTEN);
@@ -277,11 +284,11 @@ export class WatchedService {
   /** Expires probations, with one timer for all. */
   async #expireProbations(): Promise<void> {
     this.#isExpiring = true;
-    while (this.#probations.size > 0 && this.#offlineAtMs === undefined && !this.#closed.aborted) {
+    while (this.#probations.size > 0 && this.#offlineAtMs === undefined && !this.closed.aborted) {
       const [next] = this.#probations.values();
       const nowMs = this.#runtime.now();
       // Insertion order is expiry order.
-      await this.#runtime.sleep(Math.max(1, (next?.untilMs ?? nowMs) - nowMs), this.#closed);
+      await this.#runtime.sleep(Math.max(1, (next?.untilMs ?? nowMs) - nowMs), this.closed);
       if (this.#offlineAtMs !== undefined) break;
       const before = this.#probations.size;
       for (const [id, { untilMs }] of this.#probations) {
@@ -294,6 +301,7 @@ export class WatchedService {
 
   #notifyListeners(): void {
     for (const listener of this.#listeners) listener();
+    this.departed = [];
   }
 }
 

@@ -1,6 +1,7 @@
 // Converts the application's registration options to an instance record.
 import { Server as TlsServer } from 'node:tls';
 import { isWildcard } from '../../shared/lib/address.ts';
+import { MAX_RESTART_TIMEOUT_MS, withRestartTimeout } from '../../shared/model/restart-timeout.ts';
 import { ZERO_WEIGHT_WARNING } from '../../shared/model/zero-weight.ts';
 import { validService } from '../core/names.ts';
 import type { InstanceSpec } from './registration.ts';
@@ -50,6 +51,11 @@ export interface Definition {
    * registry. A graceful shutdown still deregisters it. Requires `id`. Default: false.
    */
   readonly permanent?: boolean;
+  /**
+   * How long callers hold requests for a successor, if this is the last instance when it stops, up
+   * to 3600000. Default: 0; for `runActive`, 30000 while there is a standby.
+   */
+  readonly restartTimeoutMs?: number;
 }
 
 export interface DefinitionInput {
@@ -96,7 +102,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
   const named = Object.entries(ports).map(([name, one]) => [name, parsePort(`ports.${name}`, one)]);
   const checks = (Array.isArray(check) ? check : [check]) as readonly (string | Check)[];
   const target = { host, port, tls: input.server instanceof TlsServer && port === bound.port };
-  return {
+  const instance: InstanceSpec = {
     namespace,
     service_name: service,
     instance_id: definition.id ?? defaultInstanceId(address, random),
@@ -113,6 +119,13 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
     ...leaseFields(definition),
     lifecycle: status === 'starting' ? 'STARTING' : 'SERVING',
   };
+  const { restartTimeoutMs } = definition;
+  return restartTimeoutMs === undefined
+    ? instance
+    : withRestartTimeout(
+        instance,
+        parseInteger('restartTimeoutMs', restartTimeoutMs, 0, MAX_RESTART_TIMEOUT_MS),
+      );
 }
 
 /** Applications pass their listen address as `host`, but no client can dial a wildcard. */

@@ -47,6 +47,7 @@ const ACTIVE_OPTIONS = {
   weight: true,
   ports: true,
   ttlMs: true,
+  restartTimeoutMs: true,
   namespace: true,
   signals: true,
   close: true,

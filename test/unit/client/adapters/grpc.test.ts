@@ -37,7 +37,7 @@ interface Echo extends AsyncDisposable {
   readonly port: number;
 }
 
-async function echo(reply: string): Promise<Echo> {
+async function echo(reply: string, address?: string): Promise<Echo> {
   const server = new Server();
   const ask: UntypedHandleCall = (
     _call: unknown,
@@ -47,7 +47,7 @@ async function echo(reply: string): Promise<Echo> {
     else done(null, reply);
   };
   server.addService(ECHO, { ask });
-  const port = await bindGrpc(server);
+  const port = await bindGrpc(server, address);
   return {
     host: '127.0.0.1',
     port,
@@ -90,6 +90,28 @@ function downRegistry(): TestRegistry {
 }
 
 describe('a gRPC client', () => {
+  test('holds a call for a successor at the same address, within its deadline', async () => {
+    await using old = await echo('old');
+    const registry = testRegistry();
+    await using client = registry.client();
+    const id = registry.put('echo', { ...old, restartTimeoutMs: 10_000 });
+    const { ask, close, state } = echoStub(client, 'echo');
+    expect(await ask()).toBe('old');
+    registry.remove(id);
+    await old[Symbol.asyncDispose]();
+    await until('the connection to close', () => state() !== connectivityState.READY);
+    await expect(ask(20)).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
+    const held = ask();
+    await until(
+      'a held call',
+      () => client.service('echo', { policy: 'round-robin' }).heldRequests === 1,
+    );
+    await using successor = await echo('new', `127.0.0.1:${old.port}`);
+    registry.put('echo', successor);
+    expect(await held).toBe('new');
+    close();
+  });
+
   test('rotates over instances, and skips removed and dead ones', async () => {
     await using one = await echo('one');
     await using other = await echo('other');

@@ -1,0 +1,185 @@
+// Requests wait for the successor of a last instance that has left on purpose.
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
+import { request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { describe, expect, test } from 'vitest';
+import { NoInstanceError, rollcall, type Rollcall } from '../../../../src/client/sdk.ts';
+import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
+import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../src/shared/model/election.ts';
+import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/restart-timeout.ts';
+import { rpc } from '../../../support/grpc-client.ts';
+import { until } from '../../../support/poll.ts';
+import { instance, startFixture } from '../../api/grpc/server-fixture.ts';
+import { deadPort, named } from '../adapters/http-instances.ts';
+
+const OLD = { id: 'old', host: '127.0.0.1', port: 1, restartTimeoutMs: 10_000 };
+const at = (address: string) => ({ host: '127.0.0.1', port: Number(address.split(':')[1]) });
+
+async function setUp(old: object = OLD, options = {}) {
+  const registry = testRegistry();
+  const client = registry.client();
+  registry.put('pay', { id: 'old', host: '127.0.0.1', port: 1, ...old });
+  const service = client.service('pay', options);
+  const caller = client.caller('pay', options);
+  await service.ready();
+  const leave = async (): Promise<void> => {
+    registry.remove('old');
+    await until('the departure', () => service.instances.length === 0);
+  };
+  const holds = (count: number): Promise<void> =>
+    until(`${count} held requests`, () => service.heldRequests === count);
+  return {
+    registry,
+    client,
+    service,
+    caller,
+    leave,
+    holds,
+    [Symbol.asyncDispose]: () => client.close(),
+  };
+}
+
+type Post = (client: Rollcall, signal?: AbortSignal, timeoutMs?: number) => Promise<string>;
+
+function agentRequest(client: Rollcall, options: RequestOptions, timeoutMs?: number) {
+  const agent = client.httpAgent({ timeoutMs });
+  return httpRequest('http://pay/', { method: 'POST', agent, ...options }).end('x');
+}
+
+const ADAPTERS: Readonly<Record<string, Post>> = {
+  async fetch(client, signal, timeoutMs) {
+    const init = { method: 'POST', body: 'x', signal: signal ?? null };
+    return (await client.service('pay', { timeoutMs }).fetch('/', init)).text();
+  },
+  async httpAgent(client, signal, timeoutMs) {
+    const [response] = await once(agentRequest(client, { signal }, timeoutMs), 'response');
+    return text(response as IncomingMessage);
+  },
+};
+
+describe.for(Object.entries(ADAPTERS))('a POST through %s', ([, post]) => {
+  test('waits for the successor, unless it is cancelled', async () => {
+    await using env = await setUp();
+    await using successor = await named('new');
+    await env.leave();
+    const cancel = new AbortController();
+    const [kept, cancelled] = [post(env.client), post(env.client, cancel.signal)];
+    await env.holds(2);
+    cancel.abort();
+    await expect(cancelled).rejects.toMatchObject({ name: 'AbortError' });
+    expect(env.service.heldRequests).toBe(1);
+    env.registry.put('pay', at(successor.address));
+    expect(await kept).toBe('new');
+    expect(successor.seen).toEqual(['POST /']);
+  });
+
+  test('fails at the restart timeout, counted from the departure', async () => {
+    await using env = await setUp();
+    await env.leave();
+    await env.registry.advance(9000);
+    const held = post(env.client).catch((error: unknown) => error);
+    await env.holds(1);
+    await env.registry.advance(999);
+    expect(env.service.heldRequests).toBe(1);
+    await env.registry.advance(1);
+    expect(await held).toBeInstanceOf(NoInstanceError);
+    await expect(post(env.client)).rejects.toBeInstanceOf(NoInstanceError);
+  });
+
+  test('keeps the time limit of the call', async () => {
+    await using env = await setUp(OLD, { timeoutMs: 20 });
+    await env.leave();
+    await expect(post(env.client, undefined, 20)).rejects.toMatchObject({ name: 'TimeoutError' });
+  });
+
+  test('waits too if it was refused by an instance that has left meanwhile', async () => {
+    await using successor = await named('new');
+    await using env = await setUp({ ...OLD, ...at(await deadPort()) });
+    // The change arrives between the pick and the refusal.
+    const onDial = (): void => {
+      unsubscribe('net.client.socket', onDial);
+      env.registry.remove('old');
+    };
+    subscribe('net.client.socket', onDial);
+    const sent = post(env.client);
+    await env.holds(1);
+    env.registry.put('pay', at(successor.address));
+    expect(await sent).toBe('new');
+  });
+});
+
+test('a held request of node:http gets the event of its timeout option', async () => {
+  await using env = await setUp();
+  await env.leave();
+  const request = agentRequest(env.client, { timeout: 10 });
+  await once(request, 'timeout');
+  request.destroy();
+  await once(request, 'error');
+  expect(env.service.heldRequests).toBe(0);
+});
+
+test('at most 10,000 requests are held, and closing the client fails them', async () => {
+  await using env = await setUp();
+  await env.leave();
+  const held = Promise.allSettled(Array.from({ length: 10_000 }, () => env.caller.first()));
+  await expect(env.caller.first()).rejects.toBeInstanceOf(NoInstanceError);
+  expect(env.service.heldRequests).toBe(10_000);
+  await env.client.close();
+  expect(new Set((await held).map(({ status }) => status))).toEqual(new Set(['rejected']));
+});
+
+test('a view waits for an instance that matches its filter', async () => {
+  await using env = await setUp({ ...OLD, tags: ['eu'] }, { tags: ['eu'] });
+  env.registry.put('pay', { host: '127.0.0.1', port: 2 });
+  await env.leave();
+  expect([env.caller.isWaiting, env.client.caller('pay').isWaiting]).toEqual([true, false]);
+});
+
+const LEASE = { metadata: { [CAMPAIGN_KEY]: 'x' } };
+
+test.for([
+  ['no timeout', {}, false, false],
+  ['an invalid timeout', { metadata: { [RESTART_TIMEOUT_KEY]: '10s' } }, false, false],
+  ['no timeout, beside a standby', {}, true, false],
+  ['a lease and a standby', LEASE, true, true],
+  ['a lease and no standby', LEASE, false, false],
+  ['a lease with the timeout 0', { ...LEASE, restartTimeoutMs: 0 }, true, false],
+] as const)('the departure of an instance with %s', async ([, old, hasStandby, waits]) => {
+  await using env = await setUp(old);
+  const metadata = { [STANDBY_KEY]: 'next' };
+  if (hasStandby) env.registry.put('pay', { ...OLD, id: 'next', status: 'starting', metadata });
+  await env.leave();
+  expect(env.caller.isWaiting).toBe(waits);
+});
+
+describe('no wait starts', () => {
+  test('at an expiry', async () => {
+    await using env = await setUp({ ...OLD, ttlMs: 2000 });
+    await env.registry.advance(3000);
+    await until('the probation', () => env.service.instances[0]?.probation === true);
+    expect(env.caller.isWaiting).toBe(false);
+  });
+
+  test('at a failed check, or at the deregistration that follows it', async () => {
+    await using env = await setUp({ ...OLD, check: '/healthz' });
+    env.registry.fail('old');
+    await until('the probation', () => env.service.instances[0]?.probation === true);
+    await env.leave();
+    expect(env.caller.isWaiting).toBe(false);
+  });
+});
+
+test.for([
+  [{ status: 'DRAINING' }, true],
+  [{ maintenance: 'ON' }, false],
+] as const)('setStatus with %j on a real node', async ([change, waits]) => {
+  await using node = await startFixture();
+  const metadata = { [RESTART_TIMEOUT_KEY]: '60000' };
+  const record = instance({ instance_id: 'old', service_name: 'pay', metadata });
+  await rpc(node.registry(), 'register', { instance: record });
+  await using client = rollcall({ endpoints: node.address });
+  await client.service('pay').ready();
+  await rpc(node.registry(), 'setStatus', { instance_id: 'old', ...change, drain: {} });
+  expect(client.caller('pay').isWaiting).toBe(waits);
+});
