@@ -3,11 +3,12 @@
 import { instanceAddress } from '../../../shared/lib/address.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
 import { type LastInstance, lastInstanceText, outageRank } from '../../../shared/model/outage.ts';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { fetchAllPages } from '../../../client/index.ts';
 import type { CheckResult__Output } from '../../../shared/schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { type ServiceHealth, withHealth } from '../service-health.ts';
+import { awaitInstances } from '../await-instances.ts';
 import { fetchEmptyServices } from '../empty-services.ts';
 import type { ServiceSummary__Output } from '../../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import { checkCells, checkText } from '../output/check-results.ts';
@@ -17,6 +18,7 @@ import {
   normalizeName,
   normalizeNames,
   collect,
+  waitArg,
 } from '../options/client-options.ts';
 import { STATUSES } from '../../../core/registry/index.ts';
 import type { Status } from '../../../shared/schema/gen/rollcall/v1/Status.ts';
@@ -44,7 +46,10 @@ interface InstancesFlags extends ReadFlags {
   readonly serviceVersion?: string;
   readonly meta?: readonly string[];
   readonly status?: readonly Status[];
+  readonly wait?: number;
 }
+
+const MAX_WAIT_MS = 86_400_000;
 
 export function addServices(program: Command, context: CliContext): void {
   const command = program
@@ -145,6 +150,18 @@ const statusesArg = (text: string, previous: readonly Status[] = []): readonly S
   ...normalizeNames(text).map((word) => choiceArg(STATUSES)(word).toUpperCase() as Status),
 ];
 
+const selectorOf = (service: string | undefined, flags: InstancesFlags) => ({
+  namespace: flags.namespace ?? '',
+  services: service === undefined ? [] : [service],
+  healthy_only: flags.healthy === true,
+  tags: [...(flags.tag ?? [])],
+  zone: flags.zone ?? '',
+  region: flags.region ?? '',
+  version: flags.serviceVersion ?? '',
+  metadata: Object.fromEntries(flags.meta?.map(metadataPair) ?? []),
+  statuses: [...(flags.status ?? [])],
+});
+
 export function addInstances(program: Command, context: CliContext): void {
   const command = program
     .command('instances')
@@ -157,22 +174,22 @@ export function addInstances(program: Command, context: CliContext): void {
     .option('--service-version <version>', 'filter by version; also --version')
     .option('--meta <key=value>', 'filter by metadata; may be repeated', collect)
     .option('--status <list>', `filter by status: ${STATUSES.join(', ')}`, statusesArg)
+    .addOption(
+      new Option(
+        '--wait <time>',
+        'wait up to this long until an instance matches; otherwise explain why none does, and exit with 1',
+      )
+        .argParser(waitArg(MAX_WAIT_MS))
+        .conflicts('atRevision'),
+    )
     .addOption(consistencyOption())
     .addOption(revisionOption());
   addClientOptions(command, { namespace: 'all' }).action(
     async (service: string | undefined, flags: InstancesFlags) => {
-      const selector = {
-        namespace: flags.namespace ?? '',
-        services: service === undefined ? [] : [service],
-        healthy_only: flags.healthy === true,
-        tags: [...(flags.tag ?? [])],
-        zone: flags.zone ?? '',
-        region: flags.region ?? '',
-        version: flags.serviceVersion ?? '',
-        metadata: Object.fromEntries(flags.meta?.map(metadataPair) ?? []),
-        statuses: [...(flags.status ?? [])],
-      };
+      const selector = selectorOf(service, flags);
       await withReadClient(flags, context, async (client) => {
+        if (flags.wait !== undefined)
+          await awaitInstances(client, { selector, read: readOptions(flags) }, flags.wait, context);
         const result = await fetchAllPages((page_token) =>
           client.listInstances({ selector, read: readOptions(flags), page_token }),
         );

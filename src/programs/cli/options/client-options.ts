@@ -186,6 +186,16 @@ export function durationArg(
   };
 }
 
+/** Like `durationArg`, but rejects a small number without a unit, which is meant as seconds. */
+export const waitArg =
+  (maxMs: number) =>
+  (text: string): number => {
+    const waitMs = durationArg('milliseconds', 0, maxMs)(text);
+    if (waitMs === 0 || waitMs >= 1000 || parseWholeNumber(unquote(text)) === undefined)
+      return waitMs;
+    throw new InvalidArgumentError(`It needs a unit: use ${waitMs}s or ${waitMs}ms.`);
+  };
+
 /**
  * Case-insensitive argument parser. Set it after Commander's `choices()`, whose case-sensitive
  * parser it replaces.
