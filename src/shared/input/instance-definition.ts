@@ -5,6 +5,8 @@ import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../schema/gen/rollcall/v1/Instance.ts';
 import { readCheck, READERS } from './check-definition.ts';
 import type { CheckedAddress } from '../model/instance/check-text.ts';
+import { MAX_RESTART_TIMEOUT_MS, withRestartTimeout } from '../model/restart-timeout.ts';
+import { readMilliseconds } from '../model/values/duration.ts';
 import { InputError } from '../model/values/input-error.ts';
 import {
   type FieldReader,
@@ -94,8 +96,15 @@ export const INSTANCE_READERS: MappingSpec['readers'] = Object.fromEntries(
   INSTANCE_FIELDS.map(({ name, type }) => [name, READER_BY_TYPE[type]]),
 );
 
+const readRestartTimeout = reader({}, (path, value) => {
+  const timeoutMs = readMilliseconds(path, value);
+  if (timeoutMs <= MAX_RESTART_TIMEOUT_MS) return timeoutMs;
+  throw new InputError(path, 'is too long: use at most 1h');
+});
+
 const INSTANCE: MappingSpec = {
-  readers: INSTANCE_READERS,
+  // The restart timeout is stored in the metadata.
+  readers: { ...INSTANCE_READERS, restart_timeout_ms: readRestartTimeout },
   aliases: { check: 'checks' },
   suggestions: {
     service: 'service_name',
@@ -119,7 +128,7 @@ const INSTANCE: MappingSpec = {
 
 const WITHOUT_ORIGIN: MappingSpec = {
   ...INSTANCE,
-  readers: { ...INSTANCE_READERS, port: readPort },
+  readers: { ...INSTANCE.readers, port: readPort },
 };
 
 /**
@@ -213,13 +222,18 @@ export function readInstance(path: string, raw: RawValue): InstanceDefinition {
   const fields = matchFields(INSTANCE, raw, pathTo);
   // Only an instance with an origin may have port 0.
   const spec = fields.has('origin') ? INSTANCE : WITHOUT_ORIGIN;
-  const instance = readFields<InstanceDefinition>(spec, fields, pathTo);
+  const instance = readFields<InstanceDefinition & { restart_timeout_ms: number }>(
+    spec,
+    fields,
+    pathTo,
+  );
   for (const [name, what] of Object.entries(REQUIRED_FIELDS)) {
     if (instance[name] === undefined) {
       throw new InputError(pathTo(name), `is missing: specify ${what}`);
     }
   }
-  const { checks: _, ...definition } = instance as InstanceDefinition;
+  const { checks: _, restart_timeout_ms: timeoutMs, ...given } = instance;
+  const definition = withRestartTimeout(given as InstanceDefinition, timeoutMs);
   const checks = readChecks(fields.get('checks'), pathTo, definition);
   return checks.length === 0 ? definition : { ...definition, checks };
 }

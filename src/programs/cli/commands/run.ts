@@ -5,10 +5,15 @@ import { advertisedHost, type RegistryClient, type InstanceSpec } from '../../..
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import {
+  MAX_RESTART_TIMEOUT_MS,
+  withRestartTimeout,
+} from '../../../shared/model/restart-timeout.ts';
+import {
   addClientOptions,
   type ClientFlags,
   durationArg,
   spreadOf,
+  waitArg,
   withClient,
 } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
@@ -29,6 +34,7 @@ interface RunFlags extends ClientFlags, InstanceSourceFlags {
   readonly drainMs: number;
   readonly minDrain: number;
   readonly waitForSuccessor?: number;
+  readonly restartTimeout?: number;
   readonly portWait?: number;
   readonly stopSignal?: NodeJS.Signals;
   readonly killAfter?: number;
@@ -75,6 +81,11 @@ export function addRun(rootCommand: Command, context: CliContext): void {
       )
         .argParser(duration)
         .default(DRAIN_MS),
+    )
+    .option(
+      '--restart-timeout <time>',
+      'if this is the last instance when it stops, make the proxy and the client libraries hold requests up to this long for its successor (default: 0; with --single, 30s while there is a standby)',
+      waitArg(MAX_RESTART_TIMEOUT_MS),
     )
     .option(
       '--port-wait <time>',
@@ -134,7 +145,7 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
   const { file, host } = flags;
   const instancesFor = (ownHost: string): readonly InstanceSpec[] =>
     readInstances((file ?? host) ? flags : { ...flags, host: ownHost }, context).map((one) =>
-      flags.single ? one : withDefaultTtl(one),
+      withRestartTimeout(flags.single ? one : withDefaultTtl(one), flags.restartTimeout),
     );
   // Validate the instances before starting anything.
   const initial = instancesFor('localhost');

@@ -177,3 +177,24 @@ describe('a file', () => {
     expect(() => fromFile(text)).toThrow(ConfigError);
   });
 });
+
+describe('the restart timeout of a file', () => {
+  const instance = 'service_name: a\nhost: h\nport: 1\nmetadata: {team: x}\n';
+
+  test.for(['restart_timeout: 10s', 'restart-timeout: "10 s"', 'restartTimeoutMs: 10000'])(
+    'is stored in the metadata: %s',
+    (line) => {
+      const [read] = fromFile(instance + line);
+      expect(read?.metadata).toEqual({ team: 'x', 'rollcall.restart-timeout-ms': '10000' });
+      expect(read).not.toHaveProperty('restart_timeout_ms');
+    },
+  );
+
+  test.for([
+    ['10', 'use 10s or 10ms'],
+    ['2h', 'use at most 1h'],
+    ['soon', 'invalid duration'],
+  ])('is rejected with a remedy: %s', ([value, remedy]) => {
+    expect(() => fromFile(`${instance}restart_timeout: ${value}`)).toThrow(remedy);
+  });
+});

@@ -327,3 +327,12 @@ describe('the last instance of a protected service', () => {
     expect(registered('c2')).toBeUndefined();
   });
 });
+
+test('--restart-timeout travels in the record', async () => {
+  const run = new Run('restarts', '--restart-timeout 10s --meta team=x');
+  await run.logged('registered');
+  const { out } = await runAt(env.address, 'get restarts');
+  expect(out).toContain('rollcall.restart-timeout-ms=10000 team=x');
+  run.host.end(0);
+  expect(await run.exitCode).toBe(0);
+});
