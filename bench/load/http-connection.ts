@@ -15,7 +15,11 @@ const HEAD_END = '\r\n\r\n';
 /** Response timeout, so that an unresponsive server ends the run. */
 const TIMEOUT_MS = 30_000;
 
-export function openHttp(address: string, token = clientToken(address)): HttpConnection {
+export function openHttp(
+  address: string,
+  token = clientToken(address),
+  host = 'a',
+): HttpConnection {
   const authorization = token === '' ? '' : `authorization: Bearer ${token}\r\n`;
   const socket = dial(address);
   const readResponse = responseReader();
@@ -36,7 +40,7 @@ export function openHttp(address: string, token = clientToken(address)): HttpCon
       new Promise((resolve, reject) => {
         waiting = { resolve, reject };
         socket.write(
-          `${method} ${path} HTTP/1.1\r\nhost: a\r\n${authorization}content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
+          `${method} ${path} HTTP/1.1\r\nhost: ${host}\r\n${authorization}content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
         );
       }),
     close: () => socket.destroy(),

@@ -1,16 +1,19 @@
-// Per-request overhead of `rollcall proxy`, compared with HAProxy and with no proxy, in front of
-// the same ten instances.
+// Per-request overhead of `rollcall proxy`, compared with its release 0.6.0, HAProxy, Caddy and no
+// proxy, in front of the same ten instances.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
+import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { RegistryClient } from '../../src/client/index.ts';
 import { processRuntime } from '../../src/client/core/process.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
+import { RESTART_TIMEOUT_KEY } from '../../src/shared/model/restart-timeout.ts';
 import { ProxyProcess } from '../../test/support/proxy-process.ts';
-import { closedLoop, type LoopResult } from '../load/closed-loop.ts';
-import { haProxyVersion, startHaProxy } from '../load/haproxy.ts';
+import { closedLoop, type LoopResult, percentile } from '../load/closed-loop.ts';
 import { openHttp } from '../load/http-connection.ts';
+import { type PeerProxy, peerVersion, startCaddy, startHaProxy } from '../load/peer-proxies.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
+import { buildBaseline } from '../targets/baseline.ts';
 import type { Target } from '../targets/target.ts';
 import { type Figure, figure, generatorLoadName, type Workload } from './workload.ts';
 
@@ -22,12 +25,32 @@ interface Variant {
 }
 
 const TTL_MS = 3_600_000;
+const RELEASE = '6e9394ed';
+/** JIT warm-up. Compilation is a one-time cost several times that of the requests. */
+const WARM = { requests: 20_000, seconds: 12 } as const;
+/** The variants take turns this often, so that a noisy period affects them all. */
+const SLICES = 5;
+/** The pairs whose requests per CPU second are compared. */
+const RATIOS = [
+  ...['0.6.0 HTTP', 'HAProxy HTTP', 'Caddy', 'Caddy on one core'].flatMap((peer) => [
+    ['HTTP', peer],
+    ['HTTP by host name', peer],
+  ]),
+  ['TCP', '0.6.0 TCP'],
+  ['TCP with a restart timeout', '0.6.0 TCP'],
+  ['TCP', 'HAProxy TCP'],
+];
 
-async function register(target: Target, service: string, ports: readonly number[]): Promise<void> {
+async function register(
+  target: Target,
+  service: string,
+  ports: readonly number[],
+  metadata: Readonly<Record<string, string>> = {},
+): Promise<void> {
   const client = new RegistryClient({ endpoints: target.addresses, runtime: processRuntime });
   const instances = ports.map((port) => {
     const ids = { service_name: service, instance_id: `${service}-${port}` };
-    return { ...ids, host: '127.0.0.1', port, ttl_ms: TTL_MS };
+    return { ...ids, host: '127.0.0.1', port, ttl_ms: TTL_MS, metadata };
   });
   try {
     await client.registerBatch({ instances, request_id: `${service}-batch-of-all` });
@@ -36,17 +59,51 @@ async function register(target: Target, service: string, ports: readonly number[
   }
 }
 
-/** JIT warm-up. Compilation is a one-time cost several times that of the requests. */
-const WARM = { requests: 20_000, seconds: 12 } as const;
+/** Appends to `started`, whose proxies the caller must stop. */
+async function startProxies(
+  target: Target,
+  service: string,
+  ports: readonly number[],
+  started: (Variant & PeerProxy)[],
+): Promise<void> {
+  const restartable = `${service}-restartable`;
+  await register(target, service, ports);
+  await register(target, restartable, ports, { [RESTART_TIMEOUT_KEY]: '10000' });
+  const own = async (name: string, flags: string, checkout?: string): Promise<void> => {
+    const options = `${flags} --listen 127.0.0.1:0`.split(' ');
+    const one = await ProxyProcess.start(target.addresses, options, checkout);
+    const stop = { [Symbol.asyncDispose]: () => one[Symbol.asyncDispose]() };
+    started.push({ name, address: one.addresses[0] ?? '', pid: one.pid, ...stop });
+  };
+  const release = buildBaseline(RELEASE);
+  await own('HTTP', `--http --service ${service}`);
+  await own('HTTP by host name', '--http');
+  await own('0.6.0 HTTP', `--http --service ${service}`, release);
+  if (peerVersion('haproxy') !== undefined) {
+    started.push({ name: 'HAProxy HTTP', ...(await startHaProxy(ports, 'http')) });
+    started.push({ name: 'HAProxy TCP', ...(await startHaProxy(ports, 'tcp')) });
+  }
+  if (peerVersion('caddy') !== undefined) {
+    started.push({ name: 'Caddy', ...(await startCaddy(ports, availableParallelism())) });
+    started.push({ name: 'Caddy on one core', ...(await startCaddy(ports, 1)) });
+  }
+  await own('TCP', `--service ${service}`);
+  await own('TCP with a restart timeout', `--service ${restartable}`);
+  await own('0.6.0 TCP', `--service ${service}`, release);
+}
+
+interface Load {
+  /** The Host header. */
+  readonly service: string;
+  readonly inFlight: number;
+  readonly seconds: number;
+  readonly maxOperations?: number;
+}
 
 /** Sends sequential requests on each connection. */
-async function run(
-  { address }: Variant,
-  inFlight: number,
-  seconds: number,
-  maxOperations = 1_000_000,
-): Promise<LoopResult> {
-  const connections = Array.from({ length: inFlight }, () => openHttp(address));
+async function run({ name, address }: Variant, load: Load): Promise<LoopResult> {
+  const { service, inFlight, seconds, maxOperations = 1_000_000 } = load;
+  const connections = Array.from({ length: inFlight }, () => openHttp(address, '', service));
   const result = await closedLoop({
     inFlight,
     seconds,
@@ -54,33 +111,54 @@ async function run(
     operation: (caller) => defined(connections[caller], 'one for each caller').call('GET', '/'),
   });
   for (const connection of connections) connection.close();
-  if (result.errors > 0) throw new Error(`${result.errors} errors: ${result.firstError}`);
+  if (result.errors > 0) throw new Error(`${name}: ${result.errors} errors: ${result.firstError}`);
   return result;
 }
 
-async function figuresOf(
-  variant: Variant,
-  inFlight: number,
-  seconds: number,
-): Promise<readonly Figure[]> {
-  const { name, pid } = variant;
-  await run(variant, inFlight, WARM.seconds, WARM.requests);
-  const alone = await run(variant, 1, seconds / 2);
-  const before = pid === undefined ? 0 : cpuSeconds([pid]);
-  const busy = await run(variant, inFlight, seconds);
-  const cpu = pid === undefined ? 0 : (cpuSeconds([pid]) - before) / busy.operations;
-  return [
-    figure(`requests/s, ${name}`, busy.perSecond, '', 'higher'),
-    ...(pid === undefined ? [] : [figure(`its CPU for each, ${name}`, cpu * 1e6, 'µs', 'lower')]),
-    figure(`p99, ${name}`, busy.p99Ms, 'ms', 'lower'),
-    figure(`p50 with 1 in flight, ${name}`, alone.p50Ms, 'ms', 'lower'),
-    figure(`${generatorLoadName}, ${name}`, busy.generatorLoad, '', 'lower'),
-  ];
+async function measure(variants: readonly Variant[], load: Load): Promise<readonly Figure[]> {
+  const warmUp = { ...load, seconds: WARM.seconds, maxOperations: WARM.requests };
+  for (const variant of variants) await run(variant, warmUp);
+  const totals = variants.map((variant) => ({ variant, cpu: 0, slices: [] as LoopResult[] }));
+  for (let slice = 0; slice < SLICES; slice += 1) {
+    for (const total of totals) {
+      const pids = [total.variant.pid ?? []].flat();
+      const before = cpuSeconds(pids);
+      total.slices.push(await run(total.variant, { ...load, seconds: load.seconds / SLICES }));
+      total.cpu += cpuSeconds(pids) - before;
+    }
+  }
+  const figures: Figure[] = [];
+  const rates = new Map<string, number>();
+  for (const { variant, cpu, slices } of totals) {
+    const { name } = variant;
+    const median = (key: 'perSecond' | 'p99Ms' | 'generatorLoad'): number =>
+      percentile(
+        slices.map((one) => one[key]).toSorted((a, b) => a - b),
+        0.5,
+      );
+    const rate = slices.reduce((sum, { operations }) => sum + operations, 0) / cpu;
+    const alone = await run(variant, { ...load, inFlight: 1, seconds: load.seconds / SLICES });
+    if (variant.pid !== undefined) {
+      rates.set(name, rate);
+      figures.push(figure(`requests per CPU second, ${name}`, rate, '', 'higher'));
+    }
+    figures.push(
+      figure(`requests/s, ${name}`, median('perSecond'), '', 'higher'),
+      figure(`p99, ${name}`, median('p99Ms'), 'ms', 'lower'),
+      figure(`p50 with 1 in flight, ${name}`, alone.p50Ms, 'ms', 'lower'),
+      figure(`${generatorLoadName}, ${name}`, median('generatorLoad'), '', 'lower'),
+    );
+  }
+  for (const [own = '', peer = ''] of RATIOS) {
+    const ratio = (rates.get(own) ?? 0) / (rates.get(peer) ?? 0);
+    if (Number.isFinite(ratio)) figures.push(figure(`${own} / ${peer}`, ratio, '', 'higher'));
+  }
+  return figures;
 }
 
 export const proxy: Workload = {
   name: 'proxy',
-  summary: 'HTTP requests through `rollcall proxy`, and through HAProxy where the PATH has it',
+  summary: 'HTTP requests through `rollcall proxy`, its release 0.6.0, HAProxy and Caddy',
   inFlight: [16],
   nodes: 1,
   peers: [],
@@ -88,27 +166,15 @@ export const proxy: Workload = {
     const service = `proxied-${round}`;
     const program = fileURLToPath(new URL('../load/http-instances.js', import.meta.url));
     const child = fork(program, ['quick']);
+    const started: (Variant & PeerProxy)[] = [];
     try {
       const [ports] = (await once(child, 'message')) as [readonly number[]];
-      await register(target, service, ports);
-      const options = ['--service', service, '--listen', '127.0.0.1:0'];
-      await using tcp = await ProxyProcess.start(target.addresses, options);
-      await using http = await ProxyProcess.start(target.addresses, [...options, '--http']);
-      await using peer = haProxyVersion() === undefined ? undefined : await startHaProxy(ports);
-      const variants: readonly Variant[] = [
-        { name: 'no proxy', address: `127.0.0.1:${ports[0]}`, pid: undefined },
-        { name: 'rollcall', address: tcp.addresses[0] ?? '', pid: tcp.pid },
-        ...(peer === undefined ? [] : [{ name: 'HAProxy', address: peer.tcp, pid: peer.pid }]),
-        { name: 'rollcall --http', address: http.addresses[0] ?? '', pid: http.pid },
-        ...(peer === undefined
-          ? []
-          : [{ name: 'HAProxy, mode http', address: peer.http, pid: peer.pid }]),
-      ];
-      const figures: Figure[] = [];
-      for (const variant of variants)
-        figures.push(...(await figuresOf(variant, inFlight, seconds)));
+      await startProxies(target, service, ports, started);
+      const direct = { name: 'no proxy', address: `127.0.0.1:${ports[0]}`, pid: undefined };
+      const figures = await measure([direct, ...started], { service, inFlight, seconds });
       return { void: undefined, figures };
     } finally {
+      await Promise.all(started.map((one) => one[Symbol.asyncDispose]()));
       child.disconnect();
     }
   },

@@ -25,12 +25,13 @@ export class ProxyProcess {
     this.lines = lines;
   }
 
-  /** Resolves once it is ready. */
+  /** Resolves once it is ready. `checkout` must be built. */
   static async start(
     endpoints: readonly string[],
     options: readonly string[],
+    checkout = repositoryRoot(),
   ): Promise<ProxyProcess> {
-    const main = join(repositoryRoot(), 'dist', 'cli', 'main.js');
+    const main = join(checkout, 'dist', 'cli', 'main.js');
     const args = [main, 'proxy', '--json', '--endpoints', endpoints.join(','), ...options];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     const lines: Line[] = [];
