@@ -41,6 +41,7 @@ const HPE_OK = 0;
 const HPE_PAUSED = 21;
 /** The size of one read from a socket. */
 const INPUT_BYTES = 65_536;
+const DECODED_BYTES = 1024;
 
 /** All parsers share one instance, which only the HTTP proxy loads. */
 let loaded: Api | undefined;
@@ -49,11 +50,26 @@ let inputAt = 0;
 /** The callbacks of the running parser. Undefined during `restart`. */
 let active: Callbacks | undefined;
 const methodNames: string[] = [];
+/** Decoded input from the address `decodedAt` on. */
+let decoded = '';
+let decodedAt = 0;
+/** The address at which the current input ends. */
+let inputEnd = 0;
+
+/** Decoding costs far more per call than per byte, so a typical head is decoded at once. */
+function textAt(at: number, size: number): string {
+  if (at < decodedAt || at + size > decodedAt + decoded.length) {
+    const end = Math.max(at + size, Math.min(at + DECODED_BYTES, inputEnd));
+    decoded = memory.toString('latin1', at, end);
+    decodedAt = at;
+  }
+  return decoded.slice(at - decodedAt, at - decodedAt + size);
+}
 
 const textCallback =
   (kind: TextKind) =>
   (_parser: number, at: number, size: number): number => {
-    active?.onText(kind, memory.toString('latin1', at, at + size));
+    active?.onText(kind, textAt(at, size));
     return HPE_OK;
   };
 
@@ -134,6 +150,8 @@ export class Llhttp {
     const api = this.#api;
     const input = bytes.length > INPUT_BYTES ? bytes.subarray(0, INPUT_BYTES) : bytes;
     memory.set(input, inputAt);
+    inputEnd = inputAt + input.length;
+    decoded = '';
     active = this.#callbacks;
     const code = api.llhttp_execute(this.#parser, inputAt, input.length);
     active = undefined;
