@@ -5,6 +5,7 @@ export { CacheFile, type CacheSource, isDenied } from './cache/cache-file.ts';
 export { takeBackup } from './core/backup.ts';
 export type { ServiceCaller } from './adapters/caller.ts';
 export { isIdempotent, isUnavailable } from './adapters/attempts.ts';
+export type { Instance } from './discovery/instance.ts';
 export type { Picked } from './balancer/picked.ts';
 export { type PolicyName, policyNames } from './balancer/policies.ts';
 export { requireLevel } from './core/check-support.ts';

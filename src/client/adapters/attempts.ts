@@ -1,5 +1,4 @@
 // Tracks the attempts of one request and decides whether it may be retried.
-import { keyOf } from '../balancer/endpoint.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { Picker } from '../balancer/picker.ts';
 import type { RetryBudget } from './retry-budget.ts';
@@ -40,7 +39,7 @@ export class Attempts {
 
   /** Records an attempt and returns `picked`. */
   recordAttempt(picked: Picked): Picked {
-    this.#tried.add(keyOf(picked.instance));
+    this.#tried.add(picked.key);
     return picked;
   }
 

@@ -16,7 +16,11 @@ export const keyOf = ({ id, host, port }: Instance): string => `${id} ${host} ${
 export class Endpoint {
   /** The current record. */
   instance: Instance;
+  /** The `keyOf` of every record of this endpoint. */
+  readonly key: string;
   inFlight = 0;
+  /** How many of `inFlight` are idle connections, which delay no drain. */
+  idle = 0;
   /** The requests that were interrupted since the last response. */
   interruptions = 0;
   /** Hash of host and port, for session affinity. */
@@ -38,6 +42,7 @@ export class Endpoint {
   /** Slow start begins at `addedAtMs`. The initial instances skip it by passing -Infinity. */
   constructor(instance: Instance, addedAtMs: number) {
     this.instance = instance;
+    this.key = keyOf(instance);
     this.addressHash = hashText(`${instance.host} ${instance.port}`);
     this.#addedAtMs = addedAtMs;
   }

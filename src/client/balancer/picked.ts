@@ -15,8 +15,8 @@ export interface Failure {
 /** Receives request outcomes, which may open the endpoint's circuit breaker. */
 export interface Listener {
   failed(endpoint: Endpoint, failure: Failure): void;
-  /** The endpoint's last request has ended. */
-  idle(endpoint: Endpoint): void;
+  /** The endpoint may have gone into or out of use. */
+  useChanged(endpoint: Endpoint): void;
   now(): number;
 }
 
@@ -33,6 +33,7 @@ export class Picked implements Disposable {
   #isInFlight = true;
   #isWaiting = true;
   #hasFailed = false;
+  #isIdle = false;
 
   constructor(endpoint: Endpoint, listener: Listener, nowMs: number) {
     this.#endpoint = endpoint;
@@ -46,6 +47,11 @@ export class Picked implements Disposable {
 
   get instance(): Instance {
     return this.#endpoint.instance;
+  }
+
+  /** @internal */
+  get key(): string {
+    return this.#endpoint.key;
   }
 
   get host(): string {
@@ -85,6 +91,17 @@ export class Picked implements Disposable {
     this.#listener.failed(this.#endpoint, { refused, wasProbe: this.#isProbe });
   }
 
+  /**
+   * Marks a long-lived connection as idle, so that it delays no drain, or as in use again.
+   * @internal
+   */
+  setIdle(isIdle: boolean): void {
+    if (!this.#isInFlight || isIdle === this.#isIdle) return;
+    this.#isIdle = isIdle;
+    this.#endpoint.idle += isIdle ? 1 : -1;
+    this.#listener.useChanged(this.#endpoint);
+  }
+
   /** Ends the request without counting it as a success or a failure. */
   cancel(): void {
     this.#stopWaiting();
@@ -122,8 +139,9 @@ export class Picked implements Disposable {
     if (!this.#isInFlight) return;
     this.#isInFlight = false;
     this.#endpoint.inFlight -= 1;
+    if (this.#isIdle) this.#endpoint.idle -= 1;
     if (this.#isProbe) this.#breaker.endProbe();
-    if (this.#endpoint.inFlight === 0) this.#listener.idle(this.#endpoint);
+    if (this.#endpoint.inFlight === this.#endpoint.idle) this.#listener.useChanged(this.#endpoint);
   }
 }
 

@@ -2,7 +2,7 @@
 // the circuit breakers.
 import { breakerReason, type Exclusion } from '../adapters/exclusions.ts';
 import type { Instance } from '../discovery/instance.ts';
-import type { ServiceView } from '../discovery/service-view.ts';
+import type { ListListener, ServiceView } from '../discovery/service-view.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { endpointFor } from './affinity.ts';
 import { Endpoint, keyOf } from './endpoint.ts';
@@ -65,9 +65,7 @@ export class Picker {
   /** Whether an instance whose `keyOf` is not in `tried` has a breaker that allows a request. */
   hasUsable(tried: ReadonlySet<string>): boolean {
     const nowMs = this.#parts.runtime.now();
-    return this.#all.some(
-      (one) => one.breaker.allowsRequest(nowMs) && !tried.has(keyOf(one.instance)),
-    );
+    return this.#all.some((one) => one.breaker.allowsRequest(nowMs) && !tried.has(one.key));
   }
 
   /** For a follow-up request: the same instance as `picked` while it is listed, else another. */
@@ -79,6 +77,11 @@ export class Picker {
 
   get instances(): readonly Instance[] {
     return this.#parts.view.instances;
+  }
+
+  /** Calls `listener` with each new list, after this picker has applied it. */
+  subscribe(listener: ListListener): () => void {
+    return this.#parts.view.subscribe(listener);
   }
 
   /** Notes on open circuit breakers, which explain() appends to its summary. */
@@ -100,8 +103,8 @@ export class Picker {
 
   readonly #listener = {
     now: (): number => this.#parts.runtime.now(),
-    idle: (endpoint: Endpoint): void => {
-      if (this.#drainHolds.has(endpoint)) this.#updateHold(endpoint);
+    useChanged: (endpoint: Endpoint): void => {
+      if (endpoint.inFlight > 0 || this.#drainHolds.has(endpoint)) this.#updateHold(endpoint);
     },
     failed: (endpoint: Endpoint, { refused, wasProbe }: Failure): void => {
       const nowMs = this.#parts.runtime.now();
@@ -133,8 +136,7 @@ export class Picker {
     key: string | undefined,
   ): Endpoint | undefined {
     const random = this.#random;
-    const isUntried = ({ instance }: Endpoint): boolean =>
-      tried === undefined || !tried.has(keyOf(instance));
+    const isUntried = (one: Endpoint): boolean => tried === undefined || !tried.has(one.key);
     const isUsable = (one: Endpoint): boolean => one.breaker.allowsRequest(nowMs) && isUntried(one);
     if (key !== undefined) {
       return endpointFor(key, this.#all, isUsable) ?? endpointFor(key, this.#all, isUntried);
@@ -170,10 +172,10 @@ export class Picker {
    * requests in flight, or a failed instance kept as a last resort (`probation`).
    */
   #updateHold(endpoint: Endpoint): void {
-    const { instance, inFlight } = endpoint;
+    const { instance, inFlight, idle } = endpoint;
     const isListed = this.#endpoints.get(keyOf(instance)) === endpoint;
     const release = this.#drainHolds.get(endpoint);
-    if (isListed ? instance.probation : inFlight > 0) {
+    if (isListed ? instance.probation : inFlight > idle) {
       if (release === undefined) this.#drainHolds.set(endpoint, this.#parts.view.hold(instance.id));
     } else if (this.#drainHolds.delete(endpoint)) release?.();
   }

@@ -6,6 +6,7 @@ import { systemEngineDns } from '../../shared/lib/engine-dns.ts';
 import { errorCode, toError } from '../../shared/lib/errors.ts';
 import { ADDRESS_OWNER_KEY, parseAddressOwner } from '../../shared/model/address-owner.ts';
 import type { ListenAddress } from './events.ts';
+import type { Hold } from './hold.ts';
 import { loopError } from './own-addresses.ts';
 import { UpstreamSocket } from './upstream-socket.ts';
 
@@ -27,18 +28,22 @@ const LOCAL_ERRORS = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'E
 const engineDns = systemEngineDns();
 
 /**
- * `key` is the affinity key. Rejects with a NoInstanceError if the service has no usable instance,
- * and with the last connection error if every attempt fails.
+ * `key` is the affinity key. `startHold` is called if the connection has to wait for a successor.
+ * Rejects with a NoInstanceError if the service has no usable instance, and with the last
+ * connection error if every attempt fails.
  */
 export async function dial(
   balancer: ServiceCaller,
   connectMs: number,
-  key?: string,
+  key: string | undefined,
+  startHold: () => Hold,
 ): Promise<DialResult> {
-  // `tries` tracks the instances tried so far. `first` picks one, and waits for the instance list
-  // if it is not loaded yet.
-  const attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
-  let picked = attempts.recordAttempt(await balancer.first(undefined, key));
+  let attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
+  // `first` waits for the instance list if it is not loaded yet.
+  const first =
+    balancer.picker.pick(undefined, key) ??
+    (await (balancer.isWaiting ? startHold().pick(key) : balancer.first(undefined, key)));
+  let picked = attempts.recordAttempt(first);
   for (;;) {
     const options = { allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE };
     const socket = new UpstreamSocket(options);
@@ -50,8 +55,12 @@ export async function dial(
     reportConnectError(picked, failure);
     // `false`: nothing was sent, so this retry does not use the retry budget.
     const next = attempts.another(false);
-    if (next === undefined) throw failure;
-    picked = next;
+    if (next !== undefined) picked = next;
+    else if (balancer.isWaiting) {
+      // A successor may have the id and address of an instance that was tried.
+      attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
+      picked = attempts.recordAttempt(await startHold().pick(key));
+    } else throw failure;
   }
 }
 

@@ -62,7 +62,7 @@ export class HostRouter implements HttpRouter {
     for (const entry of this.#entries.values()) entry.missingSinceMs ??= nowMs;
     for (const service of services) this.add(service);
     for (const [key, { target, missingSinceMs = nowMs }] of this.#entries) {
-      if (nowMs - missingSinceMs < KEEP_ROUTE_MS) continue;
+      if (nowMs - missingSinceMs < KEEP_ROUTE_MS || target.route.isWaiting) continue;
       target.pool.close();
       this.#entries.delete(key);
       this.#cache.clear();

@@ -1,7 +1,8 @@
 // The attempts of one request: picks an instance, obtains a connection, and retries where allowed.
-import type { ServiceCaller, Picked } from '../../client/index.ts';
+import type { Instance, ServiceCaller, Picked } from '../../client/index.ts';
 import type { Affinity } from './affinity.ts';
 import { connectTo, MAX_OTHER_INSTANCES, reportConnectError } from './dial.ts';
+import { Hold } from './hold.ts';
 import type { Pool, PoolClient } from './http-pool.ts';
 import { Upstream } from './http-upstream.ts';
 import type { Route } from './route.ts';
@@ -23,11 +24,16 @@ export class Attempts {
   picked: Picked | undefined;
   /** Set when no instance accepted a connection. */
   failure: { readonly error: unknown } | undefined;
+  /** Set once the request has had to wait for a successor. It stays set after the wait. */
+  hold: Hold | undefined;
   readonly #parts: AttemptsParts;
+  readonly #key: string | undefined;
   readonly #client: PoolClient;
   readonly #isRetryable: boolean;
   readonly #notify: () => void;
-  readonly #attempts: ReturnType<ServiceCaller['tries']>;
+  #attempts: ReturnType<ServiceCaller['tries']>;
+  /** The record at the time of the pick. `picked` may later have that of a successor. */
+  #instance: Instance | undefined;
   #connecting: Upstream | undefined;
   #isCancelled = false;
 
@@ -43,13 +49,14 @@ export class Attempts {
     notify: () => void,
   ) {
     this.#parts = parts;
+    this.#key = key;
     this.#client = client;
     this.#isRetryable = isRetryable;
     this.#notify = notify;
     const { balancer } = parts.route;
     this.#attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
     const picked = balancer.picker.pick(undefined, key);
-    if (picked === undefined) this.#notifyAfter(this.#waitForInstance(balancer, key));
+    if (picked === undefined) this.#notifyAfter(this.#waitForInstance());
     else this.#begin(this.#attempts.recordAttempt(picked));
   }
 
@@ -72,10 +79,11 @@ export class Attempts {
 
   /** Returns the connection to the pool, or closes it. */
   release(isReusable: boolean): void {
-    const { upstream, picked } = this;
+    const { upstream } = this;
     this.upstream = undefined;
     if (upstream === undefined) return;
-    if (isReusable && picked !== undefined) this.#parts.pool.release(picked.instance, upstream);
+    if (isReusable && this.#instance !== undefined)
+      this.#parts.pool.release(this.#instance, upstream);
     else upstream.destroy();
   }
 
@@ -88,14 +96,18 @@ export class Attempts {
   /** Cancels the attempt on behalf of the client, without counting an instance failure. */
   cancel(): void {
     this.#isCancelled = true;
+    if (this.hold?.isActive === true) this.hold.cancel();
     this.#connecting?.socket.destroy(new Error('the request was cancelled'));
     this.release(false);
     this.picked?.cancel();
     this.picked = undefined;
   }
 
-  async #waitForInstance(balancer: ServiceCaller, key: string | undefined): Promise<void> {
-    const picked = await balancer.first(undefined, key);
+  async #waitForInstance(): Promise<void> {
+    const { route } = this.#parts;
+    const hold = route.balancer.isWaiting ? new Hold(route) : undefined;
+    this.hold = hold;
+    const picked = await (hold?.pick(this.#key) ?? route.balancer.first(undefined, this.#key));
     if (this.#isCancelled) picked.cancel();
     else this.#begin(this.#attempts.recordAttempt(picked));
   }
@@ -108,6 +120,7 @@ export class Attempts {
 
   #begin(picked: Picked): void {
     this.picked = picked;
+    this.#instance = picked.instance;
     const pooled = this.#parts.pool.take(picked.instance, this.#client, this.#isRetryable);
     if (pooled === undefined) this.#notifyAfter(this.#connect(picked));
     else this.#use(pooled);
@@ -122,8 +135,13 @@ export class Attempts {
     if (failure === undefined) return this.#use(upstream);
     reportConnectError(picked, failure);
     const next = this.#attempts.another(false);
-    if (next === undefined) throw failure;
-    this.#failOver(next);
+    if (next !== undefined) return this.#failOver(next);
+    const { balancer } = this.#parts.route;
+    if (!balancer.isWaiting) throw failure;
+    this.finish();
+    // A successor may have the id and address of an instance that was tried.
+    this.#attempts = balancer.tries(MAX_OTHER_INSTANCES, this.#key);
+    this.#notifyAfter(this.#waitForInstance());
   }
 
   #use(upstream: Upstream): void {

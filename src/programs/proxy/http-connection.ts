@@ -115,6 +115,8 @@ export class HttpConnection implements Downstream {
   #onInactivity(): void {
     // Between requests, `#timer` applies instead.
     if (this.#exchange === undefined) return;
+    // A held request has not stalled: the restart timeout limits it.
+    if (this.#exchange.isHeld) return;
     if (this.#exchange.timeOut()) this.advance();
     else reset(this.socket);
   }

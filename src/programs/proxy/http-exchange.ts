@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { isUnavailable, NoInstanceError } from '../../client/index.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 import { type Session, sessionOf } from './affinity.ts';
+import type { Hold } from './hold.ts';
 import { Attempts, type AttemptsParts } from './http-attempts.ts';
 import type { Message, MessageParser } from './http-parser.ts';
 import type { PoolClient } from './http-pool.ts';
@@ -10,6 +11,7 @@ import { parseRejection, type RequestHead } from './http-request.ts';
 import { errorResponse, responseHead } from './http-response.ts';
 import type { Upstream } from './http-upstream.ts';
 import { MessageWriter } from './http-writer.ts';
+import { holdDrainWhileInUse } from './idle-connection.ts';
 import { afterWrites, splice } from './splice.ts';
 
 /** The client connection, as an exchange sees it. */
@@ -62,6 +64,8 @@ export class Exchange {
   #flushing: Socket | undefined;
   #halfCloseTimer: NodeJS.Timeout | undefined;
   #callTimer: NodeJS.Timeout | undefined;
+  /** The check of a held request for a FIN that directly follows its last bytes. */
+  #finCheck: 'due' | 'running' | 'done' = 'due';
 
   constructor(client: Downstream, request: Message, head: RequestHead, parts: AttemptsParts) {
     this.#client = client;
@@ -75,8 +79,10 @@ export class Exchange {
 
   /** True while the client must not send more of the body. */
   get isBackpressured(): boolean {
-    const { upstream } = this.#attempts;
+    const { upstream, hold } = this.#attempts;
+    if (hold !== undefined && this.#isUnsent && this.#request.isComplete) return false;
     if (upstream !== undefined) return upstream.socket.writableNeedDrain;
+    if (hold?.isActive === true) return !hold.mayRead;
     return this.#phase === 'awaiting-response' && this.#request.bodyBytes > MAX_RETAINED_BYTES;
   }
 
@@ -95,7 +101,8 @@ export class Exchange {
     if (attempts.upstream !== undefined && attempts.upstream === this.#sentOn) {
       this.#receive(attempts.upstream);
     }
-    if (attempts.upstream !== undefined) this.#send(attempts.upstream);
+    const maySend = attempts.hold === undefined || this.#advanceHold(attempts.hold);
+    if (attempts.upstream !== undefined && maySend) this.#send(attempts.upstream);
     if (attempts.failure !== undefined && this.#phase === 'awaiting-response') {
       this.#respondWithFailure(attempts.failure.error);
     }
@@ -120,6 +127,12 @@ export class Exchange {
     this.#attempts.cancel();
   }
 
+  /** True until a held request has a connection to an instance. */
+  get isHeld(): boolean {
+    const { hold, upstream } = this.#attempts;
+    return hold !== undefined && upstream === undefined && this.#isUnsent;
+  }
+
   /**
    * Handles the inactivity timeout. Returns false if the response has begun, so that no error
    * response is possible.
@@ -127,9 +140,10 @@ export class Exchange {
   timeOut(limit = '--inactivity-ms'): boolean {
     if (this.#phase !== 'awaiting-response') return false;
     const waitsForInstance =
-      this.#request.isComplete || this.isBackpressured || this.#isBodyWithheld;
+      this.#request.isComplete || this.isHeld || this.isBackpressured || this.#isBodyWithheld;
     if (waitsForInstance) {
-      const error = new Error(`the instance did not respond within ${limit}`);
+      const cause = this.isHeld ? 'no instance became available' : 'the instance did not respond';
+      const error = new Error(`${cause} within ${limit}`);
       this.#attempts.picked?.fail(error);
       this.#attempts.finish();
       this.#parts.route.recordFailure(error);
@@ -137,6 +151,40 @@ export class Exchange {
     } else this.#respond(408, `the request body stalled for longer than ${limit}`);
     this.cancel();
     return true;
+  }
+
+  /**
+   * For a request that is or was held. A FIN may be a half-close, but a request that may have been
+   * cancelled must not be sent. Returns false while nothing more may be sent.
+   */
+  #advanceHold(hold: Hold): boolean {
+    if (!this.#isUnsent) return true;
+    const { socket, advance } = this.#client;
+    const { body, bodyBytes, isComplete } = this.#request;
+    hold.setInput(this.#head.text.length + bodyBytes, body.length);
+    if (socket.readableEnded) {
+      this.#respondWithFailure(hold.cancel());
+      this.cancel();
+      return false;
+    }
+    if (this.#attempts.upstream === undefined) return false;
+    // Restarts the inactivity timeout, which has not applied so far.
+    if (this.#attempts.upstream !== this.#sentOn) socket.setTimeout(socket.timeout ?? 0);
+    if (isComplete && this.#finCheck === 'due') {
+      // A large body has kept a FIN in the kernel, so poll for I/O once before sending its end.
+      this.#finCheck = 'running';
+      setImmediate(setImmediate, () => {
+        this.#finCheck = 'done';
+        advance();
+      });
+    }
+    return this.#finCheck !== 'running';
+  }
+
+  /** The current attempt has not passed the whole request to an instance. */
+  get #isUnsent(): boolean {
+    const isSent = this.#attempts.upstream === this.#sentOn && this.#requestWriter?.isComplete;
+    return this.#phase === 'awaiting-response' && isSent !== true;
   }
 
   /** The call's timeout runs until the response is complete or the connection becomes a tunnel. */
@@ -338,16 +386,18 @@ export class Exchange {
 
   #switchProtocols(): Progress {
     const { upstream, picked } = this.#attempts;
-    if (upstream === undefined || upstream.socket.destroyed) return 'reset';
+    if (upstream === undefined || picked === undefined || upstream.socket.destroyed) return 'reset';
     const { socket, parser } = this.#client;
     // The new protocol starts after the body of the request.
     if (!this.#request.isComplete) return socket.readableEnded ? 'reset' : 'pending';
     clearTimeout(this.#halfCloseTimer);
     this.#client.detach();
-    const instance = upstream.detach().once('close', () => picked?.[Symbol.dispose]());
+    const instance = upstream.detach();
     if (instance.writable) instance.write(parser.remainder ?? '');
     socket.write(upstream.parser.remainder ?? '');
     splice(socket, instance);
+    const hasInput = (parser.remainder?.length ?? 0) > 0;
+    holdDrainWhileInUse(this.#parts.route.balancer, { client: socket, instance, picked, hasInput });
     return 'tunnel';
   }
 }

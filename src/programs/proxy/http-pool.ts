@@ -1,7 +1,8 @@
 // Idle keep-alive connections to the instances of one service.
 import type { Socket } from 'node:net';
-import type { ListenAddress } from './events.ts';
+import type { Instance, ServiceCaller } from '../../client/index.ts';
 import type { Upstream } from './http-upstream.ts';
+import { identityOf } from './identity.ts';
 
 /**
  * How long a connection stays in the pool: less than the 5 s after which Node and Apache close an
@@ -43,30 +44,28 @@ interface Entry {
   learnedAtMs: number;
 }
 
-const addressOf = ({ host, port }: ListenAddress): string => `${host}:${port}`;
+type InstanceList = Pick<ServiceCaller['picker'], 'instances' | 'subscribe'>;
 
 export class Pool {
-  readonly #instances: () => readonly ListenAddress[];
+  readonly #list: () => InstanceList;
   readonly #now: () => number;
   readonly #reuse: Reuse;
-  /** One entry for each current instance that has been used. */
-  readonly #entries = new Map<string, Entry>();
-  #lastInstances: readonly ListenAddress[] = [];
-  /** The address of each current instance, so that no request has to format and hash one. */
-  #addresses: ReadonlyMap<ListenAddress, string> = new Map();
+  /** One entry for each current instance, by identity: a successor gets none of its connections. */
+  #entries: ReadonlyMap<string, Entry> = new Map();
+  /** The same by record, so that no request has to format and hash an identity. */
+  #byRecord: ReadonlyMap<Instance, Entry> = new Map();
+  #unsubscribe: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
-  /**
-   * `instances` returns the instances in rotation. It must return the same array until they change.
-   */
-  constructor(instances: () => readonly ListenAddress[], now: () => number, reuse: Reuse) {
-    this.#instances = instances;
+  /** `list` is first called for the first request, because it starts the service's watch. */
+  constructor(list: () => InstanceList, now: () => number, reuse: Reuse) {
+    this.#list = list;
     this.#now = now;
     this.#reuse = reuse;
   }
 
-  take(instance: ListenAddress, client: PoolClient, isRetryable: boolean): Upstream | undefined {
+  take(instance: Instance, client: PoolClient, isRetryable: boolean): Upstream | undefined {
     const entry = this.#entryOf(instance);
     if (entry === undefined || (client.isFirstRequest && this.#reuse !== 'always'))
       return undefined;
@@ -86,7 +85,7 @@ export class Pool {
   }
 
   /** Keeps the connection for another request, or closes it. */
-  release(instance: ListenAddress, upstream: Upstream): void {
+  release(instance: Instance, upstream: Upstream): void {
     const entry = this.#entryOf(instance);
     if (entry === undefined) return upstream.destroy();
     if (entry.idle.length >= MAX_IDLE_PER_INSTANCE) entry.idle.shift()?.destroy();
@@ -110,46 +109,45 @@ export class Pool {
   /** Closes all idle connections, and those that are released later. */
   close(): void {
     this.#isClosed = true;
-    for (const address of this.#entries.keys()) this.#remove(address);
+    this.#unsubscribe?.();
+    this.#update([]);
   }
 
-  #entryOf(instance: ListenAddress): Entry | undefined {
-    if (this.#isClosed) return undefined;
-    this.#removeStale();
-    const address = this.#addresses.get(instance);
-    if (address === undefined) return undefined;
-    let entry = this.#entries.get(address);
-    if (entry === undefined) {
-      entry = { idle: [], safeIdleMs: SAFE_IDLE_MS, learnedAtMs: 0 };
-      this.#entries.set(address, entry);
+  #entryOf(instance: Instance): Entry | undefined {
+    if (this.#unsubscribe === undefined && !this.#isClosed) {
+      const list = this.#list();
+      this.#unsubscribe = list.subscribe((instances) => this.#update(instances));
+      this.#update(list.instances);
     }
-    return entry;
+    return this.#byRecord.get(instance) ?? this.#entries.get(identityOf(instance));
   }
 
-  #removeStale(): void {
-    const instances = this.#instances();
-    if (instances === this.#lastInstances) return;
-    this.#lastInstances = instances;
-    this.#addresses = new Map(instances.map((one) => [one, addressOf(one)]));
-    const current = new Set(this.#addresses.values());
-    for (const address of this.#entries.keys()) {
-      if (!current.has(address)) this.#remove(address);
+  /** Closes the idle connections of instances that have left, before their drains continue. */
+  #update(instances: readonly Instance[]): void {
+    const before = this.#entries;
+    const entries = new Map<string, Entry>();
+    const byRecord = new Map<Instance, Entry>();
+    for (const instance of instances) {
+      const identity = identityOf(instance);
+      const entry = before.get(identity) ?? { idle: [], safeIdleMs: SAFE_IDLE_MS, learnedAtMs: 0 };
+      entries.set(identity, entry);
+      byRecord.set(instance, entry);
     }
-  }
-
-  #remove(address: string): void {
-    for (const upstream of this.#entries.get(address)?.idle ?? []) upstream.destroy();
-    this.#entries.delete(address);
+    this.#entries = entries;
+    this.#byRecord = byRecord;
+    for (const [identity, { idle }] of before) {
+      if (!entries.has(identity)) for (const upstream of idle) upstream.destroy();
+    }
   }
 
   #sweep(): void {
-    if (!this.#isClosed) this.#removeStale();
     const oldestMs = this.#now() - MAX_IDLE_MS;
     // Unless new clients take over the connections of closed ones, those would pile up.
     const isExpired = ({ idleSinceMs = 0, lastClient }: Upstream): boolean =>
       idleSinceMs <= oldestMs || (this.#reuse !== 'always' && lastClient?.destroyed === true);
     let remaining = 0;
     for (const entry of this.#entries.values()) {
+      if (entry.idle.length === 0) continue;
       for (const upstream of entry.idle.filter(isExpired)) upstream.destroy();
       entry.idle = entry.idle.filter((upstream) => !isExpired(upstream));
       remaining += entry.idle.length;

@@ -85,9 +85,12 @@ export function requestHead(request: Message, clientAddress: string): RequestHea
     expectsContinue: fields.has('expect'),
     isIdempotent: isIdempotent(method, fields.has('idempotency-key')),
     allowsReuse: hasPlainFraming && !mayTunnel,
-    authenticatesConnection: /^(?:NTLM|Negotiate) /i.test(fields.get('authorization') ?? ''),
+    authenticatesConnection: authenticatesConnection(fields),
   };
 }
+
+export const authenticatesConnection = (fields: Fields): boolean =>
+  /^(?:NTLM|Negotiate) /i.test(fields.get('authorization') ?? '');
 
 /** Checks the rules of RFC 9112 (sections 3.2, 6.1 and 6.3) that llhttp leaves to its caller. */
 function validate({ method, version, fields, framing }: Message): Rejection | undefined {

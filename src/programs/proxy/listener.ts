@@ -32,6 +32,10 @@ export class Listener {
     this.firstAttempt = new Promise((resolve) => void this.#run(resolve));
   }
 
+  get isWaiting(): boolean {
+    return this.#parts.route.isWaiting;
+  }
+
   /** Stops listening. Accepted connections stay open. */
   close(): void {
     if (this.#closed.signal.aborted) return;

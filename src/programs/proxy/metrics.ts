@@ -2,6 +2,7 @@
 import { createServer, type Server } from 'node:http';
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { Proxy } from './proxy.ts';
+import { Route } from './route.ts';
 
 /** Each counter's released metric name, its field in a route, and its help text. */
 const COUNTERS = [
@@ -32,6 +33,16 @@ function metricsOf({ routes, openConnections }: Proxy): Promise<string> {
       const { namespace, service, port = '' } = route.name;
       counter.inc({ namespace, service, port }, route[key]);
     }
+  }
+  const held = new Gauge({
+    name: 'rollcall_proxy_held_requests',
+    help: 'Requests, or connections in TCP mode, that are held until a successor is listed',
+    labelNames,
+    registers,
+  });
+  for (const route of routes.filter((one) => one instanceof Route)) {
+    const { namespace, service, port = '' } = route.name;
+    held.set({ namespace, service, port }, route.held);
   }
   const name = 'rollcall_proxy_open_connections';
   new Gauge({ name, help: 'Open client connections', registers }).set(openConnections);

@@ -139,7 +139,7 @@ export class Proxy {
   #createTarget(route: Route): AttemptsParts {
     const { runtime, connectMs, affinity, reuse = 'always' } = this.#options;
     const pool = new Pool(
-      () => route.balancer.picker.instances,
+      () => route.balancer.picker,
       () => runtime.now(),
       reuse,
     );

@@ -21,6 +21,11 @@ export class RouteStatus {
     this.#emit = emit;
   }
 
+  /** Whether the last instance has left, and requests are held for a successor. */
+  get isWaiting(): boolean {
+    return false;
+  }
+
   recordSuccess(): void {
     if (!this.#isFailing) return;
     this.#isFailing = false;
@@ -48,6 +53,15 @@ export class Route extends RouteStatus {
   get balancer(): ServiceCaller {
     this.#balancer ??= this.#createBalancer();
     return this.#balancer;
+  }
+
+  override get isWaiting(): boolean {
+    return this.#balancer?.isWaiting === true;
+  }
+
+  /** The number of requests and connections that are held. */
+  get held(): number {
+    return this.#balancer?.held ?? 0;
   }
 
   get isWatched(): boolean {

@@ -1,8 +1,8 @@
 // Serves every service on the same addresses, chosen by the host of each HTTP request.
 import { deferred } from '../../shared/lib/deferred.ts';
+import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
 import type { ListenAddress } from './events.ts';
 import type { Proxy } from './proxy.ts';
-import { isRestartable } from './restartable.ts';
 import type { ServeAllOptions } from './serve-all.ts';
 import { ServiceTracker } from './service-tracker.ts';
 
@@ -24,7 +24,7 @@ export async function serveByHost(
     // A list follows up to a second later.
     onInstance: (instance) => {
       const route = router.add(instance);
-      if (isRestartable(instance)) route.watch();
+      if (restartTimeoutOf(instance.metadata, true) > 0) route.watch();
     },
     onList: (listed) => {
       router.update(listed);

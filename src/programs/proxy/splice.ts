@@ -4,24 +4,33 @@ import type { Socket } from 'node:net';
 /** How long to wait for pending writes to be sent before resetting a connection. */
 const FLUSH_MS = 30_000;
 
-/** If `client` has an inactivity timeout, it resets both connections. */
-export function splice(client: Socket, instance: Socket): void {
-  client.pipe(instance).pipe(client);
-  forwardReset(client, instance);
-  forwardReset(instance, client);
-  client.once('timeout', () => {
+/**
+ * If `client` has an inactivity timeout, it resets both connections. Returns a function that
+ * separates them again, and leaves them open and paused.
+ */
+export function splice(client: Socket, instance: Socket): () => void {
+  const onClientClose = (): void => forwardReset(client, instance);
+  const onInstanceClose = (): void => forwardReset(instance, client);
+  const onTimeout = (): void => {
     reset(client);
     reset(instance);
-  });
+  };
+  client.pipe(instance).pipe(client);
+  // The `close` event follows every error, and handles it.
+  client.on('error', ignore).once('close', onClientClose).once('timeout', onTimeout);
+  instance.on('error', ignore).once('close', onInstanceClose);
+  return () => {
+    client.unpipe(instance).off('error', ignore);
+    client.off('close', onClientClose).off('timeout', onTimeout);
+    instance.unpipe(client).off('close', onInstanceClose);
+  };
 }
 
+const ignore = (): void => undefined;
+
+/** `pipe` has forwarded an orderly end. Any other close is forwarded as a reset. */
 function forwardReset(from: Socket, to: Socket): void {
-  // The `close` event follows every error, and handles it.
-  from.on('error', () => undefined);
-  from.once('close', () => {
-    // `pipe` has forwarded an orderly end. Any other close is forwarded as a reset.
-    if (!from.readableEnded || from.errored !== null) resetAfterWrites(to);
-  });
+  if (!from.readableEnded || from.errored !== null) resetAfterWrites(to);
 }
 
 /**

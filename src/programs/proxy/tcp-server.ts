@@ -1,12 +1,12 @@
 // The listener of one service in TCP mode: splices each client connection to a new connection to an
 // instance.
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import { type Affinity, clientAddress, sourceKey } from './affinity.ts';
 import type { Connections } from './connections.ts';
-import { dial, KEEP_ALIVE } from './dial.ts';
+import { KEEP_ALIVE } from './dial.ts';
 import type { Reuse } from './http-pool.ts';
 import type { Route } from './route.ts';
-import { reset, splice } from './splice.ts';
+import { TcpConnection } from './tcp-connection.ts';
 
 export interface ServerParts {
   readonly connections: Connections;
@@ -28,24 +28,11 @@ export const TCP_OPTIONS = {
 };
 
 export function tcpServer(route: Route, parts: ServerParts): Server {
+  const { connections, connectMs, affinity, inactivityMs = 0 } = parts;
   return createServer(TCP_OPTIONS, (socket) => {
-    if (parts.connections.admit(socket)) void forward(socket, route, parts);
+    if (!connections.admit(socket)) return;
+    route.connections += 1;
+    const key = affinity === undefined ? undefined : sourceKey(clientAddress(socket));
+    void new TcpConnection(socket, { route, connectMs, inactivityMs, key });
   });
-}
-
-async function forward(socket: Socket, route: Route, parts: ServerParts): Promise<void> {
-  route.connections += 1;
-  // A client error during `dial` is detected through `socket.destroyed` below.
-  socket.on('error', () => undefined);
-  try {
-    const key = parts.affinity === undefined ? undefined : sourceKey(clientAddress(socket));
-    const { socket: instance, picked } = await dial(route.balancer, parts.connectMs, key);
-    instance.once('close', () => picked[Symbol.dispose]());
-    route.recordSuccess();
-    if (socket.destroyed) reset(instance);
-    else splice(socket.setTimeout(parts.inactivityMs ?? 0), instance);
-  } catch (error) {
-    route.recordFailure(error);
-    reset(socket);
-  }
 }

@@ -10,6 +10,8 @@ export type VirtualService = Pick<
 >;
 
 interface Closable {
+  /** True while clients are held for a successor. */
+  readonly isWaiting?: boolean;
   close(): void;
 }
 
@@ -46,7 +48,8 @@ export class VirtualListeners {
       else {
         open.missingSinceMs ??= nowMs;
         // Close immediately if the address now belongs to another service.
-        if (next === undefined && nowMs - open.missingSinceMs < KEEP_ROUTE_MS) continue;
+        const mayReturn = nowMs - open.missingSinceMs < KEEP_ROUTE_MS || open.listener.isWaiting;
+        if (next === undefined && mayReturn) continue;
         open.listener.close();
         this.#listeners.delete(key);
       }

@@ -17,7 +17,7 @@ test('a connection established during a process pause does not time out', async 
   registry.put('payment', instance);
   await using client = registry.client();
   await client.service('payment').ready();
-  const dialling = dial(client.caller('payment'), CONNECT_MS);
+  const dialling = dial(client.caller('payment'), CONNECT_MS, undefined, () => expect.fail());
   // Run only microtasks, so that the connect starts but the event loop does not poll for it.
   for (let tick = 0; tick < 20; tick += 1) await Promise.resolve();
   block(3 * CONNECT_MS);

@@ -59,6 +59,7 @@ export interface TcpInstance extends AsyncDisposable {
 /** Starts a TCP server that allows half-open connections. */
 export async function tcpInstance(
   serve: (socket: Socket) => void = () => undefined,
+  givenPort?: number,
 ): Promise<TcpInstance> {
   const sockets: Socket[] = [];
   const server: Server = createServer({ allowHalfOpen: true }, (socket) => {
@@ -66,7 +67,7 @@ export async function tcpInstance(
     socket.on('error', () => undefined);
     serve(socket);
   });
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = givenPort === undefined ? await freePorts(1) : [givenPort];
   await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   return {
     host: '127.0.0.1',

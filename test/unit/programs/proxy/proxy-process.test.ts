@@ -17,6 +17,8 @@ const UPGRADE = 'Connection: Upgrade\r\nUpgrade: chat\r\n';
 interface Fixture extends AsyncDisposable {
   readonly proxy: ProxyProcess;
   send(text: string): Socket;
+  /** Registers a second instance, so that the first is not the last one. */
+  addInstance(): Promise<unknown>;
   /** Drains the instance, and resolves with the number of watchers that still use it. */
   drain(withinMs: number): Promise<number>;
 }
@@ -34,6 +36,8 @@ async function fixture({ host, port }: TcpInstance, ...flags: string[]): Promise
       socket.on('error', () => undefined).write(text, 'latin1');
       return socket;
     },
+    addInstance: () =>
+      rpc(env.registry(), 'register', { instance: { ...record, instance_id: 's2' } }),
     async drain(withinMs) {
       const request = {
         instance_id: 's1',
@@ -83,7 +87,7 @@ describe.concurrent('the proxy process', () => {
   });
 
   test.for([[['--http']], [[]]])(
-    'holds a drain while a tunnel is open: %j',
+    'holds a drain while a tunnel is open, if its client could move: %j',
     async ([flags = []], { expect }) => {
       await using server = await rawInstance((socket) => {
         socket.write(`HTTP/1.1 101 Go\r\n${UPGRADE}\r\n`);
@@ -91,9 +95,31 @@ describe.concurrent('the proxy process', () => {
       await using env = await fixture(server, ...flags);
       const client = env.send(`GET / HTTP/1.1\r\nHost: a\r\n${UPGRADE}\r\n`);
       await once(client, 'data');
+      await env.addInstance();
       expect(await env.drain(1000)).toBe(1);
       client.end();
       expect(await env.drain(timeoutMs)).toBe(0);
+    },
+  );
+
+  test.for([[['--http']], [[]]])(
+    'holds the drain of a last instance only while a tunnel awaits a response: %j',
+    async ([flags = []], { expect }) => {
+      await using server = await rawInstance((socket, head) => {
+        if (head.includes('Upgrade')) socket.write(`HTTP/1.1 101 Go\r\n${UPGRADE}\r\n`);
+      });
+      await using env = await fixture(server, ...flags);
+      const client = env.send(`GET / HTTP/1.1\r\nHost: a\r\n${UPGRADE}\r\n`);
+      await once(client, 'data');
+      const [upstream] = server.sockets as [Socket];
+      client.write('ping');
+      await once(upstream, 'data');
+      expect(await env.drain(1000)).toBe(1);
+      upstream.write('pong');
+      await once(client, 'data');
+      expect(await env.drain(timeoutMs)).toBe(0);
+      client.write('still open');
+      expect(String(await once(upstream, 'data'))).toBe('still open');
     },
   );
 

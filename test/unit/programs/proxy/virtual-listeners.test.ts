@@ -19,7 +19,7 @@ const summary = (
   virtual_ports: { ...ports },
 });
 
-function setup() {
+function setup(waiting = new Set<string>()) {
   const open = new Map<string, string>();
   const time = { nowMs: 0 };
   const listeners = new VirtualListeners({
@@ -27,7 +27,12 @@ function setup() {
       const key = `${at.host}:${at.port}`;
       expect(open.has(key), `${key} is free`).toBe(false);
       open.set(key, port === undefined ? service : `${service}:${port}`);
-      return { close: () => open.delete(key) };
+      return {
+        close: () => open.delete(key),
+        get isWaiting() {
+          return waiting.has(service);
+        },
+      };
     },
     isWanted: ({ service }) => service !== 'unwanted',
     now: () => time.nowMs,
@@ -65,6 +70,19 @@ test('a listener outlives a brief absence of its service but yields to another a
   time.nowMs = 130_000;
   listeners.update([]);
   expect([...open.values()]).toEqual(['c']);
+});
+
+test('a listener stays open for a restart timeout of more than a minute', () => {
+  const waiting = new Set(['a']);
+  const { listeners, open, time } = setup(waiting);
+  listeners.update([summary('a', '127.64.0.1')]);
+  listeners.update([]);
+  time.nowMs = 600_000;
+  listeners.update([]);
+  expect(open.size).toBe(1);
+  waiting.clear();
+  listeners.update([]);
+  expect(open.size).toBe(0);
 });
 
 test('a service without a main port gets listeners only for its named ports', () => {
