@@ -147,7 +147,15 @@ export class CandidateProbes {
 function taskFor(record: InstanceRecord): CheckTask {
   const { host, port } = decodeEndpoint(record.encoded);
   const hash = instanceHash(record);
-  const instance = { record, host, port, hash, deregisterAfterMs: 0, recoveryMs: 0 };
+  const instance = {
+    record,
+    host,
+    port,
+    hash,
+    deregisterAfterMs: 0,
+    recoveryMs: 0,
+    awaitedUntilMs: Number.NEGATIVE_INFINITY,
+  };
   return newTask(instance, CHECK, { slot: -1, jitterHash: 0, dueMs: Number.NEGATIVE_INFINITY });
 }
 

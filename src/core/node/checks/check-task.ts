@@ -23,6 +23,8 @@ export interface CheckedInstance {
   deregisterAfterMs: number;
   /** The longest time that the checks need to detect and record that the instance has recovered. */
   readonly recoveryMs: number;
+  /** The end of its restart timeout. Until then, callers may be holding requests for it. */
+  awaitedUntilMs: number;
 }
 
 /** A check that the cluster runs. */
@@ -100,6 +102,8 @@ const REPORT_DELAY_MS = 1000;
  * than the recorded one.
  */
 const FAST_INTERVAL_MS = 1000;
+/** The probes in each fast interval, while callers may be waiting for the check to pass. */
+const AWAITED_PROBES = 5;
 
 /**
  * The rate limit for changes to a failing check's output: a burst, then one per interval. A check
@@ -116,6 +120,11 @@ export function recordedResult({ instance, check }: CheckTask): RecordedResult |
 
 export const recordedStatus = (task: CheckTask): CheckStatus | undefined =>
   recordedResult(task)?.status;
+
+const probesPerInterval = (task: CheckTask): number =>
+  task.dueMs < task.instance.awaitedUntilMs && (recordedStatus(task) ?? 'unhealthy') === 'unhealthy'
+    ? AWAITED_PROBES
+    : 1;
 
 /** Counts a probe result. `output` is the failure reason. */
 export function countResult(task: CheckTask, result: ProbeOutcome['result'], output = ''): void {
@@ -144,7 +153,9 @@ export function nextStatus(task: CheckTask): CheckStatus | undefined {
   const recorded = recordedStatus(task);
   const passing = task.isWarning ? 'warning' : 'healthy';
   if (task.successes >= successesToHealthy && recorded !== passing) return passing;
-  if (task.failures >= failuresToUnhealthy && recorded !== 'unhealthy') return 'unhealthy';
+  // More frequent probes must not shorten the time for which an instance is starting.
+  const hasFailed = task.failures >= failuresToUnhealthy * probesPerInterval(task);
+  if (hasFailed && recorded !== 'unhealthy') return 'unhealthy';
   return undefined;
 }
 
@@ -189,6 +200,9 @@ export function recoveryTimeMs(checks: readonly HealthCheck[]): number {
 
 export function probeInterval(task: CheckTask): number {
   const { intervalMs } = task.check;
+  const fastMs = Math.min(intervalMs, FAST_INTERVAL_MS);
+  const probes = probesPerInterval(task);
+  if (probes > 1) return Math.ceil(fastMs / probes);
   const recorded = recordedResult(task);
   // Use the fast interval until a probe has replaced a failing initial status.
   const isProbed =
@@ -196,5 +210,5 @@ export function probeInterval(task: CheckTask): number {
   // The holder of a failing lease is starting or about to resign, and its service is down meanwhile.
   const isAwaited = recorded?.status === 'unhealthy' && isElectionLease(task.instance.record);
   const isSettled = isProbed && !isAwaited && nextStatus(task) === undefined;
-  return isSettled ? intervalMs : Math.min(intervalMs, FAST_INTERVAL_MS);
+  return isSettled ? intervalMs : fastMs;
 }

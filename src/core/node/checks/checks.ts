@@ -21,6 +21,7 @@ import {
   decodeWithoutMetadata,
   type HealthCheck,
   type InstanceRecord,
+  restartTimeoutOfRecord,
 } from '../../registry/index.ts';
 import {
   type ActiveCheck,
@@ -310,16 +311,18 @@ export class Checks implements Component {
       return this.#removals.track(known.instance);
     }
     const { host, port, checks, deregisterAfterMs } = decodeWithoutMetadata(record.encoded);
+    const awaitedUntilMs = this.#node.clock.now() + restartTimeoutOfRecord(record);
     if (known !== undefined && known.signature === signatureOf(host, port, checks)) {
       // Re-registered with the same address and checks, so the consecutive counts remain valid.
       known.instance.record = record;
       known.instance.deregisterAfterMs = deregisterAfterMs;
+      known.instance.awaitedUntilMs = awaitedUntilMs;
       return this.#removals.track(known.instance);
     }
     this.#untrack(key);
     const hash = instanceHash(record);
     const recoveryMs = recoveryTimeMs(checks);
-    const instance = { record, host, port, hash, deregisterAfterMs, recoveryMs };
+    const instance = { record, host, port, hash, deregisterAfterMs, recoveryMs, awaitedUntilMs };
     const tasks = checks.filter(isActive).map((check) => this.#addTask(instance, check));
     this.#changeCount++;
     this.#entries.set(key, { instance, tasks, signature: signatureOf(host, port, checks) });

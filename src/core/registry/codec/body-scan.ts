@@ -3,6 +3,7 @@
 import protobuf from 'protobufjs/minimal.js';
 import { assert } from '../../../shared/lib/assert.ts';
 import { activeId, CAMPAIGN_KEY, STANDBY_KEY } from '../../../shared/model/election.ts';
+import { RESTART_TIMEOUT_KEY, restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
 import { SUBSET_KEY } from '../../../shared/model/mirror-status.ts';
 import { readMapEntry } from './protobuf-fields.ts';
 import type { InstanceRecord } from '../types.ts';
@@ -129,6 +130,18 @@ export function metadataValueOf(record: Body, key: string): string {
 /** Whether the record is the lease of a service with one active instance. */
 export const isElectionLease = (record: InstanceRecord): boolean =>
   record.instanceId === activeId(record.serviceName) && hasMetadataKey(record, CAMPAIGN_KEY);
+
+/** The longest that callers may hold requests after an instance with this record has left. */
+export const restartTimeoutOfRecord = (record: InstanceRecord): number =>
+  restartTimeoutOf(
+    {
+      ...(isElectionLease(record) && { [CAMPAIGN_KEY]: '' }),
+      ...(hasMetadataKey(record, RESTART_TIMEOUT_KEY) && {
+        [RESTART_TIMEOUT_KEY]: metadataValueOf(record, RESTART_TIMEOUT_KEY),
+      }),
+    },
+    true,
+  );
 
 export const isStandbyRecord = (record: InstanceRecord): boolean =>
   hasMetadataKey(record, STANDBY_KEY);

@@ -21,6 +21,33 @@ const owner = (env: CheckCluster, id: string): string => {
   return defined(env.probers(id, clock.now() - 10_000)[0], `a node probed ${id}`);
 };
 
+describe('an instance with a restart timeout', () => {
+  const fields = { metadata: new Map([['rollcall.restart-timeout-ms', '10000']]) };
+
+  test.for([500, 2500, 5000])('is healthy within 500 ms after a start of %i ms', async (ms) => {
+    const env = await checkCluster();
+    env.targets.set('10.0.0.80:8080', 'gone');
+    const id = await env.add(8080, fields);
+    await env.cluster.clock.advance(ms);
+    expect(env.status(id)).toMatch(ms < 3000 ? 'starting' : 'unhealthy');
+    env.targets.set('10.0.0.80:8080', 200);
+    expect(await env.until(id, 'healthy')).toBeLessThanOrEqual(500);
+  });
+
+  test.for([200, 503])('is then probed like any other: %i', async (status) => {
+    const laterProbes = async (given: object): Promise<number> => {
+      const env = await checkCluster();
+      env.targets.set('10.0.0.80:8080', status);
+      await env.add(8080, given);
+      await env.cluster.clock.advance(status === 200 ? 3000 : 11_000);
+      const before = env.targets.probes.length;
+      await env.cluster.clock.advance(20_000);
+      return env.targets.probes.length - before;
+    };
+    expect(await laterProbes(fields)).toBe(await laterProbes({}));
+  });
+});
+
 describe('an instance with a check', () => {
   test('begins as starting, is healthy after two successes, and then causes no log writes', async () => {
     const env = await checkCluster();
