@@ -146,7 +146,7 @@ export class Provider {
         // middle of that shutdown, so wait until the application takes over.
         await shutdown.handedOver;
       }
-      return new OwnInstance({ instances, active, runtime, shutdown });
+      return new OwnInstance({ instances, active, api: this.#api, closed: this.#closed, shutdown });
     } catch (error) {
       shutdown?.finish();
       throw error;

@@ -91,3 +91,19 @@ test('a client with fixed addresses accepts registrations and reports', async ()
   const me = await client.register('worker', SERVER, { ...BASE, check: 'reported' });
   await expect(me.report('passing')).resolves.toBeUndefined();
 });
+
+test('waitHealthy resolves once callers can use the instance, which is later than register', async () => {
+  const { registry, me, status } = await start({ check: { reported: true } });
+  const healthy = me.waitHealthy().then((isHealthy) => [isHealthy, status()]);
+  await registry.advance(1000);
+  await me.report('passing');
+  expect(await healthy).toEqual([true, 'healthy']);
+  await me.status('draining');
+  expect(await me.waitHealthy()).toBe(false);
+});
+
+test('waitHealthy rejects with the reason of its signal', async () => {
+  const { me } = await start({ check: { reported: true } });
+  const waiting = me.waitHealthy({ signal: AbortSignal.timeout(1) });
+  await expect(waiting).rejects.toMatchObject({ name: 'TimeoutError' });
+});
