@@ -4,10 +4,12 @@ import { EXIT } from '../../shared/lib/exit-codes.ts';
 import { printable } from '../../shared/lib/printable.ts';
 import { durationText } from '../../shared/lib/time-text.ts';
 import { conditionOf } from '../../shared/model/condition.ts';
+import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
 import { bestEffort } from './best-effort.ts';
 import { type CliContext, CommandFailed } from './context.ts';
+import { CLOSED_PORT_KEY } from './run/closed-port.ts';
 
 interface Query {
   readonly selector: Selector;
@@ -30,10 +32,17 @@ export async function awaitInstances(
 ): Promise<void> {
   const { runtime } = context;
   const untilMs = runtime.now() + waitMs;
+  const { healthy_only: healthyOnly, statuses = [] } = query.selector;
+  const mustWork = healthyOnly === true || statuses.join() === 'HEALTHY';
+  let listed: readonly Instance__Output[] = [];
   for (;;) {
     const timeoutMs = Math.max(MIN_CALL_MS, untilMs - runtime.now());
     try {
-      if (await hasMatch(client, query, timeoutMs)) return;
+      const { pages } = await fetchAllPages((page_token) =>
+        client.listInstances({ ...query, page_token }, { timeoutMs }),
+      );
+      listed = pages.flatMap(({ instances }) => instances);
+      if (listed.some((one) => !mustWork || doubtAbout(one) === undefined)) return;
     } catch (error) {
       const isTransient = error instanceof ClientError && error.fate !== 'final';
       if (!isTransient || runtime.now() >= untilMs) throw error;
@@ -41,20 +50,17 @@ export async function awaitInstances(
     if (runtime.now() >= untilMs) break;
     await runtime.sleep(Math.min(POLL_MS, untilMs - runtime.now()));
   }
-  for (const line of await explanationOf(client, query)) context.warn(printable(line));
+  const doubts = listed.map((one) => `${one.instance_id} ${doubtAbout(one)}`);
+  for (const line of [...(await explanationOf(client, query)), ...doubts])
+    context.warn(printable(line));
   throw new CommandFailed(`no instance matched within ${durationText(waitMs)}`, EXIT.failed);
 }
 
-/** A last resort is listed as healthy, but has failed. */
-async function hasMatch(client: RegistryClient, query: Query, timeoutMs: number): Promise<boolean> {
-  const { pages } = await fetchAllPages((page_token) =>
-    client.listInstances({ ...query, page_token }, { timeoutMs }),
-  );
-  const { healthy_only: healthyOnly, statuses = [] } = query.selector;
-  const mustWork = healthyOnly === true || statuses.join() === 'HEALTHY';
-  return pages.some(({ instances }) =>
-    instances.some((one) => !mustWork || conditionOf(one) !== 'last_resort'),
-  );
+/** Why an instance that is listed as healthy may not serve. */
+function doubtAbout(instance: Instance__Output): string | undefined {
+  if (conditionOf(instance) === 'last_resort') return 'has failed, and is only a last resort.';
+  if (!(CLOSED_PORT_KEY in instance.metadata)) return undefined;
+  return `did not open port ${instance.port} before rollcall run registered it: correct --port, raise --port-wait, or add --check.`;
 }
 
 async function explanationOf(

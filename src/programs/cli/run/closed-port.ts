@@ -3,6 +3,9 @@ import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { errorCode } from '../../../shared/lib/errors.ts';
 
+/** The metadata key of an instance that `run` has registered although its port was closed. */
+export const CLOSED_PORT_KEY = 'rollcall.port-closed';
+
 export function isClosedLocally(error: Error, port: number): boolean {
   // A host name can have several addresses.
   const errors = error instanceof AggregateError ? (error.errors as Error[]) : [error];

@@ -14,6 +14,7 @@ import type { CliContext } from '../context.ts';
 import { pendingText } from '../options/drain-option.ts';
 import { servedOnlyBy } from '../options/force-option.ts';
 import { printable } from '../../../shared/lib/printable.ts';
+import { CLOSED_PORT_KEY } from './closed-port.ts';
 import type { PortState } from './program-host.ts';
 import { blockersText } from '../../../shared/model/blockers-text.ts';
 
@@ -183,17 +184,21 @@ export class ServiceLifecycle {
   async #keepRegistered(): Promise<void> {
     const { log } = this.#options;
     const stop = this.#stop.signal;
-    const instances = await this.#instances();
+    const given = await this.#instances();
     const {
       context: { runtime },
       portWaitMs = PORT_WAIT_MS,
     } = this.#options;
     const startMs = runtime.now();
     const closed: InstanceSpec[] = [];
-    for (const instance of instances) {
+    const instances: InstanceSpec[] = [];
+    for (const instance of given) {
       const state = await this.#waitForPort(instance, startMs + Math.min(PORT_WAIT_MS, portWaitMs));
+      const isClosed = state === 'closed' && wouldServe(instance);
+      const isStarting = isClosed && portWaitMs > PORT_WAIT_MS;
+      const metadata = { ...instance.metadata, [CLOSED_PORT_KEY]: 'true' };
+      instances.push(isClosed && !isStarting ? { ...instance, metadata } : instance);
       if (state === 'open') continue;
-      const isStarting = state === 'closed' && portWaitMs > PORT_WAIT_MS && wouldServe(instance);
       if (isStarting) closed.push(instance);
       log(
         `${describe(instance)} is not accepting connections; ${isStarting ? 'it stays starting until it does, or --port-wait ends' : `registering it anyway${state === 'closed' ? ': if it starts slowly, raise --port-wait' : ''}`}`,

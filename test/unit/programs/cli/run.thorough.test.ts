@@ -229,6 +229,12 @@ describe('rollcall run', () => {
     };
     await run.logged('registered redirected');
     expect(registered('redirected')?.status).toBe('healthy');
+    // A deployment must not go on, because the port is more likely wrong than redirected.
+    const wait = 'instances s --healthy --meta rollcall.port-closed=true --wait 10ms';
+    expect(await runAt(env.address, wait)).toMatchObject({
+      exitCode: 1,
+      err: expect.stringContaining('redirected did not open port 8080'),
+    });
     run.host.end(0);
     await run.exitCode;
   });
