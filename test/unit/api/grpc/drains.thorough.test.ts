@@ -127,6 +127,7 @@ describe('a drain', () => {
     const request = Watch.requestSerialize({ acknowledges: true });
     const head = Buffer.alloc(5);
     head.writeUInt32BE(request.length, 1);
+    await rpc(client, 'register', { instance: instance({ instance_id: 'peer' }) });
     const pending: number[] = [];
     for (const mode of ['reset', 'break'] as const) {
       const session = connect(`http://${env.address}`);

@@ -22,13 +22,21 @@ async function drain(instanceId: string): Promise<number> {
 test('a drain waits only for the expiry of answers that listed the instance', async () => {
   await dns.register('asked', { host: '10.0.0.1' });
   await dns.register('other', { serviceName: 'other', host: '10.0.0.2' });
+  await dns.register('other-peer', { serviceName: 'other', host: '10.0.0.3' });
   const queriedMs = performance.now();
   const { answers } = await dns.query('payment.default.svc.cluster.local', 'A');
   expect(answers).toMatchObject([{ ttl: 5, data: '10.0.0.1' }]);
   // This query is for the service's name, but its answer lists no instances.
   await dns.query('other.default.svc.cluster.local', 'TXT');
+  await dns.register('successor', { host: '10.0.0.4' });
 
   expect(await drain('other')).toBeLessThan(3000);
   await drain('asked');
   expect(performance.now() - queriedMs).toBeGreaterThanOrEqual(6000);
+});
+
+test('the drain of a last instance does not wait for their expiry', async () => {
+  await dns.register('only', { serviceName: 'only', host: '10.0.0.5' });
+  expect((await dns.query('only.default.svc.cluster.local', 'A')).answers).toHaveLength(1);
+  expect(await drain('only')).toBeLessThan(3000);
 });

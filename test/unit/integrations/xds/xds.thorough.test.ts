@@ -203,6 +203,7 @@ describe('a stream', () => {
 describe.concurrent('a drain', () => {
   test('waits for the ACK, and for one more second', async () => {
     await register('acked', 'acked');
+    await register('acked', 'acked-peer');
     using client = await subscribed('acked');
     expect(await drain('acked', 200)).toBe(1);
     await client.next('eds');
@@ -227,6 +228,7 @@ describe.concurrent('a drain', () => {
 
   test('waits longer for a client whose stream has ended', async () => {
     await register('closed', 'closed');
+    await register('closed', 'closed-peer');
     (await subscribed('closed'))[Symbol.dispose]();
     expect(await drain('closed', 1500)).toBe(1);
   });
