@@ -143,6 +143,12 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     file: './mutation/run.js',
     about: 'mutation testing: every mutant must be detected',
   },
+  matrix: {
+    scenarios: 'deploy/matrix/matrix.e2e.ts',
+    about: 'restarts, replacements and handovers, by provider and caller, and without Rollcall',
+    variables: 'CLIENTS, the libraries to run, such as go,node',
+    isolation: async (quick) => (await import('./e2e/deploy/matrix/isolation.ts')).isolation(quick),
+  },
   prometheus: {
     scenarios: 'interop/prometheus/prometheus.e2e.ts',
     about: 'metrics, alerts and dashboard on a real Prometheus',
