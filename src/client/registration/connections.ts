@@ -112,6 +112,11 @@ export class Connections {
     };
   }
 
+  /** Stops waiting for clients to reuse their idle connections. */
+  endQuietPeriod(): void {
+    this.#preDrainSockets.clear();
+  }
+
   /**
    * Destroys all connections. Returns the number of aborted requests or of closed connections,
    * whichever is greater.

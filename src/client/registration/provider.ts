@@ -1,5 +1,6 @@
 // The registration half of a client: registers the application's servers and keeps them registered.
 import type { Server } from 'node:net';
+import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
@@ -92,9 +93,8 @@ export class Provider {
     const close = closeOption(options);
     const timeouts = parseTimeouts(options);
     const cancelled = AbortSignal.any([this.#closed, ...(signal === undefined ? [] : [signal])]);
-    const { runtime } = this.#api;
-    const [instances, emit] = [this.#instances, this.#emit];
-    const release = runtime.keepAlive?.();
+    const [api, instances, emit] = [this.#api, this.#instances, this.#emit];
+    const release = api.runtime.keepAlive?.();
     let shutdown: Shutdown | undefined;
     try {
       const bound = await untilListening(server);
@@ -129,9 +129,10 @@ export class Provider {
         server,
         close,
         timeouts,
-        runtime,
+        runtime: api.runtime,
         emit,
         id: () => active.instance.instance_id,
+        isAwaited: () => this.#isAwaited(active.instance),
         async deregister(...args) {
           stopping.abort();
           return (await registering.catch(() => false))
@@ -146,12 +147,30 @@ export class Provider {
         // middle of that shutdown, so wait until the application takes over.
         await shutdown.handedOver;
       }
-      return new OwnInstance({ instances, active, api: this.#api, closed: this.#closed, shutdown });
+      return new OwnInstance({ instances, active, api, closed: this.#closed, shutdown });
     } catch (error) {
       shutdown?.finish();
       throw error;
     } finally {
       release?.();
+    }
+  }
+
+  /** Whether the instance, which has left, has a restart timeout and was its service's last. */
+  async #isAwaited({
+    namespace = '',
+    service_name = '',
+    metadata = {},
+  }: InstanceSpec): Promise<boolean> {
+    if (restartTimeoutOf(metadata, false) === 0) return false;
+    const selector = { namespace, services: [service_name], healthy_only: true };
+    try {
+      const context = { timeoutMs: RETRY_MS, signal: this.#closed };
+      const { instances } = await this.#api.listInstances({ selector, page_size: 1 }, context);
+      return instances.length === 0;
+    } catch (error) {
+      if (error instanceof ClientError) return false;
+      throw error;
     }
   }
 

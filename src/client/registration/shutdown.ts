@@ -55,6 +55,8 @@ export interface ShutdownParts {
     reason: string,
     onDeregistered: () => void,
   ) => Promise<number | undefined>;
+  /** Resolves with true if callers are holding their requests until a successor has started. */
+  readonly isAwaited?: () => Promise<boolean>;
 }
 
 export const TIMEOUT_OPTIONS = { drainMs: true, minDrainMs: true, graceMs: true } as const;
@@ -276,11 +278,19 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
       const pending = await deregister(drainMs, reason, onDeregistered);
       this.#awaitsWatchers = false;
       onDeregistered();
+      if (pending === 0) void this.#skipIdleConnections();
       await minDrain;
       return pending;
     } finally {
       release?.();
     }
+  }
+
+  /** The clients of a last instance have nowhere to go, so a wait only lengthens the outage. */
+  async #skipIdleConnections(): Promise<void> {
+    const { connections } = this.#server;
+    if (connections?.isQuiet === false && (await this.#parts.isAwaited?.()))
+      connections.endQuietPeriod();
   }
 
   async #drainConnections(awaitsWatchers: () => boolean): Promise<void> {
