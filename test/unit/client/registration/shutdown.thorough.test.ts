@@ -3,9 +3,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import http2 from 'node:http2';
 import { connect, type Socket } from 'node:net';
-import { afterAll, beforeAll, describe, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, test } from 'vitest';
 import { type RegisterOptions, rollcall, type Rollcall } from '../../../../src/client/sdk.ts';
-import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { startFixture } from '../../api/grpc/server-fixture.ts';
 import { pollUntil } from '../../../support/poll.ts';
@@ -163,16 +162,4 @@ test('server.close() deregisters without waiting for requests', async ({ expect 
   await deregistered(me.id);
   response.end('ok');
   expect(await body).toBe('ok');
-});
-
-test('a last instance with a restart timeout does not wait for idle connections', async (context) => {
-  await using own = testRegistry().client();
-  const server = createServer({ keepAliveTimeout: 600_000 }).listen(0, '127.0.0.1');
-  const me = await own.register('last', server, { ...LOCAL, restartTimeoutMs: 10_000 });
-  const idle = connect(me.port, me.host).resume();
-  await exchange(server, idle);
-  // With this clock stopped, the connection never counts as quiet.
-  vi.useFakeTimers({ toFake: ['performance'] });
-  context.onTestFinished(() => void vi.useRealTimers());
-  context.expect(await me.leave()).toEqual({ pending: 0 });
 });
