@@ -367,7 +367,7 @@ export class Exchange {
       const isInSync = isIntact && !upstream.parser.hasIrregularFraming;
       this.#attempts.release(this.#allowsReuse && isInSync && upstream.socket.writable);
     }
-    request.body.length = 0;
+    if (request.body.length > 0) request.body.length = 0;
     if (socket.writableLength > 0) {
       this.#awaitFlush(socket);
       return 'pending';

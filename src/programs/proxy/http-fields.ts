@@ -3,16 +3,16 @@
 
 /**
  * Fields that are never forwarded. Transfer-Encoding is not listed: a body is forwarded in the
- * coding in which it arrived.
+ * coding in which it arrived. Not a Set, which would have to hash the name of every field.
  */
-const HOP_BY_HOP = new Set([
+const HOP_BY_HOP: readonly string[] = [
   'connection',
   'http2-settings',
   'keep-alive',
   'proxy-connection',
   'te',
   'upgrade',
-]);
+];
 /** Fields that are forwarded even if Connection names them. */
 const END_TO_END = new Set(['content-length', 'cookie', 'host', 'transfer-encoding']);
 /** Fields that would change the framing or meaning of a message (RFC 9110, section 6.5.1). */
@@ -109,7 +109,7 @@ export class Fields {
     let text = '';
     for (let at = 0; at < this.#names.length; at += 1) {
       const name = this.#names[at] ?? '';
-      if (HOP_BY_HOP.has(name) || omit(name)) continue;
+      if (HOP_BY_HOP.includes(name) || omit(name)) continue;
       if (named.includes(name) && !END_TO_END.has(name)) continue;
       text += `${this.#raw[2 * at]}: ${safeText(this.#raw[2 * at + 1] ?? '')}\r\n`;
     }

@@ -68,9 +68,11 @@ export class HttpFollower {
     const [request] = requests.messages;
     const [response] = responses.messages;
     if (request?.method === 'CONNECT' || response?.isUpgrade === true) return this.stop();
-    if (request !== undefined) request.body.length = 0;
-    if (response !== undefined) response.body.length = 0;
-    if (request?.isComplete !== true || response?.isComplete !== true) return;
+    if (request?.isComplete !== true || response?.isComplete !== true) {
+      request?.body.splice(0);
+      response?.body.splice(0);
+      return;
+    }
     this.#isPinned ||=
       !request.keepAlive || !response.keepAlive || authenticatesConnection(request.fields);
     requests.messages.shift();

@@ -67,7 +67,8 @@ export function requestHead(request: Message, clientAddress: string): RequestHea
   );
   const host = authority ?? fields.get('host') ?? '';
   text += forwardedLines(fields, clientAddress, host);
-  if (/\btrailers\b/i.test(fields.get('te') ?? '')) text += 'TE: trailers\r\n';
+  const te = fields.get('te');
+  if (te !== undefined && /\btrailers\b/i.test(te)) text += 'TE: trailers\r\n';
 
   const protocol = upgradeProtocol(request, fields);
   // An instance that does not know a transfer coding could parse the body as another request.
@@ -89,8 +90,10 @@ export function requestHead(request: Message, clientAddress: string): RequestHea
   };
 }
 
-export const authenticatesConnection = (fields: Fields): boolean =>
-  /^(?:NTLM|Negotiate) /i.test(fields.get('authorization') ?? '');
+export function authenticatesConnection(fields: Fields): boolean {
+  const credentials = fields.get('authorization');
+  return credentials !== undefined && /^(?:NTLM|Negotiate) /i.test(credentials);
+}
 
 /** Checks the rules of RFC 9112 (sections 3.2, 6.1 and 6.3) that llhttp leaves to its caller. */
 function validate({ method, version, fields, framing }: Message): Rejection | undefined {
