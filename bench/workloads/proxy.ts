@@ -36,6 +36,7 @@ const RATIOS = [
     ['HTTP', peer],
     ['HTTP by host name', peer],
   ]),
+  ['HTTP', 'HTTP by host name'],
   ['TCP', '0.6.0 TCP'],
   ['TCP with a restart timeout', '0.6.0 TCP'],
   ['TCP', 'HAProxy TCP'],
