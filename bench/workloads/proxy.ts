@@ -26,8 +26,11 @@ interface Variant {
 
 const TTL_MS = 3_600_000;
 const RELEASE = '6e9394ed';
-/** JIT warm-up. Compilation is a one-time cost several times that of the requests. */
-const WARM = { requests: 20_000, seconds: 12 } as const;
+/**
+ * JIT warm-up. Compilation is a one-time cost several times that of the requests. It has several
+ * passes, because the first closing connections make V8 compile much of the code again.
+ */
+const WARM = { passes: 3, requests: 12_000, seconds: 4 } as const;
 /** The variants take turns this often, so that a noisy period affects them all. */
 const SLICES = 5;
 /** The pairs whose requests per CPU second are compared. */
@@ -118,7 +121,9 @@ async function run({ name, address }: Variant, load: Load): Promise<LoopResult> 
 
 async function measure(variants: readonly Variant[], load: Load): Promise<readonly Figure[]> {
   const warmUp = { ...load, seconds: WARM.seconds, maxOperations: WARM.requests };
-  for (const variant of variants) await run(variant, warmUp);
+  for (let pass = 0; pass < WARM.passes; pass += 1) {
+    for (const variant of variants) await run(variant, warmUp);
+  }
   const totals = variants.map((variant) => ({ variant, cpu: 0, slices: [] as LoopResult[] }));
   for (let slice = 0; slice < SLICES; slice += 1) {
     for (const total of totals) {
