@@ -119,6 +119,13 @@ async function run({ name, address }: Variant, load: Load): Promise<LoopResult> 
   return result;
 }
 
+/** In a fixed order, a variant's cost depends on its predecessor by about 5%. */
+const shuffled = <T>(items: readonly T[]): readonly T[] =>
+  items
+    .map((item) => ({ item, rank: Math.random() }))
+    .toSorted((a, b) => a.rank - b.rank)
+    .map(({ item }) => item);
+
 async function measure(variants: readonly Variant[], load: Load): Promise<readonly Figure[]> {
   const warmUp = { ...load, seconds: WARM.seconds, maxOperations: WARM.requests };
   for (let pass = 0; pass < WARM.passes; pass += 1) {
@@ -126,7 +133,7 @@ async function measure(variants: readonly Variant[], load: Load): Promise<readon
   }
   const totals = variants.map((variant) => ({ variant, cpu: 0, slices: [] as LoopResult[] }));
   for (let slice = 0; slice < SLICES; slice += 1) {
-    for (const total of totals) {
+    for (const total of shuffled(totals)) {
       const pids = [total.variant.pid ?? []].flat();
       const before = cpuSeconds(pids);
       total.slices.push(await run(total.variant, { ...load, seconds: load.seconds / SLICES }));
