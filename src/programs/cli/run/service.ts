@@ -16,6 +16,7 @@ import { servedOnlyBy } from '../options/force-option.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import { CLOSED_PORT_KEY } from './closed-port.ts';
 import type { PortState } from './program-host.ts';
+import { restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
 import { blockersText } from '../../../shared/model/blockers-text.ts';
 
 export interface ServiceOptions {
@@ -51,7 +52,8 @@ export interface DeregisterOptions {
  * `starting` if its port is closed, and otherwise as serving, since other hosts may reach the port.
  */
 export const PORT_WAIT_MS = 30_000;
-const POLL_MS = 100;
+/** Callers may be holding requests until the port is open. */
+const POLL_MS = 25;
 /** The pause between attempts to deregister while a service has no other instance. */
 const SUCCESSOR_POLL_MS = 1000;
 /** Leaves time for a second node, and for an election if the first was the leader. */
@@ -118,10 +120,17 @@ export class ServiceLifecycle {
       else hasSuccessor = false;
       if (mayWait && waiting.has(instance)) return 'stay';
       waiting.add(instance);
+      const heldMs = restartTimeoutOf(instance.metadata ?? {}, false);
+      if (!mayWait && heldMs > 0) {
+        log(
+          `${idOf({ instance })} is the last instance; callers hold requests for up to ${heldMs} ms`,
+        );
+        return 'leave';
+      }
       const { namespace = '', instance_id } = instance;
       const services = await servedOnlyBy(client, { namespace, instance_id });
       const fact = `${idOf({ instance })} is the last instance of ${services || 'a protected service'}`;
-      const remedy = `start another one first, or ${waitMs > 0 ? 'raise' : 'use'} --wait-for-successor`;
+      const remedy = `start another one first, or ${waitMs > 0 ? 'raise' : 'use --restart-timeout or'} --wait-for-successor`;
       log(
         mayWait
           ? `${fact}; waiting up to ${waitMs} ms for a successor`

@@ -312,6 +312,14 @@ describe('the last instance of a protected service', () => {
     expect(registered('last')).toBeUndefined();
   });
 
+  test('does not warn of a restart that callers wait for', async () => {
+    const run = await runSelected('pay', 'restarting', '--restart-timeout 10s');
+    run.host.signal('SIGTERM');
+    await run.logged('restarting is the last instance; callers hold requests for up to 10000 ms');
+    expect(await exitOnSignal(run)).toBe(0);
+    expect(run.context.err.join()).not.toContain('warning');
+  });
+
   test('waits for a successor and sends heartbeats, also if two instances stop at once', async () => {
     const flags = '--wait-for-successor 10m --ttl-ms 6s';
     const runs = [await runSelected('cart', 'c0', flags), await runSelected('cart', 'c1', flags)];
