@@ -1,6 +1,6 @@
 // Deregisters a container that is stopping, and waits for its callers.
 import { ClientError, type DrainResult, pendingWatchers } from '../../../client/index.ts';
-import { RESTART_TIMEOUT_KEY } from '../../../shared/model/restart-timeout.ts';
+import { restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
 import type { HostService } from '../host-service.ts';
 import type { SyncContext } from '../service-sync.ts';
 
@@ -9,14 +9,14 @@ export const STOPPING = 'container is stopping';
 /** Warns of the last instance of a protected service, unless it has a restart timeout. */
 export function drainContainer(
   { client, newRequestId, log }: SyncContext,
-  { key, instance: { namespace, instance_id, metadata } }: HostService,
+  { key, instance: { namespace, instance_id, metadata = {} } }: HostService,
   drainMs: number,
   signal: AbortSignal,
 ): Promise<DrainResult | undefined> {
   // The registry decides, so of several containers that stop at once, one is the last.
   let attempt = {
     request_id: newRequestId(),
-    keep_last: !(Number(metadata?.[RESTART_TIMEOUT_KEY]) > 0),
+    keep_last: restartTimeoutOf(metadata, false) === 0,
   };
   const deregister: typeof client.deregister = async (request, context) => {
     try {

@@ -13,10 +13,11 @@ export interface HealthcheckContext {
 }
 
 /** The interval of the probes of a new container. */
-export const STARTING_INTERVAL_MS = 250;
+export const STARTING_INTERVAL_MS = 100;
 /** A command costs the container CPU time, so each failure lengthens the pause. */
+const FIRST_PAUSE_MS = 250;
 const BACKOFF_FACTOR = 1.2;
-const EXIT_POLL_MS = 50;
+const EXIT_POLL_MS = 25;
 
 /**
  * Resolves with true once the HEALTHCHECK has passed. Resolves with false when stopped, or if the
@@ -33,7 +34,7 @@ export async function passesEarly(
   const isRefused = async (): Promise<boolean> =>
     (await runCheck(portProbe, stop)).output.includes(CONNECTION_REFUSED);
   while (!stop.aborted && (await isRefused())) await runtime.sleep(STARTING_INTERVAL_MS, stop);
-  for (let pauseMs = STARTING_INTERVAL_MS; !stop.aborted; pauseMs *= BACKOFF_FACTOR) {
+  for (let pauseMs = FIRST_PAUSE_MS; !stop.aborted; pauseMs *= BACKOFF_FACTOR) {
     const code = await exitCodeOf(context, id, healthcheck, stop).catch(() => undefined);
     if (code === undefined || code === 0) return code === 0 && !stop.aborted;
     await runtime.sleep(pauseMs, stop);
