@@ -10,7 +10,11 @@ import { archive, edit, run, runUpload } from './tools.ts';
 /** What the Compose files mount, and the manual with what it links to. */
 const COMPOSE_PATHS = [
   'cluster/Corefile',
+  'cluster/Corefile.proxy',
   'cluster/Corefile.single',
+  'cluster/deploy.sh',
+  'cluster/proxy.yml',
+  'cluster/proxy-secure.yml',
   'cluster/wait-for-names.sh',
   'cluster/helm',
   'cluster/prometheus',
@@ -38,7 +42,7 @@ function packComposeFiles(build: Build): void {
     cpSync(join(source, path), join(folder, path), { recursive: true });
   // Without a registry, the image comes from `docker load`.
   const removed = addresses.image === undefined ? ['build'] : ['build', 'pull_policy'];
-  for (const file of [...files, 'examples/compose/compose.yaml']) {
+  for (const file of [...files, 'cluster/proxy.yml', 'examples/compose/compose.yaml']) {
     const path = join(folder, file);
     edit(path, (text) =>
       text.replaceAll('rollcall:local', `${addresses.image ?? 'rollcall'}:${version}`),
