@@ -1,29 +1,22 @@
-# Unmodified nginx containers that Rollcall discovers by their labels, and three clients.
+# Unmodified nginx containers that Rollcall discovers by their labels, and two clients.
 # docs/operations/containers.md has the commands to scale, deploy and kill the leader.
 name: rollcall-demo
 
 include:
-  - ../../docker-compose.stack.yml
-
-x-client: &client
-  image: ${ROLLCALL_IMAGE:-rollcall:local}
-  pull_policy: never
-  restart: unless-stopped
-  environment: {ROLLCALL_ENDPOINTS: "n1:7400,n2:7410,n3:7420"}
-  healthcheck: {disable: true}
-  depends_on: [n1, n2, n3]
+  - path: [../../docker-compose.stack.yml, ../../cluster/proxy.yml]
 
 services:
-  payment: &payment
+  payment:
     image: nginx:1.28-alpine
     deploy: {replicas: 3}
-    volumes: ["./v1.conf:/etc/nginx/conf.d/default.conf:ro"]
-    labels: &labels
+    volumes: ["./${TAG:-v1}.conf:/etc/nginx/conf.d/default.conf:ro"]
+    labels:
       rollcall.service: payment
       rollcall.port: "80"
       # The other labels are optional.
-      rollcall.version: v1
+      rollcall.version: ${TAG:-v1}
       rollcall.stop-signal: SIGQUIT
+      rollcall.restart-timeout: 30s
     # nginx ignores SIGCONT. The agent drains the container, and then sends rollcall.stop-signal.
     stop_signal: SIGCONT
     stop_grace_period: 20s
@@ -33,30 +26,20 @@ services:
       test: ["CMD", "wget", "-qO-", "http://127.0.0.1/"]
       interval: 2s
 
-  # Compose stops a service's containers before it starts their replacements, so a deployment
-  # without downtime needs a second Compose service. Both register as `payment`.
-  payment-v2:
-    <<: *payment
-    profiles: ["v2"]
-    volumes: ["./v2.conf:/etc/nginx/conf.d/default.conf:ro"]
-    labels:
-      <<: *labels
-      rollcall.version: v2
-
-  proxy:
-    <<: *client
-    command: ["proxy", "--http", "--service", "payment", "--listen", "0.0.0.0:8000"]
-    ports: ["127.0.0.1:8000:8000"]
-
   # Streams the changes of `payment` over gRPC.
   watcher:
-    <<: *client
+    image: ${ROLLCALL_IMAGE:-rollcall:local}
+    pull_policy: never
+    restart: unless-stopped
     command: ["watch", "payment"]
+    environment: {ROLLCALL_ENDPOINTS: "n1:7400,n2:7410,n3:7420"}
+    healthcheck: {disable: true}
+    depends_on: [n1, n2, n3]
 
   caller:
     image: busybox:1.37
     dns: ${ROLLCALL_SUBNET:-10.74}.0.53
-    command: ["sh", "/caller.sh", "http://proxy:8000/", "http://payment.default.svc.cluster.local/"]
+    command: ["sh", "/caller.sh", "http://payment.rollcall.internal/", "http://payment.default.svc.cluster.local/"]
     environment: {BODY: amount=1}
     volumes: ["./caller.sh:/caller.sh:ro"]
-    depends_on: [proxy, rollcall-dns]
+    depends_on: [rollcall-proxy]

@@ -1,5 +1,5 @@
 // Compose projects on a private host that has the stack's images.
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { tempDir } from '../../../support/disposable.ts';
@@ -11,7 +11,7 @@ import { stockImages } from './stock-images.ts';
 import type { Shell, Trial } from './trial.ts';
 
 export interface PrivateProject {
-  /** The checkout is at ../rollcall. */
+  /** The checkout is at ../rollcall, and at ./rollcall as in the README. */
   readonly directory: string;
   readonly shell: Shell;
   /** Writes the Compose file, and an override file with `services`. */
@@ -45,7 +45,10 @@ export async function bootHost(trial: Trial): Promise<BootedHost> {
   await cluster.run(`docker save ${image} ${stockImages().join(' ')} | docker -H ${host.url} load`);
   const projectOf = (name: string): PrivateProject => {
     const directory = join(temp.path, name);
-    mkdirSync(directory, { recursive: true });
+    if (!existsSync(directory)) {
+      mkdirSync(directory);
+      symlinkSync(repositoryRoot(), join(directory, 'rollcall'));
+    }
     return {
       directory,
       shell: (commands) =>

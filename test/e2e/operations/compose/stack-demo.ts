@@ -1,11 +1,14 @@
 // Runs examples/compose with the commands of docs/operations/containers.md. Its caller must not
 // report a failure during scaling, a version change or the loss of the leader.
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { expect } from 'vitest';
 import { commandsOf } from '../../../support/harness/runbook.ts';
 import { POLLING } from './stack.ts';
 import type { Trial } from './trial.ts';
 
-const URLS = ['http://proxy:8000/', 'http://payment.default.svc.cluster.local/'];
+const URLS = ['http://payment.rollcall.internal/', 'http://payment.default.svc.cluster.local/'];
 
 const totalsOf = (log: string, url: string): readonly string[] =>
   log.match(new RegExp(`${url} \\d+ sent.*`, 'g')) ?? [];
@@ -34,7 +37,9 @@ export async function runStackDemo({ cluster, print }: Trial): Promise<void> {
 
   await cluster.run(commandsOf('stack', 'start the demo'));
   await expectServed('start', 'v1', 3);
-  expect(await (await fetch('http://127.0.0.1:8000/')).text()).toContain('payment v1');
+  const request = get('http://127.0.0.1:7480/', { headers: { host: 'payment.localhost:7480' } });
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  expect(await text(response)).toContain('payment v1');
   for (const [part, version, replicas] of [
     ['scale', 'v1', 2],
     ['replace the version', 'v2', 3],
@@ -46,7 +51,7 @@ export async function runStackDemo({ cluster, print }: Trial): Promise<void> {
   await run('kill the leader');
   await expectServed('kill the leader', 'v2', 3);
   expect(await leader.inspect('{{.State.ExitCode}}')).toBe('137');
-  await shell('docker compose up -d --no-deps --scale payment-v2=2 payment-v2');
+  await shell('TAG=v2 docker compose up -d --no-deps --scale payment=2 payment');
   await expectServed('scale with a node down', 'v2', 2);
   await shell(`docker compose start ${leader.id}`);
   await cluster.waitForEqualHashes();
@@ -54,8 +59,8 @@ export async function runStackDemo({ cluster, print }: Trial): Promise<void> {
   expect((await readLog()).match(/remove +payment\//g), 'removals in the watch').toHaveLength(6);
 
   // The caller must be able to report a failure.
-  await shell('docker compose kill payment-v2');
+  await shell('docker compose kill payment');
   for (const url of URLS) await expect.poll(readLog, POLLING).toContain(`${url} FAILED`);
   await run('remove the demo');
-  expect(await shell('docker compose --profile v2 ps -aq')).toBe('');
+  expect(await shell('docker compose ps -aq')).toBe('');
 }

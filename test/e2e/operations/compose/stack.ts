@@ -79,7 +79,7 @@ export async function includeStack(trial: Trial): Promise<void> {
   expect(await request(shell, SERVICE_NAME)).toContain('nginx');
 }
 
-async function joinNetwork(trial: Trial): Promise<void> {
+async function joinNetwork(trial: Trial): Promise<Shell> {
   const { project } = trial.cluster;
   const name = `${project}-shop`;
   onTestFinished(onProcessExit(() => sweepProject(name)));
@@ -91,6 +91,7 @@ async function joinNetwork(trial: Trial): Promise<void> {
     `payment.${name}.svc.cluster.local`,
   );
   expect(await request(shell, 'payment')).toContain('nginx');
+  return shell;
 }
 
 /** Switches an existing cluster to the stack, which must keep its data. */
@@ -109,8 +110,11 @@ export async function joinSecuredStack(trial: Trial): Promise<void> {
   await buildImage(trial);
   await runSecured(trial, async (shell) => {
     await shell(containerCommands('stop'));
-    await shell(commandsOf('stack', 'start with TLS'));
-    await joinNetwork(trial);
+    const proxy = '-f cluster/proxy.yml -f cluster/proxy-secure.yml';
+    await shell(commandsOf('stack', 'start with TLS').replace(' up ', ` ${proxy} up `));
+    const shop = await joinNetwork(trial);
+    const host = `payment.${trial.cluster.project}-shop.rollcall.internal`;
+    await expect.poll(() => request(shop, host), POLLING).toContain('nginx');
     await expect(shell('unset ${!ROLLCALL_TLS_@}; rollcall services')).rejects.toThrow(
       'speaks TLS',
     );

@@ -1,11 +1,11 @@
-// The published images that the stack and its demo use.
+// The published images that the stack, its demo and the README use.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { type Engine, outputOf } from './engine.ts';
 
 export const stockImages = (): readonly string[] =>
-  ['docker-compose.stack.yml', 'examples/compose/compose.yaml'].flatMap(
+  ['docker-compose.stack.yml', 'examples/compose/compose.yaml', 'README.md'].flatMap(
     (file) => readFileSync(join(repositoryRoot(), file), 'utf8').match(/(?<=image: )\w\S+/g) ?? [],
   );
 

@@ -18,12 +18,12 @@ import { codeBlock } from '../../interop/clients/code-block.ts';
 import { toolchain } from '../../interop/clients/toolchain.ts';
 import { build } from '../../interop/install.ts';
 import { findEngine } from '../../operations/compose/engine.ts';
+import { deployWithRollcall } from '../../operations/compose/readme-example.ts';
 import { whyNoStack } from '../../operations/compose/stock-images.ts';
 import { checkLinkedFiles } from '../install/contents.ts';
 import { REGISTER_HINT, withCluster } from '../install/dev-cluster.ts';
 import { checkExports } from '../install/exports.ts';
 import { freshClone } from '../install/project.ts';
-import { deployWithoutRollcall, deployWithRollcall } from './deployment.ts';
 import { useGo, useMaven, usePython } from './libraries.ts';
 import { Registries } from './registries.ts';
 import { Terminal } from './terminal.ts';
@@ -160,11 +160,11 @@ scenario(
 );
 scenario('Maven artifacts', () => useMaven(newUser('java'), instructions('<dependency>')), FULL);
 
-async function composeUser({ skip }: TestContext, name: string): Promise<Terminal> {
+async function composeUser({ skip }: TestContext): Promise<Terminal> {
   const reason = engine.kind === 'none' ? engine.reason : whyNoStack(engine);
   skip(reason !== undefined, reason);
-  const project = `rollcall-release-${name}`;
-  const user = newUser(name, { COMPOSE_PROJECT_NAME: project, ROLLCALL_NETWORK: project });
+  const project = 'rollcall-release-stack';
+  const user = newUser('stack', { COMPOSE_PROJECT_NAME: project, ROLLCALL_NETWORK: project });
   await user.run(codeBlock(artifact('README.md'), 'rollcall-compose'));
   return user;
 }
@@ -172,12 +172,16 @@ async function composeUser({ skip }: TestContext, name: string): Promise<Termina
 scenario(
   'Compose stack',
   async (context) => {
-    const user = await composeUser(context, 'stack');
+    const user = await composeUser(context);
     checkLinkedFiles(join(user.directory, 'rollcall'));
     const image = `${fields['image']}:${version}`;
     await user.run(`docker image rm rollcall:${version}`);
     context.onTestFinished(async () => void (await user.run(`docker image rm --force ${image}`)));
-    const summary = await deployWithRollcall(user);
+    context.onTestFinished(async () => void (await user.run('docker compose down --volumes')));
+    const summary = await deployWithRollcall({
+      shell: (commands) => user.run(commands),
+      define: (file) => user.write('compose.yaml', file),
+    });
     expect(await user.run(`docker image inspect ${image}`)).toContain(
       'image.source": "https://git.company.test/',
     );
@@ -187,12 +191,6 @@ scenario(
       );
     return summary;
   },
-  FULL,
-);
-
-scenario(
-  "Compose's own DNS",
-  async (context) => deployWithoutRollcall(await composeUser(context, 'control')),
   FULL,
 );
 
