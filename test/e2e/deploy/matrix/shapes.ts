@@ -9,7 +9,7 @@ import type { Program, Provider, Spec } from './providers.ts';
 
 const START_MS = 120_000;
 
-export async function rollcall(args: string, exitCode = 0): Promise<string> {
+async function rollcall(args: string, exitCode = 0): Promise<string> {
   using command = new SpawnedProgram(cliCommand(args));
   expect(await command.exited(2 * START_MS), command.output).toBe(exitCode);
   return command.output;
