@@ -8,13 +8,17 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import rollcall.client.Wire;
 
 /**
  * The attempts of one request, with circuit breakers, the retry rules and the call policy. For each
  * attempt, {@link #pick} an instance, report the outcome, and ask {@link #shouldRetry}. Another
- * load balancer replaces pick with {@link #alternatives}, {@link #select} and {@link #begin}.
+ * load balancer replaces pick with {@link #successor}, {@link #alternatives}, {@link #select} and
+ * {@link #begin}.
  */
 public final class Call {
   private static final int ATTEMPTS = 3;
@@ -33,6 +37,7 @@ public final class Call {
   private boolean wasSent;
   private boolean hasFailedProbe;
   private boolean hasNoAlternative;
+  private long knownWaits;
 
   // Of the latest attempt.
   private Instance instance;
@@ -64,20 +69,75 @@ public final class Call {
         : Optional.of(Duration.ofMillis(Math.max(1, deadlineMs - Tasks.nowMs())));
   }
 
-  /** Begins an attempt on an instance drawn by weight, or throws a {@link RollcallException}. */
+  /**
+   * Begins an attempt on an instance drawn by weight, or throws a {@link RollcallException}. While
+   * the last instance restarts, it blocks until {@link #successor} completes, or an interrupt.
+   */
   public Pick pick() {
+    return pick(Duration.ofMillis(Tasks.FOREVER_MS));
+  }
+
+  /** Like {@link #pick()}, but waits for a successor no longer than this. */
+  public Pick pick(Duration timeout) {
+    long untilMs = Tasks.nowMs() + Tasks.toMs(timeout);
     while (true) {
-      Pick pick;
-      synchronized (service) {
-        Instance drawn = service.draw(service.instances());
-        List<List<Instance>> better = alternatives(drawn);
-        pick = service.use(better.isEmpty() ? drawn : service.draw(better.get(0)));
-      }
-      if (select(pick.instance()).join()) {
+      Pick pick = draw();
+      if (pick == null) {
+        awaitSuccessor(untilMs - Tasks.nowMs());
+      } else if (select(pick.instance()).join()) {
         begin();
         return pick;
+      } else {
+        pick.close();
       }
-      pick.close();
+    }
+  }
+
+  /** Returns null if the service has no instance. */
+  private Pick draw() {
+    synchronized (service) {
+      List<Instance> all = service.instances();
+      if (all.isEmpty()) {
+        return null;
+      }
+      Instance drawn = service.draw(all);
+      List<List<Instance>> better = alternatives(drawn);
+      return service.use(better.isEmpty() ? drawn : service.draw(better.get(0)));
+    }
+  }
+
+  private void awaitSuccessor(long timeoutMs) {
+    CompletableFuture<Boolean> successor = successor();
+    try {
+      if (successor.get(timeoutMs, TimeUnit.MILLISECONDS)) {
+        return;
+      }
+    } catch (InterruptedException e) {
+      throw RollcallException.interrupted();
+    } catch (ExecutionException | TimeoutException e) {
+      // The error is that of any call without an instance.
+    } finally {
+      successor.cancel(false);
+    }
+    // This throws if the client was closed.
+    service.instances();
+    throw service.noInstance();
+  }
+
+  /**
+   * Completes with whether the service has an instance. If its last one has left on purpose, that
+   * is once a successor is listed, or after the restart timeout or the call policy's timeout.
+   * Cancel the result to give up. Do not block the thread that completes it.
+   */
+  public CompletableFuture<Boolean> successor() {
+    synchronized (service) {
+      if (!table.list().isEmpty()) {
+        return completedFuture(true);
+      }
+      CompletableFuture<Boolean> held = service.restart.hold();
+      remaining()
+          .ifPresent(left -> held.completeOnTimeout(false, left.toMillis(), TimeUnit.MILLISECONDS));
+      return held;
     }
   }
 
@@ -111,6 +171,7 @@ public final class Call {
   public CompletableFuture<Boolean> select(Instance chosen) {
     synchronized (service) {
       instance = chosen;
+      knownWaits = Math.max(knownWaits, service.restart.ended);
       endpoint = table.endpoint(chosen);
       selection = ++endpoint.selections;
       isTrial = endpoint.breaker.takeTrial();
@@ -199,13 +260,24 @@ public final class Call {
   private boolean allowsRetry(Outcome result, boolean repeatable) {
     synchronized (service) {
       if (result.isUnsent()) {
-        return (repeatable || !wasSent) && canMove(attempts, false);
+        return (repeatable || !wasSent) && (canMove(attempts, false) || movesToSuccessor());
       }
       return result == Outcome.UNAVAILABLE
           && repeatable
           && canMove(attempts, true)
           && table.budget.take();
     }
+  }
+
+  /** Starts over once for each restart, because the successor may have the address that failed. */
+  private boolean movesToSuccessor() {
+    if (knownWaits == service.restart.started || Tasks.nowMs() >= deadlineMs) {
+      return false;
+    }
+    knownWaits = service.restart.started;
+    tried.clear();
+    attempts = 0;
+    return true;
   }
 
   private boolean canMove(int made, boolean resends) {

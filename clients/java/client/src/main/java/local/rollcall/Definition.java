@@ -87,6 +87,21 @@ public final class Definition {
     return this;
   }
 
+  /**
+   * Sets how long callers hold their requests for a successor, if this is the last instance when it
+   * drains or deregisters. Default: 0, so those requests fail at once.
+   *
+   * @throws IllegalArgumentException unless it is from 0 to 1 h
+   */
+  public Definition restartTimeout(Duration timeout) {
+    long ms = Tasks.toMs(timeout);
+    if (timeout.isNegative() || ms > RestartWait.MAX_TIMEOUT_MS) {
+      throw new IllegalArgumentException("invalid restart timeout of " + ms + " ms: use 0 to 1 h");
+    }
+    record.putMetadata(RestartWait.TIMEOUT_KEY, Long.toString(ms));
+    return this;
+  }
+
   /** Sets the initial status. Default: SERVING. */
   public Definition status(Lifecycle status) {
     record.setLifecycle(status.toWire());

@@ -1,6 +1,8 @@
 package local.rollcall;
 
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -45,6 +47,10 @@ final class InstanceTable {
 
   private final String port;
   private final Map<String, Entry> entries = new TreeMap<>();
+  private final Set<String> standbys = new HashSet<>();
+
+  /** The healthy instances that the current message has drained or deregistered. */
+  private final List<Instance> departed = new ArrayList<>();
 
   /** Stands still during an outage, in which no instance can register again. */
   private long connectedMs;
@@ -66,6 +72,20 @@ final class InstanceTable {
               .toList();
     }
     return listed;
+  }
+
+  boolean hasHealthy() {
+    return entries.values().stream().anyMatch(entry -> !entry.isOnProbation());
+  }
+
+  /** Ends a message, and returns the largest restart timeout of the instances that left in it. */
+  long takeRestartTimeoutMs() {
+    long timeoutMs = 0;
+    for (Instance one : departed) {
+      timeoutMs = Math.max(timeoutMs, RestartWait.timeoutMsOf(one.metadata(), !standbys.isEmpty()));
+    }
+    departed.clear();
+    return timeoutMs;
   }
 
   /** Compares the address too, because an id may move while requests to it are in flight. */
@@ -97,6 +117,7 @@ final class InstanceTable {
 
   /** Removes the instances that a complete state lacks. */
   void retain(List<Wire.Change> state, boolean hasLostState) {
+    standbys.clear();
     Map<String, Entry> missing = new HashMap<>(entries);
     state.forEach(change -> missing.remove(change.getInstance().getInstanceId()));
     missing.forEach(
@@ -105,6 +126,7 @@ final class InstanceTable {
             entries.put(id, new Entry(entry.instance, entry.endpoint, State.LOST, connectedMs));
           } else if (!hasLostState && entry.state != State.EXPIRED && entry.state != State.LOST) {
             entries.remove(id);
+            depart(entry);
           }
         });
     listed = null;
@@ -116,6 +138,15 @@ final class InstanceTable {
     Entry before = entries.remove(id);
     boolean isPut = change.getKind() == Wire.Change.Kind.PUT;
     boolean hasFailed = isPut ? isFailing(change) : FAILURE_REASONS.contains(change.getReason());
+    standbys.remove(id);
+    if (record.containsMetadata(RestartWait.STANDBY_KEY)) {
+      standbys.add(id);
+    }
+    if (isPut
+        ? RestartWait.isDraining(record)
+        : !hasFailed && !change.getReason().equals("address_reused")) {
+      depart(before);
+    }
     if (isPut && record.getStatus() == Wire.Status.HEALTHY) {
       Instance instance = Instance.of(record, port);
       State state = record.getCondition().equals("last_resort") ? State.LAST_RESORT : State.HEALTHY;
@@ -134,6 +165,12 @@ final class InstanceTable {
       entries.put(id, new Entry(before.instance, before.endpoint, state, sinceMs));
     }
     listed = null;
+  }
+
+  private void depart(Entry entry) {
+    if (entry != null && entry.state == State.HEALTHY) {
+      departed.add(entry.instance);
+    }
   }
 
   private static boolean isFailing(Wire.Change change) {

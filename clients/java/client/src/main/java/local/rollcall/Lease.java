@@ -140,6 +140,17 @@ final class Lease {
     if (!unconfirmed) {
       return;
     }
+    Wire.Instance found = read(timeoutMs);
+    if (found.getServiceName().equals(record.getServiceName())
+        && found.getHost().equals(record.getHost())
+        && found.getPort() == record.getPort()) {
+      generation = found.getGeneration();
+    }
+    unconfirmed = false;
+  }
+
+  /** Returns the record that has the instance's id, or an empty one. Any thread may call this. */
+  Wire.Instance read(long timeoutMs) {
     var request =
         Wire.GetInstanceRequest.newBuilder()
             .setNamespace(record.getNamespace())
@@ -148,18 +159,13 @@ final class Lease {
         new Rpc<>(
             "Registry/GetInstance", request.build(), Wire.GetInstanceResponse.getDefaultInstance());
     try {
-      Wire.Instance found = nodes.call(rpc, timeoutMs).getInstance();
-      if (found.getServiceName().equals(record.getServiceName())
-          && found.getHost().equals(record.getHost())
-          && found.getPort() == record.getPort()) {
-        generation = found.getGeneration();
-      }
+      return nodes.call(rpc, timeoutMs).getInstance();
     } catch (RollcallException e) {
       if (e.code != Code.NOT_FOUND && e.code != Code.INVALID_ARGUMENT) {
         throw e;
       }
+      return Wire.Instance.getDefaultInstance();
     }
-    unconfirmed = false;
   }
 
   /** Returns whether the drain has completed. */

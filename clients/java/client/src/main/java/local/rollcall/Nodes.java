@@ -39,6 +39,7 @@ final class Nodes {
 
   final Credentials credentials;
   final List<String> configured;
+  volatile boolean isUnavailable;
   private final AtomicReference<Members> members = new AtomicReference<>(Members.UNKNOWN);
   private final Set<ManagedChannel> channels = ConcurrentHashMap.newKeySet();
   private volatile int addressesPerName = 1;
@@ -87,6 +88,7 @@ final class Nodes {
         if (response instanceof Wire.HeartbeatResponse heartbeat) {
           learnMembers(node, heartbeat.getMembershipIndex());
         }
+        isUnavailable = false;
         if (failures > configured.size()) {
           Rollcall.LOG.log(Level.INFO, "the registry is available again");
         }
@@ -104,6 +106,7 @@ final class Nodes {
           throw e;
         }
         if (failures == configured.size() && denials == 0) {
+          isUnavailable = true;
           Rollcall.LOG.log(
               Level.WARNING, "the registry is unavailable, retrying: " + e.getMessage());
         }

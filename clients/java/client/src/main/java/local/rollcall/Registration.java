@@ -4,12 +4,16 @@ import com.google.common.util.concurrent.Uninterruptibles;
 import io.grpc.Status.Code;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.Set;
 import java.util.function.Consumer;
+import rollcall.client.Wire;
 
 /** An instance that a background thread keeps registered until it is closed or fenced. */
 public final class Registration implements AutoCloseable {
   /** Also the time for which a node waits in one call. */
   static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(15);
+
+  private static final long HEALTH_POLL_MS = 100;
 
   private final Lease lease;
   private final Consumer<Registration> onRemoved;
@@ -49,7 +53,8 @@ public final class Registration implements AutoCloseable {
   }
 
   /**
-   * Waits until the registry has the instance with its latest status.
+   * Waits until the registry has the instance with its latest status. An instance with checks
+   * receives traffic only once they pass: see {@link #awaitHealthy}.
    *
    * @throws RollcallException after a rejection or the timeout. Attempts continue until {@link
    *     #close}.
@@ -75,6 +80,38 @@ public final class Registration implements AutoCloseable {
               Code.DEADLINE_EXCEEDED, "the registry has not confirmed the instance yet");
     }
     return this;
+  }
+
+  /**
+   * Waits until the registry lists the instance as healthy, so that callers can use it. Report
+   * readiness to a deployment only then.
+   *
+   * @return false after the timeout, and at once if the instance is draining, in maintenance mode
+   *     or at 0 % of a traffic split
+   * @throws RollcallException as {@link #ready} does
+   */
+  public boolean awaitHealthy(Duration timeout) {
+    long deadlineMs = Tasks.nowMs() + Tasks.toMs(timeout);
+    do {
+      ready(Duration.ofMillis(deadlineMs - Tasks.nowMs()));
+      try {
+        Wire.Instance found = lease.read(Math.min(Nodes.ATTEMPT_MS, deadlineMs - Tasks.nowMs()));
+        if (found.getStatus() == Wire.Status.HEALTHY && found.getGeneration() == generation()) {
+          return true;
+        }
+        if (found.getStatus() == Wire.Status.DRAINING
+            || found.getMaintenance()
+            || Set.of("maintenance", "zero_share").contains(found.getCondition())) {
+          return false;
+        }
+      } catch (RollcallException e) {
+        if (e.isRejection()) {
+          throw e;
+        }
+      }
+      Tasks.sleep(HEALTH_POLL_MS);
+    } while (Tasks.nowMs() < deadlineMs);
+    return false;
   }
 
   /** Changes the status in the background, also for re-registrations. See {@link #ready}. */

@@ -66,6 +66,11 @@ public final class Rollcall implements AutoCloseable {
     return registration;
   }
 
+  /** Returns whether a call has failed at every configured node, and none has succeeded since. */
+  public boolean isUnavailable() {
+    return nodes.isUnavailable;
+  }
+
   /** Watches every instance of a service. */
   public Service watch(String service) {
     return watch(new Query(service));

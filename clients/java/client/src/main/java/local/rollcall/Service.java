@@ -28,6 +28,8 @@ public final class Service {
   /** Later calls fail at once, so that an outage cannot block all threads of a server. */
   private long firstListDueMs = Tasks.nowMs() + FIRST_LIST_MS;
 
+  final RestartWait restart = new RestartWait(this);
+
   private final String name;
   private final String description;
   private final InstanceTable table;
@@ -92,7 +94,20 @@ public final class Service {
     return Optional.ofNullable(confirmed);
   }
 
-  /** Draws one of {@link #instances} by weight, or throws a {@link RollcallException}. */
+  /** Returns whether the last instance has left on purpose, and calls wait for its successor. */
+  public synchronized boolean isRestarting() {
+    return restart.isOn();
+  }
+
+  /** Returns the number of calls that wait for a successor, which is at most 10,000. */
+  public synchronized int held() {
+    return restart.held();
+  }
+
+  /**
+   * Draws one of {@link #instances} by weight, or throws a {@link RollcallException}. Unlike a
+   * {@link #call}, it does not wait for a successor.
+   */
   public synchronized Pick pick() {
     return use(draw(instances()));
   }
@@ -154,7 +169,7 @@ public final class Service {
     return isMet;
   }
 
-  private RollcallException noInstance() {
+  synchronized RollcallException noInstance() {
     return missingPermission.isEmpty()
         ? new RollcallException(
             Code.UNAVAILABLE,
@@ -176,6 +191,7 @@ public final class Service {
   synchronized void suspendIfUnused() {
     if (Tasks.nowMs() - usedMs >= UNUSED_MS
         && waiting == 0
+        && !restart.isOn()
         && inFlight.isEmpty()
         && table.list().isEmpty()) {
       isOutdated = true;
@@ -259,6 +275,7 @@ public final class Service {
 
   synchronized void close() {
     closed = true;
+    restart.end(false);
     endWatch();
     notifyAll();
   }

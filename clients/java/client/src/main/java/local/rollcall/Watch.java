@@ -195,6 +195,7 @@ final class Watch {
 
   private void apply(InstanceTable table, Wire.WatchResponse last) {
     service.dropCached();
+    final boolean hadHealthy = table.hasHealthy();
     if (active.inReset || active.buffer.isEmpty()) {
       table.policy =
           last.getCallPoliciesCount() == 0
@@ -220,6 +221,12 @@ final class Watch {
     }
     if (active.inReset || !active.buffer.isEmpty()) {
       active.buffer.forEach(table::apply);
+      long restartMs = table.takeRestartTimeoutMs();
+      if (table.hasHealthy()) {
+        service.restart.end(true);
+      } else if (hadHealthy && restartMs > 0) {
+        service.restart.start(restartMs);
+      }
       active.buffer.clear();
       active.inReset = false;
       active.applied = last.getRevision();
