@@ -35,6 +35,7 @@ const OPTIONAL_SOURCES: Readonly<Record<string, readonly Profile[]>> = {
   OtherExchanges: ['callers'],
   ServiceTls: ['callers', 'gateway'],
   GatewayTls: ['gateway'],
+  HeldRequests: ['rollcall'],
 };
 
 /** Builds those applications, or finds them in the cache. */

@@ -17,6 +17,7 @@ import * as differential from './differential.ts';
 import { EXCHANGE_ROUTES } from './exchange.ts';
 import * as failures from './failures.ts';
 import * as providers from './providers.ts';
+import * as restarts from './restarts.ts';
 import * as traffic from './traffic.ts';
 
 const RELEASES = [
@@ -65,6 +66,14 @@ for (const release of RELEASES) {
     add('readiness sets the status, and the drain precedes the shutdown', providers.lifecycle);
     add('a GET moves after a 503, and a POST after a refusal', failures.retries);
     add('calls to a service and to an address end alike', differential.sameOutcomes);
+    add(
+      'a provider is ready once it is listed, and callers wait for its successor',
+      restarts.restart,
+    );
+    add('a held request keeps its time limits and its route', restarts.heldWithinLimits, FULL);
+    add('a replacement on readiness fails no request', restarts.replacementOnReadiness, FULL);
+    add('readiness follows the check on any server', restarts.readinessOfOtherServers, FULL);
+    add('an instance that gets no traffic becomes ready', restarts.readinessWithoutTraffic, FULL);
     add('a discarded response has no effect', failures.discardedResponses, FULL);
     add("calls use the JVM's proxy", differential.proxies, FULL);
     add('a timeout closes the connection', differential.cancellation, FULL);

@@ -13,7 +13,7 @@ import type { Deployment, Scenario } from './deployment.ts';
 /** Limits the rate of each loop. */
 const PACE_MS = 100;
 
-class Traffic implements AsyncDisposable {
+export class Traffic implements AsyncDisposable {
   readonly failures: string[] = [];
   sent = 0;
   inFlight = 0;

@@ -1,5 +1,7 @@
 package local.rollcall.spring;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -14,6 +16,7 @@ import java.util.function.Function;
 import local.rollcall.Call;
 import local.rollcall.Service;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 /**
  * One request of the application, which is repeated for as long as its {@link Call} allows. The
@@ -33,11 +36,15 @@ final class CallScope {
   private final List<Choice> choices = new ArrayList<>();
   private boolean closed;
   private volatile boolean isFinal;
+  private boolean isBlocking;
+  private volatile long holdLimitMs = Long.MAX_VALUE;
+  private volatile long heldMs;
 
   static <T extends Closeable> T blocking(boolean repeatable, Attempt<T> attempt)
       throws IOException {
     CallScope outer = CURRENT.get();
     CallScope scope = new CallScope();
+    scope.isBlocking = true;
     CURRENT.set(scope);
     try {
       while (true) {
@@ -110,6 +117,36 @@ final class CallScope {
               call.join().fail(error);
               return toError.apply(error);
             }));
+  }
+
+  /** Emits whether the service has an instance, after a wait if its last one is restarting. */
+  Mono<Boolean> awaitSuccessor(Service service) {
+    CompletableFuture<Boolean> successor = callOf(service).successor();
+    if (successor.isDone()) {
+      return Mono.just(successor.join());
+    }
+    // A cancellation of the subscription ends the wait.
+    Mono<Boolean> held =
+        Mono.fromFuture(successor.completeOnTimeout(false, holdLimitMs - heldMs, MILLISECONDS))
+            .elapsed()
+            .map(
+                timed -> {
+                  heldMs += timed.getT1();
+                  return timed.getT2();
+                });
+    // Suppliers may read the state of a blocking caller's thread.
+    return isBlocking && !Schedulers.isInNonBlockingThread()
+        ? Mono.just(held.block())
+        : held.publishOn(Schedulers.boundedElastic());
+  }
+
+  /** Makes the time for which the request is held count against a timeout of the application. */
+  void limitHold(long timeoutMs) {
+    holdLimitMs = timeoutMs;
+  }
+
+  long heldMs() {
+    return heldMs;
   }
 
   void forbidRetries() {

@@ -39,11 +39,14 @@ record FeignAdapter(Client balancer, RetrySettings settings) implements Client {
           TimeUnit.MILLISECONDS,
           own.isFollowRedirects());
       this.scope = scope;
+      if (own.readTimeoutMillis() > 0) {
+        scope.limitHold(own.readTimeoutMillis());
+      }
     }
 
     @Override
     public long readTimeout() {
-      long ownMs = super.readTimeout();
+      long ownMs = super.readTimeout() > 0 ? Math.max(1, super.readTimeout() - scope.heldMs()) : 0;
       return scope
           .remaining()
           .map(left -> ownMs > 0 ? Math.min(ownMs, left.toMillis()) : left.toMillis())

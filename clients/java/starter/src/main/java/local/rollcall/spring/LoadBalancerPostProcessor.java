@@ -1,11 +1,15 @@
 package local.rollcall.spring;
 
+import java.util.function.Supplier;
+import local.rollcall.Service;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.cloud.loadbalancer.core.ReactorServiceInstanceLoadBalancer;
 import org.springframework.cloud.loadbalancer.core.RoundRobinLoadBalancer;
 import org.springframework.cloud.loadbalancer.core.ServiceInstanceListSupplier;
+import org.springframework.cloud.loadbalancer.support.LoadBalancerClientFactory;
 import org.springframework.context.annotation.Bean;
+import org.springframework.core.env.Environment;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -14,19 +18,22 @@ import org.springframework.util.function.SingletonSupplier;
  */
 final class LoadBalancerPostProcessor implements BeanPostProcessor {
   private final ObjectProvider<ServiceInstanceListSupplier> suppliers;
+  private final Supplier<Service> service;
 
-  LoadBalancerPostProcessor(ObjectProvider<ServiceInstanceListSupplier> suppliers) {
+  LoadBalancerPostProcessor(
+      ObjectProvider<ServiceInstanceListSupplier> suppliers, Supplier<Service> service) {
     this.suppliers = suppliers;
+    this.service = service;
   }
 
   @Override
   public Object postProcessAfterInitialization(Object bean, String name) {
     if (bean.getClass() == RoundRobinLoadBalancer.class) {
       return new ReservingLoadBalancer(
-          new WeightedLoadBalancer(SingletonSupplier.of(() -> suppliers.getObject())));
+          new WeightedLoadBalancer(SingletonSupplier.of(() -> suppliers.getObject())), service);
     }
     return bean instanceof ReactorServiceInstanceLoadBalancer own
-        ? new ReservingLoadBalancer(own)
+        ? new ReservingLoadBalancer(own, service)
         : bean;
   }
 
@@ -34,8 +41,11 @@ final class LoadBalancerPostProcessor implements BeanPostProcessor {
   static class Registrar {
     @Bean
     static LoadBalancerPostProcessor rollcallLoadBalancer(
-        ObjectProvider<ServiceInstanceListSupplier> suppliers) {
-      return new LoadBalancerPostProcessor(suppliers);
+        ObjectProvider<ServiceInstanceListSupplier> suppliers,
+        ObjectProvider<RollcallDiscoveryClient> discovery,
+        Environment environment) {
+      String name = LoadBalancerClientFactory.getName(environment);
+      return new LoadBalancerPostProcessor(suppliers, () -> discovery.getObject().watched(name));
     }
   }
 }

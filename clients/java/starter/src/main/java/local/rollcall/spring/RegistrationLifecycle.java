@@ -19,17 +19,23 @@ import org.springframework.context.SmartLifecycle;
 import reactor.core.publisher.Flux;
 import reactor.core.scheduler.Schedulers;
 
-/** Registers the application once it is ready, and drains it while its server still serves. */
+/**
+ * Registers the application once it is ready, delays its readiness until callers can use it, and
+ * drains it while its server still serves.
+ */
 final class RegistrationLifecycle
     implements SmartLifecycle, ApplicationListener<AvailabilityChangeEvent<ReadinessState>> {
   private static final Log LOG = LogFactory.getLog(RegistrationLifecycle.class);
   private static final String PHASE_TIMEOUT = "spring.lifecycle.timeout-per-shutdown-phase";
 
   /** The first call of a JVM with little CPU takes several seconds. */
-  private static final Duration STARTUP_WAIT = Duration.ofSeconds(18);
+  private static final Duration STARTUP_WAIT = Duration.ofSeconds(20);
 
-  /** Precedes that wait, so that a rejected instance is normally never reported as ready. */
-  private static final Duration READINESS_WAIT = Duration.ofSeconds(2);
+  /** An outage delays readiness for about this long, which outlasts the election of a leader. */
+  private static final Duration OUTAGE_WAIT = Duration.ofSeconds(2);
+
+  /** A wrong check must not keep an application from starting. */
+  private static final Duration HEALTH_WAIT = Duration.ofSeconds(30);
 
   private final Rollcall client;
   private final RollcallProperties properties;
@@ -59,7 +65,7 @@ final class RegistrationLifecycle
   @Override
   public void start() {
     running = true;
-    register(() -> {});
+    register(null);
   }
 
   @Override
@@ -72,29 +78,49 @@ final class RegistrationLifecycle
         registration.setStatus(ready ? Lifecycle.SERVING : Lifecycle.DRAINING);
       }
     }
-    // Spring's own listener comes after this one.
-    var availability = context.getBeanProvider(ApplicationAvailabilityBean.class);
-    register(() -> availability.forEach(bean -> bean.onApplicationEvent(event)));
+    register(event);
   }
 
-  private void register(Runnable reportReadiness) {
+  /** Blocks the event, which is null if the application was ready before this started. */
+  private void register(AvailabilityChangeEvent<ReadinessState> event) {
+    // An application's own ApplicationAvailability replaces the gate.
+    var gates = context.getBeanProvider(ReadinessGate.class);
     Registration created;
     synchronized (this) {
       if (!running || !ready || registration != null) {
         return;
       }
+      if (event != null) {
+        gates.ifAvailable(gate -> gate.showToChecks(event));
+      }
       Definition definition = properties.toDefinition(context);
       if (definition == null) {
         LOG.info("not registering: there is no web server, and rollcall.instance.port is not set");
+        gates.ifAvailable(ReadinessGate::open);
         return;
       }
       created = registration = client.register(definition);
     }
-    RollcallException failure = await(created, READINESS_WAIT);
-    if (failure != null) {
-      reportReadiness.run();
-      failure = await(created, STARTUP_WAIT);
+    long deadline = System.nanoTime() + STARTUP_WAIT.toNanos();
+    RollcallException failure;
+    do {
+      failure = await(created, OUTAGE_WAIT);
+    } while (failure != null && running && !client.isUnavailable() && System.nanoTime() < deadline);
+    if (failure == null) {
+      announce(created);
+      if (event != null && gates.getIfAvailable() != null) {
+        awaitHealthy(created);
+      }
+      gates.ifAvailable(ReadinessGate::open);
+      return;
     }
+    gates.ifAvailable(ReadinessGate::open);
+    if (event != null) {
+      context
+          .getBeanProvider(ApplicationAvailabilityBean.class)
+          .forEach(bean -> bean.onApplicationEvent(event));
+    }
+    failure = await(created, Duration.ofNanos(deadline - System.nanoTime()));
     if (failure == null) {
       announce(created);
       return;
@@ -118,6 +144,20 @@ final class RegistrationLifecycle
         throw e;
       }
       return e;
+    }
+  }
+
+  private void awaitHealthy(Registration created) {
+    String cause = "see rollcall explain " + created.id();
+    try {
+      if (created.awaitHealthy(HEALTH_WAIT)) {
+        return;
+      }
+    } catch (RollcallException e) {
+      cause = e.getMessage();
+    }
+    if (running) {
+      LOG.warn("the application is ready, but callers cannot use it yet: " + cause);
     }
   }
 

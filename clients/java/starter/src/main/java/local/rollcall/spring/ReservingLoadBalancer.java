@@ -1,7 +1,9 @@
 package local.rollcall.spring;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import local.rollcall.Call;
+import local.rollcall.Service;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.loadbalancer.DefaultResponse;
 import org.springframework.cloud.client.loadbalancer.Request;
@@ -13,7 +15,7 @@ import reactor.core.scheduler.Schedulers;
 
 /**
  * Steers a load balancer away from failing instances, and reserves the one that it chooses, so that
- * no drain ends before the request.
+ * no drain ends before the request. While the last instance restarts, it waits for the successor.
  */
 @SuppressWarnings("rawtypes") // Spring declares Request without its type.
 final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer {
@@ -21,9 +23,11 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
   private static final int MAX_CHOICES = 3;
 
   private final ReactorServiceInstanceLoadBalancer delegate;
+  private final Supplier<Service> watched;
 
-  ReservingLoadBalancer(ReactorServiceInstanceLoadBalancer delegate) {
+  ReservingLoadBalancer(ReactorServiceInstanceLoadBalancer delegate, Supplier<Service> watched) {
     this.delegate = delegate;
+    this.watched = watched;
   }
 
   @Override
@@ -38,6 +42,12 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
         .choose(request)
         .flatMap(
             response -> {
+              if (!response.hasServer() && outer != null && round < MAX_CHOICES) {
+                return awaitSuccessor(outer)
+                    .flatMap(
+                        isListed ->
+                            isListed ? choose(request, outer, round + 1) : Mono.just(response));
+              }
               if (!(response.getServer() instanceof RollcallServiceInstance first)) {
                 return Mono.just(response);
               }
@@ -48,6 +58,13 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
                   .defaultIfEmpty(first)
                   .flatMap(chosen -> reserve(request, scope, chosen, round));
             });
+  }
+
+  private Mono<Boolean> awaitSuccessor(CallScope scope) {
+    Service service = watched.get();
+    return service != null && service.peek().isPresent() && scope.owns(service)
+        ? scope.awaitSuccessor(service)
+        : Mono.just(false);
   }
 
   /** The future subscribes at once, and keeps what follows the choice out of the restriction. */

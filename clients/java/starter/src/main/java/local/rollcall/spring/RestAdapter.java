@@ -27,7 +27,12 @@ record RestAdapter(ClientHttpRequestInterceptor balancer, RetrySettings settings
     ClientHttpRequestExecution next =
         InterceptorChain.endsWithBalancer(request) ? InterceptorChain.end(execution) : execution;
     if (!(next instanceof InterceptorChain || REPEATS_INTERCEPTORS)) {
-      return balancer.intercept(request, body, next);
+      return CallScope.blocking(
+          false,
+          scope -> {
+            scope.forbidRetries();
+            return balancer.intercept(request, body, next);
+          });
     }
     String key = request.getHeaders().getFirst(RetrySettings.KEY_HEADER);
     return CallScope.blocking(

@@ -3,9 +3,13 @@ package local.rollcall.spring;
 import local.rollcall.Rollcall;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.availability.ApplicationAvailabilityAutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
+import org.springframework.boot.availability.ApplicationAvailability;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.cloud.client.CommonsClientAutoConfiguration;
 import org.springframework.cloud.client.ConditionalOnDiscoveryEnabled;
@@ -14,11 +18,16 @@ import org.springframework.cloud.loadbalancer.annotation.LoadBalancerClients;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
 
 /** Connects the registration, discovery and load balancing of Spring Cloud to Rollcall. */
 @AutoConfiguration(
-    before = {CommonsClientAutoConfiguration.class, ReactiveCommonsClientAutoConfiguration.class})
+    before = {
+      ApplicationAvailabilityAutoConfiguration.class,
+      CommonsClientAutoConfiguration.class,
+      ReactiveCommonsClientAutoConfiguration.class
+    })
 @ConditionalOnDiscoveryEnabled
 @ConditionalOnProperty(name = "rollcall.enabled", matchIfMissing = true)
 @EnableConfigurationProperties(RollcallProperties.class)
@@ -80,5 +89,21 @@ public class RollcallAutoConfiguration {
   RegistrationLifecycle rollcallRegistration(
       Rollcall client, RollcallProperties properties, ApplicationContext context) {
     return new RegistrationLifecycle(client, properties, context);
+  }
+
+  @Bean
+  @ConditionalOnBean(RegistrationLifecycle.class)
+  @ConditionalOnMissingBean(ApplicationAvailability.class)
+  ReadinessGate applicationAvailability() {
+    return new ReadinessGate();
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.REACTIVE)
+  static class ReactiveServer {
+    @Bean
+    ReadinessGate.CheckFilter rollcallCheckFilter() {
+      return new ReadinessGate.CheckFilter();
+    }
   }
 }

@@ -29,6 +29,7 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
   private static final Log LOG = LogFactory.getLog(RollcallDiscoveryClient.class);
   private static final Pattern NOT_IN_LABEL = Pattern.compile("[^a-z0-9-]");
   private static final Duration REFRESH = Duration.ofSeconds(5);
+  private static final int MAX_SKIPPED = 12;
 
   private final Rollcall client;
   private final ApplicationEventPublisher events;
@@ -39,6 +40,7 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
   private volatile Map<String, Long> catalog = Map.of();
   private volatile boolean isFailing;
   private volatile Disposable polling;
+  private int skipped;
 
   RollcallDiscoveryClient(Rollcall client, ApplicationEventPublisher events) {
     this.client = client;
@@ -71,9 +73,21 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
     service
         .instances()
         .forEach(one -> instances.add(new RollcallServiceInstance(serviceId, service, one)));
-    boolean exists = !instances.isEmpty() || catalog.containsKey(name);
-    watched.compute(name, (key, before) -> exists ? service : null);
+    watched.compute(
+        name, (key, before) -> !instances.isEmpty() || exists(name, service) ? service : null);
     return Candidates.among(instances);
+  }
+
+  /** A restart that ends between the two reads has left an instance. */
+  private boolean exists(String name, Service service) {
+    return service.isRestarting()
+        || !service.peek().orElse(List.of()).isEmpty()
+        || catalog.containsKey(name);
+  }
+
+  /** Returns null for a name that was not looked up here, or that is not registered. */
+  Service watched(String serviceId) {
+    return watched.get(toLabel(serviceId));
   }
 
   /** Returns whether {@link #getInstances} responds without blocking. */
@@ -104,6 +118,11 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
   /** The value includes the local lists, which may change later than the catalog. */
   private void refresh() {
     readCatalog();
+    // A gateway would drop the route of a service without instances, instead of holding requests.
+    if (watched.values().stream().anyMatch(Service::isRestarting) && ++skipped <= MAX_SKIPPED) {
+      return;
+    }
+    skipped = 0;
     events.publishEvent(new HeartbeatEvent(this, List.of(catalog, localLists())));
   }
 

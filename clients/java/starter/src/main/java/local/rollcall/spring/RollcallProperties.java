@@ -43,6 +43,7 @@ record RollcallProperties(
       @DefaultValue("") String zone,
       @DefaultValue("100") int weight,
       @DefaultValue("30s") Duration ttl,
+      Duration restartTimeout,
       @DefaultValue List<String> tags,
       @DefaultValue Map<String, String> metadata,
       @DefaultValue Map<String, Integer> ports,
@@ -94,6 +95,13 @@ record RollcallProperties(
             .metadata(secure ? Map.of("secure", "true") : Map.of())
             .metadata(hasOwnPort ? Map.of("management.port", "" + managementPort) : Map.of())
             .metadata(instance.metadata);
+    if (instance.restartTimeout != null) {
+      try {
+        definition.restartTimeout(instance.restartTimeout);
+      } catch (IllegalArgumentException e) {
+        throw new IllegalStateException("rollcall.instance.restart-timeout: " + e.getMessage(), e);
+      }
+    }
     if (hasCheck(context.containsBean("healthEndpoint"))) {
       var path = HealthPath.of(binder, hasOwnPort, context.containsBean("servletContext"));
       Check check = Check.http(path.resolve(instance.checkPath));

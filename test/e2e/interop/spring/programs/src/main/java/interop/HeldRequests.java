@@ -1,0 +1,14 @@
+package interop;
+
+import local.rollcall.Rollcall;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RestController;
+
+/** Reports the requests that wait for a successor. */
+@RestController
+record HeldRequests(Rollcall rollcall) {
+  @PostMapping("/held")
+  int held() {
+    return rollcall.watch("pay").held();
+  }
+}

@@ -1,0 +1,192 @@
+// The restart and the replacement of a service's only instance.
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/restart-timeout.ts';
+import { freePorts } from '../../../support/free-ports.ts';
+import { eventually, TIMEOUT_MS } from '../eventually.ts';
+import { type Application, APPLICATIONS, post, type Profile } from './application.ts';
+import type { Deployment, Scenario } from './deployment.ts';
+import { exchange, ok, POST, serve } from './exchange.ts';
+import { Traffic } from './traffic.ts';
+
+const READINESS = '/actuator/health/readiness';
+const CHECK_HEALTH = 'rollcall.instance.check-actuator=true';
+const CHECK_READINESS = `rollcall.instance.check-path=${READINESS}`;
+/** The application has both Tomcat and Netty, whose management servers conflict in Boot 4. */
+const ONE_SERVER =
+  'spring.autoconfigure.exclude=org.springframework.boot.tomcat.autoconfigure.actuate.web.server.TomcatReactiveManagementContextAutoConfiguration';
+const NOT_USABLE = 'callers cannot use it yet';
+
+const restarting = (ms: number): object => ({ metadata: { [RESTART_TIMEOUT_KEY]: `${ms}` } });
+
+/** Resolves as soon as a deployment would go on. */
+async function startUntilReady(
+  deployment: Deployment,
+  properties: readonly string[],
+  profiles: readonly Profile[] = APPLICATIONS.provider,
+  port = 0,
+): Promise<Application> {
+  const application = await deployment.launch(profiles, [
+    'spring.application.name=pay',
+    'management.endpoint.health.probes.enabled=true',
+    ...properties,
+  ]);
+  const url = `http://127.0.0.1:${port || application.port}${READINESS}`;
+  const isReady = (): Promise<boolean> =>
+    fetch(url).then(
+      async (response) => (await response.text()).includes('"UP"'),
+      () => false,
+    );
+  await application.until('readiness', isReady, 2 * TIMEOUT_MS);
+  return application;
+}
+
+async function statusOf({ admin }: Deployment, { port }: Application): Promise<unknown> {
+  const { instances } = await admin.listInstances({ selector: { services: ['pay'] } });
+  return instances.find((one) => one.port === port)?.status;
+}
+
+async function heldBy({ callers }: Deployment): Promise<number> {
+  const counts = await Promise.all(callers.map(({ url }) => post(`${url}/held`)));
+  return counts.reduce((sum, held) => sum + Number(held), 0);
+}
+
+const holds = (deployment: Deployment, count: number): Promise<void> =>
+  eventually('the held requests', () => heldBy(deployment), count, deployment.callers[0]);
+
+async function remove(deployment: Deployment, port: number): Promise<void> {
+  await deployment.admin.deregister({ instance_id: `${port}`, request_id: randomUUID() });
+  await deployment.lists();
+}
+
+export const restart: Scenario = async (deployment) => {
+  const { routes } = deployment;
+  const provider = await startUntilReady(deployment, [
+    CHECK_READINESS,
+    'rollcall.instance.restart-timeout=10m',
+  ]);
+  assert.equal(await statusOf(deployment, provider), 'HEALTHY', provider.output);
+  await deployment.lists(provider);
+  await provider.stop();
+  await deployment.lists();
+
+  const abort = new AbortController();
+  const cancelled = [
+    assert.rejects(post(`${routes.get('Gateway')}/cancelled`, abort.signal)),
+    assert.rejects(post(`${routes.get('WebClient')}/cancelled`)),
+  ];
+  await holds(deployment, 2);
+  abort.abort();
+  assert.equal(await post(new URL('/cancel', routes.get('WebClient')).href), 'true');
+  await Promise.all(cancelled);
+  await holds(deployment, 0);
+
+  // The gateway has fewer threads than this.
+  const urls = [...routes.values(), ...Array<string>(20).fill(routes.get('Gateway') ?? '')];
+  const responses = Promise.all(urls.map((url) => post(`${url}/held`)));
+  await holds(deployment, urls.length);
+  using successor = await serve(ok);
+  await deployment.put(successor.port, restarting(1000));
+  assert.deepEqual(new Set(await responses), new Set(['ok']));
+  assert.equal(successor.received.length, urls.length);
+
+  const removedAtMs = performance.now();
+  await remove(deployment, successor.port);
+  await Promise.all(
+    [...routes].map(async ([type, url]) => {
+      await assert.rejects(post(`${url}/late`));
+      assert.ok(performance.now() - removedAtMs > 990, `${type} failed before the deadline`);
+    }),
+  );
+  return `${urls.length} held POSTs reached the successor`;
+};
+
+/** A call that began before the policy arrived has no timeout, and is aborted instead. */
+const fails = (url: string) => (): Promise<unknown> =>
+  post(`${url}/late`, AbortSignal.timeout(10_000)).catch((error) => /: 50\d /.test(`${error}`));
+
+export const heldWithinLimits: Scenario = async (deployment) => {
+  using backend = await serve(ok);
+  const gateway = new URL('/pay/held', deployment.routes.get('Gateway')).href;
+  await deployment.put(backend.port, restarting(600_000));
+  await deployment.lists(backend);
+  await eventually('the discovered route', () => post(gateway), 'ok');
+  await remove(deployment, backend.port);
+  for (const type of ['OpenFeign', 'WebClient'])
+    assert.doesNotMatch(await exchange(deployment, type, { ...POST, mode: 'limited' }), /^200/);
+  // This outlasts a refresh of the gateway's routes.
+  await deployment.cluster.rollcall('policy pay --call-timeout-ms 7s');
+  try {
+    await Promise.all(
+      [...deployment.routes].map(([type, url]) =>
+        eventually(`the end of ${type}`, fails(url), true),
+      ),
+    );
+  } finally {
+    await deployment.cluster.rollcall('policy pay --off');
+  }
+  const before = await heldBy(deployment);
+  const response = post(gateway);
+  await holds(deployment, before + 1);
+  await deployment.put(backend.port);
+  assert.equal(await response, 'ok');
+  return 'the gateway kept its discovered route';
+};
+
+export const replacementOnReadiness: Scenario = async (deployment) => {
+  let old = await startUntilReady(deployment, [CHECK_HEALTH]);
+  await deployment.lists(old);
+  await using traffic = new Traffic(deployment, 20);
+  for (const check of [CHECK_HEALTH, CHECK_READINESS, CHECK_HEALTH]) {
+    await traffic.reaches(old.port);
+    const next = await startUntilReady(deployment, [check]);
+    await old.stop();
+    old = next;
+  }
+  await traffic.reaches(old.port);
+  return await traffic.expectFailures(0);
+};
+
+export const readinessOfOtherServers: Scenario = async (deployment) => {
+  for (const type of ['servlet', 'reactive']) {
+    const [managementPort = 0] = await freePorts(1);
+    for (const port of [0, managementPort]) {
+      const own = [
+        `management.server.port=${port}`,
+        'management.server.address=127.0.0.1',
+        ONE_SERVER,
+      ];
+      const provider = await startUntilReady(
+        deployment,
+        [CHECK_READINESS, `spring.main.web-application-type=${type}`, ...(port > 0 ? own : [])],
+        APPLICATIONS.caller,
+        port,
+      );
+      assert.equal(await statusOf(deployment, provider), 'HEALTHY', provider.output);
+      await deployment.reset();
+    }
+  }
+  return 'servlet and reactive, with and without a management port';
+};
+
+export const readinessWithoutTraffic: Scenario = async (deployment) => {
+  const starts = async (status: string, ...properties: readonly string[]): Promise<void> => {
+    const provider = await startUntilReady(deployment, properties);
+    await provider.prints(NOT_USABLE);
+    assert.equal(await statusOf(deployment, provider), status);
+    await provider.stop();
+  };
+  await starts('UNHEALTHY', 'rollcall.instance.check-path=/wrong');
+
+  using stable = await serve(ok);
+  await deployment.put(stable.port, { version: 'v1' });
+  await deployment.cluster.rollcall('split pay v2=0');
+  await starts('STARTING', CHECK_HEALTH, 'rollcall.instance.version=v2');
+  await deployment.cluster.rollcall('split pay --off');
+
+  const instance_id = `${stable.port}`;
+  await deployment.admin.setStatus({ instance_id, maintenance: 'ON', request_id: randomUUID() });
+  await remove(deployment, stable.port);
+  await starts('UNHEALTHY', CHECK_HEALTH, `rollcall.instance.id=${instance_id}`);
+  return 'ready with a warning: a wrong check, 0 % of a split, maintenance mode';
+};
