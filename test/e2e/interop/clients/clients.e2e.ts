@@ -15,6 +15,7 @@ import * as java from './java-package.ts';
 import * as faults from './node-faults.ts';
 import * as python from './python.ts';
 import * as registration from './registration.ts';
+import * as restart from './restart.ts';
 import * as settings from './settings.ts';
 import { FEATURES, supportTable, verifyRow } from './support-table.ts';
 import { CLIENTS, generate, shell } from './toolchain.ts';
@@ -94,6 +95,10 @@ const THIS_RELEASE = Object.entries({
   'a watch that loses its permission keeps its list': settings.lostPermission,
   'a watch leaves a stale node behind a load balancer': faults.staleNodeBehindBalancer,
   'the servers of the guides and FastAPI drain before their port closes': examples.guides,
+  'an expiry, a failed check, maintenance and a timeout of 0 hold no request':
+    restart.unplannedDepartures,
+  'an instance states its restart timeout, and can wait until it is healthy':
+    restart.ownRestartTimeout,
   'a write keeps its request id across retries, and only then': registration.requestIds,
   'a watch resumes at its token, and never shows a partial state': discovery.interruptedReset,
   'a client watches more services than one connection allows': discovery.manyWatches,
@@ -120,6 +125,9 @@ describe.concurrent('this release', () => {
   javaTest(
     'Java: the jar has no class or service that an application could also have',
     java.isolation,
+  );
+  javaTest('Java: held calls are limited, move to a successor and end', () =>
+    java.heldCalls(setup),
   );
   javaTest('Java: unused watches end, and start again', FULL, () => java.unusedWatches(setup));
   javaTest('Java: the API of every release exists', async () =>

@@ -14,6 +14,9 @@ export interface Arguments {
   readonly host?: string;
   /** Adds an HTTP check of /healthz with this Host header. */
   readonly checkHost?: string;
+  readonly restartTimeoutMs?: number;
+  /** The caller's own time limit for a `call`. */
+  readonly timeoutMs?: number;
   readonly method?: 'GET' | 'POST';
   readonly path?: string;
 }
@@ -40,6 +43,10 @@ export interface Results {
   call: { status: number; body: string };
   /** Watches the service, and waits at most 5 s for an instance. */
   ready: null;
+  /** From now on, logs "holding N" whenever the number of held requests changes. */
+  reportHeld: null;
+  /** Whether the registered instance became healthy. The Node SDK has no such call. */
+  waitHealthy: boolean;
   /** Closes the client. */
   close: null;
 }

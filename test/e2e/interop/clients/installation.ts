@@ -37,6 +37,8 @@ export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Pr
   copyFileSync(join(PROGRAMS, 'driver.go'), join(goModule, 'main.go'));
   if (existsSync(join(checkout, 'clients/go/check.go')))
     copyFileSync(join(PROGRAMS, 'driver_unreleased.go'), join(goModule, 'unreleased.go'));
+  if (existsSync(join(checkout, 'clients/go/wait.go')))
+    copyFileSync(join(PROGRAMS, 'driver_restart.go'), join(goModule, 'restart.go'));
   const goEdit = codeBlock('guides/clients-from-checkout.md', 'go mod edit').replaceAll(
     repositoryRoot(),
     checkout,

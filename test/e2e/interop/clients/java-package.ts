@@ -54,6 +54,13 @@ export const unusedWatches: Scenario = async (setup) => {
   await clients.watch('pay-0', ['a']);
 };
 
+export const heldCalls: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  const command = setup.drivers['java']?.with(-1, 'HeldCalls') ?? [];
+  using program = new SpawnedProgram(command, { env: fixture.env });
+  assert.equal(await program.exited(), 0, program.output);
+};
+
 export const guide: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
   const start = (name: string): SpawnedProgram =>

@@ -61,7 +61,8 @@ export const installGson = (): Promise<string> =>
 export async function buildJavaDriver(cwd: string, programs: string): Promise<readonly string[]> {
   const { client } = await installJava();
   const gson = await installGson();
-  cpSync(join(programs, 'Driver.java'), join(cwd, 'Driver.java'));
+  for (const file of ['Driver.java', 'HeldCalls.java'])
+    cpSync(join(programs, file), join(cwd, file));
   for (const name of ['Payment', 'Shop'])
     writeFileSync(join(cwd, `${name}.java`), codeBlock('guides/java.md', `class ${name}`));
   const path = ['-cp', [cwd, client, join(gson, '*')].join(delimiter)];

@@ -3,27 +3,29 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
+import type { Instance } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { freePorts, listenLocally } from '../../../support/free-ports.ts';
 import type { Driver } from './driver.ts';
 import { Fixture, type Scenario } from './fixture.ts';
 
-interface Provider extends AsyncDisposable {
+export interface Provider extends AsyncDisposable {
   /** The number of requests for this path. */
   count(path: string): number;
 }
 
 type Respond = (response: ServerResponse, request: string) => void;
 
-const echo: Respond = (response, request) => response.end(request);
+export const echo: Respond = (response, request) => response.end(request);
 const unavailable: Respond = (response) => response.writeHead(503).end();
 const reset: Respond = (response) => response.destroy();
 
 /** Starts and registers an instance. `respond` gets the request's method, Host header and body. */
-async function provide(
+export async function provide(
   fixture: Fixture,
   service: string,
   id: string,
   respond: Respond,
+  fields: Instance = {},
 ): Promise<Provider> {
   const paths: unknown[] = [];
   const server = createServer((request, response) => {
@@ -35,8 +37,8 @@ async function provide(
     );
   });
   // A reserved port, which no other program takes once it is closed.
-  const [port = 0] = await freePorts(1);
-  await fixture.put(service, id, { port: await listenLocally(server, port) });
+  const [port = 0] = fields.port === undefined ? await freePorts(1) : [fields.port];
+  await fixture.put(service, id, { ...fields, port: await listenLocally(server, port) });
   return {
     count: (path) => paths.filter((one) => one === path).length,
     async [Symbol.asyncDispose]() {

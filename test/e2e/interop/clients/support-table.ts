@@ -10,6 +10,7 @@ import { only } from './installation.ts';
 import { cacheFile, learnedMembers } from './node-faults.ts';
 import { hostAndCheck } from './registration.ts';
 import { callPolicy, refusedConnections, sentRequests } from './requests.ts';
+import { heldRequests } from './restart.ts';
 import { missingPermission } from './settings.ts';
 
 export const FEATURES: Readonly<Record<string, Scenario>> = {
@@ -21,6 +22,7 @@ export const FEATURES: Readonly<Record<string, Scenario>> = {
   'Retry of refused connections': refusedConnections,
   'Retry of idempotent requests only': sentRequests,
   'Call policy': callPolicy,
+  'Wait for a successor': heldRequests,
 };
 
 /** The cells by feature and by the library's name in lower case. */

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import local.rollcall.Call;
 import local.rollcall.Check;
@@ -40,7 +41,9 @@ final class Driver {
       String host,
       String method,
       String path,
-      String checkHost) {}
+      String checkHost,
+      Long restartTimeoutMs,
+      long timeoutMs) {}
 
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
@@ -73,6 +76,7 @@ final class Driver {
       case "ready" -> watch(command).ready(Duration.ofSeconds(5));
       case "hold" -> held = watched.pick();
       case "release" -> held.close();
+      case "reportHeld" -> reportHeld(watched);
       case "close" -> client.close();
       case "call" -> {
         return call(command);
@@ -89,6 +93,7 @@ final class Driver {
       case "state" -> Map.of("id", me.id(), "generation", me.generation(), "fenced", me.isFenced());
       case "deregister" -> deregister();
       case "list" -> watched.instances().stream().map(Instance::id).toList();
+      case "waitHealthy" -> me.awaitHealthy(TIMEOUT);
       case "sample" -> sample();
       case "get" -> get();
       default -> throw new UnsupportedOperationException(op);
@@ -114,6 +119,9 @@ final class Driver {
     if (command.checkHost != null) {
       definition.check(Check.http("/healthz").header("Host", command.checkHost));
     }
+    if (command.restartTimeoutMs != null) {
+      definition.restartTimeout(Duration.ofMillis(command.restartTimeoutMs));
+    }
     me = client.register(definition);
     try {
       me.ready(TIMEOUT);
@@ -121,6 +129,19 @@ final class Driver {
       me.close();
       throw e;
     }
+  }
+
+  private static void reportHeld(Service service) {
+    int[] last = {0};
+    Runnable report =
+        () -> {
+          int held = service.held();
+          if (held != last[0]) {
+            last[0] = held;
+            System.err.println("holding " + held);
+          }
+        };
+    Executors.newScheduledThreadPool(1).scheduleWithFixedDelay(report, 0, 5, TimeUnit.MILLISECONDS);
   }
 
   private boolean deregister() {
@@ -156,7 +177,8 @@ final class Driver {
     String[] response = null;
     IOException failure;
     do {
-      try (Pick pick = call.pick()) {
+      try (Pick pick =
+          command.timeoutMs > 0 ? call.pick(Duration.ofMillis(command.timeoutMs)) : call.pick()) {
         response = send(command, pick.instance(), call.remaining().orElse(TIMEOUT));
         call.respond(Integer.parseInt(response[0]));
         failure = null;

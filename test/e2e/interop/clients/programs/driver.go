@@ -22,7 +22,8 @@ type command struct {
 	Op, Service, ID, Port         string
 	Host, CheckHost, Method, Path string
 	Tags                          []string
-	TTLMs                         int
+	TTLMs, TimeoutMs              int
+	RestartTimeoutMs              *int
 }
 
 type driver struct {
@@ -34,10 +35,12 @@ type driver struct {
 	release   func()
 }
 
-// See driver_unreleased.go.
+// See driver_unreleased.go and driver_restart.go.
 var (
-	newTransport  = func(d *driver) http.RoundTripper { return d.watched.Transport(nil) }
-	withCheckHost func(string) rollcall.RegisterOption
+	newTransport       = func(d *driver) http.RoundTripper { return d.watched.Transport(nil) }
+	withCheckHost      func(string) rollcall.RegisterOption
+	withRestartTimeout func(time.Duration) rollcall.RegisterOption
+	laterCommands      = map[string]func(*driver) any{}
 )
 
 var direct = &http.Transport{IdleConnTimeout: time.Second}
@@ -51,8 +54,8 @@ func (f *firstFailure) RoundTrip(request *http.Request) (*http.Response, error) 
 	return response, err
 }
 
-func send(transport http.RoundTripper, method, url string) (status int, body string, err error) {
-	request, err := http.NewRequest(method, url, strings.NewReader(map[string]string{"POST": "x"}[method]))
+func send(ctx context.Context, transport http.RoundTripper, method, url string) (status int, body string, err error) {
+	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(map[string]string{"POST": "x"}[method]))
 	if err != nil {
 		return 0, "", err
 	}
@@ -94,6 +97,9 @@ func (d *driver) run(ctx context.Context, c command) (result any, err error) {
 		options := []rollcall.RegisterOption{rollcall.WithTTL(time.Duration(c.TTLMs) * time.Millisecond)}
 		if c.CheckHost != "" {
 			options = append(options, withCheckHost(c.CheckHost))
+		}
+		if c.RestartTimeoutMs != nil {
+			options = append(options, withRestartTimeout(time.Duration(*c.RestartTimeoutMs)*time.Millisecond))
 		}
 		d.me, err = d.client.Register(ctx, instance, options...)
 	case "state":
@@ -144,16 +150,23 @@ func (d *driver) run(ctx context.Context, c command) (result any, err error) {
 		d.release()
 	case "get":
 		var first firstFailure
-		_, body, err := send(d.watched.Transport(&first), "GET", "http://"+d.service)
+		_, body, err := send(ctx, d.watched.Transport(&first), "GET", "http://"+d.service)
 		return body, cmp.Or(first.err, err)
 	case "call":
 		if d.transport == nil {
 			d.transport = newTransport(d)
 		}
-		status, body, err := send(d.transport, c.Method, "http://"+c.Service+c.Path)
+		if c.TimeoutMs > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, time.Duration(c.TimeoutMs)*time.Millisecond)
+			defer cancel()
+		}
+		status, body, err := send(ctx, d.transport, c.Method, "http://"+c.Service+c.Path)
 		return map[string]any{"status": status, "body": body}, err
 	case "close":
 		err = d.client.Close()
+	default:
+		return laterCommands[c.Op](d), nil
 	}
 	return nil, err
 }

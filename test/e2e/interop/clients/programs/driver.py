@@ -53,17 +53,30 @@ class Driver:
 
             from rollcall_client.httpx import AsyncTransport
 
-            return AsyncClient(transport=AsyncTransport(self.client))
+            return AsyncClient(transport=AsyncTransport(self.client), timeout=None)
         from rollcall_client.requests import Session
 
         return Session(self.client)
 
-    async def call(self, service: str, method: str = "GET", path: str = "") -> object:
+    def report_held(self, service: rollcall_client.Service) -> None:
+        last = 0
+        while True:
+            if (held := service.held) != last:
+                last = held
+                print("holding", held, file=sys.stderr, flush=True)
+            time.sleep(0.005)
+
+    async def call(
+        self, service: str, method: str = "GET", path: str = "", timeoutMs: int = 0
+    ) -> object:
+        timeout = timeoutMs / 1000 or None
         url, body = f"http://{service}/{path.lstrip('/')}", "x" if method == "POST" else None
         if ASYNC:
-            response = await self.session.request(method, url, content=body)
+            response = await asyncio.wait_for(
+                self.session.request(method, url, content=body), timeout
+            )
         else:
-            response = self.session.request(method, url, data=body)
+            response = self.session.request(method, url, data=body, timeout=timeout)
         return {"status": response.status_code, "body": response.text}
 
     async def run(self, op: str, ttlMs: int, **args: Any) -> object:
@@ -76,12 +89,18 @@ class Driver:
             case "register":
                 if host := args.pop("checkHost", None):
                     args["check"] = rollcall_client.HttpCheck("/healthz", host=host)
+                if "restartTimeoutMs" in args:
+                    args["restart_timeout"] = args.pop("restartTimeoutMs") / 1000
                 server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
                 threading.Thread(target=server.serve_forever, daemon=True).start()
                 self.me = self.client.register(
                     port=server.server_port, ttl=ttlMs / 1000, on_fenced=self.on_fenced, **args
                 )
                 await self.me.aready() if ASYNC else self.me.ready()
+            case "waitHealthy":
+                return await self.me.await_healthy(120) if ASYNC else self.me.wait_healthy(120)
+            case "reportHeld":
+                threading.Thread(target=self.report_held, args=[self.watched], daemon=True).start()
             case "state":
                 fenced = self.me.fenced and self.fenced.is_set()
                 return {"id": self.me.id, "generation": self.me.generation, "fenced": fenced}

@@ -5,13 +5,15 @@ import { rollcall } from '../../../../../src/client/sdk.ts';
 import { messageOf } from '../../../../../src/shared/lib/errors.ts';
 import type { Arguments, Results } from '../driver.ts';
 
+type Op = Exclude<keyof Results, 'waitHealthy'>;
+
 const log = (...parts: unknown[]): void => void process.stderr.write(`${JSON.stringify(parts)}\n`);
 const client = rollcall({ logger: { info: log, warn: log } });
 let me: Awaited<ReturnType<typeof client.register>>;
 let watched: ReturnType<typeof client.service>;
 let held: Disposable;
 
-const commands: Record<keyof Results, (args: Arguments) => unknown> = {
+const commands: Record<Op, (args: Arguments) => unknown> = {
   async register({ service = '', port: _port, checkHost, ...fields }) {
     const server = createServer((_, response) => setTimeout(() => response.end('node'), 20));
     const check = checkHost && { check: { http: '/healthz', host: checkHost } };
@@ -38,19 +40,31 @@ const commands: Record<keyof Results, (args: Arguments) => unknown> = {
     using target = watched.pick();
     return await (await fetch(target.url('/'), { headers: { connection: 'close' } })).text();
   },
-  async call({ method = 'GET', path = '/' }) {
-    const response = await watched.fetch(path, { method, ...(method === 'POST' && { body: 'x' }) });
+  async call({ method = 'GET', path = '/', timeoutMs }) {
+    const response = await watched.fetch(path, {
+      method,
+      ...(method === 'POST' && { body: 'x' }),
+      ...(timeoutMs !== undefined && { signal: AbortSignal.timeout(timeoutMs) }),
+    });
     return { status: response.status, body: await response.text() };
   },
   async ready({ service = '' }) {
     watched = client.service(service);
     await watched.ready({ signal: AbortSignal.timeout(5000) }).catch(() => watched.pick());
   },
+  reportHeld() {
+    let last = 0;
+    setInterval(() => {
+      const count = watched.heldRequests;
+      if (count !== last) log(`holding ${count}`);
+      last = count;
+    }, 5).unref();
+  },
   close: () => client.close(),
 };
 
 for await (const line of createInterface(process.stdin)) {
-  const { op, ...args } = JSON.parse(line) as Arguments & { op: keyof Results };
+  const { op, ...args } = JSON.parse(line) as Arguments & { op: Op };
   try {
     process.stdout.write(`${JSON.stringify({ result: await commands[op](args) })}\n`);
   } catch (error) {

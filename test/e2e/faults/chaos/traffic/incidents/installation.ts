@@ -17,7 +17,7 @@ function goDriver(checkout: string): Promise<string> {
   const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
     .filter((file) => /\.(go|mod)$/.test(file))
     .toSorted();
-  const name = `go-driver-${digestOf(source, ...files)}${digestOf(PROGRAMS, 'driver.go', 'driver_unreleased.go')}`;
+  const name = `go-driver-${digestOf(source, ...files)}${digestOf(PROGRAMS, 'driver.go', 'driver_unreleased.go', 'driver_restart.go')}`;
   return cached(name, (cwd) => buildGoDriver(cwd, checkout));
 }
 

@@ -1,0 +1,155 @@
+// The wait for the successor of a service's last instance, and the readiness of that successor.
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../src/shared/model/election.ts';
+import {
+  MAX_RESTART_TIMEOUT_MS,
+  RESTART_TIMEOUT_KEY,
+} from '../../../../src/shared/model/restart-timeout.ts';
+import type { Instance } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
+import { freePorts } from '../../../support/free-ports.ts';
+import type { Drivers } from './driver.ts';
+import { Fixture, type Scenario } from './fixture.ts';
+import { echo, provide, type Provider } from './requests.ts';
+
+const POST = { service: 'pay', method: 'POST', path: '/' } as const;
+const NO_INSTANCE = /no (healthy )?instance of \S*pay/;
+const LEASE = { [CAMPAIGN_KEY]: 'campaign' };
+const STANDBY = { lifecycle: 'STARTING', metadata: { [STANDBY_KEY]: 'standby' } } as const;
+
+const restarting = (ms = MAX_RESTART_TIMEOUT_MS): Instance => ({
+  metadata: { [RESTART_TIMEOUT_KEY]: `${ms}` },
+});
+
+const timesHeld = (clients: Drivers): readonly number[] =>
+  clients.all.map(({ program }) => program.count('holding 1'));
+
+const holdNone = (clients: Drivers): Promise<unknown> =>
+  clients.each(({ program }) =>
+    program.until(
+      'no held request',
+      () => program.count('holding 0') === program.count('holding 1'),
+    ),
+  );
+
+/** Sends a POST through each client, and calls `succeed` once all are held. */
+async function heldUntil(clients: Drivers, succeed: () => Promise<unknown>): Promise<void> {
+  await clients.list([]);
+  const before = timesHeld(clients);
+  const held = clients.all.map(({ program }, at) =>
+    program.prints('holding 1', (before[at] ?? 0) + 1),
+  );
+  const [responses] = await Promise.all([
+    clients.send('call', POST),
+    Promise.all(held).then(succeed),
+  ]);
+  for (const response of responses) assert.deepEqual(response, { status: 200, body: 'POST pay x' });
+  await holdNone(clients);
+}
+
+export const heldRequests: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  const providers: Provider[] = [];
+  await using _ = { [Symbol.asyncDispose]: async () => providers.at(-1)?.[Symbol.asyncDispose]() };
+  using clients = fixture.drivers();
+  const [first = 0, second = 0] = await freePorts(2);
+  const start = async (id: string, port: number): Promise<void> =>
+    void providers.push(await provide(fixture, 'pay', id, echo, { ...restarting(), port }));
+  await clients.watch('pay', []);
+  await clients.send('reportHeld');
+
+  await start('a', first);
+  for (const [old, id, port] of [
+    ['a', 'a', first],
+    ['a', 'b', second],
+  ] as const) {
+    await clients.list([old]);
+    // This leaves an idle connection, which must not delay the drain.
+    await clients.send('call', POST);
+    await fixture.drainWaitsFor(old, 0);
+    await providers.pop()?.[Symbol.asyncDispose]();
+    await clients.list([]);
+    await clients.each((client) =>
+      assert.rejects(client.send('call', { ...POST, path: '/cancelled', timeoutMs: 100 })),
+    );
+    await holdNone(clients);
+    await heldUntil(clients, () => start(id, port));
+    const counts = ['/', '/cancelled'].map((path) => providers[0]?.count(path));
+    assert.deepEqual(counts, [clients.all.length, 0]);
+  }
+
+  await fixture.put('pay', 'b', { port: second, metadata: LEASE });
+  await fixture.put('pay', 'standby', STANDBY);
+  await fixture.admin.setStatus({ instance_id: 'b', status: 'DRAINING', request_id: randomUUID() });
+  await heldUntil(clients, () => fixture.put('pay', 'c', { ...restarting(1000), port: second }));
+
+  const removedAtMs = performance.now();
+  await fixture.remove('c');
+  await clients.list([]);
+  await clients.each(async (client) => {
+    await assert.rejects(client.send('call', POST), NO_INSTANCE);
+    assert.ok(performance.now() - removedAtMs > 990, `${client.name} failed before the deadline`);
+  });
+};
+
+export const unplannedDepartures: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  const [port = 0] = await freePorts(1);
+  const request = { instance_id: 'a', request_id: randomUUID() };
+  const checks = [
+    { name: 'db', reported: { ttl_ms: 3_600_000 }, initial_status: 'PASSING' as const },
+  ];
+  const cases: readonly (readonly [Instance, () => Promise<unknown>])[] = [
+    [{}, () => fixture.remove('a')],
+    [{ metadata: { ...LEASE, ...restarting(0).metadata } }, () => fixture.remove('a')],
+    [{ ...restarting(), ttl_ms: 2000 }, () => fixture.hasStatuses('pay', ['STARTING'])],
+    [
+      { ...restarting(), checks },
+      () => fixture.admin.reportCheck({ instance_id: 'a', check: 'db', status: 'CRITICAL' }),
+    ],
+    [restarting(), () => fixture.admin.setStatus({ ...request, maintenance: 'ON' })],
+  ];
+  await fixture.put('pay', 'standby', STANDBY);
+  await clients.watch('pay', []);
+  await clients.send('reportHeld');
+  for (const [fields, leave] of cases) {
+    await fixture.put('pay', 'a', { ...fields, port });
+    await clients.list(['a']);
+    await leave();
+    await clients.each((client) =>
+      // The first failure ends a probation.
+      client.program.until(`${client.name} to have no instance`, () =>
+        client.send('call', POST).then(
+          () => false,
+          (error: unknown) => NO_INSTANCE.test(String(error)),
+        ),
+      ),
+    );
+    await fixture.remove('a');
+  }
+  assert.ok(timesHeld(clients).every((times) => times === 0));
+};
+
+export const ownRestartTimeout: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  await clients.each(async (client) => {
+    const own = { service: client.name, id: client.name };
+    const read = async () => (await fixture.instances(client.name))[0];
+    for (const ms of [undefined, 0, 10_000]) {
+      await client.send('register', { ...own, ...(ms !== undefined && { restartTimeoutMs: ms }) });
+      assert.deepEqual((await read())?.metadata, ms === undefined ? {} : restarting(ms).metadata);
+      await client.send('deregister');
+    }
+    const tooLong = { ...own, restartTimeoutMs: MAX_RESTART_TIMEOUT_MS + 1 };
+    if (client.name !== 'node') {
+      await client.send('register', { ...own, checkHost: 'pay' });
+      assert.equal(await client.send('waitHealthy'), true, client.name);
+      assert.equal((await read())?.status, 'HEALTHY', client.name);
+      await fixture.admin.setStatus({ instance_id: own.id, maintenance: 'ON', request_id: own.id });
+      assert.equal(await client.send('waitHealthy'), false, client.name);
+    }
+    await assert.rejects(client.send('register', tooLong), /restart.?timeout/i);
+  });
+};
