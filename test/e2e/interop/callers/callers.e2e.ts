@@ -71,6 +71,9 @@ async function start(options: { readonly main?: string } = {}) {
     await driver.lists(['pay-1']);
     return driver;
   }
+  /** The drain of a last instance would soon stop waiting for a frozen watcher. */
+  const addPeer = (service: string) =>
+    rollcall(0, `register --service ${service} --host 127.0.0.1 --port 2 --ttl 1h`);
   async function rows(at: number): Promise<readonly string[]> {
     const { callers } = JSON.parse(
       await bodyOf(port(at, 'http'), '/v1/callers?service_name=pay'),
@@ -82,11 +85,11 @@ async function start(options: { readonly main?: string } = {}) {
       .toSorted();
   }
   await rollcall(0, 'register --service pay --id pay-1 --host 127.0.0.9 --port 1 --ttl 1h');
-  return { cluster, node, port, env, rollcall, watcher, rows };
+  return { addPeer, cluster, node, port, env, rollcall, watcher, rows };
 }
 
 test('every node lists the same real clients, and a stopped node is named', async () => {
-  const { cluster, node, port, env, rollcall, watcher, rows } = await start();
+  const { addPeer, cluster, node, port, env, rollcall, watcher, rows } = await start();
   const cwd = cluster.directory;
   const spawn = (command: readonly string[]) =>
     keep(new SpawnedProgram(command, { cwd, env: env(0) }));
@@ -127,8 +130,11 @@ test('every node lists the same real clients, and a stopped node is named', asyn
 
   edge.kill('SIGSTOP');
   const frozen = await watcher(0, 'frozen');
-  for (const service of ['java', 'node', 'go', 'python', 'asyncio'])
+  await addPeer('pay');
+  for (const service of ['java', 'node', 'go', 'python', 'asyncio']) {
+    await addPeer(service);
     await frozen.send('ready', { service });
+  }
   frozen.program.kill('SIGSTOP');
   await Promise.all(
     providers.map(async (one) => {
@@ -147,9 +153,10 @@ test('every node lists the same real clients, and a stopped node is named', asyn
 });
 
 test('a drain names the one of 50 processes that is frozen', async () => {
-  const { rollcall, watcher } = await start();
+  const { addPeer, rollcall, watcher } = await start();
   const drivers: Driver[] = [];
   for (let at = 0; at < 50; at++) drivers.push(await watcher(at, `shop-${at}`));
+  await addPeer('pay');
   drivers[31]?.program.kill('SIGSTOP');
   expect((await rollcall(0, 'deregister pay-1 --drain 8s')).out).toMatch(
     /1 watcher may still be using it \(watcher "shop-31" at 127.0.0.1:\d+ is \d+ s behind\)$/,
@@ -194,7 +201,9 @@ test('a million random names leave memory flat, and keep the real rows', async (
 });
 
 test('members of release 0.4.0 are named as too old, and keep their connections', async () => {
-  const { cluster, node, rollcall, watcher } = await start({ main: builds.mainOf('c66c229') });
+  const { addPeer, cluster, node, rollcall, watcher } = await start({
+    main: builds.mainOf('c66c229'),
+  });
   await node(0).kill('SIGTERM');
   cluster.adopt(new ProcessNode(node(0), { command: serverCommand(node(0), undefined, []) }));
   node(0).start();
@@ -208,6 +217,7 @@ test('members of release 0.4.0 are named as too old, and keep their connections'
     status: 1,
     err: expect.stringMatching(/earlier version/),
   });
+  await addPeer('pay');
   for (const { program } of frozen) program.kill('SIGSTOP');
   expect((await rollcall(0, 'deregister pay-1 --drain 2s')).out).toMatch(
     /"new".*node n2 is too old/,

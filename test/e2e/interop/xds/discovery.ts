@@ -1,6 +1,7 @@
 // Names, weights, splits, failover, and records that a client would reject.
 import assert from 'node:assert/strict';
 import type { Instance } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
+import { pollUntil } from '../../../support/poll.ts';
 import { print } from '../../../support/print.ts';
 import { Backend } from './backend.ts';
 import { Clients, sample } from './clients.ts';
@@ -69,7 +70,10 @@ async function unknownService({ cluster, clients, backends }: Fixture): Promise<
   await clients.reach('late', 'late-1');
   // The backend keeps running, so a client that ignores the removal of the last instance reaches it.
   assert.match(await cluster.rollcall('deregister late-1 --drain-ms 30000'), /all watchers/);
-  await clients.each((client) => assertUnavailable(client, 'late'));
+  // The drain of a last instance ends at the ACK, which a client sends before it applies the change.
+  await clients.each((client) =>
+    pollUntil(() => assertUnavailable(client, 'late').then(() => true), { what: 'the removal' }),
+  );
   await backends.serve('late', 'late-2');
   await clients.reach('late', 'late-2');
 }

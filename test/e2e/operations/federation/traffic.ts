@@ -65,7 +65,8 @@ const WATCHING_CLIENT = `
  */
 export async function drainWaitsForClient(federation: Federation, sdk: string): Promise<string> {
   const { east, west } = federation;
-  await west.put('payment', 'payment-1');
+  // The drain of a last instance would not wait that long.
+  for (const id of ['payment-1', 'payment-2']) await west.put('payment', id);
   await federation.startMirror('synced');
   await east.cli('failover payment payment-west');
   const command = [process.execPath, '--input-type=module', '--eval', WATCHING_CLIENT, sdk];
@@ -73,7 +74,7 @@ export async function drainWaitsForClient(federation: Federation, sdk: string): 
   await client.prints('ready');
   client.kill('SIGSTOP');
   await pendingAfter(west, 'payment-1', 1000);
-  await federation.observe('payment').shows('');
+  await federation.observe('payment').shows('west:payment-2@payment');
   assert((await pendingAfter(west, 'payment-1', 3000)) === 1, 'the drain did not wait');
   client.kill('SIGCONT');
   assert((await pendingAfter(west, 'payment-1', 8000)) === 0, 'the drain did not end');
