@@ -25,14 +25,14 @@ config=$(docker compose config "$service") || exit 1
 section() { printf '%s\n' "$config" | sed -n "/^$1:/,/^[a-z]/p"; }
 project=$(printf '%s\n' "$config" | sed -n 's/^name: //p' | tr -d '"')
 definition=$(section services | awk -v name="$service" '/^  [^ ]/ { on = $0 ~ "^  \"?" name "\"?:$" } on')
-# setting DEPTH KEY: the values of a key of the service.
+# setting INDENT KEY: the values of a key of the service. Older versions do not indent lists.
 setting() { printf '%s\n' "$definition" | sed -n "s/^ \{$1\}$2: //p" | tr -d '"'; }
 
 reject() { fail "two containers of $service cannot share $1: remove it, or use docker compose up -d"; }
 [ -z "$(setting 4 container_name)" ] || reject container_name
 [ -z "$(setting 4 network_mode)" ] || reject network_mode
 [ -z "$(setting 8 'ipv[46]_address')" ] || reject 'a fixed address'
-setting 8 published | grep -qx '[1-9][0-9]*' && reject 'a fixed published port'
+setting 6,8 published | grep -qx '[1-9][0-9]*' && reject 'a fixed published port'
 replicas=$({ setting 4 scale && setting 6 replicas && echo 1; } | head -n 1)
 [ "$replicas" -gt 0 ] || fail "$service has 0 replicas: use docker compose up -d"
 
