@@ -190,3 +190,21 @@ export const readinessWithoutTraffic: Scenario = async (deployment) => {
   await starts('UNHEALTHY', CHECK_HEALTH, `rollcall.instance.id=${instance_id}`);
   return 'ready with a warning: a wrong check, 0 % of a split, maintenance mode';
 };
+
+export const readinessWithWrongCheck: Scenario = async (deployment) => {
+  const provider = await deployment.launch(APPLICATIONS.provider, [
+    'spring.application.name=pay',
+    'management.endpoint.health.probes.enabled=true',
+    'rollcall.instance.id=wrong',
+    'rollcall.instance.check-path=/wrong',
+    'rollcall.instance.restart-timeout=10s',
+  ]);
+  const hasWarned = (): boolean => provider.count('not ready until the check passes') > 0;
+  await provider.until('the warning', hasWarned, 3 * TIMEOUT_MS);
+  const readiness = async (): Promise<number> => (await fetch(provider.url + READINESS)).status;
+  assert.equal(await readiness(), 503);
+  await deployment.cluster.rollcall('maintenance on wrong');
+  await eventually('readiness', readiness, 200, provider);
+  await deployment.cluster.rollcall('maintenance off wrong');
+  return 'not ready after 30 s, until an operator took it out of rotation';
+};

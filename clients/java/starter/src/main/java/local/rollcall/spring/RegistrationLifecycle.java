@@ -17,6 +17,7 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.SmartLifecycle;
 import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
 /**
@@ -108,10 +109,8 @@ final class RegistrationLifecycle
     } while (failure != null && running && !client.isUnavailable() && System.nanoTime() < deadline);
     if (failure == null) {
       announce(created);
-      if (event != null && gates.getIfAvailable() != null) {
-        awaitHealthy(created);
-      }
-      gates.ifAvailable(ReadinessGate::open);
+      gates.ifAvailable(
+          event == null ? ReadinessGate::open : gate -> openWhenHealthy(gate, created));
       return;
     }
     gates.ifAvailable(ReadinessGate::open);
@@ -147,15 +146,47 @@ final class RegistrationLifecycle
     }
   }
 
-  private void awaitHealthy(Registration created) {
-    String cause = "see rollcall explain " + created.id();
-    try {
-      if (created.awaitHealthy(HEALTH_WAIT)) {
-        return;
-      }
-    } catch (RollcallException e) {
-      cause = e.getMessage();
+  /** Without a restart timeout, an application whose check fails becomes ready, as in 0.6.0. */
+  private void openWhenHealthy(ReadinessGate gate, Registration created) {
+    if (awaitChecks(created, HEALTH_WAIT)) {
+      gate.open();
+      return;
     }
+    Duration restart = properties.instance().restartTimeout();
+    if (restart == null || restart.isZero()) {
+      warnUnusable("see rollcall explain " + created.id());
+      gate.open();
+      return;
+    }
+    LOG.warn("not ready until the check passes: see rollcall explain " + created.id());
+    Mono.fromRunnable(
+            () -> {
+              while (running && !awaitChecks(created, HEALTH_WAIT)) {}
+              gate.open();
+            })
+        .subscribeOn(Schedulers.boundedElastic())
+        .subscribe();
+  }
+
+  /** Returns false only if the instance still waits for its checks after the timeout. */
+  private boolean awaitChecks(Registration created, Duration timeout) {
+    // awaitHealthy returns false early for an instance that is out of rotation on purpose.
+    long earlyUntil = System.nanoTime() + timeout.minusSeconds(1).toNanos();
+    try {
+      if (created.awaitHealthy(timeout)) {
+        return true;
+      }
+      if (System.nanoTime() > earlyUntil) {
+        return false;
+      }
+      warnUnusable("see rollcall explain " + created.id());
+    } catch (RollcallException e) {
+      warnUnusable(e.getMessage());
+    }
+    return true;
+  }
+
+  private void warnUnusable(String cause) {
     if (running) {
       LOG.warn("the application is ready, but callers cannot use it yet: " + cause);
     }
