@@ -55,12 +55,13 @@ test.each(['README.md', 'docs/guides/install.md'])(
   },
 );
 
+const withoutAddresses = (path: string): string =>
+  withAddresses(read(repositoryRoot(), path), { addresses: {}, version: '1.2.3' });
+
 test('a release without addresses keeps the steps for a checkout, and explains its placeholders', () => {
-  const pageOf = (path: string): string =>
-    withAddresses(read(repositoryRoot(), path), { addresses: {}, version: '1.2.3' });
-  expect(pageOf('README.md')).toContain('npm ci && npm start');
-  expect(pageOf('README.md')).not.toContain('example.com');
-  expect(pageOf('docs/guides/install.md')).toContain('placeholders');
+  expect(withoutAddresses('README.md')).toContain('npm ci && npm start');
+  expect(withoutAddresses('README.md')).not.toContain('example.com');
+  expect(withoutAddresses('docs/guides/install.md')).toContain('placeholders');
 });
 
 test('the installation page names the parts that a release lacks', () => {
