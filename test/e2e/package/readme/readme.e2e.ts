@@ -96,7 +96,7 @@ scenario('a program in any language', async () => {
 
 scenario('hello.mjs', async () => {
   for (const _ of TWICE) {
-    using program = node(example(README, 'createServer'));
+    using program = node(example(README, 'rollcall.register('));
     await program.until('the response', () => /^hello$/m.test(program.output));
     await pressCtrlC(program);
     await assertDeregistered('hello');
