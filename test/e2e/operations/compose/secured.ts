@@ -4,6 +4,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import { setClientCert } from '../../../support/client-credentials.ts';
 import { containerCommands, untilHealthy } from './first-start.ts';
 import type { Shell, Trial } from './trial.ts';
@@ -26,10 +27,10 @@ export async function runSecured(
   try {
     await run('create certificates');
     await run('chown the keys, as root');
-    const table = await run('start with TLS');
-    if ((table.match(/^n[123] .*(?:leader|follower)/gm) ?? []).length !== 3) {
-      throw new Error(`expected 3 nodes:\n${table}`);
-    }
+    // `status --wait` returns once two nodes are up.
+    await expect
+      .poll(() => run('start with TLS'), { timeout: 120_000, interval: 1000 })
+      .toMatch(/(?:^n[123] .*(?:leader|follower).*\n){3}/m);
     setClientCert(certs, 'client');
     await untilHealthy(cluster);
     const plain = await cluster.run('unset ${!ROLLCALL_TLS_@}; ! rollcall services 2>&1');
