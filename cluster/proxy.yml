@@ -13,14 +13,14 @@ services:
     read_only: true
     cap_drop: ["ALL"]
     security_opt: ["no-new-privileges:true"]
-    sysctls: {net.ipv4.ip_unprivileged_port_start: 0}
+    sysctls: { net.ipv4.ip_unprivileged_port_start: 0 }
     mem_limit: 512m
     logging:
       driver: json-file
-      options: {max-size: "20m", max-file: "3"}
-    healthcheck: {test: ["CMD", "bash", "-c", "</dev/tcp/127.0.0.1/80"], interval: 5s}
+      options: { max-size: "20m", max-file: "3" }
+    healthcheck: { test: ["CMD", "bash", "-c", "</dev/tcp/127.0.0.1/80"], interval: 5s }
     depends_on: [n1, rollcall-dns]
-    networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.80"}}
+    networks: { default: { ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.80" } }
 
   rollcall-dns:
     command: ["-conf", "/etc/coredns/Corefile.proxy"]

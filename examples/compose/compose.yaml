@@ -1,16 +1,24 @@
-# Unmodified nginx containers that Rollcall discovers by their labels, and two clients.
+# Unmodified nginx containers that Rollcall discovers by their labels, and three clients.
 # docs/operations/containers.md has the commands to scale, deploy and kill the leader.
 name: rollcall-demo
 
 include:
   - path: [../../docker-compose.stack.yml, ../../cluster/proxy.yml]
 
+x-client: &client
+  image: ${ROLLCALL_IMAGE:-rollcall:local}
+  pull_policy: never
+  restart: unless-stopped
+  environment: {ROLLCALL_ENDPOINTS: "n1:7400,n2:7410,n3:7420"}
+  healthcheck: {disable: true}
+  depends_on: [n1, n2, n3]
+
 services:
-  payment:
+  payment: &payment
     image: nginx:1.28-alpine
     deploy: {replicas: 3}
     volumes: ["./${TAG:-v1}.conf:/etc/nginx/conf.d/default.conf:ro"]
-    labels:
+    labels: &labels
       rollcall.service: payment
       rollcall.port: "80"
       # The other labels are optional.
@@ -26,15 +34,25 @@ services:
       test: ["CMD", "wget", "-qO-", "http://127.0.0.1/"]
       interval: 2s
 
+  # A second version that can run beside the first, as for a traffic split.
+  payment-v2:
+    <<: *payment
+    profiles: ["v2"]
+    volumes: ["./v2.conf:/etc/nginx/conf.d/default.conf:ro"]
+    labels:
+      <<: *labels
+      rollcall.version: v2
+
+  # A proxy for one service needs no host name: http://127.0.0.1:8000.
+  proxy:
+    <<: *client
+    command: ["proxy", "--http", "--service", "payment", "--listen", "0.0.0.0:8000"]
+    ports: ["127.0.0.1:8000:8000"]
+
   # Streams the changes of `payment` over gRPC.
   watcher:
-    image: ${ROLLCALL_IMAGE:-rollcall:local}
-    pull_policy: never
-    restart: unless-stopped
+    <<: *client
     command: ["watch", "payment"]
-    environment: {ROLLCALL_ENDPOINTS: "n1:7400,n2:7410,n3:7420"}
-    healthcheck: {disable: true}
-    depends_on: [n1, n2, n3]
 
   caller:
     image: busybox:1.37
