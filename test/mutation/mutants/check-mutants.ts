@@ -44,7 +44,7 @@ export const checkMutants: readonly Mutant[] = [
     // Chaos judges checks only after 5 s without a disturbance, so the fault must be harmless.
     [tests('unit/core/node/checks/checks.thorough.test.ts'), simulation, chaos(['wallClock'], 40)],
     'core/node/checks/check-task.ts',
-    "if (task.failures >= failuresToUnhealthy && recorded !== 'unhealthy') return 'unhealthy';",
-    "if (task.failures >= failuresToUnhealthy && recorded === undefined) return 'unhealthy';",
+    "if (hasFailed && recorded !== 'unhealthy') return 'unhealthy';",
+    "if (hasFailed && recorded === undefined) return 'unhealthy';",
   ),
 ];
