@@ -11,7 +11,7 @@ import { parseRejection, type RequestHead } from './http-request.ts';
 import { errorResponse, responseHead } from './http-response.ts';
 import type { Upstream } from './http-upstream.ts';
 import { MessageWriter } from './http-writer.ts';
-import { holdDrainWhileInUse } from './idle-connection.ts';
+import { holdDrainWhileInUse, isSubscription, releaseDrainIfLast } from './idle-connection.ts';
 import { afterWrites, splice } from './splice.ts';
 
 /** The client connection, as an exchange sees it. */
@@ -308,6 +308,10 @@ export class Exchange {
     // this client's identity.
     const isAuthenticated = this.#head.authenticatesConnection && status !== 401;
     this.#allowsReuse = head.allowsReuse && this.#head.allowsReuse && isSent && !isAuthenticated;
+    if (attempts.picked !== undefined && isSubscription(request, response)) {
+      this.#allowsReuse = false;
+      releaseDrainIfLast(this.#parts.route.balancer, attempts.picked, upstream.socket);
+    }
     this.#responseWriter = new MessageWriter(socket, response, head.text, head.isChunked);
     this.#phase = isUpgrade ? 'switching' : 'relaying';
     if (isUpgrade) this.#responseWriter.write(false);

@@ -2,6 +2,7 @@
 // It stops for good at the first input whose meaning is in doubt.
 import { type Message, MessageParser } from './http-parser.ts';
 import { authenticatesConnection } from './http-request.ts';
+import { isSubscription } from './idle-connection.ts';
 
 /** llhttp also accepts protocols that only resemble HTTP, such as RTSP. */
 const REQUEST_LINE = /^\S+ \S+ HTTP\/1\.[01]\r\n/;
@@ -68,6 +69,7 @@ export class HttpFollower {
     const [request] = requests.messages;
     const [response] = responses.messages;
     if (request?.method === 'CONNECT' || response?.isUpgrade === true) return this.stop();
+    if (request && response && isSubscription(request, response)) return this.stop();
     if (request?.isComplete !== true || response?.isComplete !== true) {
       request?.body.splice(0);
       response?.body.splice(0);

@@ -2,6 +2,7 @@
 // client has no other instance to move to, so waiting would only lengthen the restart.
 import type { Socket } from 'node:net';
 import type { Picked, ServiceCaller } from '../../client/index.ts';
+import type { Message } from './http-parser.ts';
 
 /** A connection is idle once the instance has sent the last bytes, this long ago. */
 const QUIET_MS = 500;
@@ -55,4 +56,21 @@ export function holdDrainWhileInUse(
     picked[Symbol.dispose]();
   });
   check();
+}
+
+/** Server-sent events that `EventSource` requests. They never end, and the client reconnects. */
+export const isSubscription = (request: Message, { framing, fields }: Message): boolean =>
+  typeof framing !== 'number' &&
+  request.method === 'GET' &&
+  /^text\/event-stream/i.test(fields.get('content-type') ?? '');
+
+/** Keeps a subscription from delaying the drain of a last instance, until its connection closes. */
+export function releaseDrainIfLast(
+  { picker }: ServiceCaller,
+  picked: Picked,
+  instance: Socket,
+): void {
+  const update = (): void => picked.setIdle(picker.instances.length === 0);
+  instance.once('close', picker.subscribe(update));
+  update();
 }

@@ -123,6 +123,22 @@ describe.concurrent('the proxy process', () => {
     },
   );
 
+  test.for([
+    ['GET', 0],
+    ['POST', 1],
+  ] as const)(
+    'an event stream for a %s leaves %i pending for a last instance',
+    async ([method, pending], { expect }) => {
+      await using server = await rawInstance((socket) => {
+        const fields = 'Content-Type: text/event-stream\r\nTransfer-Encoding: chunked';
+        socket.write(`HTTP/1.1 200 OK\r\n${fields}\r\n\r\n1\r\n\n\r\n`);
+      });
+      await using env = await fixture(server, '--http');
+      await once(env.send(`${method} / HTTP/1.1\r\nHost: a\r\n\r\n`), 'data');
+      expect(await env.drain(pending === 0 ? timeoutMs : 1000)).toBe(pending);
+    },
+  );
+
   test('keeps serving after SIGHUP, and finishes a request after SIGTERM', async ({ expect }) => {
     await using server = await tcpInstance();
     await using env = await fixture(server, '--http');
