@@ -1,5 +1,6 @@
 // `rollcall instances --wait`: the step of a deployment that waits until callers can use an instance.
 import { ClientError, fetchAllPages, type RegistryClient } from '../../client/index.ts';
+import { instanceAddress } from '../../shared/lib/address.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
 import { printable } from '../../shared/lib/printable.ts';
 import { durationText } from '../../shared/lib/time-text.ts';
@@ -32,17 +33,16 @@ export async function awaitInstances(
 ): Promise<void> {
   const { runtime } = context;
   const untilMs = runtime.now() + waitMs;
-  const { healthy_only: healthyOnly, statuses = [] } = query.selector;
-  const mustWork = healthyOnly === true || statuses.join() === 'HEALTHY';
-  let listed: readonly Instance__Output[] = [];
+  let problems: readonly string[] = [];
   for (;;) {
-    const timeoutMs = Math.max(MIN_CALL_MS, untilMs - runtime.now());
     try {
-      const { pages } = await fetchAllPages((page_token) =>
-        client.listInstances({ ...query, page_token }, { timeoutMs }),
+      const found = await findProblems(
+        client,
+        query,
+        Math.max(MIN_CALL_MS, untilMs - runtime.now()),
       );
-      listed = pages.flatMap(({ instances }) => instances);
-      if (listed.some((one) => !mustWork || doubtAbout(one) === undefined)) return;
+      if (found === undefined) return;
+      problems = found;
     } catch (error) {
       const isTransient = error instanceof ClientError && error.fate !== 'final';
       if (!isTransient || runtime.now() >= untilMs) throw error;
@@ -50,17 +50,55 @@ export async function awaitInstances(
     if (runtime.now() >= untilMs) break;
     await runtime.sleep(Math.min(POLL_MS, untilMs - runtime.now()));
   }
-  const doubts = listed.map((one) => `${one.instance_id} ${doubtAbout(one)}`);
-  for (const line of [...(await explanationOf(client, query)), ...doubts])
+  for (const line of [...(await explanationOf(client, query)), ...problems])
     context.warn(printable(line));
   throw new CommandFailed(`no instance matched within ${durationText(waitMs)}`, EXIT.failed);
 }
 
-/** Why an instance that is listed as healthy may not serve. */
-function doubtAbout(instance: Instance__Output): string | undefined {
-  if (conditionOf(instance) === 'last_resort') return 'has failed, and is only a last resort.';
-  if (!(CLOSED_PORT_KEY in instance.metadata)) return undefined;
-  return `did not open port ${instance.port} before rollcall run registered it: correct --port, raise --port-wait, or add --check.`;
+/** Returns undefined if an instance matches, and otherwise what `explain` does not know. */
+async function findProblems(
+  client: RegistryClient,
+  { selector, read }: Query,
+  timeoutMs: number,
+): Promise<readonly string[] | undefined> {
+  const list = async (wanted: Selector): Promise<readonly Instance__Output[]> => {
+    const { pages } = await fetchAllPages((page_token) =>
+      client.listInstances({ selector: wanted, read, page_token }, { timeoutMs }),
+    );
+    return pages.flatMap(({ instances }) => instances);
+  };
+  const { namespace = '', services = [], version, healthy_only, statuses = [] } = selector;
+  const matching = await list(selector);
+  if (matching.length > 0 && !healthy_only && statuses.join() !== 'HEALTHY') return undefined;
+  const all = services.length === 0 ? [] : await list({ namespace, services });
+  if (matching.length === 0) {
+    const versions = new Set(all.map((one) => one.version || 'none'));
+    if (!version || versions.has(version) || versions.size === 0) return [];
+    const remedy = 'check that its program is running, and opens the port that it registers';
+    return [`Version ${version} is not registered, only ${[...versions].join(', ')}: ${remedy}.`];
+  }
+  const ids = new Set(matching.map((one) => one.instance_id));
+  const others = all.filter((one) => !ids.has(one.instance_id) && conditionOf(one) === 'healthy');
+  const owners = new Map(others.map((one) => [instanceAddress(one), one.instance_id]));
+  const doubts = matching.flatMap((one) => doubtAbout(one, owners) ?? []);
+  return doubts.length < matching.length ? undefined : doubts;
+}
+
+/** Why an instance that is listed as healthy may not serve. `owners` has the others, by address. */
+function doubtAbout(
+  instance: Instance__Output,
+  owners: ReadonlyMap<string, string>,
+): string | undefined {
+  const { instance_id: id, port, metadata } = instance;
+  if (conditionOf(instance) === 'last_resort')
+    return `${id} has failed, and is only a last resort.`;
+  if (CLOSED_PORT_KEY in metadata)
+    return `${id} did not open port ${port} before rollcall run registered it: correct --port, raise --port-wait, or add --check.`;
+  const owner = port === 0 ? undefined : owners.get(instanceAddress(instance));
+  return (
+    owner &&
+    `${id} has the address of ${owner}, which may be the one that responds: give it its own port, or deregister ${owner}.`
+  );
 }
 
 async function explanationOf(

@@ -11,7 +11,7 @@ const env = disposeAfterAll(await startFixture());
 const cli = (line: string) => runAt(env.address, line);
 const register = (service: string, version: string, more = '') =>
   cli(
-    `register --service ${service} --host 127.0.0.1 --port 1 --id ${service}-${version} --version ${version} ${more}`.trim(),
+    `register --service ${service} --host 127.0.0.1 --port ${version.slice(1)} --id ${service}-${version} --version ${version} ${more}`.trim(),
   );
 
 test('waits until the filter matches, and then lists the instances', async () => {
@@ -34,6 +34,22 @@ test('otherwise exits with 1, and prints what explain prints', async () => {
   expect(err).toContain('no instance matched within');
 });
 
+test('names the versions that are registered instead', async () => {
+  await register('cart', 'v1');
+  const { err } = await cli('instances cart --healthy --version v2 --wait 1ms');
+  expect(err).toContain('Version v2 is not registered, only v1');
+});
+
+test('does not accept a successor at the address of the old instance', async () => {
+  await register('mail', 'v1');
+  await register('mail', 'v2', '--port 1');
+  const wait = 'instances mail --healthy --version v2 --wait 1ms';
+  const { exitCode, err } = await cli(wait);
+  expect([exitCode, err]).toEqual([1, expect.stringContaining('has the address of mail-v1')]);
+  await cli('deregister mail-v1');
+  expect((await cli(wait)).exitCode).toBe(0);
+});
+
 test('outlasts an outage, and does not count a last resort as healthy', async () => {
   const conditions = [...Array<undefined>(30), 'last_resort', 'healthy', 'healthy'];
   const reply = ({ method }: RecordedCall): Reply => {
@@ -42,7 +58,7 @@ test('outlasts an outage, and does not count a last resort as healthy', async ()
       ? { kind: 'error', code: status.UNAVAILABLE, details: 'no_quorum: no leader' }
       : { kind: 'ok', message: { instances: [{ status: 'HEALTHY', port: 1, condition }] } };
   };
-  const { exitCode } = await runScripted('instances pay --healthy --wait 50s --json', reply);
+  const { exitCode } = await runScripted('instances --healthy --wait 50s --json', reply);
   expect([exitCode, conditions]).toEqual([0, []]);
 });
 
