@@ -103,7 +103,7 @@ const REPORT_DELAY_MS = 1000;
  */
 const FAST_INTERVAL_MS = 1000;
 /** The probes in each fast interval, while callers may be waiting for the check to pass. */
-const AWAITED_PROBES = 5;
+const AWAITED_PROBES = 10;
 
 /**
  * The rate limit for changes to a failing check's output: a burst, then one per interval. A check
