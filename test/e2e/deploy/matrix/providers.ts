@@ -26,6 +26,7 @@ export interface Spec {
 export interface Program extends Disposable {
   /** Resolves once it has exited. */
   stop(): Promise<unknown>;
+  output?(): string;
 }
 
 export interface Provider {
@@ -44,6 +45,7 @@ function spawn(command: readonly string[]): Promise<Program> {
       program.kill('SIGTERM');
       return program.exited();
     },
+    output: () => program.output,
     [Symbol.dispose]: () => program.killTree(),
   });
 }

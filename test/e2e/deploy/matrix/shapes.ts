@@ -2,7 +2,7 @@
 import type { LookupFunction } from 'node:net';
 import { expect } from 'vitest';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
-import { until } from '../../../support/poll.ts';
+import { pollUntil } from '../../../support/poll.ts';
 import type { ProcessCluster } from '../../../support/process-cluster.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import type { Program, Provider, Spec } from './providers.ts';
@@ -46,7 +46,8 @@ export class Fleet implements Disposable {
     const url = `http://${this.#hostOf(at)}:8080${path}`;
     const isOk = async (): Promise<boolean> =>
       (await fetch(url, { method: 'HEAD', headers: { connection: 'close' } })).ok;
-    return until(`a response from ${url}`, isOk, START_MS);
+    const explain = (): string => this.#running.get(at)?.output?.() ?? '';
+    return pollUntil(isOk, { what: `a response from ${url}`, timeoutMs: START_MS, explain });
   }
 
   /** Starts a program, and waits as a deployment does. */
