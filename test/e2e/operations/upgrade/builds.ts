@@ -63,9 +63,11 @@ function installAt(directory: string, root: string): void {
  * third of the time. Such a build lacks the console.
  */
 function compile(directory: string): void {
-  if (needsOnlyBundler(directory))
-    run(join(directory, 'node_modules/.bin/rolldown'), ['-c', 'rolldown.config.ts'], directory);
-  else run('npm', ['run', '--silent', 'build'], directory);
+  if (!needsOnlyBundler(directory)) return run('npm', ['run', '--silent', 'build'], directory);
+  // From 0.6.0 on, the bundle includes generated descriptors.
+  if (existsSync(join(directory, 'packaging/descriptors.mjs')))
+    run('npm', ['run', '--silent', 'gen'], directory);
+  run(join(directory, 'node_modules/.bin/rolldown'), ['-c', 'rolldown.config.ts'], directory);
 }
 
 const needsOnlyBundler = (directory: string): boolean =>
