@@ -68,7 +68,16 @@ const descendants = (command: Command): readonly Command[] =>
 const pathOf = (command: Command): string =>
   command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 
+/** Each option is compared with those of all earlier commands. */
+const rowCache = new Map<Command, readonly Row[]>();
+
 function optionRows(command: Command): readonly Row[] {
+  const rows = rowCache.get(command) ?? describeOptions(command);
+  rowCache.set(command, rows);
+  return rows;
+}
+
+function describeOptions(command: Command): readonly Row[] {
   const help = command.createHelp();
   return command.options
     .filter(({ hidden }) => !hidden)
@@ -76,7 +85,7 @@ function optionRows(command: Command): readonly Row[] {
 }
 
 const includes = (rows: readonly Row[], row: Row): boolean =>
-  rows.some((other) => other.join() === row.join());
+  rows.some((other) => other[0] === row[0] && other[1] === row[1]);
 
 const list = (rows: readonly Row[]): string =>
   rows.map((row) => `- ${escape(row.join(': '))}`).join('\n');
@@ -163,7 +172,7 @@ function cliReference(): string {
   const commands = descendants(program);
   for (const command of commands) command.helpOption(false);
   const options = commands.flatMap(optionRows);
-  const usesOf = (row: Row): number => options.filter((one) => one.join() === row.join()).length;
+  const usesOf = (row: Row): number => options.filter((one) => includes([one], row)).length;
   const distinct = [...new Map(options.map((row) => [row.join(), row])).values()];
   const all = distinct.filter((row) => usesOf(row) >= MIN_COMMON_USES);
   const client = all.filter((row) => usesOf(row) > commands.length / 2);
