@@ -11,6 +11,17 @@ export const activeId = (service: string): string => `${service}:active`;
 /** The inverse of `activeId`. */
 export const electedService = (id: string): string | undefined => /^(.+):active$/.exec(id)?.[1];
 
+/**
+ * The reason with which a holder deregisters its lease begins with one of these codes and a colon.
+ * `lease_released`: as planned. `lease_failed`: the work ended by itself, or its check failed. Both
+ * state that this holder and all earlier ones have stopped. `lease_abandoned`: the work did not stop.
+ */
+const RELEASE_CODES = ['lease_released', 'lease_failed', 'lease_abandoned'] as const;
+export type ReleaseCode = (typeof RELEASE_CODES)[number];
+
+export const releaseCodeOf = (reason: string): ReleaseCode | undefined =>
+  RELEASE_CODES.find((code) => reason.startsWith(`${code}:`));
+
 /** A rollcall.v1.Instance from either API. */
 interface Listed {
   readonly namespace: string;
@@ -32,6 +43,13 @@ export const successors = <T extends Listed>(instances: Iterable<T>): readonly T
   [...instances]
     .filter((one) => isStandby(one) && String(one.status).toLowerCase() === 'starting')
     .toSorted((one, other) => Number(one.generation) - Number(other.generation));
+
+/** True for an instance that runs outside the election, if its service has an active instance. */
+export const isOutsider = (one: Listed & { readonly copy_of?: string }): boolean =>
+  String(one.status).toLowerCase() === 'healthy' &&
+  !one.copy_of &&
+  !isActiveLease(one) &&
+  !isStandby(one);
 
 /** Omits the leases that one of the `remaining` instances can take over. */
 export function withoutHandovers<T extends Listed>(

@@ -5,7 +5,12 @@ import { instanceAddress } from '../../../shared/lib/address.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
-import { isActiveLease, isStandby, successors } from '../../../shared/model/election.ts';
+import {
+  isActiveLease,
+  isOutsider,
+  isStandby,
+  successors,
+} from '../../../shared/model/election.ts';
 import type { Instance__Output as Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { timeText } from '../history-pages.ts';
@@ -90,7 +95,7 @@ function show(all: readonly Instance[], { json }: ActiveFlags, context: CliConte
     context.print(jsonLine({ active: active ?? null, token: active?.generation ?? '', standbys }));
   else if (rows.length > 0)
     context.print(formatTable(['role', 'address', 'token', 'status', 'since', 'id'], rows));
-  const other = active && all.find((one) => one !== active && one.status === 'HEALTHY');
+  const other = active && all.find(isOutsider);
   if (other)
     context.warn(
       printable(`rollcall: warning: ${other.instance_id} also gets traffic, outside the election`),
