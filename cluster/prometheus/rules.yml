@@ -175,6 +175,21 @@ groups:
         annotations:
           summary: "{{ $labels.namespace }}/{{ $labels.service }} has lost most of its instances"
           description: "The remaining ones get all traffic. `rollcall explain --service {{ $labels.service }} --namespace {{ $labels.namespace }}` shows the cause."
+      - alert: RollcallCrashLoop
+        # No waiting period, because a service is reported only from its third failure on.
+        expr: max by (namespace, service) (rollcall_crash_loop_failures) > 0
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "The active instance of {{ $labels.namespace }}/{{ $labels.service }} has failed {{ $value | humanize }} times within 10 minutes"
+          description: "Read the program's log, and fix it or roll it back. `rollcall active {{ $labels.service }} --namespace {{ $labels.namespace }}` shows the last cause."
+      - alert: RollcallElectionOutsider
+        expr: max by (namespace, service) (rollcall_election_outsiders) > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.service }} runs beside its active instance, outside the election"
+          description: "Stop the other instance, or start it with `rollcall run --single`. `rollcall active {{ $labels.service }} --namespace {{ $labels.namespace }}` names it."
       - alert: RollcallSplitSuspended
         expr: max(rollcall_suspended_splits) > 0
         for: 1m

@@ -12,6 +12,7 @@ import {
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
+import { electionProblemsOf } from './elections.ts';
 import { readOptions } from './lists.ts';
 import { causeOfOutage, NO_OUTAGE } from './outages.ts';
 import type { InputOf } from '../validation/request-types.ts';
@@ -62,10 +63,16 @@ export async function explain(
     },
     heartbeatMs: (ns, id) => node.lastHeartbeat(ns, id, caller.shortWaitOptions),
   };
-  return instanceId === ''
-    ? {
-        ...causeOfOutage(node.registry, view, namespace, serviceName),
-        ...(await explainService(sources, namespace, serviceName)),
-      }
-    : { ...NO_OUTAGE, ...(await explainInstance(sources, namespace, instanceId)) };
+  if (instanceId !== '') {
+    const explanation = await explainInstance(sources, namespace, instanceId);
+    return { ...NO_OUTAGE, ...explanation, electionProblems: [] };
+  }
+  const outage = causeOfOutage(node.registry, view, namespace, serviceName);
+  const electionProblems = electionProblemsOf(node, view, namespace, serviceName);
+  const explanation = await explainService(sources, namespace, serviceName);
+  const summary = electionProblems.reduce(
+    (text, { sentence }) => `${text}${/[.?]$/.test(text) ? '' : '.'} ${sentence}.`,
+    explanation.summary,
+  );
+  return { ...outage, ...explanation, summary, electionProblems };
 }

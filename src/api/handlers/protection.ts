@@ -8,6 +8,7 @@ import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { parseProtection } from '../validation/definition.ts';
 import { parseCurrentRead } from '../validation/request.ts';
 import type { InputOf } from '../validation/request-types.ts';
+import { findElectionProblems } from './elections.ts';
 import { readOptions } from './lists.ts';
 import { findOutages, MAX_LISTED } from './outages.ts';
 import { submit, toError } from './registrations.ts';
@@ -27,6 +28,9 @@ export async function getProtection(
   const outages = input.diagnose
     ? await runQuery(context, caller, findOutages(registry, view, context.clock.unixNow()))
     : { outages: [], moreOutages: 0 };
+  const elections = input.diagnose
+    ? await runQuery(context, caller, findElectionProblems(context.node, view))
+    : { electionProblems: [], moreElectionProblems: 0 };
   const { protection, revision } = registry;
   const isVisible = (one: { readonly namespace: string; readonly name: string }): boolean =>
     canSee(view, one.namespace, one.name);
@@ -46,6 +50,7 @@ export async function getProtection(
       .filter(isVisible)
       .map(({ namespace, name }) => `${namespace}/${name}`),
     ...outages,
+    ...elections,
     degraded: degraded.slice(0, MAX_LISTED),
     moreDegraded: Math.max(0, degraded.length - MAX_LISTED),
     addressConflicts: conflicts.slice(0, MAX_LISTED),

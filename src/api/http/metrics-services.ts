@@ -1,7 +1,9 @@
-// Prometheus metrics of instance counts by service and status (docs/adr/0054). They are rendered in
-// time slices and without prom-client, which would render all series in one step.
+// Prometheus metrics by service: instance counts (docs/adr/0054) and election problems. They are
+// rendered in time slices and without prom-client, which would render all series in one step.
 import type { Steps } from '../../shared/lib/time-slicing.ts';
 import { type ServiceCount, type ServiceCounts, STATUSES } from '../../core/registry/index.ts';
+import type { ElectionProblem } from '../../shared/model/election-problems.ts';
+import { findElectionProblems } from '../handlers/elections.ts';
 import { isServing } from '../handlers/health.ts';
 import type { HandlerContext } from './call.ts';
 
@@ -24,8 +26,30 @@ export function* serviceMetrics({
     const services = counts.services.slice(at, at + SERVICES_PER_CHUNK);
     chunks.push(Buffer.from(services.map(linesOf).join('')));
   }
-  return chunks;
+  const { electionProblems } = yield* findElectionProblems(node, undefined);
+  return [...chunks, Buffer.from(electionLines(electionProblems))];
 }
+
+const ELECTION_GAUGES = [
+  [
+    'crash_loop',
+    'rollcall_crash_loop_failures',
+    'Failures of the active instance within 10 minutes; only services in a crash loop',
+  ],
+  [
+    'outsider',
+    'rollcall_election_outsiders',
+    'Healthy instances beside the active instance; only services that have any',
+  ],
+] as const;
+
+const electionLines = (problems: readonly ElectionProblem[]): string =>
+  ELECTION_GAUGES.flatMap(([kind, metric, help]) => [
+    `\n# HELP ${metric} ${help}\n# TYPE ${metric} gauge\n`,
+    ...problems
+      .filter((one) => one.kind === kind)
+      .map((one) => `${metric}{namespace="${one.namespace}",service="${one.name}"} ${one.count}\n`),
+  ]).join('');
 
 const headerOf = ({ omitted }: ServiceCounts): string => `
 # HELP rollcall_services_omitted Services that --limit-metrics-services excludes from rollcall_service_instances

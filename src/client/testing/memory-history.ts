@@ -98,6 +98,7 @@ export async function explain(
     summary,
     outage_cause: '',
     outage_example_id: '',
+    election_problems: [],
     reasons: reasons.map(({ instanceId, status, sentence }) => ({
       instance_id: instanceId,
       status: STATUS_NAMES[status],

@@ -11,6 +11,7 @@ import { createEnvironment, type Environment } from './runtime/environment.ts';
 import { Freshness } from './runtime/freshness.ts';
 import { GrantEvents } from './runtime/grant-events.ts';
 import { Health } from './runtime/health.ts';
+import { CrashLoopDetector } from './history/crash-loops.ts';
 import { LastHour } from './history/last-hour.ts';
 import { HeartbeatRouter } from './leases/heartbeat-router.ts';
 import { Leases } from './leases/lease-table.ts';
@@ -127,7 +128,7 @@ function upcalls(node: () => NodeParts): Upcalls {
       iterate: (raft) => node().loop.iterate(raft),
       send: (envelope) => node().loop.send(envelope),
       elapsed: (...time) => node().loop.elapsed(...time),
-      publish: (group) => node().loop.publish(group),
+      publish: (group, unixTimeMs) => node().loop.publish(group, unixTimeMs),
       entryApplied: (entry, body, applied) => node().loop.entryApplied(entry, body, applied),
       entriesRead: () => node().loop.entriesRead(),
       snapshotInstalled: (index) => node().loop.snapshotInstalled(index),
@@ -208,6 +209,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     labels,
     levels: new CommandLevels(base),
     grantUses: new GrantUseSearch({ ...base, leases, hub }),
+    crashLoops: new CrashLoopDetector(base),
     lastHour: new LastHour({ ...base, hub }),
   };
 }

@@ -31,6 +31,7 @@ import { requestError, throwIfStopping } from './runtime/request-error.ts';
 import { shutDown } from './lifecycle/shutdown.ts';
 import { nodeStatus } from './status/status.ts';
 import type { ContainerEvidence } from '../ports/container-evidence.ts';
+import type { CrashLoops } from '../ports/crash-loops.ts';
 import type { WatchHub } from '../ports/watch-hub.ts';
 import type { LookupRecorder } from '../ports/callers.ts';
 
@@ -78,6 +79,10 @@ class Node implements RegistryNode {
 
   get containers(): ContainerEvidence {
     return this.#parts.checks.containers;
+  }
+
+  get crashLoops(): CrashLoops {
+    return this.#parts.crashLoops;
   }
 
   get slicer(): Slicer {

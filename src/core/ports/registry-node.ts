@@ -32,6 +32,7 @@ import type {
 import type { Clock, Fatal, LogStore, PeerTransport, StateStore } from './ports.ts';
 import type { EngineDns } from '../../shared/lib/engine-dns.ts';
 import type { ContainerEvidence } from './container-evidence.ts';
+import type { CrashLoops } from './crash-loops.ts';
 import type { Prober } from './prober.ts';
 import type { WatchHub } from './watch-hub.ts';
 import type { CallersQuery, ClusterCallers, LookupRecorder } from './callers.ts';
@@ -472,6 +473,7 @@ export interface RegistryNode {
   readonly callers: CallerFinder;
   readonly lookups: LookupRecorder;
   readonly containers: ContainerEvidence;
+  readonly crashLoops: CrashLoops;
   /** Time-slices the long-running work of all requests. */
   readonly slicer: Slicer;
   status(): NodeStatus;

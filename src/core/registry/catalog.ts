@@ -5,6 +5,7 @@ import { isCopyId, parseCopyId } from '../../shared/model/copy-id.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import { type AddressIndex, indexAddress } from './address-index.ts';
 import { addressOwnerOf } from './codec/address-owner.ts';
+import { isElectionLease } from './codec/body-scan.ts';
 import { agentOf } from './codec/origin-codec.ts';
 import { readCondition } from './codec/routing-fields.ts';
 import { candidateUntilMs, failureOf } from './health/instance-state.ts';
@@ -81,6 +82,8 @@ export interface Catalog {
   readonly contested: Set<InstanceEntry>;
   /** The instances whose address an engine has assigned. The order differs between nodes. */
   readonly containers: Set<InstanceEntry>;
+  /** The leases of services with one active instance. The order differs between nodes. */
+  readonly electionLeases: Set<InstanceEntry>;
   /** No instance is a candidate after this registry time. A hint that is not replicated. */
   candidatesUntilMs: number;
   /** The number of registered instances, excluding copies made by service definitions. */
@@ -105,6 +108,7 @@ export function emptyCatalog(): Catalog {
     failures: 0,
     contested: new Set(),
     containers: new Set(),
+    electionLeases: new Set(),
     candidatesUntilMs: -1,
     instanceCount: 0,
     instanceCost: 0,
@@ -242,6 +246,7 @@ function indexHealth(
   difference: 1 | -1,
 ): void {
   if (addressOwnerOf(record)) catalog.containers[difference > 0 ? 'add' : 'delete'](entry);
+  if (isElectionLease(record)) catalog.electionLeases[difference > 0 ? 'add' : 'delete'](entry);
   const failure = failureOf(record);
   if (failure === undefined) return;
   catalog.failures += difference;

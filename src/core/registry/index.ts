@@ -124,4 +124,9 @@ export { MAX_PREVIOUS_TOKENS, overlapEndMs, usesPreviousToken } from './access/r
 export { derivedGrants } from './access/leak.ts';
 export { type LimitUse, WARNING_FRACTION } from './limit-use.ts';
 export { reservesShares } from './shares.ts';
-export { isElectionLease, isStandbyRecord, restartTimeoutOfRecord } from './codec/body-scan.ts';
+export {
+  isElectionLease,
+  isOutsiderRecord,
+  isStandbyRecord,
+  restartTimeoutOfRecord,
+} from './codec/body-scan.ts';

@@ -93,6 +93,8 @@ export interface Registry extends StateMachine {
   countOf(namespace: string, serviceName: string): number;
   /** Whether the service lists a healthy instance, which may be a copy or a last resort. */
   hasHealthy(namespace: string, serviceName: string): boolean;
+  /** The leases of services with one active instance. The order differs between nodes. */
+  electionLeases(): readonly InstanceRecord[];
   /** Instance counts by status for up to `limit` services, including recently emptied ones. */
   countServices(limit: number): Steps<ServiceCounts>;
   /** The part of `countServices` that has no instances. */
@@ -205,6 +207,7 @@ export function createRegistry(
     },
     countOf: (namespace, name) => findService(state.catalog, namespace, name)?.total ?? 0,
     hasHealthy: (namespace, name) => hasHealthy(findService(state.catalog, namespace, name)),
+    electionLeases: () => Array.from(state.catalog.electionLeases, ({ record }) => record),
     countServices: (limit) => countServices(state, limit),
     emptyServices: (limit, isWanted) => listEmptyServices(state, limit, isWanted),
     revisionOf: (namespace, name) => findService(state.catalog, namespace, name)?.revision,

@@ -1,6 +1,7 @@
 // The order in which the console and the CLI list services, and why an empty one has no instance.
 import { durationText } from '../lib/time-text.ts';
 import type { LastInstance__Output } from '../schema/gen/rollcall/v1/LastInstance.ts';
+import { releaseCodeOf } from './election.ts';
 
 /** Absent if the service has instances, or if the removal is not known. */
 export type LastInstance = Readonly<LastInstance__Output> | null | undefined;
@@ -15,9 +16,18 @@ const FAILURES = new Map([
 /** `rollcall run` and the host agent deregister a crashed process. 130 and 143 are stop signals. */
 const CRASH = /exited with code (?!(?:0|130|143)\b)|^container (?:exited|has no address)$/;
 
+/** The cause, if the code of a removal's reason states a failure. */
+export function failureOfRemoval(reason: string): string | undefined {
+  const code = releaseCodeOf(reason);
+  if (code === undefined) return FAILURES.get(reason);
+  return code === 'lease_released' ? undefined : reason.slice(code.length + 1).trim();
+}
+
 /** Whether the last instance was removed on purpose. */
-export const wasStopped = (last: LastInstance): boolean =>
-  last ? !FAILURES.has(last.reason) && !CRASH.test(last.reason) : false;
+export function wasStopped(last: LastInstance): boolean {
+  if (!last || failureOfRemoval(last.reason) !== undefined) return false;
+  return releaseCodeOf(last.reason) !== undefined || !CRASH.test(last.reason);
+}
 
 /** For example `missed heartbeats 3 min ago`. */
 export function removalText(

@@ -34,9 +34,15 @@ test('read options do not leak into the defaults of later requests', () => {
 
 test('one value is encoded for both protocols, without properties that the message lacks', () => {
   const reason = { instanceId: 'a', status: 'draining', sentence: '\u2028', secret: 'x' } as const;
-  const message = { revision: 2 ** 40, summary: '', reasons: [reason], ...NO_OUTAGE };
+  const message = {
+    revision: 2 ** 40,
+    summary: '',
+    reasons: [reason],
+    ...NO_OUTAGE,
+    electionProblems: [],
+  };
   expect(runSteps(jsonEncoderOf('ExplainResponse')(message))).toBe(
-    '{"revision":"1099511627776","summary":"","reasons":[{"instance_id":"a","status":"draining","sentence":"\\u2028"}],"outage_cause":"","outage_example_id":""}',
+    '{"revision":"1099511627776","summary":"","reasons":[{"instance_id":"a","status":"draining","sentence":"\\u2028"}],"outage_cause":"","outage_example_id":"","election_problems":[]}',
   );
   const bytes = encoderOf('ExplainResponse')(message);
   expect(Registry.service.Explain.responseDeserialize(bytes)).toEqual({
@@ -45,6 +51,7 @@ test('one value is encoded for both protocols, without properties that the messa
     reasons: [{ instance_id: 'a', status: 'DRAINING', sentence: '\u2028' }],
     outage_cause: '',
     outage_example_id: '',
+    election_problems: [],
   });
 });
 
@@ -55,6 +62,7 @@ test('a long list is encoded as JSON in several steps', () => {
     summary: '',
     reasons: Array.from({ length: 100 }, () => reason),
     ...NO_OUTAGE,
+    electionProblems: [],
   };
   expect([...jsonEncoderOf('ExplainResponse')(message)].length).toBeGreaterThan(10);
 });

@@ -41,6 +41,7 @@ describe('Explain', () => {
       revision: '4',
       outage_cause: '',
       outage_example_id: '',
+      election_problems: [],
       summary: sentence,
       reasons: [reason],
     });
@@ -55,6 +56,7 @@ describe('Explain', () => {
       reasons: [plain],
       outage_cause: '',
       outage_example_id: '',
+      election_problems: [],
     });
     expect((await http.fetch('/v1/services/payment/explain')).json).toEqual(toApiJson(ofService));
   });

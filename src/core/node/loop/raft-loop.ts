@@ -17,6 +17,7 @@ import type { Checks } from '../checks/checks.ts';
 import type { Components } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Freshness } from '../runtime/freshness.ts';
+import type { CrashLoopDetector } from '../history/crash-loops.ts';
 import type { Leases } from '../leases/lease-table.ts';
 import type { Applier } from '../state/applier.ts';
 import type { IdleSleep } from './idle-sleep.ts';
@@ -56,6 +57,7 @@ interface Context
   readonly hub: NodeWatchHub;
   readonly leases: Leases;
   readonly checks: Checks;
+  readonly crashLoops: CrashLoopDetector;
   readonly snapshotPull: SnapshotPull;
   readonly snapshotInstaller: SnapshotInstaller;
   readonly streams: Streams;
@@ -218,13 +220,14 @@ export class RaftLoop {
   }
 
   /** Passes the changes of one entry to the watchers first, then to leases and checks. */
-  publish(group: RevisionChanges): void {
-    const { hub, leases, checks, counters } = this.#node;
+  publish(group: RevisionChanges, unixTimeMs: number): void {
+    const { hub, leases, checks, counters, crashLoops } = this.#node;
     hub.publish(group);
     for (const change of group.changes) {
       leases.applied(change);
       checks.applied(change);
       counters.applied(change);
+      crashLoops.applied(change, unixTimeMs);
     }
   }
 

@@ -45,7 +45,8 @@ export function appliedPointOf(
 
 /** Receives the effects of applying, synchronously and in log order. */
 interface ApplyListener {
-  publish(group: RevisionChanges): void;
+  /** `unixTimeMs` is the command's timestamp. */
+  publish(group: RevisionChanges, unixTimeMs: number): void;
   entryApplied(
     entry: LogEntry,
     body: CommandBody | undefined,
@@ -209,7 +210,7 @@ export class Applier {
     const command = entryCommand(entry);
     const applied = command === undefined ? undefined : registry.apply(command);
     grantEvents.poll();
-    if (applied?.group !== undefined) loop.publish(applied.group);
+    if (command && applied?.group) loop.publish(applied.group, command.header.unixTimeMs);
     loop.entryApplied(entry, command?.body, applied);
     // All nodes compare their state hashes at these indexes (guarantee G12).
     if (entry.index % HASH_INTERVAL === 0) hashes.reportOwn(entry.index, registry.meta().hash);

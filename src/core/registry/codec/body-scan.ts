@@ -2,6 +2,7 @@
 // summaries use this, so the catalogue can keep each record only in encoded form.
 import protobuf from 'protobufjs/minimal.js';
 import { assert } from '../../../shared/lib/assert.ts';
+import { isCopyId } from '../../../shared/model/copy-id.ts';
 import { activeId, CAMPAIGN_KEY, STANDBY_KEY } from '../../../shared/model/election.ts';
 import { RESTART_TIMEOUT_KEY, restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
 import { SUBSET_KEY } from '../../../shared/model/mirror-status.ts';
@@ -145,6 +146,13 @@ export const restartTimeoutOfRecord = (record: InstanceRecord): number =>
 
 export const isStandbyRecord = (record: InstanceRecord): boolean =>
   hasMetadataKey(record, STANDBY_KEY);
+
+/** `isOutsider`, without decoding the record. */
+export const isOutsiderRecord = (record: InstanceRecord): boolean =>
+  record.status === 'healthy' &&
+  !isCopyId(record.instanceId) &&
+  !isElectionLease(record) &&
+  metadataValueOf(record, STANDBY_KEY) !== record.instanceId;
 
 const VERSION = 9;
 const ZONE = 11;

@@ -11,7 +11,10 @@ import {
   isStandby,
   successors,
 } from '../../../shared/model/election.ts';
+import { outsiderProblem } from '../../../shared/model/election-problems.ts';
+import type { ElectionProblem__Output as Problem } from '../../../shared/schema/gen/rollcall/v1/ElectionProblem.ts';
 import type { Instance__Output as Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
+import { bestEffort } from '../best-effort.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { timeText } from '../history-pages.ts';
 import { listAllInstances } from '../list-instances.ts';
@@ -50,7 +53,8 @@ export function addActive(program: Command, context: CliContext): void {
       const { namespace = '' } = flags;
       const all = await listAllInstances(client, { namespace, services: [name] });
       const lease = all.find(isActiveLease);
-      if (!flags.resign) show(all, flags, context);
+      if (!flags.resign)
+        show(all, await findProblems(client, namespace, name, all), flags, context);
       if (lease === undefined) {
         const hint = all.length > 0 ? '' : await similarServiceHint(client, namespace, name);
         const remedy = all.some(isStandby)
@@ -80,7 +84,29 @@ export function addActive(program: Command, context: CliContext): void {
   );
 }
 
-function show(all: readonly Instance[], { json }: ActiveFlags, context: CliContext): void {
+async function findProblems(
+  client: RegistryClient,
+  namespace: string,
+  name: string,
+  all: readonly Instance[],
+): Promise<readonly Problem[]> {
+  const explanation = await bestEffort(() => client.explain({ namespace, service_name: name }));
+  if (explanation?.election_problems.length) return explanation.election_problems;
+  // Nodes of 0.6.0 report none.
+  const outsiders = all.some(isActiveLease) ? all.filter(isOutsider) : [];
+  return outsiders
+    .slice(0, 1)
+    .map((one) =>
+      outsiderProblem({ namespace: one.namespace, name }, outsiders.length, one.instance_id),
+    );
+}
+
+function show(
+  all: readonly Instance[],
+  problems: readonly Problem[],
+  { json }: ActiveFlags,
+  context: CliContext,
+): void {
   const active = all.find(isActiveLease);
   const standbys = [...new Set([...successors(all), ...all.filter(isStandby)])];
   const rows = [...(active ? [active] : []), ...standbys].map((one) => [
@@ -92,14 +118,12 @@ function show(all: readonly Instance[], { json }: ActiveFlags, context: CliConte
     one.instance_id,
   ]);
   if (json)
-    context.print(jsonLine({ active: active ?? null, token: active?.generation ?? '', standbys }));
+    context.print(
+      jsonLine({ active: active ?? null, token: active?.generation ?? '', standbys, problems }),
+    );
   else if (rows.length > 0)
     context.print(formatTable(['role', 'address', 'token', 'status', 'since', 'id'], rows));
-  const other = active && all.find(isOutsider);
-  if (other)
-    context.warn(
-      printable(`rollcall: warning: ${other.instance_id} also gets traffic, outside the election`),
-    );
+  for (const { sentence } of problems) context.warn(printable(`rollcall: warning: ${sentence}`));
 }
 
 async function handOver(

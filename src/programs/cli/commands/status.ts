@@ -1,5 +1,5 @@
-// `rollcall status`: shows the status that each node reports, and the problems of mirrors and of
-// protected services.
+// `rollcall status`: shows the status that each node reports, and the problems of mirrors,
+// protected services and elections.
 import { overloadWarnings } from '../../../shared/model/split-traffic.ts';
 import type { Command } from 'commander';
 import {

@@ -46,7 +46,7 @@ function outageLines(protection: Protection, command: string): readonly string[]
   return limited([...protection.outages, ...others].map(lineOf), omitted, 'down or recovering');
 }
 
-/** One line for each problem of a protected service, the worst first. */
+/** One line for each problem of a protected service or an election, the worst first. */
 export function protectionReport(protection: Protection, command: string): readonly string[] {
   const { suspended } = protection;
   const conflicts = protection.address_conflicts.map(
@@ -57,8 +57,10 @@ export function protectionReport(protection: Protection, command: string): reado
     (one) =>
       `${qualifiedName(one)} has lost most of its instances: ${one.failed} failed, ${one.healthy} healthy: see ${command} explain --service ${argumentsOf(one)}`,
   );
+  const elections = protection.election_problems.map(({ sentence }) => sentence);
   return [
     ...outageLines(protection, command),
+    ...limited(elections, protection.more_election_problems, 'problems of elections'),
     ...limited(conflicts, protection.more_address_conflicts, 'with an address conflict'),
     ...limited(degraded, protection.more_degraded, 'with most instances lost'),
     ...suspended.map(

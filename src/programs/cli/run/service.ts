@@ -15,6 +15,7 @@ import { pendingText } from '../options/drain-option.ts';
 import { servedOnlyBy } from '../options/force-option.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import { CLOSED_PORT_KEY } from './closed-port.ts';
+import { warnOfElection } from './election-warning.ts';
 import type { PortState } from './program-host.ts';
 import { restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
 import { blockersText } from '../../../shared/model/blockers-text.ts';
@@ -223,6 +224,7 @@ export class ServiceLifecycle {
     log(`registered ${instances.map(describe).join(', ')}`);
     await Promise.all([
       this.#registrar.renew(stop),
+      warnOfElection(this.#options.client, instances, log, stop),
       ...closed.map((one) => this.#serveOnceOpen(one, startMs + portWaitMs)),
     ]);
   }

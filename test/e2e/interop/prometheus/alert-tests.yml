@@ -258,6 +258,35 @@ tests:
           - labels: '{alertname="RollcallServiceDegraded",namespace="shop",service="payment"}'
             value: 1
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 6m, exp_samples: [] }
+  - name: a crash loop that a restarted node has not counted yet, and its end
+    interval: 30s
+    input_series:
+      - series: 'rollcall_crash_loop_failures{instance="a",namespace="shop",service="billing"}'
+        values: _x4 3+3x4 stale
+      - series: 'rollcall_crash_loop_failures{instance="b",namespace="shop",service="billing"}'
+        values: _x4 3 stale
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: [] }
+      - expr: 'count without (alertstate, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - labels: '{alertname="RollcallCrashLoop",namespace="shop",service="billing"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 6m, exp_samples: [] }
+  - name: an outsider for one scrape, and one that stays
+    interval: 30s
+    input_series:
+      - series: 'rollcall_election_outsiders{instance="a",namespace="shop",service="billing"}'
+        values: _ _ 1 stale _x4 1x4 stale
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: [] }
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: [] }
+      - expr: 'count without (alertstate, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - labels: '{alertname="RollcallElectionOutsider",namespace="shop",service="billing"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 8m, exp_samples: [] }
   - name: services exceed the limit
     interval: 30s
     input_series:

@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { defined } from '../../../../src/shared/lib/assert.ts';
+import { activeId, CAMPAIGN_KEY } from '../../../../src/shared/model/election.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { httpAddressesOf } from '../../../support/http-addresses.ts';
@@ -78,6 +79,20 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
     checks: n === 2 ? [] : checks,
   }));
   await send('POST', first, '/register/batch', { instances });
+  // One active instance is in a crash loop, and another has an outsider.
+  const leaseOf = (name: string) => ({
+    ...fields,
+    service_name: name,
+    instance_id: activeId(name),
+    port: 6,
+    metadata: { [CAMPAIGN_KEY]: '1' },
+  });
+  for (let n = 0; n < 3; n++) {
+    await send('POST', first, '/register', leaseOf('billing'));
+    await send('DELETE', first, '/instances/billing:active?reason=lease_failed:crashed');
+  }
+  await send('POST', first, '/register', leaseOf('mail'));
+  await send('POST', first, '/register', { ...fields, service_name: 'mail', port: 7 });
 }
 
 const firing = (alert: string, labels = ''): string =>
@@ -93,6 +108,8 @@ async function checkAlerts(
   for (const alert of [payment, firing('NoFailureTolerance'), firing('BackupTooOld')]) {
     if ((await prometheus.countSeries(alert)) > 0) throw new Error(`${alert} fires too early`);
   }
+  await prometheus.untilData(firing('CrashLoop', 'service="billing"'));
+  await prometheus.untilData(firing('ElectionOutsider', 'service="mail"'));
   for (const id of ['p1', 'p2']) await send('DELETE', first, `/instances/${id}`);
   await prometheus.untilData(`count(${payment}) == 1`);
   await send('POST', first, '/register', {

@@ -33,6 +33,7 @@ export async function startSite(options: FixtureOptions = {}) {
     (await list(service)).map(({ instance_id: id, status }) => `${id} ${status}`).join(', ');
   return {
     ...fixture,
+    fixture,
     client,
     list,
     statuses,
