@@ -38,5 +38,5 @@ export { hasProtection, hasRules } from '../shared/model/definition-rules.ts';
 export { clientHeader } from './core/client-name.ts';
 export { runCandidate } from './election/candidate.ts';
 export { ElectionView } from './election/election-view.ts';
-export type { Tenure } from './election/holder.ts';
+export type { Failure, Tenure } from './election/holder.ts';
 export { isConflict, isExpired, Lease } from './election/lease.ts';

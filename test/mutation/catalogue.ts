@@ -2,6 +2,7 @@
 // paper warns about.
 import type { Mutant } from './mutant.ts';
 import { accessMutants } from './mutants/access-mutants.ts';
+import { activeInstanceMutants } from './mutants/active-instance-mutants.ts';
 import { addressMutants } from './mutants/address-mutants.ts';
 import { checkMutants } from './mutants/check-mutants.ts';
 import { corruptionMutants } from './mutants/corruption-mutants.ts';
@@ -25,7 +26,14 @@ export const groups: Readonly<Record<string, readonly Mutant[]>> = {
   raft: [...electionMutants, ...logMutants],
   storage: [...memberMutants, ...snapshotMutants, ...corruptionMutants],
   reads: [...readMutants, ...leaseMutants, ...checkMutants],
-  state: [...stateMutants, ...journalMutants, ...addressMutants, ...watchMutants, ...drainMutants],
+  state: [
+    ...stateMutants,
+    ...journalMutants,
+    ...addressMutants,
+    ...watchMutants,
+    ...drainMutants,
+    ...activeInstanceMutants,
+  ],
   api: [...definitionMutants, ...protectionMutants, ...dnsMutants, ...tlsMutants, ...accessMutants],
 };
 

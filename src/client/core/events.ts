@@ -70,6 +70,8 @@ export type ClientEvent =
       readonly service: string;
       readonly state: 'standby' | 'waiting' | 'active' | 'resigning' | 'error';
       readonly message: string;
+      /** Names the cause of some errors, such as `ended` or `outsider`. */
+      readonly problem?: string;
     }
   /** The cache file cannot be read or written. The client works without it. */
   | { readonly kind: 'cache-file'; readonly reason: string }
@@ -78,7 +80,7 @@ export type ClientEvent =
 
 export type EmitEvent = (event: ClientEvent) => void;
 
-/** Without a logger, the first event of each of these kinds becomes a process warning. */
+/** Without a logger, the first event of each of these kinds and problems becomes a process warning. */
 const WARNINGS: ReadonlySet<ClientEvent['kind']> = new Set([
   'outage',
   'refused',
@@ -101,8 +103,11 @@ const ALIASES: Partial<Record<ClientEvent['kind'], string>> = {
   'grant-ends': 'grant-expiring',
 };
 
+const topicOf = (event: ClientEvent): string =>
+  event.kind === 'election' ? `${event.kind} ${event.problem}` : event.kind;
+
 export function createEventEmitter(logger: Logger | undefined): EmitEvent {
-  const unwarned = new Set(WARNINGS);
+  const warned = new Set<string>();
   return (event) => {
     const published = channel(`rollcall:client:${event.kind}`);
     if (published.hasSubscribers) published.publish(event);
@@ -110,7 +115,8 @@ export function createEventEmitter(logger: Logger | undefined): EmitEvent {
     if (alias !== undefined) channel(`rollcall:client:${alias}`).publish(event);
     const [level, line] = logLineOf(event);
     if (logger !== undefined) logger[level](`rollcall: ${printable(line)}`);
-    else if (level === 'warn' && unwarned.delete(event.kind)) {
+    else if (level === 'warn' && WARNINGS.has(event.kind) && !warned.has(topicOf(event))) {
+      warned.add(topicOf(event));
       const code = `ROLLCALL_${event.kind.toUpperCase().replaceAll('-', '_')}`;
       const text =
         event.kind === 'outage'

@@ -1,5 +1,6 @@
 // The SDK's access to environment variables, time and randomness.
 import { randomBytes } from 'node:crypto';
+import { uptime } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { unquote } from '../../shared/lib/unquote.ts';
 import type { ClientRuntime } from './runtime.ts';
@@ -9,6 +10,14 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 /** The real runtime. `sleep` does not keep the process alive. */
 export const processRuntime: ClientRuntime = {
   now: () => performance.now(),
+  uptimeMs() {
+    try {
+      return 1000 * uptime();
+    } catch {
+      // A sandbox may deny it.
+      return Number.NaN;
+    }
+  },
   unixNow: () => Date.now(),
   random: () => Math.random(),
   sleep: (delayMs, signal) =>

@@ -3,6 +3,8 @@
 export interface ClientRuntime {
   /** Monotonic milliseconds. */
   now(): number;
+  /** Milliseconds of a coarse clock that, unlike `now`, counts a suspend. NaN if unknown. */
+  uptimeMs?(): number;
   /** Unix milliseconds; gRPC deadlines are wall-clock times. */
   unixNow(): number;
   /** Uniform in [0, 1). */

@@ -1,24 +1,44 @@
 // A candidate for the one active instance of a service: a standby until it has the lease, then its
 // holder, and then the last standby in line.
 import { instanceAddress } from '../../shared/lib/address.ts';
-import { activeId, CAMPAIGN_KEY, STANDBY_KEY, successors } from '../../shared/model/election.ts';
+import {
+  activeId,
+  CAMPAIGN_KEY,
+  READS_CODES_KEY,
+  STANDBY_KEY,
+  successors,
+} from '../../shared/model/election.ts';
 import { ClientError } from '../core/client-error.ts';
 import { Registrar } from '../registration/registrar.ts';
 import { ElectionView } from './election-view.ts';
-import { type ElectionState, Holder, type HolderOptions } from './holder.ts';
+import { type ElectionState, type Failure, Holder, type HolderOptions } from './holder.ts';
 import { isExpired, Lease, type LeaseSpec } from './lease.ts';
+import { oldClusterWarning, outsiderWarning } from './warnings.ts';
 
 /** Each standby campaigns this long after the one before it. */
 const STAGGER_MS = 200;
 const RETRY_MS = 1000;
+/**
+ * A lease with checks that looks expired is replaced after this time, in which a live holder with a
+ * failing check resigns. Nodes before 0.6.0 keep a dead holder's lease as a last resort too.
+ */
+const LAST_RESORT_MS = 2000;
+/** The default time for the first pass of a check. It doubles each time that it was too short. */
+const STARTUP_MS = 30_000;
+const MAX_STARTUP_MS = 32 * STARTUP_MS;
 /** A former holder waits before it campaigns, twice as long after each failure in a row. */
 const MIN_BACKOFF_MS = 1000;
 const MAX_BACKOFF_MS = 30_000;
 const LEAVE_TIMEOUT_MS = 2000;
 
-export interface CandidateOptions extends HolderOptions {
+export interface CandidateOptions extends Omit<HolderOptions, 'startupMs'> {
   /** Its id is that of the standby. */
   readonly instance: LeaseSpec;
+  /** How long a check that has never passed may fail. Default: see `STARTUP_MS`. */
+  readonly startupMs?: number | undefined;
+  /** Called after the release. `count` includes the failures that came shortly before. */
+  readonly onFailure: (failure: Failure, count: number) => void;
+  readonly warn: (problem: 'outsider' | 'old-cluster', message: string) => void;
 }
 
 /**
@@ -40,6 +60,8 @@ class Candidate {
   #holder: Holder | undefined;
   #failure: ClientError | undefined;
   #lastMessage = '';
+  #lastOutsider: string | undefined;
+  #startupMs = STARTUP_MS;
 
   constructor(options: CandidateOptions) {
     const { api, instance, newRequestId } = options;
@@ -65,17 +87,18 @@ class Candidate {
     void this.#watch(ended.signal);
     try {
       await this.#joinLine();
-      for (let backoffMs = 0; ; ) {
+      void this.#warnOfOldCluster();
+      for (let failures = 0; ; ) {
         const lease = await this.#campaign();
         if (lease === undefined) break;
         const startMs = runtime.now();
-        const { hasFailed } = await this.#hold(lease);
-        const isRepeated = hasFailed && runtime.now() - startMs < MAX_BACKOFF_MS;
-        backoffMs = Math.max(
-          MIN_BACKOFF_MS,
-          isRepeated ? Math.min(2 * backoffMs, MAX_BACKOFF_MS) : 0,
-        );
-        await runtime.sleep(backoffMs, this.#stop.signal);
+        const { failure } = await this.#hold(lease);
+        if (failure === undefined || runtime.now() - startMs >= MAX_BACKOFF_MS) failures = 0;
+        if (failure !== undefined) this.#options.onFailure(failure, ++failures);
+        if (failure?.kind === 'startup')
+          this.#startupMs = Math.min(2 * this.#startupMs, MAX_STARTUP_MS);
+        const backoffMs = MIN_BACKOFF_MS * 2 ** Math.max(0, failures - 1);
+        await runtime.sleep(Math.min(backoffMs, MAX_BACKOFF_MS), this.#stop.signal);
       }
     } finally {
       stop.removeEventListener('abort', onStop);
@@ -114,12 +137,26 @@ class Candidate {
           resumeToken: '',
           signal,
           retryForever: true,
-        }))
+        })) {
           this.#view.apply(message);
+          if (!message.more) this.#warnOfOutsider();
+        }
       } catch (error) {
         this.#onError(error);
       }
     }
+  }
+
+  #warnOfOutsider(): void {
+    const warning = outsiderWarning(this.#view);
+    if (warning && warning !== this.#lastOutsider) this.#options.warn('outsider', warning);
+    this.#lastOutsider = warning;
+  }
+
+  async #warnOfOldCluster(): Promise<void> {
+    if (this.#stop.signal.aborted) return;
+    const warning = await oldClusterWarning(this.#options.api, this.#stop.signal);
+    if (warning) this.#options.warn('old-cluster', warning);
   }
 
   /** Resolves once the standby is registered, or has been stopped. */
@@ -145,7 +182,12 @@ class Candidate {
     };
     for (; !signal.aborted; await api.runtime.sleep(RETRY_MS, signal)) {
       try {
-        await this.#registrar.register([record], signal);
+        const marked = { ...record, metadata: { ...metadata, [READS_CODES_KEY]: '1' } };
+        await this.#registrar.register([marked], signal).catch((error: unknown) => {
+          // The key is optional, and the metadata may be at its limit.
+          if (!(error instanceof ClientError) || error.status !== 'INVALID_ARGUMENT') throw error;
+          return this.#registrar.register([record], signal);
+        });
         this.#hasJoined = true;
         onJoined();
         if ((await this.#registrar.renew(signal)) === 'stopped') break;
@@ -204,7 +246,8 @@ class Candidate {
       const rank = successors(records.values()).findIndex(
         (one) => one.instance_id === instance.instance_id,
       );
-      const waitMs = rank < 0 ? Infinity : vacantSinceMs + rank * STAGGER_MS - nowMs;
+      const delayMs = rank * STAGGER_MS + (lease?.checks.length ? LAST_RESORT_MS : 0);
+      const waitMs = rank < 0 ? Infinity : vacantSinceMs + delayMs - nowMs;
       if (waitMs <= 0) return;
       const own = records.get(instance.instance_id);
       // An operator's set-status must not send requests to a program that is not running.
@@ -221,8 +264,8 @@ class Candidate {
   }
 
   async #hold(lease: Lease): Promise<Holder> {
-    const { api, report } = this.#options;
-    const holder = new Holder(this.#options, lease, this.#view);
+    const { api, report, startupMs = this.#startupMs } = this.#options;
+    const holder = new Holder({ ...this.#options, startupMs }, lease, this.#view);
     this.#holder = holder;
     this.#inLine.abort();
     const joined = new AbortController();

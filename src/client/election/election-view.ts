@@ -3,7 +3,7 @@ import { activeId } from '../../shared/model/election.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
-import { releaseReason } from './lease.ts';
+import { isReleased } from './release.ts';
 
 export class ElectionView {
   /** That of the last complete message; undefined before the first. */
@@ -30,8 +30,11 @@ export class ElectionView {
 
   apply({ reset, more, changes, revision }: WatchResponse__Output): void {
     const last = changes.findLast(({ instance }) => instance?.instance_id === this.#leaseId);
-    if (last?.kind === 'REMOVE' && last.reason === releaseReason(this.lease?.generation ?? ''))
-      this.releasedAt = Number(revision);
+    if (last !== undefined) {
+      const isVacated =
+        last.kind === 'REMOVE' && isReleased(last.reason, this.lease?.generation ?? '');
+      this.releasedAt = isVacated ? Number(revision) : Number.NEGATIVE_INFINITY;
+    }
     if (reset && !this.#isPartial) this.#next = new Map();
     for (const { kind, instance } of changes) {
       if (instance && kind === 'PUT') this.#next.set(instance.instance_id, instance);

@@ -5,8 +5,9 @@ import { ClientError } from '../core/client-error.ts';
 import { drainOrSkip } from '../core/drain.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { ElectionView } from './election-view.ts';
-import { isConflict, type Lease, releaseReason } from './lease.ts';
+import { isConflict, type Lease } from './lease.ts';
 import { lockDelayMs } from './lock-delay.ts';
+import { type Release, releaseReason } from './release.ts';
 
 /** Fractions of the TTL, from the sending of the last acknowledged renewal. */
 const RENEW_AT = 0.1;
@@ -14,8 +15,17 @@ const STOP_AT = 2 / 3;
 const DEADLINE_AT = 0.9;
 /** A renewal tries three nodes before the work has to stop. */
 const ATTEMPT_FRACTION = 1 / 6;
+/** Timers do not count a suspend of the host, so only polling notices one. */
+const SUSPEND_POLL_MS = 50;
 
 export type ElectionState = 'standby' | 'waiting' | 'active' | 'resigning' | 'error';
+
+/** Why a tenure ended against the plan. */
+export interface Failure {
+  /** `ended`: the work, by itself. `startup`: a check never passed. */
+  readonly kind: 'ended' | 'check' | 'startup' | 'maintenance';
+  readonly text: string;
+}
 
 export interface Tenure {
   /** The fencing token, a decimal integer. */
@@ -24,19 +34,19 @@ export interface Tenure {
   readonly resigning: AbortSignal;
   /** Aborted when the work must stop. */
   readonly signal: AbortSignal;
-  /** Aborted if the work is still running at the deadline. */
+  /** Aborted, with a message, if the work is still running at the deadline or its stop timeout. */
   readonly overdue: AbortSignal;
   /** Puts the instance into rotation. */
   serve(): Promise<void>;
   /** Drains the instance, and then aborts `signal`. */
-  resign(reason: string): void;
+  resign(reason: string, failure?: Failure['kind']): void;
 }
 
 export interface HolderOptions {
   readonly api: RegistryApi;
   readonly newRequestId: () => string;
-  /** The lease is released once this has settled. */
-  readonly work: (tenure: Tenure) => Promise<void>;
+  /** The lease is released once this has settled. Resolves with a description of its end. */
+  readonly work: (tenure: Tenure) => Promise<string>;
   /** Called before the work starts and after each renewal, with a monotonic time. */
   readonly onDeadline?: (deadlineMs: number) => void;
   readonly report: (state: ElectionState, message: string) => void;
@@ -44,6 +54,8 @@ export interface HolderOptions {
   readonly minDrainMs: number;
   /** How long after `serve` a check that has never passed may fail. */
   readonly startupMs: number;
+  /** How long the work may run after `signal`. Absent if the work enforces its own limit. */
+  readonly stopTimeoutMs?: number;
 }
 
 export class Holder implements Tenure {
@@ -55,15 +67,16 @@ export class Holder implements Tenure {
   readonly signal: AbortSignal = this.#stopping.signal;
   readonly overdue: AbortSignal = this.#overdue.signal;
   readonly token: string;
-  /** The work ended by itself, or its check failed. */
-  hasFailed = false;
+  failure: Failure | undefined;
   readonly #options: HolderOptions;
   readonly #lease: Lease;
   readonly #view: ElectionView;
   /** The lock delay has passed. */
   #isExclusive = false;
+  #release: Release = { code: 'lease_released', text: '' };
   #serving: Promise<void> | undefined;
   #mustPassFromMs = Number.POSITIVE_INFINITY;
+  #hasPassed = false;
 
   constructor(options: HolderOptions, lease: Lease, view: ElectionView) {
     this.#options = options;
@@ -77,6 +90,7 @@ export class Holder implements Tenure {
     const { work, report, onDeadline } = this.#options;
     void this.#keepRenewing();
     void this.#monitor();
+    this.signal.addEventListener('abort', () => void this.#limitStop());
     try {
       await this.#awaitLockDelay();
       // After a pause of this process, the monitor's timer may not have fired yet.
@@ -84,20 +98,23 @@ export class Holder implements Tenure {
       if (this.resigning.aborted) return;
       report('active', `active, with fencing token ${this.token}`);
       onDeadline?.(this.#timeAt(DEADLINE_AT));
-      await work(this);
-      this.hasFailed ||= !this.resigning.aborted;
+      const end = await work(this);
+      if (!this.resigning.aborted) this.#setCause(end, 'ended');
     } catch (error) {
-      // Work that was abandoned at the deadline may still be running.
-      this.#isExclusive &&= !this.overdue.aborted;
+      // Work that was abandoned may still be running.
+      this.#release = this.overdue.aborted
+        ? { code: 'lease_abandoned', text: 'the work did not stop' }
+        : { code: 'lease_failed', text: 'the work ended with an error' };
       throw error;
     } finally {
-      for (const controller of [this.#resigning, this.#stopping, this.#ended]) controller.abort();
+      for (const controller of [this.#ended, this.#resigning, this.#stopping]) controller.abort();
     }
   }
 
   /** Call after `run`. */
   release(): Promise<ClientError | undefined> {
-    return this.#lease.release(this.#isExclusive ? releaseReason(this.token) : '');
+    const reason = releaseReason(this.#release, this.token, this.#view.records.values());
+    return this.#lease.release(this.#isExclusive ? reason : '');
   }
 
   serve(): Promise<void> {
@@ -105,11 +122,17 @@ export class Holder implements Tenure {
     return this.#serving;
   }
 
-  resign(reason: string): void {
+  resign(reason: string, failure?: Failure['kind']): void {
     if (this.resigning.aborted) return;
+    this.#setCause(reason, failure);
     this.#options.report('resigning', `resigning: ${reason}`);
     this.#resigning.abort();
     void this.#drain(reason).finally(() => this.#stopping.abort());
+  }
+
+  #setCause(text: string, kind?: Failure['kind']): void {
+    this.#release = { code: kind ? 'lease_failed' : 'lease_released', text };
+    this.failure = kind && { kind, text };
   }
 
   #timeAt(fraction: number): number {
@@ -146,12 +169,22 @@ export class Holder implements Tenure {
   async #monitor(): Promise<void> {
     const { runtime } = this.#options.api;
     const { signal } = this.#ended;
+    const pollMs = runtime.uptimeMs ? SUSPEND_POLL_MS : Number.POSITIVE_INFINITY;
     while (!signal.aborted) {
       this.#inspect();
-      if (runtime.now() >= this.#timeAt(DEADLINE_AT)) return this.#overdue.abort();
+      if (runtime.now() >= this.#timeAt(DEADLINE_AT))
+        return this.#overdue.abort('the work did not stop before the end of its lease');
       const dueMs = this.#timeAt(this.signal.aborted ? DEADLINE_AT : STOP_AT);
-      await this.#view.changed(Math.max(1, dueMs - runtime.now()), signal);
+      await this.#view.changed(Math.max(1, Math.min(pollMs, dueMs - runtime.now())), signal);
     }
+  }
+
+  async #limitStop(): Promise<void> {
+    const { api, stopTimeoutMs } = this.#options;
+    if (stopTimeoutMs === undefined) return;
+    await api.runtime.sleep(stopTimeoutMs, this.#ended.signal);
+    if (!this.#ended.signal.aborted)
+      this.#overdue.abort(`the work did not stop within stopTimeoutMs (${stopTimeoutMs} ms)`);
   }
 
   #inspect(): void {
@@ -165,19 +198,19 @@ export class Holder implements Tenure {
     if (!isOwn || this.resigning.aborted) return;
     const condition = conditionOf(record);
     const isFailing = record.checks.length > 0 && ['failing', 'last_resort'].includes(condition);
-    if (record.status === 'HEALTHY') this.#mustPassFromMs = Number.NEGATIVE_INFINITY;
+    this.#hasPassed ||= record.status === 'HEALTHY';
     if (condition === 'draining') this.resign('a handover was requested');
     else if (record.maintenance) {
       // Only a node before 0.6.0 stores this mode for a lease.
-      this.hasFailed = true;
-      this.resign(`maintenance mode: end it with rollcall maintenance off ${record.instance_id}`);
-    } else if (isFailing && nowMs >= this.#mustPassFromMs) {
-      this.hasFailed = true;
-      this.resign('a health check fails');
-    }
+      const remedy = `end it with rollcall maintenance off ${record.instance_id}`;
+      this.resign(`maintenance mode: ${remedy}`, 'maintenance');
+    } else if (isFailing && this.#hasPassed) this.resign('a health check fails', 'check');
+    else if (isFailing && nowMs >= this.#mustPassFromMs)
+      this.resign(`a health check has not passed within ${this.#options.startupMs} ms`, 'startup');
   }
 
   #stopNow(reason: string): void {
+    if (!this.resigning.aborted) this.#setCause(reason);
     this.#options.report('resigning', `stopping: ${reason}`);
     this.#resigning.abort();
     this.#stopping.abort();

@@ -7,6 +7,8 @@ import type { CallContext } from '../core/registry-client.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 
 const RELEASE_TIMEOUT_MS = 2000;
+/** Some systems report their uptime in whole seconds. */
+const UPTIME_RESOLUTION_MS = 1000;
 
 export type LeaseSpec = InstanceSpec & { readonly ttl_ms: number };
 
@@ -16,16 +18,18 @@ interface Identity {
   readonly generation: string;
 }
 
-/** The expiry brake or protection may keep the record of a lease that has missed its TTL. */
-export function isExpired(lease: Instance__Output): boolean {
-  const condition = conditionOf(lease);
-  return (
-    condition === 'missed_heartbeats' || (condition === 'last_resort' && lease.checks.length === 0)
-  );
+/** A reading of the monotonic clock, and of the one that also counts a suspend. */
+interface Timestamp {
+  readonly nowMs: number;
+  readonly uptimeMs: number;
 }
 
-/** States that this holder and all earlier ones have stopped. */
-export const releaseReason = (token: string): string => `released by the holder of token ${token}`;
+/**
+ * The expiry brake or protection may keep the record of a lease that has missed its TTL. A last
+ * resort with checks may instead have failed one of them.
+ */
+export const isExpired = (lease: Instance__Output): boolean =>
+  ['missed_heartbeats', 'last_resort'].includes(conditionOf(lease));
 
 /** True if a conditional write found another registration, or none. */
 export const isConflict = (error: unknown): boolean =>
@@ -40,7 +44,7 @@ export class Lease {
   readonly #requestId: () => string;
   #generation = '0';
   #isLost = false;
-  #renewedAtMs = Number.NEGATIVE_INFINITY;
+  #renewed: Timestamp = { nowMs: Number.NEGATIVE_INFINITY, uptimeMs: Number.NaN };
 
   constructor(client: RegistryCalls, spec: LeaseSpec, requestId: () => string) {
     this.ttlMs = spec.ttl_ms;
@@ -54,15 +58,20 @@ export class Lease {
     return { namespace, instance_id, generation: this.#generation };
   }
 
-  /** When the last acknowledged renewal was sent, on the monotonic clock. */
+  /**
+   * When the last acknowledged renewal was sent, on the monotonic clock. That clock stands still
+   * while the host is suspended, so a suspend moves this time back.
+   */
   get renewedAtMs(): number {
-    return this.#renewedAtMs;
+    const [then, now] = [this.#renewed, this.#timestamp()];
+    const suspendedMs = now.uptimeMs - then.uptimeMs - (now.nowMs - then.nowMs);
+    return then.nowMs - (suspendedMs > UPTIME_RESOLUTION_MS ? suspendedMs : 0);
   }
 
   /** The time for which the lease cannot expire; 0 once it is lost. */
   get remainingMs(): number {
     if (this.#isLost) return 0;
-    return Math.max(0, this.#renewedAtMs + this.ttlMs - this.#client.runtime.now());
+    return Math.max(0, this.renewedAtMs + this.ttlMs - this.#client.runtime.now());
   }
 
   /** Registers the lease in place of `generation`, or if it is absent. False on a conflict. */
@@ -71,7 +80,7 @@ export class Lease {
     generation: string | undefined,
     context: CallContext,
   ): Promise<boolean> {
-    const sentMs = this.#client.runtime.now();
+    const sent = this.#timestamp();
     const request = {
       instance: { ...this.#spec, metadata: { ...this.#spec.metadata, ...metadata } },
       ...(generation === undefined ? { if_absent: true } : { if_generation: generation }),
@@ -79,7 +88,7 @@ export class Lease {
     };
     try {
       this.#generation = (await this.#client.register(request, context)).generation;
-      this.#renewedAtMs = sentMs;
+      this.#renewed = sent;
       return true;
     } catch (error) {
       if (isConflict(error)) return false;
@@ -89,12 +98,12 @@ export class Lease {
 
   /** Returns the revision of the responding node. */
   async renew(context: CallContext): Promise<string> {
-    const sentMs = this.#client.runtime.now();
+    const sent = this.#timestamp();
     const { failures, revision } = await this.#client.heartbeat(
       { beats: [this.identity] },
       { ...context, timeoutMs: this.remainingMs },
     );
-    if (failures.length === 0) this.#renewedAtMs = sentMs;
+    if (failures.length === 0) this.#renewed = sent;
     else this.markLost();
     return revision;
   }
@@ -114,5 +123,10 @@ export class Lease {
       if (!(error instanceof ClientError)) throw error;
       return isConflict(error) ? undefined : error;
     }
+  }
+
+  #timestamp(): Timestamp {
+    const { runtime } = this.#client;
+    return { nowMs: runtime.now(), uptimeMs: runtime.uptimeMs?.() ?? Number.NaN };
   }
 }

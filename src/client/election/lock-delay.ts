@@ -4,7 +4,8 @@ import type { HistoryEntry__Output } from '../../shared/schema/gen/rollcall/v1/H
 import { ClientError } from '../core/client-error.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 import type { ElectionView } from './election-view.ts';
-import { type Lease, releaseReason } from './lease.ts';
+import type { Lease } from './lease.ts';
+import { isReleased } from './release.ts';
 
 /** A restore raises the revision by at least this much (docs/adr/0017). */
 const RESTORE_GAP = 2 ** 40;
@@ -52,8 +53,7 @@ function delayAfter(
     // A backup does not show the holders that followed it.
     const hasEnded =
       change.kind === 'REMOVE' && successor - Number(holder.generation) < RESTORE_GAP;
-    if (hasEnded && reason === releaseReason(holder.generation))
-      return { delayMs, isComplete: true };
+    if (hasEnded && isReleased(reason, holder.generation)) return { delayMs, isComplete: true };
     delayMs ??= 0;
     if (hasEnded && reason === 'ttl_expired' && from === '') elapsedMs += holder.ttl_ms;
     else delayMs = Math.max(delayMs, Math.max(holder.ttl_ms, lease.ttlMs) - elapsedMs);

@@ -7,13 +7,19 @@ import { validNamespace } from '../core/names.ts';
 import { randomHex } from '../core/process.ts';
 import { buildInstance, withoutWildcardHost } from '../registration/definition.ts';
 import { type OtherServer, untilListening } from '../registration/server-address.ts';
-import { DRAIN_MS, parseTimeouts, Shutdown } from '../registration/shutdown.ts';
+import { DRAIN_MS, parseTimeout, parseTimeouts, Shutdown } from '../registration/shutdown.ts';
 import { shutDownOnSignal } from '../registration/signals.ts';
 import type { ActiveOptions, ActiveWork } from '../registration/options.ts';
-import { runCandidate } from './candidate.ts';
-import type { Tenure } from './holder.ts';
+import { type CandidateOptions, runCandidate } from './candidate.ts';
+import type { Failure, Tenure } from './holder.ts';
 
-const STARTUP_MS = 30_000;
+const STOP_TIMEOUT_MS = 30_000;
+
+const REMEDIES: Partial<Record<Failure['kind'], string>> = {
+  ended: 'that resigns, so keep its promise pending until signal is aborted',
+  check: 'see why with rollcall history',
+  startup: 'the next attempt gets twice as long; see the result with rollcall history',
+};
 
 interface ActiveParts {
   readonly api: RegistryApi;
@@ -34,6 +40,7 @@ export async function runActive(parts: ActiveParts, options: ActiveOptions): Pro
     throw new TypeError('runActive: fixed() cannot elect an instance: use testRegistry()');
   const namespace = validNamespace(options.namespace ?? parts.namespace);
   const timeouts = parseTimeouts(options);
+  const stopTimeoutMs = parseTimeout('stopTimeoutMs', options.stopTimeoutMs) ?? STOP_TIMEOUT_MS;
   const bound = server === undefined ? { host: '::', port: 1 } : await untilListening(server);
   const definition = withoutWildcardHost({ ...options, ttlMs: options.ttlMs || LEASE_TTL_MS });
   const stopping = new AbortController();
@@ -73,8 +80,8 @@ export async function runActive(parts: ActiveParts, options: ActiveOptions): Pro
         newRequestId: () => randomHex(16),
         drainMs: timeouts.drainMs ?? DRAIN_MS,
         minDrainMs: timeouts.minDrainMs ?? 0,
-        startupMs: STARTUP_MS,
-        report: (state, message) => emit({ kind: 'election', service, state, message }),
+        stopTimeoutMs,
+        ...reporters(service, emit),
         work: (tenure) => runWork(work, tenure, shutdown),
       },
       stop,
@@ -91,14 +98,28 @@ export async function runActive(parts: ActiveParts, options: ActiveOptions): Pro
   }
 }
 
-async function runWork(work: ActiveWork, tenure: Tenure, shutdown: Shutdown): Promise<void> {
+function reporters(
+  service: string,
+  emit: EmitEvent,
+): Pick<CandidateOptions, 'report' | 'warn' | 'onFailure'> {
+  const warn = (problem: string, message: string): void =>
+    emit({ kind: 'election', service, state: 'error', message, problem });
+  return {
+    report: (state, message) => emit({ kind: 'election', service, state, message }),
+    warn,
+    onFailure: ({ kind, text }) => warn(kind, [text, REMEDIES[kind] ?? []].flat().join(': ')),
+  };
+}
+
+async function runWork(work: ActiveWork, tenure: Tenure, shutdown: Shutdown): Promise<string> {
   const { token, signal, resigning, overdue } = tenure;
   // A keep-alive connection would tie its client to the former holder.
   shutdown.keepConnections();
   resigning.addEventListener('abort', () => shutdown.drainConnections(() => !signal.aborted));
   const deadline = new Promise<never>((_, reject) => {
-    const problem = 'the work did not stop before the end of its lease: exit the process';
-    overdue.addEventListener('abort', () => reject(new Error(problem)));
+    overdue.addEventListener('abort', () =>
+      reject(new Error(`${String(overdue.reason)}: exit the process`)),
+    );
   });
   void tenure.serve();
   try {
@@ -106,4 +127,5 @@ async function runWork(work: ActiveWork, tenure: Tenure, shutdown: Shutdown): Pr
   } catch (error) {
     if (!signal.aborted || (error as Error | undefined)?.name !== 'AbortError') throw error;
   }
+  return 'the function of runActive returned before its signal was aborted';
 }

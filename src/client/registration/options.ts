@@ -18,7 +18,13 @@ export interface RegisterOptions extends Definition, ShutdownOptions {
 }
 
 /** `id` names the standby, `ttlMs` defaults to 10000, and `signal` ends the candidacy. */
-export type ActiveOptions = Omit<RegisterOptions, 'status' | 'permanent'>;
+export interface ActiveOptions extends Omit<RegisterOptions, 'status' | 'permanent'> {
+  /**
+   * How long the work may run after its `signal` is aborted, from 0 to 3600000 milliseconds. Then
+   * `runActive` rejects, and a standby takes over one TTL later. Default 30000.
+   */
+  readonly stopTimeoutMs?: number;
+}
 
 /** Works until `signal` is aborted. `token` is the fencing token, a decimal integer. */
 export type ActiveWork = (lease: {

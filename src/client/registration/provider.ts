@@ -35,7 +35,7 @@ export interface ProviderParts {
 const RETRY_MS = 1000;
 /** How long `close` waits for the work of `runActive`, which may itself be waiting for `close`. */
 const CLOSE_WAIT_MS = 25_000;
-const ACTIVE_OPTIONS = {
+const INSTANCE_OPTIONS = {
   id: true,
   host: true,
   port: true,
@@ -55,7 +55,8 @@ const ACTIVE_OPTIONS = {
   signal: true,
   ...TIMEOUT_OPTIONS,
 } as const;
-const REGISTER_OPTIONS = { ...ACTIVE_OPTIONS, status: true, permanent: true } as const;
+const ACTIVE_OPTIONS = { ...INSTANCE_OPTIONS, stopTimeoutMs: true } as const;
+const REGISTER_OPTIONS = { ...INSTANCE_OPTIONS, status: true, permanent: true } as const;
 
 const closeOption = ({ close }: RegisterOptions): RegisterOptions['close'] =>
   close === undefined || typeof close === 'function'

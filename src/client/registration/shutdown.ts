@@ -80,18 +80,22 @@ const POLL_MS = 10;
 export function parseTimeouts(options: ShutdownOptions, strict?: 'drainMs'): ShutdownOptions {
   const names = Object.keys(TIMEOUT_OPTIONS) as readonly (keyof ShutdownOptions)[];
   const entries = names.flatMap((name) => {
-    const given: unknown = options[name];
-    if (given === undefined) return [];
-    const value = typeof given === 'string' && given.trim() !== '' ? Number(given) : given;
-    if (typeof value === 'number' && value >= 0 && value <= MAX_TIMEOUT_MS) return [[name, value]];
-    const text = typeof given === 'number' ? given : JSON.stringify(given);
-    const problem = `${name}: ${text} is not from 0 to ${MAX_TIMEOUT_MS} milliseconds`;
-    // Version 0.2.0 accepted null, false and ''.
-    if (name === strict && Number(given) !== 0) throw new TypeError(problem);
-    warnInvalidOption(problem);
-    return [];
+    const value = parseTimeout(name, options[name], name === strict);
+    return value === undefined ? [] : [[name, value]];
   });
   return Object.fromEntries(entries) as ShutdownOptions;
+}
+
+/** Like `parseTimeouts`, for one option. */
+export function parseTimeout(name: string, given: unknown, isStrict = false): number | undefined {
+  if (given === undefined) return undefined;
+  const value = typeof given === 'string' && given.trim() !== '' ? Number(given) : given;
+  if (typeof value === 'number' && value >= 0 && value <= MAX_TIMEOUT_MS) return value;
+  const text = typeof given === 'number' ? given : JSON.stringify(given);
+  const problem = `${name}: ${text} is not from 0 to ${MAX_TIMEOUT_MS} milliseconds`;
+  // Version 0.2.0 accepted null, false and ''.
+  if (isStrict && Number(given) !== 0) throw new TypeError(problem);
+  return warnInvalidOption(problem);
 }
 
 const now = (): number => processRuntime.now();

@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import protobuf from 'protobufjs';
 import { BlockingQueries } from '../../../src/integrations/consul/api/blocking-queries.ts';
 import { consulRoutes } from '../../../src/integrations/consul/api/server.ts';
-import { releaseReason } from '../../../src/client/election/lease.ts';
+import { legacyReason } from '../../../src/client/election/release.ts';
 import { loadCommands } from '../../../src/programs/cli/commands/all.ts';
 import { EXIT } from '../../../src/shared/lib/exit-codes.ts';
 import { activeId, CAMPAIGN_KEY, STANDBY_KEY } from '../../../src/shared/model/election.ts';
@@ -35,7 +35,7 @@ const ELECTION_SURFACE = [
   `election lease ${activeId('SERVICE')}`,
   `election metadata ${CAMPAIGN_KEY}`,
   `election metadata ${STANDBY_KEY}`,
-  `election reason ${releaseReason('TOKEN')}`,
+  `election reason ${legacyReason('TOKEN')}`,
 ];
 
 function* protoSurface(object: protobuf.ReflectionObject): Generator<string> {

@@ -100,6 +100,7 @@ export function sdkApi(
   };
   return {
     runtime,
+    endpoints: [],
     timeoutMs: TIMEOUT_MS,
     register: unary('Register'),
     deregister: unary('Deregister'),

@@ -92,6 +92,8 @@ class Election {
       minDrainMs: 0,
       startupMs: 0,
       report: () => undefined,
+      warn: () => undefined,
+      onFailure: () => undefined,
       onDeadline: (deadlineMs: number) => {
         host.isWorking = isRunning(host);
         host.deadlineMs = deadlineMs;
@@ -101,7 +103,7 @@ class Election {
     runCandidate(options, host.stop.signal).catch((error: unknown) => this.#fail(String(error)));
   }
 
-  async #work(host: Host, tenure: Tenure): Promise<void> {
+  async #work(host: Host, tenure: Tenure): Promise<string> {
     const token = Number(tenure.token);
     const last = this.#tokens.at(-1) ?? 0;
     if (token <= last) this.#fail(`token ${token} follows ${last}`);
@@ -114,6 +116,7 @@ class Election {
     while (host.isWorking && !tenure.signal.aborted) await runtime.sleep(TTL_MS, tenure.signal);
     await runtime.sleep(this.#pick([0, TTL_MS]), tenure.overdue);
     host.isWorking = false;
+    return 'the watchdog has ended the work';
   }
 
   #injectFault(): void {

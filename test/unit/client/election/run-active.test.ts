@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { type ActiveOptions, type ActiveWork, fixed } from '../../../../src/client/sdk.ts';
-import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
+import { type TestRegistry, testRegistry } from '../../../../src/client/testing/test-registry.ts';
 
 const LEASE = 'billing:active';
 const untilAborted: ActiveWork = ({ signal }) => once(signal, 'abort');
@@ -12,9 +12,10 @@ function election() {
   /** The ports of the candidates whose work is running. */
   const working = new Set<number>();
   const tokens: number[] = [];
+  const warnings: string[] = [];
   async function start(port: number, work = untilAborted, options: ActiveOptions = {}) {
     const stop = new AbortController();
-    const client = registry.client({ logger: { info() {}, warn() {} } });
+    const client = registry.client({ logger: { info() {}, warn: (line) => warnings.push(line) } });
     const tracked: ActiveWork = (lease) => {
       tokens.push(Number(lease.token));
       working.add(port);
@@ -35,13 +36,13 @@ function election() {
     await registry.advance(ms);
     return [...working];
   }
-  return { registry, tokens, start, after };
+  return { registry, tokens, warnings, start, after };
 }
 
 test('the oldest standby takes over once the work has ended, with a greater token', async () => {
   const { registry, tokens, start, after } = election();
   const finish = new AbortController();
-  const first = await start(1, () => once(finish.signal, 'abort'));
+  const first = await start(1, () => once(finish.signal, 'abort'), { stopTimeoutMs: 90_000 });
   const second = await start(2);
   await start(3);
   const service = registry.client().service('billing');
@@ -80,6 +81,51 @@ test('work that outlasts its lease rejects', async () => {
   );
 });
 
+test.each([
+  ['a failing check', (registry: TestRegistry) => registry.fail(LEASE)],
+  ['a shutdown', (_: TestRegistry, stop: () => void) => stop()],
+])('hung work rejects 30 s after %s, and a standby follows one TTL later', async (_, cause) => {
+  const { registry, start, after } = election();
+  const first = await start(1, () => new Promise(() => undefined), { check: '/healthz' });
+  await start(2);
+  cause(registry, first.stop);
+  expect(await Promise.race([first.ended, after(29_999)])).toEqual([1]);
+  await after(1);
+  expect(String(await first.ended)).toContain('did not stop within stopTimeoutMs (30000 ms)');
+  expect([await after(9999), await after(1)]).toEqual([[1], [1, 2]]);
+});
+
+test('an ordinary instance beside the holder is reported once', async () => {
+  const { registry, warnings, start, after } = election();
+  await start(1);
+  registry.put('billing', { id: 'plain', host: '127.0.0.1', port: 9, status: 'starting' });
+  await after(0);
+  expect(warnings).toEqual([]);
+  for (const weight of [1, 2]) {
+    registry.put('billing', { id: 'plain', host: '127.0.0.1', port: 9, weight });
+    await after(0);
+  }
+  expect(warnings).toEqual([
+    expect.stringContaining('plain on 127.0.0.1 runs outside the election'),
+  ]);
+});
+
+test('without a logger, each problem becomes one process warning', async () => {
+  const messages: string[] = [];
+  const collect = ({ message }: Error): number => messages.push(message);
+  process.on('warning', collect);
+  onTestFinished(() => void process.off('warning', collect));
+  const registry = testRegistry();
+  await using client = registry.client();
+  registry.put('jobs', { host: '127.0.0.1', port: 9 });
+  void client.runActive('jobs', undefined, async () => {}, { host: '127.0.0.1', signals: false });
+  await registry.advance(30_000);
+  expect(messages.filter((one) => one.startsWith('rollcall: jobs:')).toSorted()).toEqual([
+    expect.stringContaining('runs outside the election'),
+    expect.stringContaining('returned before its signal was aborted'),
+  ]);
+});
+
 test("after a deregistration, the holder's TTL passes, also for a candidate that starts later", async () => {
   const { registry, start, after } = election();
   const first = await start(1, untilAborted, { ttlMs: 20_000 });
@@ -103,10 +149,11 @@ test('a failing check hands over, and the former holder does not return', async 
 });
 
 test('work that returns is restarted with backoff, and work that throws rejects', async () => {
-  const { registry, tokens, start, after } = election();
+  const { registry, tokens, warnings, start, after } = election();
   const first = await start(1, () => Promise.resolve());
   await after(30_000);
   expect(tokens).toHaveLength(5);
+  expect(warnings[0]).toContain('keep its promise pending until signal is aborted');
   first.stop();
   const { ended } = await start(2, () => Promise.reject(new Error('no database')));
   await after(1000);
