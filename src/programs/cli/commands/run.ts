@@ -30,6 +30,7 @@ import { Supervisor } from '../run/supervisor.ts';
 const EXAMPLE = 'rollcall run --service payment --port 8080 -- node server.js';
 
 interface RunFlags extends ClientFlags, InstanceSourceFlags {
+  readonly restart: boolean;
   readonly ifAbsent?: true;
   readonly drainMs: number;
   readonly minDrain: number;
@@ -50,7 +51,6 @@ const MAX_TIMEOUT_MS = 3_600_000;
 const JOB_CONTROL = new Set(['SIGSTOP', 'SIGTSTP', 'SIGTTIN', 'SIGTTOU', 'SIGCONT']);
 
 export function addRun(rootCommand: Command, context: CliContext): void {
-  const duration = durationArg('milliseconds', 0, MAX_TIMEOUT_MS);
   const command = rootCommand
     .command('run')
     .summary('run a program and keep it registered while it runs')
@@ -66,12 +66,25 @@ export function addRun(rootCommand: Command, context: CliContext): void {
   addInstanceOptions(
     command,
     'IP address or host name (default: the local address used to reach the registry)',
-  )
+  );
+  addLifecycleOptions(command);
+  addClientOptions(command, { namespace: true }).action(
+    (args: readonly string[], flags: RunFlags) => run(args, flags, context),
+  );
+}
+
+function addLifecycleOptions(command: Command): void {
+  const duration = durationArg('milliseconds', 0, MAX_TIMEOUT_MS);
+  command
     .addOption(
       new Option(
         '--single',
         'run the program on one host at a time, with ROLLCALL_FENCING_TOKEN, and stand by on the others, also after it exits; --port is optional, and the default TTL is 10s',
       ).conflicts(['ifAbsent', 'waitForSuccessor']),
+    )
+    .option(
+      '--no-restart',
+      "with --single, exit instead of standing by: with the program's exit code when it ends by itself, or with 1 when its check fails",
     )
     .option('--if-absent', 'exit if the id is already in use, instead of taking it over')
     .addOption(
@@ -113,9 +126,6 @@ export function addRun(rootCommand: Command, context: CliContext): void {
       'send SIGKILL if the program is still running this long after the stop signal',
       duration,
     );
-  addClientOptions(command, { namespace: true }).action(
-    (args: readonly string[], flags: RunFlags) => run(args, flags, context),
-  );
 }
 
 /** Accepts a name with or without SIG, in any case, or a number. */
@@ -172,7 +182,7 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
       killAfterMs,
       successorMs: flags.waitForSuccessor,
     };
-    if (flags.single) return runSingle(args, service, options);
+    if (flags.single) return runSingle(args, service, { ...options, once: !flags.restart });
     const supervisor = new Supervisor(new ServiceLifecycle(service), options, context, log);
     context.host.onSignal((signal) => supervisor.onSignal(signal));
     return supervisor.run(args, initial[0]?.service_name);

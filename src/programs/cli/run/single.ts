@@ -1,15 +1,18 @@
 // `rollcall run --single`: runs the program only while this process holds the service's lease.
 import {
   createRegistryApi,
+  type Failure,
   type InstanceSpec,
   runCandidate,
   type Tenure,
 } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
+import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import { activeId, LEASE_TTL_MS } from '../../../shared/model/election.ts';
 import { newRequestId } from '../options/client-options.ts';
 import { untilReachable } from '../until-reachable.ts';
+import { failureAdvice } from './failure-advice.ts';
 import { requireProgram } from './process-host.ts';
 import { isStopSignal } from './program-host.ts';
 import { PORT_WAIT_MS, type ServiceOptions, waitForPort, wouldServe } from './service.ts';
@@ -33,13 +36,18 @@ export function checkSingle([instance, ...others]: readonly InstanceSpec[]): voi
     throw new ConfigError('--id: names the standby, and must differ on each host: omit it');
 }
 
+export interface SingleOptions extends StopOptions {
+  /** Exit, instead of standing by, once the program has ended by itself or failed its check. */
+  readonly once: boolean;
+}
+
 /** Runs until a stop signal. Resolves with the exit code of the program that it stops, or with 0. */
 export async function runSingle(
   args: readonly string[],
   service: ServiceOptions,
-  options: StopOptions,
+  options: SingleOptions,
 ): Promise<number> {
-  const { client, context, log, portWaitMs = PORT_WAIT_MS } = service;
+  const { client, context, log, portWaitMs } = service;
   // A standby would otherwise fail only at its takeover.
   requireProgram(args[0] ?? '');
   const stop = new AbortController();
@@ -60,13 +68,24 @@ export async function runSingle(
   // The successor waits for the program, so every stop has a time limit.
   const stopOptions = { ...options, killAfterMs: options.killAfterMs ?? DEFAULT_KILL_MS };
   let exitCode = 0;
-  const work = async (tenure: Tenure): Promise<void> => {
+  let code = 0;
+  const work = async (tenure: Tenure): Promise<string> => {
     supervisor = new Supervisor(serviceOf(tenure, instance, service), stopOptions, context, log);
-    const code = await supervise(supervisor, args, { tenure, instance, watchdog });
+    code = await supervise(supervisor, args, { tenure, instance, watchdog });
     supervisor = undefined;
+    const end = `the program exited with code ${code}`;
     if (stop.signal.aborted) exitCode = code;
-    else
-      log(`the program exited with code ${code}; it starts again when this process is next active`);
+    else if (!options.once) log(`${end}; it starts again when this process is next active`);
+    else if (code === 0 && !tenure.resigning.aborted) stop.abort();
+    else log(end);
+    return end;
+  };
+  const onFailure = (failure: Failure, count: number): void => {
+    if (stop.signal.aborted) return;
+    for (const line of failureAdvice(failure, { code, count, once: options.once })) log(line);
+    if (!options.once) return;
+    exitCode = failure.kind === 'ended' ? code : EXIT.failed;
+    stop.abort();
   };
   await runCandidate(
     {
@@ -77,6 +96,8 @@ export async function runSingle(
       startupMs: portWaitMs,
       report: (_, message) => log(printable(message)),
       onDeadline: (deadlineMs) => watchdog.killIn(() => deadlineMs - context.runtime.now()),
+      warn: (_, message) => log(printable(`warning: ${message}`)),
+      onFailure,
       work,
     },
     stop.signal,
@@ -125,7 +146,9 @@ function serviceOf(
   return {
     start: () => void serve(),
     async handOver({ reason, cancel }) {
-      tenure.resign(reason || 'the process is stopping');
+      // There is a reason if the program has exited before its descendants.
+      if (reason) tenure.resign(reason, 'ended');
+      else tenure.resign('the process is stopping');
       await Promise.race([aborted(tenure.signal), aborted(cancel)]);
       return true;
     },
