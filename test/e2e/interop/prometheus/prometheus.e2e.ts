@@ -92,7 +92,12 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
     await send('DELETE', first, '/instances/billing:active?reason=lease_failed:crashed');
   }
   await send('POST', first, '/register', leaseOf('mail'));
-  await send('POST', first, '/register', { ...fields, service_name: 'mail', port: 7 });
+  await send('POST', first, '/register', {
+    ...fields,
+    service_name: 'mail',
+    instance_id: 'm1',
+    port: 7,
+  });
 }
 
 const firing = (alert: string, labels = ''): string =>
