@@ -74,6 +74,7 @@ export default defineConfig([
   {
     input: {
       main: 'src/programs/cli/main.ts',
+      'lease-watchdog': 'src/programs/cli/run/lease-watchdog-main.ts',
       'server/check-thread': 'src/programs/server/check-thread.ts',
       'server/dns-thread': 'src/programs/server/dns-thread.ts',
     },

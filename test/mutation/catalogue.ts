@@ -5,6 +5,7 @@ import { accessMutants } from './mutants/access-mutants.ts';
 import { activeInstanceMutants } from './mutants/active-instance-mutants.ts';
 import { addressMutants } from './mutants/address-mutants.ts';
 import { checkMutants } from './mutants/check-mutants.ts';
+import { containmentMutants } from './mutants/containment-mutants.ts';
 import { corruptionMutants } from './mutants/corruption-mutants.ts';
 import { definitionMutants } from './mutants/definition-mutants.ts';
 import { dnsMutants } from './mutants/dns-mutants.ts';
@@ -34,7 +35,14 @@ export const groups: Readonly<Record<string, readonly Mutant[]>> = {
     ...drainMutants,
     ...activeInstanceMutants,
   ],
-  api: [...definitionMutants, ...protectionMutants, ...dnsMutants, ...tlsMutants, ...accessMutants],
+  api: [
+    ...definitionMutants,
+    ...protectionMutants,
+    ...dnsMutants,
+    ...tlsMutants,
+    ...accessMutants,
+    ...containmentMutants,
+  ],
 };
 
 export const mutants: readonly Mutant[] = Object.values(groups).flat();

@@ -48,6 +48,8 @@ function addEntryPoints(base: string): void {
   const directory = join(base, 'build', 'cli');
   mkdirSync(join(directory, 'server'), { recursive: true });
   writeFileSync(join(directory, 'main.js'), "import '../src/programs/cli/main.js';\n");
+  const watchdog = "import '../src/programs/cli/run/lease-watchdog-main.js';\n";
+  writeFileSync(join(directory, 'lease-watchdog.js'), watchdog);
   for (const file of ['server/check-thread.js', 'server/dns-thread.js']) {
     writeFileSync(join(directory, file), `import '../../src/programs/${file}';\n`);
   }

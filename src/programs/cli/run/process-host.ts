@@ -45,17 +45,22 @@ export const processHost: ProgramHost = {
 /** The program runs in its own POSIX session, so that Ctrl-C reaches it only after the drain. */
 async function start(
   [file = '', ...args]: readonly string[],
-  { onOrphans, warn, environment, watchdog: given }: StartOptions = {},
+  { onOrphans, warn, environment, containment }: StartOptions = {},
   clientName?: string,
 ): Promise<RunningProgram> {
   const watchdog =
-    given ??
+    containment?.prepare() ??
     startWatchdog(({ message }) =>
       warn?.(`the program will keep running if this command is killed: ${message}`),
     );
   let child: ChildProcess;
   try {
-    const env = { ROLLCALL_CLIENT_NAME: clientName, ...process.env, ...environment };
+    const env = {
+      ROLLCALL_CLIENT_NAME: clientName,
+      ...process.env,
+      ...environment,
+      ...watchdog.environment,
+    };
     child = spawn(file, args, { stdio: 'inherit', detached: true, env });
     if (child.pid === undefined) throw await new Promise((resolve) => child.once('error', resolve));
   } catch (error) {
@@ -65,7 +70,7 @@ async function start(
   watchdog.guard(child.pid);
   // Ignore the 'error' event of a failed `kill`: its return value reports the failure too.
   child.on('error', () => undefined);
-  const tree = new ProcessTree(child.pid);
+  const tree = new ProcessTree(child.pid, watchdog.descendants);
   let hasEnded = false;
   const waitForAll = async (code: number | null, signal: NodeJS.Signals | null) => {
     const exitCode = code ?? 128 + (signal === null ? 0 : constants.signals[signal]);

@@ -1,4 +1,4 @@
-// The live processes of a POSIX session, read from /proc (proc(5)).
+// The processes of this host, read from /proc (proc(5)).
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
@@ -18,19 +18,21 @@ export interface ProcessEntry {
  * /proc is unavailable.
  */
 export function sessionProcesses(session: number): readonly ProcessEntry[] | undefined {
+  return allPids()?.flatMap((pid) => {
+    const stat = readStat(pid);
+    return stat?.session !== session || 'ZX'.includes(stat.state) ? [] : [stat];
+  });
+}
+
+/** Returns undefined if /proc is unavailable. */
+export function allPids(): readonly number[] | undefined {
   try {
     // A /proc of another PID namespace describes other processes.
     if (readlinkSync('/proc/self') !== String(process.pid)) return undefined;
   } catch {
     return undefined;
   }
-  return readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name))
-    .flatMap((name) => {
-      const stat = readStat(name);
-      if (stat?.session !== session || 'ZX'.includes(stat.state)) return [];
-      return [{ pid: Number(name), ...stat }];
-    });
+  return readdirSync('/proc').map(Number).filter(Boolean);
 }
 
 /** True if this process is in the foreground process group of a terminal. */
@@ -39,13 +41,16 @@ export function isInForeground(): boolean {
   return stat === undefined ? isatty(0) : stat.group === stat.foregroundGroup;
 }
 
-interface Stat extends Omit<ProcessEntry, 'pid'> {
+export interface Stat extends ProcessEntry {
   readonly state: string;
   readonly session: number;
   readonly foregroundGroup: number;
+  readonly threads: number;
+  /** In clock ticks since boot. Together with the pid, it identifies the process. */
+  readonly startTime: number;
 }
 
-function readStat(pid: string): Stat | undefined {
+export function readStat(pid: number | 'self'): Stat | undefined {
   const text = readProcessFile(pid, 'stat');
   if (text === '') return undefined;
   // The command name in parentheses may contain anything. The first field after it is number 3 in
@@ -53,11 +58,14 @@ function readStat(pid: string): Stat | undefined {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const field = (position: number): number => Number(fields[position - 3]);
   return {
+    pid: Number.parseInt(text, 10),
     state: fields[0] ?? '',
     parentPid: field(4),
     group: field(5),
     session: field(6),
     foregroundGroup: field(8),
+    threads: field(20),
+    startTime: field(22),
     ignoredSignals: field(33),
     caughtSignals: field(34),
   };
@@ -76,8 +84,22 @@ export const isPackageManager = ({ pid }: ProcessEntry): boolean =>
     readProcessFile(pid, 'cmdline'),
   );
 
-/** Returns '' if the process has just exited. */
-function readProcessFile(pid: number | string, name: string): string {
+/** True for su and runuser, which kill their command 2 s after a stop signal. */
+export const isSu = ({ pid }: ProcessEntry): boolean =>
+  /^(?:su|runuser)\n/.test(readProcessFile(pid, 'comm'));
+
+/** Returns the error code, if any. A negative pid is a process group. */
+export function sendSignal(pid: number, signal: NodeJS.Signals | 0): string | undefined {
+  try {
+    process.kill(pid, signal);
+    return undefined;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code;
+  }
+}
+
+/** Returns '' if the process has just exited, or if the file is not readable. */
+export function readProcessFile(pid: number | 'self', name: string): string {
   try {
     return readFileSync(`/proc/${pid}/${name}`, 'latin1');
   } catch {

@@ -1,11 +1,14 @@
 // Stops a program and its descendants from the top down: a process gets the stop signal from its
 // parent, or from `rollcall run` once its parent has exited (ADR 0023).
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Descendants } from './descendants.ts';
 import {
   hasSignal,
   isPackageManager,
   isShell,
+  isSu,
   type ProcessEntry,
+  sendSignal,
   sessionProcesses,
 } from './process-table.ts';
 
@@ -24,25 +27,32 @@ const TERMINAL_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGQUI
 export class ProcessTree {
   /** The program's pid, which is also its session and process group id. */
   readonly #pid: number;
+  readonly #descendants: Descendants | undefined;
   readonly #signalled = new Set<number>();
   /** By pid, the time at which to send the stop signal, if the process is an orphan by then. */
   readonly #dueAtMs = new Map<number, number>();
   #stopSignal: NodeJS.Signals | undefined;
   #hasExited = false;
 
-  constructor(pid: number) {
+  /** Without `descendants`, the tree is the program's session, and daemons are left alone. */
+  constructor(pid: number, descendants?: Descendants) {
     this.#pid = pid;
+    this.#descendants = descendants;
+  }
+
+  #list(): readonly ProcessEntry[] | undefined {
+    return this.#descendants ? this.#descendants.list() : sessionProcesses(this.#pid);
   }
 
   #isRunning(): boolean {
-    const processes = sessionProcesses(this.#pid);
+    const processes = this.#list();
     return processes === undefined ? sendSignal(-this.#pid, 0) !== 'ESRCH' : processes.length > 0;
   }
 
   /** Signals the program, or its orphans if it has exited. Returns false if not permitted. */
   stop(signal: NodeJS.Signals): boolean {
     this.#stopSignal = signal;
-    const processes = sessionProcesses(this.#pid);
+    const processes = this.#list();
     if (processes === undefined) {
       const isForGroup = this.#hasExited || TERMINAL_SIGNALS.has(signal);
       return isForGroup ? this.stopAll(signal) : sendSignal(this.#pid, signal) !== 'EPERM';
@@ -56,13 +66,18 @@ export class ProcessTree {
   }
 
   /**
-   * Signals the whole process group, or the whole POSIX session for SIGKILL. Returns false if that
-   * is not permitted.
+   * Signals the whole process group, or the whole tree for SIGKILL. Returns false if that is not
+   * permitted.
    */
   stopAll(signal: NodeJS.Signals): boolean {
     this.#stopSignal = signal;
     this.#signalled.add(-this.#pid);
-    for (const { pid, group, ignoredSignals } of sessionProcesses(this.#pid) ?? []) {
+    if (signal === 'SIGKILL' && this.#descendants) {
+      // A denied signal is reported by `Containment`, with the pid.
+      void this.#descendants.kill();
+      return true;
+    }
+    for (const { pid, group, ignoredSignals } of this.#list() ?? []) {
       if (signal === 'SIGKILL') sendSignal(pid, signal);
       else if (group === this.#pid && !hasSignal(ignoredSignals, signal)) this.#signalled.add(pid);
     }
@@ -79,7 +94,7 @@ export class ProcessTree {
     // Each scan of /proc delays the successor of `run --single`.
     if (!this.#isRunning()) return;
     if (wasKilled) {
-      for (const { pid } of orphans(sessionProcesses(this.#pid) ?? [])) this.#dueAtMs.set(pid, 0);
+      for (const { pid } of orphans(this.#list() ?? [])) this.#dueAtMs.set(pid, 0);
     }
     onOrphans();
     for (; this.#isRunning(); await delay(POLL_MS)) {
@@ -88,7 +103,7 @@ export class ProcessTree {
   }
 
   #signalOrphans(signal: NodeJS.Signals): void {
-    const processes = sessionProcesses(this.#pid);
+    const processes = this.#list();
     if (processes === undefined) {
       if (!this.#signalled.has(-this.#pid)) this.stopAll(signal);
       return;
@@ -102,8 +117,13 @@ export class ProcessTree {
   }
 
   #signal(target: ProcessEntry, signal: NodeJS.Signals, all: readonly ProcessEntry[]): boolean {
-    this.#signalChildren(target, signal, all);
     this.#signalled.add(target.pid);
+    // su exits with its command, which then has the whole stop timeout.
+    const commands =
+      this.#descendants && isSu(target) ? all.filter((one) => one.parentPid === target.pid) : [];
+    if (commands.length > 0)
+      return commands.map((command) => this.#signal(command, signal, all)).every(Boolean);
+    this.#signalChildren(target, signal, all);
     // A shell starts its background jobs with SIGINT and SIGQUIT ignored, so a descendant that
     // ignores the signal gets SIGTERM instead.
     const isIgnored = target.pid !== this.#pid && hasSignal(target.ignoredSignals, signal);
@@ -135,14 +155,4 @@ export class ProcessTree {
 function orphans(processes: readonly ProcessEntry[]): readonly ProcessEntry[] {
   const pids = new Set(processes.map(({ pid }) => pid));
   return processes.filter(({ parentPid }) => !pids.has(parentPid));
-}
-
-/** Returns the error code, if any. A negative pid is a process group. */
-function sendSignal(pid: number, signal: NodeJS.Signals | 0): string | undefined {
-  try {
-    process.kill(pid, signal);
-    return undefined;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code;
-  }
 }

@@ -1,5 +1,5 @@
 // The operating system interface of `rollcall run`, implemented by process-host.ts.
-import type { Watchdog } from './watchdog.ts';
+import type { Containment } from './containment.ts';
 
 /** Termination signals. The program is deregistered before it receives them. */
 export const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT'] as const;
@@ -32,8 +32,8 @@ export interface RunningProgram {
 export interface StartOptions {
   /** Added to the environment of this process. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** Default: a new one. */
-  readonly watchdog?: Pick<Watchdog, 'guard' | 'dismiss'>;
+  /** Without it, only the processes in the program's POSIX session count as descendants. */
+  readonly containment?: Containment;
   /** The program has exited, and processes that it started are still running. */
   readonly onOrphans?: (exitCode: number) => void;
   readonly warn?: (line: string) => void;

@@ -12,6 +12,7 @@ import { printable } from '../../../shared/lib/printable.ts';
 import { activeId, LEASE_TTL_MS } from '../../../shared/model/election.ts';
 import { newRequestId } from '../options/client-options.ts';
 import { untilReachable } from '../until-reachable.ts';
+import { Containment } from './containment.ts';
 import { failureAdvice } from './failure-advice.ts';
 import { requireProgram } from './process-host.ts';
 import { isStopSignal } from './program-host.ts';
@@ -22,7 +23,6 @@ import {
   type SupervisedService,
   Supervisor,
 } from './supervisor.ts';
-import { startWatchdog, type Watchdog } from './watchdog.ts';
 
 /** Throws ConfigError unless the instances can be one candidate. */
 export function checkSingle([instance, ...others]: readonly InstanceSpec[]): void {
@@ -60,18 +60,14 @@ export async function runSingle(
   const [instance] =
     (await untilReachable(service.instances, context.runtime, stop.signal, onOutage)) ?? [];
   if (instance === undefined) return 0;
-  // The watchdog starts in advance, so that it neither delays a takeover nor misses a deadline.
-  const watchdog = startWatchdog(
-    ({ message }) => log(`the watchdog has failed: ${message}`),
-    false,
-  );
+  const containment = new Containment(args, log);
   // The successor waits for the program, so every stop has a time limit.
   const stopOptions = { ...options, killAfterMs: options.killAfterMs ?? DEFAULT_KILL_MS };
   let exitCode = 0;
   let code = 0;
   const work = async (tenure: Tenure): Promise<string> => {
     supervisor = new Supervisor(serviceOf(tenure, instance, service), stopOptions, context, log);
-    code = await supervise(supervisor, args, { tenure, instance, watchdog });
+    code = await supervise(supervisor, args, { tenure, instance, containment });
     supervisor = undefined;
     const end = `the program exited with code ${code}`;
     if (stop.signal.aborted) exitCode = code;
@@ -95,26 +91,26 @@ export async function runSingle(
       newRequestId: () => newRequestId(context),
       startupMs: portWaitMs,
       report: (_, message) => log(printable(message)),
-      onDeadline: (deadlineMs) => watchdog.killIn(() => deadlineMs - context.runtime.now()),
+      onDeadline: (deadlineMs) => containment.killIn(() => deadlineMs - context.runtime.now()),
       warn: (_, message) => log(printable(`warning: ${message}`)),
       onFailure,
       work,
     },
     stop.signal,
-  ).finally(() => watchdog.dismiss());
+  ).finally(() => containment.close());
   return exitCode;
 }
 
 interface Run {
   readonly tenure: Tenure;
   readonly instance: InstanceSpec;
-  readonly watchdog: Watchdog;
+  readonly containment: Containment;
 }
 
 function supervise(
   supervisor: Supervisor,
   args: readonly string[],
-  { tenure, instance, watchdog }: Run,
+  { tenure, instance, containment }: Run,
 ): Promise<number> {
   tenure.signal.addEventListener('abort', () => supervisor.stop());
   tenure.overdue.addEventListener(
@@ -123,7 +119,7 @@ function supervise(
   );
   return supervisor.run(args, instance.service_name, {
     environment: { ROLLCALL_FENCING_TOKEN: tenure.token },
-    watchdog: { guard: watchdog.guard, dismiss: () => watchdog.guard(0) },
+    containment,
   });
 }
 

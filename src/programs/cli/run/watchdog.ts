@@ -3,26 +3,28 @@
 // close.
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import type { Descendants } from './descendants.ts';
 
 export interface Watchdog {
   /** Sets the process group to kill if this process dies. */
   readonly guard: (processGroup: number) => void;
-  /** Without a shell: also kills it after this time, even if this process is frozen. */
-  killIn(remainingMs: () => number): void;
   /** Stops the watchdog without killing the process group. */
   dismiss(): void;
+  /** With `run --single`: the further processes that it kills, and the variable that marks them. */
+  readonly descendants?: Descendants;
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 const SHELL = '/bin/sh';
 const SHELL_SCRIPT = `trap '' HUP INT QUIT TERM USR1 USR2; read -r group || exit; read -r _; kill -s KILL -- "-$group"`;
 /**
- * For deadlines, and for container images without a shell, at the cost of a second Node process. It
- * also kills the other process groups of the program's session.
+ * For container images without a shell, at the cost of a second Node process. It also
+ * kills the other process groups of the program's session.
  */
 const NODE_SCRIPT = `for (const name of ['HUP', 'INT', 'QUIT', 'TERM', 'USR1', 'USR2']) process.on('SIG' + name, () => {});
 const fs = require('node:fs');
 const attempt = (action) => { try { return action(); } catch {} };
-let group = 0, deadline = Infinity, timer;
+let group = 0;
 function kill() {
   if (group <= 1) return;
   attempt(() => process.kill(-group, 'SIGKILL'));
@@ -31,12 +33,7 @@ function kill() {
     if (Number(session) === group) process.kill(-own, 'SIGKILL');
   });
 }
-require('node:readline').createInterface(process.stdin).on('close', kill).on('line', (line) => {
-  if (line.startsWith('@')) deadline = Number(line.slice(1));
-  else group = Number(line);
-  clearTimeout(timer);
-  if (deadline < Infinity) timer = setTimeout(kill, deadline - Number(process.hrtime.bigint()) / 1e6).unref();
-});`;
+require('node:readline').createInterface(process.stdin).on('close', kill).on('line', (line) => { group = Number(line); });`;
 
 export function startWatchdog(
   onError: (error: Error) => void,
@@ -51,11 +48,6 @@ export function startWatchdog(
   child.stdin?.on('error', () => undefined);
   return {
     guard: (processGroup) => void child.stdin?.write(`${processGroup}\n`),
-    killIn(remainingMs) {
-      // All processes share this clock. A pause between the two readings moves the deadline earlier.
-      const nowMs = Number(process.hrtime.bigint()) / 1e6;
-      child.stdin?.write(`@${nowMs + remainingMs()}\n`);
-    },
     dismiss: () => void child.kill('SIGKILL'),
   };
 }

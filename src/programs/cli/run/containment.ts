@@ -1,0 +1,81 @@
+// Ensures that no descendant of the program of `run --single` outlives the lease: tracks them,
+// keeps the watchdog informed, and reports those that this process may not kill.
+import { printable } from '../../../shared/lib/printable.ts';
+import { containmentGaps } from './containment-gaps.ts';
+import { Descendants, SCAN_EVERY_MS } from './descendants.ts';
+import { hostClockMs, LeaseWatchdog } from './lease-watchdog.ts';
+import { markThisProcess } from './markers.ts';
+import { readProcessFile, sendSignal } from './process-table.ts';
+import type { Watchdog } from './watchdog.ts';
+
+/** A process that may not be killed is logged again after this time. */
+const REPORT_EVERY_MS = 60_000;
+
+export class Containment {
+  readonly #markers = markThisProcess();
+  readonly #log: (line: string) => void;
+  readonly #watchdog: LeaseWatchdog;
+  #descendants: Descendants | undefined;
+  #deadlineMs: number | undefined;
+  #reportAtMs = 0;
+
+  /** At most one per process. Logs what it cannot ensure for the program `args`. */
+  constructor(args: readonly string[], log: (line: string) => void) {
+    this.#log = log;
+    for (const gap of containmentGaps(args, this.#markers)) log(`warning: ${gap}`);
+    this.#watchdog = new LeaseWatchdog(
+      () => ({
+        markers: this.#markers,
+        lineage: this.#descendants?.lineage,
+        deadlineMs: this.#deadlineMs,
+      }),
+      log,
+    );
+    // It starts in advance, so that it neither delays a takeover nor misses a deadline.
+    this.#watchdog.start();
+  }
+
+  /** The watchdog kills the descendants after this time, even if this process is frozen. */
+  killIn(remainingMs: () => number): void {
+    // A pause between the two readings moves the deadline earlier.
+    this.#deadlineMs = hostClockMs() + remainingMs();
+    this.#watchdog.update();
+  }
+
+  /** Call just before the program starts, so that it is guarded from its first instruction. */
+  prepare(): Watchdog {
+    const descendants = new Descendants(this.#markers, () => this.#watchdog.pid);
+    this.#descendants = descendants;
+    this.#watchdog.update();
+    const scans = setInterval(() => this.#inspect(descendants), SCAN_EVERY_MS).unref();
+    return {
+      descendants,
+      environment: { [this.#markers.variable]: '1' },
+      guard: (pid) => {
+        descendants.setProgram(pid);
+        this.#watchdog.update();
+      },
+      dismiss: () => {
+        clearInterval(scans);
+        descendants.close();
+        this.#descendants = undefined;
+        this.#watchdog.update();
+      },
+    };
+  }
+
+  close(): void {
+    this.#watchdog.close();
+  }
+
+  #inspect(descendants: Descendants): void {
+    const denied = descendants.list()?.find(({ pid }) => sendSignal(pid, 0) === 'EPERM');
+    this.#watchdog.update();
+    if (denied === undefined || performance.now() < this.#reportAtMs) return;
+    this.#reportAtMs = performance.now() + REPORT_EVERY_MS;
+    const name = printable(readProcessFile(denied.pid, 'comm').trim());
+    this.#log(
+      `warning: process ${denied.pid} (${name}) belongs to another user and cannot be killed, so the lease is kept until it exits: end it as root, and start run as that user or as root`,
+    );
+  }
+}
