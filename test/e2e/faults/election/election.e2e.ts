@@ -17,6 +17,7 @@ import { Workspace } from '../chaos/traffic/incidents/workspace.ts';
 import { campaign, cutOff, killLeader } from './campaign.ts';
 import { Election, TTL_MS } from './election.ts';
 import { lateWrite, nodeExample } from './guide.ts';
+import { launcherScenarios } from './launchers.ts';
 
 const LOCK_DELAY = 'an earlier holder may still be running';
 const directory = mkdtempSync(join(tmpdir(), 'rollcall-election-'));
@@ -188,6 +189,8 @@ event(
     expect([third.name, (await election.next(third)).name]).toEqual([second.name, first.name]);
   },
 );
+
+describe.concurrent('launchers', () => launcherScenarios(site));
 
 scenario("the guide's Node example", () => nodeExample(site));
 

@@ -95,6 +95,33 @@ scenario('agent', async () => {
   return exposure('agent');
 });
 
+scenario('one active instance', async () => {
+  const page = readFileSync(join(repositoryRoot(), 'docs/guides/one-active-instance.md'), 'utf8');
+  const unit = /```ini\n([^]*?)```/
+    .exec(page)?.[1]
+    ?.replace('User=billing\n', '')
+    .replace(
+      'rollcall.internal:7400',
+      '10.0.0.1:7400 ROLLCALL_TLS_CA=/etc/rollcall-ca.crt ROLLCALL_TOKEN=/etc/rollcall-agent.token',
+    )
+    .replace('/usr/local/bin/billing', '/bin/sh -c "setsid -f sleep 700; exec sleep 600"');
+  await hosts.on(
+    1,
+    `echo '${unit}' >/etc/systemd/system/billing.service
+    systemd-analyze verify billing.service && systemctl start billing`,
+  );
+  const pidOf = async (command: string): Promise<string> =>
+    /\d+/.exec(await hosts.on(1, `systemctl status billing | grep '[0-9] ${command}'`))?.[0] ?? '';
+  await eventually(() => hosts.on(1, 'systemctl status billing')).toMatch(/\d sleep 700/);
+  const [daemon, watchdog] = [await pidOf('sleep 700'), await pidOf('lease-watchdog')];
+  const run = '$(systemctl show --property MainPID --value billing)';
+  // A stopped `run` cannot replace its watchdog.
+  await hosts.on(1, `run=${run}; kill -STOP $run; kill -KILL ${watchdog} $run`);
+  await eventually(() => hosts.on(1, `test -d /proc/${daemon} || echo gone`)).toContain('gone');
+  await hosts.on(1, 'systemctl stop billing');
+  return 'a daemon ends although run and its watchdog are killed';
+});
+
 scenario('late clock', async () => {
   hosts.setDay(-1);
   await hosts.on(1, 'systemctl restart --no-block rollcall agent');
