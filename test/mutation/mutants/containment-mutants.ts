@@ -1,7 +1,8 @@
 // Mutants of the containment of `run --single`: a descendant outlives the lease, or another process
 // is killed.
-import { inArea, type Mutant, tests } from '../mutant.ts';
+import { inArea, type Mutant, patch, tests } from '../mutant.ts';
 
+const DESCENDANTS = 'programs/cli/run/descendants.ts';
 const detector = tests('unit/programs/cli/containment-process.test.ts');
 const inFile =
   (file: string) =>
@@ -29,7 +30,14 @@ export const containmentMutants: readonly Mutant[] = [
   ),
   descendants("an older daemon's session is killed", '!foreign.has(session) && '),
   descendants("another leader's session is killed", ' && !this.#hasOtherLeader(session)'),
-  descendants('a reused pid is adopted', ' || readStat(pid)?.startTime !== startTime'),
+  inArea('containment')(
+    'a reused pid is a descendant',
+    detector,
+    DESCENDANTS,
+    ' || readStat(pid)?.startTime !== startTime',
+    '',
+    patch(DESCENDANTS, 'this.#members.get(pid) === stat.startTime', 'this.#members.has(pid)'),
+  ),
   descendants('an empty result rests on the cache', 'this.#scan(true)', 'this.#scan(false)'),
   descendants('a process ends with its main thread', ' && stat.threads <= 1'),
   descendants('the watchdog is a descendant', ' && pid !== this.#watchdogPid()'),

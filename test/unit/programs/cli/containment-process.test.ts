@@ -185,19 +185,23 @@ describe.concurrent('run --single', () => {
     await run.shows('ended with');
   });
 
-  test('does not kill the next program when it repeats SIGKILL', async () => {
-    const variable = `${markers.variable}_NEXT`;
-    const start = () => new SpawnedProgram([WORKER], { env: { [variable]: '1' } });
+  test.for([
+    ['G28: kills a descendant that starts after the first SIGKILL', false],
+    ['does not kill the next program when it repeats SIGKILL', true],
+  ] as const)('%s', async ([, hasEnded]) => {
+    const variable = `${markers.variable}_${hasEnded}`;
+    const start = () => new SpawnedProgram(['sleep', '600'], { env: { [variable]: '1' } });
     using first = start();
     await first.until('its exec', () => isSleeping(first.pid));
     const descendants = new Descendants({ ...markers, variable }, () => undefined);
     descendants.setProgram(first.pid);
     const killed = descendants.kill();
-    descendants.close();
+    if (hasEnded) descendants.close();
     using next = start();
+    // A scan must not fall into its exec, so this does not yield.
+    while (readProcessFile(next.pid, 'environ') === '' && !isGone(next.pid));
     await killed;
-    await next.prints('runs');
-    expect(isGone(next.pid)).toBe(false);
+    expect(isGone(next.pid)).toBe(!hasEnded);
   });
 
   test('G28: kills the process group without /proc, and warns', async ({ skip }) => {
