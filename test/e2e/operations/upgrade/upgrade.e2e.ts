@@ -8,6 +8,7 @@ import { repositoryRoot } from '../../../support/repository-root.ts';
 import { Certificates } from '../../../support/certificates.ts';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import { TEST_SEED } from '../../../support/test-variables.ts';
+import { handOverAcrossVersions, takeOverOnEarlierNodes } from './active-instance.ts';
 import { saveWithEarlier } from './backups.ts';
 import { Builds } from './builds.ts';
 import { enableDefinitions, keepZonePreference } from './definitions.ts';
@@ -111,6 +112,17 @@ for (const [age, entry] of earlierBuilds.entries()) {
   if (hasSdk)
     scenario(named('service definitions'), () => enableDefinitions(build(), current), FULL);
 }
+
+scenario(
+  '6e9394ed (release 0.6.0): handovers between candidates of both versions',
+  () => handOverAcrossVersions(earlier.mainOf('6e9394ed'), current.main),
+  FULL,
+);
+scenario(
+  'e4e68b3 (release 0.5.0): takeover of a protected lease with a check',
+  () => takeOverOnEarlierNodes(earlier.mainOf('e4e68b3'), current.main),
+  FULL,
+);
 
 scenario(
   'a6967ec (release 0.3.0): zone preference under a split',
