@@ -36,6 +36,8 @@ export interface CandidateOptions extends Omit<HolderOptions, 'startupMs'> {
   readonly instance: LeaseSpec;
   /** How long a check that has never passed may fail. Default: see `STARTUP_MS`. */
   readonly startupMs?: number | undefined;
+  /** Ends the candidacy after a failure, instead of standing by. */
+  readonly once?: boolean;
   /** Called after the release. `count` includes the failures that came shortly before. */
   readonly onFailure: (failure: Failure, count: number) => void;
   readonly warn: (problem: 'outsider' | 'old-cluster', message: string) => void;
@@ -269,10 +271,10 @@ class Candidate {
     this.#holder = holder;
     this.#inLine.abort();
     const joined = new AbortController();
-    holder.resigning.addEventListener(
-      'abort',
-      () => void this.#joinLine().then(() => joined.abort()),
-    );
+    holder.resigning.addEventListener('abort', () => {
+      if (this.#options.once && holder.failure) this.#shutDown();
+      void this.#joinLine().then(() => joined.abort());
+    });
     if (this.#stop.signal.aborted) this.#shutDown();
     try {
       await holder.run();

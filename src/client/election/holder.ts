@@ -205,8 +205,12 @@ export class Holder implements Tenure {
       const remedy = `end it with rollcall maintenance off ${record.instance_id}`;
       this.resign(`maintenance mode: ${remedy}`, 'maintenance');
     } else if (isFailing && this.#hasPassed) this.resign('a health check fails', 'check');
-    else if (isFailing && nowMs >= this.#mustPassFromMs)
-      this.resign(`a health check has not passed within ${this.#options.startupMs} ms`, 'startup');
+    else if (!this.#hasPassed && nowMs >= this.#mustPassFromMs && record.checks.length > 0) {
+      const problem = `a health check has not passed within ${this.#options.startupMs} ms`;
+      // Without a result, a successor would do no better.
+      if (isFailing) this.resign(problem, 'startup');
+      else this.#options.report('error', `${problem}: see rollcall explain ${record.instance_id}`);
+    }
   }
 
   #stopNow(reason: string): void {

@@ -117,7 +117,10 @@ test.each(['vacant', 'expired'])('a stale view of a %s lease replaces no holder'
   await start('late', {
     api: {
       watch: asLastResort({ watch: watchUntil(() => isCut) }),
-      register: (request) => gate.then(() => api.register(request)),
+      register: async (request) => {
+        if (request.instance?.instance_id === LEASE.instance_id) await gate;
+        return api.register(request);
+      },
     },
   });
   isCut = true;
@@ -196,11 +199,11 @@ test('a release has a code, or the reason of 0.6.0 while a standby of 0.6.0 wait
 
 test('a candidate whose metadata is at the limit still stands by', async () => {
   const { api, start, after } = election();
-  const registerBatch: RegistryApi['registerBatch'] = (request) =>
-    Object.keys(request.instances?.[0]?.metadata ?? {}).length > 1
+  const register: RegistryApi['register'] = (request) =>
+    Object.keys(request.instance?.metadata ?? {}).length > 1
       ? Promise.reject(new ClientError('limit', { fate: 'final', status: 'INVALID_ARGUMENT' }))
-      : api.registerBatch(request);
-  await start('a', { api: { registerBatch } });
+      : api.register(request);
+  await start('a', { api: { register } });
   expect(await after(0)).toEqual(['a']);
 });
 
@@ -220,6 +223,24 @@ test.each([
   expect([await after(71_500), warnings]).toEqual([active, expected]);
   const { instances } = await api.listInstances({ selector: { services: ['billing'] } });
   expect(instances.filter(({ status }) => status === 'HEALTHY')).toHaveLength(active.length);
+});
+
+test('a check without a result is reported, and does not stop the work', async () => {
+  const { start, after } = election();
+  const messages: string[] = [];
+  const checks = [{ name: 'reported', reported: { ttl_ms: 60_000 } }];
+  const report = (_: string, message: string): number => messages.push(message);
+  await start('a', { report, instance: { ...INSTANCE, ...LEASE, checks } });
+  expect(await after(40_000)).toEqual(['a']);
+  expect(messages.filter((one) => one.includes('rollcall explain billing:active'))).toHaveLength(1);
+});
+
+test('a candidate that runs once leaves no standby after a failure', async () => {
+  const { clock, api, start, after } = election();
+  await start('a', { once: true, work: () => clock.sleep(1000).then(() => 'exited') });
+  await after(30_000);
+  const { entries } = await api.history({ service_name: 'billing' });
+  expect(entries[0]?.reason).toBe('lease_failed: exited');
 });
 
 test('failures in quick succession are counted', async () => {

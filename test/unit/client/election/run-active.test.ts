@@ -90,8 +90,9 @@ test.each([
   await start(2);
   cause(registry, first.stop);
   expect(await Promise.race([first.ended, after(29_999)])).toEqual([1]);
-  await after(1);
-  expect(String(await first.ended)).toContain('did not stop within stopTimeoutMs (30000 ms)');
+  expect(String(await Promise.race([first.ended, after(1)]))).toContain(
+    'did not stop within stopTimeoutMs (30000 ms)',
+  );
   expect([await after(9999), await after(1)]).toEqual([[1], [1, 2]]);
 });
 
@@ -157,7 +158,8 @@ test('work that returns is restarted with backoff, and work that throws rejects'
   first.stop();
   const { ended } = await start(2, () => Promise.reject(new Error('no database')));
   await after(1000);
-  expect([String(await ended), registry.instances]).toEqual(['Error: no database', []]);
+  const outcome = String(await Promise.race([ended, after(0)]));
+  expect([outcome, registry.instances]).toEqual(['Error: no database', []]);
 });
 
 test('a worker has no port, and a fixed list elects nothing', async () => {
