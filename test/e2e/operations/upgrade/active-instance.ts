@@ -5,8 +5,7 @@ import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { gapMs, WorkLog } from '../../../support/work-log.ts';
 
-async function startElection(serverMain: string) {
-  const cluster = await ProcessCluster.start({ nodes: 1, main: serverMain });
+async function electionOn(cluster: ProcessCluster) {
   const { clientAddress } = await cluster.waitForLeader();
   const log = new WorkLog(join(cluster.directory, 'work'));
   const env = { ROLLCALL_ENDPOINTS: clientAddress };
@@ -14,13 +13,13 @@ async function startElection(serverMain: string) {
     new SpawnedProgram([process.execPath, main, ...args.split(' '), ...more], { env });
   const candidate = (main: string, name: string, flags = '--host 127.0.0.1'): SpawnedProgram =>
     cli(main, `run --single --service billing --id ${name} ${flags} --`, ...log.writer(name));
-  return { cluster, clientAddress, log, cli, candidate };
+  return { clientAddress, log, cli, candidate };
 }
 
 /** No planned handover waits for the lock delay, in either direction. */
 export async function handOverAcrossVersions(earlier: string, current: string): Promise<string> {
-  const { log, cli, candidate, ...election } = await startElection(current);
-  await using _cluster = election.cluster;
+  await using cluster = await ProcessCluster.start({ nodes: 1, main: current });
+  const { log, cli, candidate } = await electionOn(cluster);
   using older = candidate(earlier, 'older');
   let holder = await log.next();
   using newer = candidate(current, 'newer');
@@ -43,8 +42,8 @@ export async function handOverAcrossVersions(earlier: string, current: string): 
 
 /** These nodes keep the lease of a dead holder as a last resort. */
 export async function takeOverOnEarlierNodes(earlier: string, current: string): Promise<string> {
-  const { log, cli, candidate, clientAddress, ...election } = await startElection(earlier);
-  await using _cluster = election.cluster;
+  await using cluster = await ProcessCluster.start({ nodes: 1, main: earlier });
+  const { log, cli, candidate, clientAddress } = await electionOn(cluster);
   expect(await cli(earlier, 'protect --all').exited()).toBe(0);
   // The node's own port passes the check, also after the holder's death.
   const flags = `--host 127.0.0.1 --port ${clientAddress.split(':')[1]} --check tcp`;
