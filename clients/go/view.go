@@ -35,6 +35,7 @@ type view struct {
 	policy     *wire.CallPolicy
 	budget     retryBudget
 	unreadable bool
+	isExempt   bool // Failed instances get no probation.
 	isLost     bool // See markLost.
 	fromCache  bool
 	confirmed  time.Time
@@ -136,7 +137,7 @@ func (v *view) applyChange(change *wire.Change, wasHealthy *endpoint) {
 	}
 	if e != nil {
 		v.table = nil
-		if isFailure(change) && !e.lastResort && !v.healthyOnly {
+		if isFailure(change) && !e.lastResort && !v.healthyOnly && !v.isExempt {
 			e.Probation, v.retained[id] = true, e
 		}
 	}
@@ -162,6 +163,15 @@ func (v *view) markLost() {
 func (v *view) ageRetained(elapsed time.Duration) {
 	for _, e := range v.retained {
 		if e.remaining -= elapsed; e.remaining <= 0 {
+			v.dropIfRetained(e)
+		}
+	}
+}
+
+func (v *view) setExempt(isExempt bool) {
+	v.isExempt = isExempt
+	for _, e := range v.retained {
+		if isExempt && e.Probation {
 			v.dropIfRetained(e)
 		}
 	}

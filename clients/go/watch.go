@@ -158,6 +158,7 @@ func (w *watch) commit(message *wire.WatchResponse) {
 		v.unreadable = len(message.UnreadableServices) > 0
 	}
 	if from.inReset || len(from.buffer) == 0 {
+		v.setExempt(len(message.ExemptServices) > 0)
 		var policy *wire.CallPolicy
 		if len(message.CallPolicies) > 0 {
 			policy = message.CallPolicies[0].Policy

@@ -147,7 +147,13 @@ function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]
     close: () => undefined,
     async *watch({ selector, signal }) {
       const changes = all.filter((one) => isSelected(one, selector)).map(putOf);
-      const node = { age_ms: 0, membership_index: '0', call_policies: [], unreadable_services: [] };
+      const node = {
+        age_ms: 0,
+        membership_index: '0',
+        call_policies: [],
+        unreadable_services: [],
+        exempt_services: [],
+      };
       yield { revision: '1', resume_token: 'fixed', reset: true, more: false, changes, ...node };
       await new Promise<void>((resolve) => {
         if (signal.aborted) resolve();

@@ -338,8 +338,10 @@ function markOffline(stream: Stream): void {
   for (const service of stream.services) if (service.watchStatus === stream) service.markOffline();
 }
 
-function setPolicies({ services }: Stream, { call_policies }: WatchResponse__Output): void {
+function setPolicies({ services }: Stream, message: WatchResponse__Output): void {
+  const { call_policies, exempt_services } = message;
   for (const service of services) {
+    service.setExempt(exempt_services.includes(service.name));
     service.callPolicy = policyFrom(
       call_policies.find((one) => one.service_name === service.name)?.policy,
     );

@@ -97,6 +97,7 @@ export class WatchedService {
   readonly #listeners = new Set<() => void>();
   /** When the watch disconnected; undefined while it is connected. */
   #offlineAtMs: number | undefined;
+  #isExempt = false;
   #isExpiring = false;
   #lookups = 0;
   /** The cluster that sent the last snapshot; undefined before the first. */
@@ -215,6 +216,15 @@ export class WatchedService {
     this.#notifyListeners();
   }
 
+  /** An exempt service has no probation, except for instances that the registry has lost. */
+  setExempt(isExempt: boolean): void {
+    this.#isExempt = isExempt;
+    if (!isExempt) return;
+    const before = this.#probations.size;
+    for (const [id, one] of this.#probations) if (!one.isForgotten) this.#probations.delete(id);
+    if (this.#probations.size < before) this.#notifyListeners();
+  }
+
   /** Drops an instance on probation after a failed request. */
   reportFailure({ id, probation }: Instance): void {
     if (probation && this.#probations.delete(id)) this.#notifyListeners();
@@ -272,6 +282,7 @@ export class WatchedService {
   }
 
   #startProbation(instance: Instance, isForgotten = false): void {
+    if (this.#isExempt && !isForgotten) return;
     const untilMs = this.#runtime.now() + PROBATION_MS;
     this.#probations.set(instance.id, {
       instance: { ...instance, probation: true },

@@ -268,6 +268,7 @@ const message = (
   membership_index: '0',
   call_policies: [],
   unreadable_services: [],
+  exempt_services: [],
 });
 
 const put = (record: InstanceRecord, reason: string, actor: string): Change__Output => ({

@@ -47,6 +47,8 @@ export interface WatchMessage<Change = EncodedChange> {
   readonly membershipIndex: number;
   /** See WatchResponse.call_policies. */
   readonly callPolicies?: readonly { readonly serviceName: string; readonly policy: CallPolicy }[];
+  /** See WatchResponse.exempt_services. */
+  readonly exemptServices?: readonly string[];
   /** See WatchResponse.unreadable_services. */
   readonly unreadableServices?: readonly string[];
   /** Encoded by WatchFormat.encodeChange, in order. */

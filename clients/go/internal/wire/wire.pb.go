@@ -2464,6 +2464,7 @@ type WatchResponse struct {
 	MembershipIndex    uint64                 `protobuf:"varint,7,opt,name=membership_index,json=membershipIndex,proto3" json:"membership_index,omitempty"`
 	CallPolicies       []*ServiceCallPolicy   `protobuf:"bytes,8,rep,name=call_policies,json=callPolicies,proto3" json:"call_policies,omitempty"`
 	UnreadableServices []string               `protobuf:"bytes,9,rep,name=unreadable_services,json=unreadableServices,proto3" json:"unreadable_services,omitempty"`
+	ExemptServices     []string               `protobuf:"bytes,10,rep,name=exempt_services,json=exemptServices,proto3" json:"exempt_services,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -2557,6 +2558,13 @@ func (x *WatchResponse) GetCallPolicies() []*ServiceCallPolicy {
 func (x *WatchResponse) GetUnreadableServices() []string {
 	if x != nil {
 		return x.UnreadableServices
+	}
+	return nil
+}
+
+func (x *WatchResponse) GetExemptServices() []string {
+	if x != nil {
+		return x.ExemptServices
 	}
 	return nil
 }
@@ -3138,7 +3146,7 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\frequire_read\x18\t \x01(\bR\vrequireRead\"K\n" +
 	"\x16PartialAcknowledgement\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x15\n" +
-	"\x06in_use\x18\x02 \x03(\tR\x05inUse\"\xe7\x02\n" +
+	"\x06in_use\x18\x02 \x03(\tR\x05inUse\"\x90\x03\n" +
 	"\rWatchResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12!\n" +
 	"\fresume_token\x18\x02 \x01(\tR\vresumeToken\x12\x14\n" +
@@ -3148,7 +3156,9 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\x06age_ms\x18\x06 \x01(\rR\x05ageMs\x12)\n" +
 	"\x10membership_index\x18\a \x01(\x04R\x0fmembershipIndex\x12G\n" +
 	"\rcall_policies\x18\b \x03(\v2\".rollcall.client.ServiceCallPolicyR\fcallPolicies\x12/\n" +
-	"\x13unreadable_services\x18\t \x03(\tR\x12unreadableServices\"\xb8\x01\n" +
+	"\x13unreadable_services\x18\t \x03(\tR\x12unreadableServices\x12'\n" +
+	"\x0fexempt_services\x18\n" +
+	" \x03(\tR\x0eexemptServices\"\xb8\x01\n" +
 	"\n" +
 	"CallPolicy\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\tR\bprotocol\x12\x1d\n" +

@@ -87,6 +87,7 @@ class View:
         self.wait_until = -float("inf")  # Until then, requests are held for a successor.
         self.epoch = 0  # Counts those waits.
         self.held = 0
+        self._is_exempt = False
         self._standbys: set[str] = set()
         self._port_name = port_name
         self._on_unused = on_unused
@@ -140,9 +141,10 @@ class View:
                 self.healthy[key] = update
             if not update.instance or update.generation != before.generation:
                 self.breakers.pop(key, None)
+            is_eligible = key in gone or not (before.is_last_resort or self._is_exempt)
             if not (update.has_failed and self.has_probation):
                 self._probations.pop(key, None)
-            elif before.instance and (key in gone or not before.is_last_resort):
+            elif before.instance and is_eligible:
                 instance = replace(before.instance, probation=True)
                 self._probations[key] = _Probation(instance, is_lost=key in gone)
         if self.healthy:
@@ -151,6 +153,13 @@ class View:
             self._start_wait(one for one in departed if one)
         if is_changed:
             self._publish()
+
+    def set_exempt(self, is_exempt: bool) -> None:
+        """An exempt service has no probation, except for instances that the registry has lost."""
+        self._is_exempt = is_exempt
+        for key, probation in list(self._probations.items()):
+            if is_exempt and not probation.is_lost:
+                self.end_probation(key)
 
     def age_probations(self, elapsed: float) -> None:
         for key, probation in list(self._probations.items()):

@@ -489,10 +489,11 @@ class WatchRequest(_message.Message):
     def __init__(self, selector: _Optional[_Union[Selector, _Mapping]] = ..., resume_token: _Optional[str] = ..., acknowledge: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., acknowledges: bool = ..., partial: _Optional[_Union[PartialAcknowledgement, _Mapping]] = ..., progress_interval_ms: _Optional[int] = ..., require_read: bool = ...) -> None: ...
 
 class WatchResponse(_message.Message):
-    __slots__ = ["age_ms", "call_policies", "changes", "membership_index", "more", "reset", "resume_token", "revision", "unreadable_services"]
+    __slots__ = ["age_ms", "call_policies", "changes", "exempt_services", "membership_index", "more", "reset", "resume_token", "revision", "unreadable_services"]
     AGE_MS_FIELD_NUMBER: _ClassVar[int]
     CALL_POLICIES_FIELD_NUMBER: _ClassVar[int]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
+    EXEMPT_SERVICES_FIELD_NUMBER: _ClassVar[int]
     MEMBERSHIP_INDEX_FIELD_NUMBER: _ClassVar[int]
     MORE_FIELD_NUMBER: _ClassVar[int]
     RESET_FIELD_NUMBER: _ClassVar[int]
@@ -502,13 +503,14 @@ class WatchResponse(_message.Message):
     age_ms: int
     call_policies: _containers.RepeatedCompositeFieldContainer[ServiceCallPolicy]
     changes: _containers.RepeatedCompositeFieldContainer[Change]
+    exempt_services: _containers.RepeatedScalarFieldContainer[str]
     membership_index: int
     more: bool
     reset: bool
     resume_token: str
     revision: int
     unreadable_services: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, revision: _Optional[int] = ..., resume_token: _Optional[str] = ..., reset: bool = ..., more: bool = ..., changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., age_ms: _Optional[int] = ..., membership_index: _Optional[int] = ..., call_policies: _Optional[_Iterable[_Union[ServiceCallPolicy, _Mapping]]] = ..., unreadable_services: _Optional[_Iterable[str]] = ...) -> None: ...
+    def __init__(self, revision: _Optional[int] = ..., resume_token: _Optional[str] = ..., reset: bool = ..., more: bool = ..., changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., age_ms: _Optional[int] = ..., membership_index: _Optional[int] = ..., call_policies: _Optional[_Iterable[_Union[ServiceCallPolicy, _Mapping]]] = ..., unreadable_services: _Optional[_Iterable[str]] = ..., exempt_services: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Status(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []

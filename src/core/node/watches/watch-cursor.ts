@@ -334,8 +334,8 @@ export class Watcher implements WatchCursor, StateHolder {
   #sendProgress(): void {
     const { ring, messages } = this.#source;
     this.#arePoliciesDue = false;
-    const callPolicies = messages.callPolicies(this.#watcherGroup);
-    const header = { revision: ring.last, reset: false, more: false, callPolicies };
+    const rules = messages.serviceRules(this.#watcherGroup);
+    const header = { revision: ring.last, reset: false, more: false, ...rules };
     this.#send(messages.encode(this.#watcherGroup, this.#format, [], header), ring.last);
   }
 

@@ -64,6 +64,8 @@ const PROJECTION_BYTES = 150;
  */
 const CHANGE_BYTES = 1024;
 
+type ServiceRules = Pick<WatchMessage, 'callPolicies' | 'exemptServices'>;
+
 export class WatchMessages {
   readonly #node: Context;
   // By revision, in the order of first use.
@@ -139,7 +141,7 @@ export class WatchMessages {
     watcherGroup: MessageGroup,
     format: WatchFormat,
     changes: readonly ProjectedChange[],
-    header: Pick<WatchMessage, 'revision' | 'reset' | 'more' | 'callPolicies'>,
+    header: Pick<WatchMessage, 'revision' | 'reset' | 'more'> & ServiceRules,
   ): Uint8Array {
     return format.encodeMessage({
       resumeToken: this.token(watcherGroup, header.revision, header.more),
@@ -165,15 +167,20 @@ export class WatchMessages {
     this.#putBytes = 0;
   }
 
-  /** The call policies of the services that the group names and may read. */
-  callPolicies({
-    selector: { namespace, services, view },
-  }: MessageGroup): NonNullable<WatchMessage['callPolicies']> {
-    return services.flatMap((serviceName) => {
-      const policy = this.#node.registry.definitions.get(namespace, serviceName)?.definition
-        .callPolicy;
-      return policy && canSee(view, namespace, serviceName) ? { serviceName, policy } : [];
+  /** The call policies and exemptions of the services that the group names and may read. */
+  serviceRules({ selector: { namespace, services, view } }: MessageGroup): ServiceRules {
+    const defined = services.flatMap((serviceName) => {
+      const definition = this.#node.registry.definitions.get(namespace, serviceName)?.definition;
+      return definition && canSee(view, namespace, serviceName) ? { serviceName, definition } : [];
     });
+    return {
+      callPolicies: defined.flatMap(({ serviceName, definition: { callPolicy: policy } }) =>
+        policy ? { serviceName, policy } : [],
+      ),
+      exemptServices: defined.flatMap(({ serviceName, definition }) =>
+        definition.protection?.isOn === false ? serviceName : [],
+      ),
+    };
   }
 
   token(watcherGroup: MessageGroup, revision: Revision, more: boolean): string {

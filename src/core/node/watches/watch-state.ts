@@ -86,7 +86,7 @@ export function* readStatePart(
     revision: at,
     reset: after === undefined,
     more,
-    callPolicies: more ? [] : messages.callPolicies(watcherGroup),
+    ...(!more && messages.serviceRules(watcherGroup)),
     unreadableServices: more ? [] : unreadableServices(selector),
     ...messages.restamp(),
   });

@@ -35,6 +35,7 @@ type Added =
   | 'current'
   | 'call_policies'
   | 'unreadable_services'
+  | 'exempt_services'
   | 'call_policy'
   | 'membership_index';
 type AddedToInstance =

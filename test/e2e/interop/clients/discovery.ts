@@ -7,6 +7,8 @@ import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { Driver } from './driver.ts';
 import { Fixture, type Scenario } from './fixture.ts';
 
+const PROBATION_MS = 30_000;
+
 function put(id: string, revision: number, flags: object = {}): object {
   const address = { host: '127.0.0.1', port: 1, weight: 100, status: 'HEALTHY' };
   const instance = { namespace: 'default', service_name: 'pay', instance_id: id, ...address };
@@ -159,4 +161,22 @@ export const probation: Scenario = async (setup) => {
   // A deregistered instance gets no probation.
   await fixture.drainWaitsFor('healthy', 0);
   await picks('1');
+};
+
+export const exemption: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  await fixture.put('pay', 'earlier', { port: 1 });
+  await clients.watch('pay', ['earlier']);
+  await fixture.put('pay', 'earlier', { port: 1, ttl_ms: 2000 });
+  await fixture.hasStatuses('pay', []);
+  await clients.list(['earlier']);
+  const startMs = performance.now();
+  await fixture.rollcall('protect pay --off');
+  await clients.list([]);
+  await fixture.put('pay', 'later', { port: 2 });
+  await clients.list(['later']);
+  await fixture.put('pay', 'later', { port: 2, ttl_ms: 2000 });
+  await clients.list([]);
+  assert.ok(performance.now() - startMs < PROBATION_MS, 'a probation has run to its end');
 };

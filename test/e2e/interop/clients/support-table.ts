@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
-import { probation } from './discovery.ts';
+import { exemption, probation } from './discovery.ts';
 import type { Scenario, Setup } from './fixture.ts';
 import { only } from './installation.ts';
 import { cacheFile, learnedMembers } from './node-faults.ts';
@@ -16,6 +16,7 @@ import { missingPermission } from './settings.ts';
 export const FEATURES: Readonly<Record<string, Scenario>> = {
   'Member discovery': learnedMembers,
   Probation: probation,
+  'No probation in an exempt service': exemption,
   'Cache file': cacheFile,
   'Wildcard host and check fields': hostAndCheck,
   'Missing permission in errors': missingPermission,

@@ -27,6 +27,7 @@ const recorded = recordMessage(
     age_ms: 250,
     call_policies: [],
     unreadable_services: [],
+    exempt_services: [],
     membership_index: '1',
     changes: [
       { kind: 'PUT', instance, reason: '', actor: 'ann' },

@@ -112,6 +112,7 @@ describe('a watch message', () => {
     age_ms: 250,
     call_policies: [],
     unreadable_services: [],
+    exempt_services: [],
     membership_index: '1',
   };
 

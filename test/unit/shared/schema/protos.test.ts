@@ -94,6 +94,7 @@ describe('the proto folder', () => {
       membership_index: 7,
       call_policies: 8,
       unreadable_services: 9,
+      exempt_services: 10,
     });
     expect(numbersOf('Selector')).toEqual({
       namespace: 1,

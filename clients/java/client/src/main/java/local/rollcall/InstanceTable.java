@@ -42,6 +42,7 @@ final class InstanceTable {
   // The lock of the service guards all fields.
   final RetryBudget budget = new RetryBudget();
   Wire.CallPolicy policy = Wire.CallPolicy.getDefaultInstance();
+  private boolean isExempt;
   boolean hasPassedProbe;
   long probesResumeMs = Long.MIN_VALUE;
 
@@ -159,7 +160,7 @@ final class InstanceTable {
         endpoint.subset = record.getSubset();
         entries.put(id, new Entry(instance, endpoint, state, connectedMs));
       }
-    } else if (hasFailed && before != null && before.state != State.LAST_RESORT) {
+    } else if (hasFailed && before != null && before.state != State.LAST_RESORT && !isExempt) {
       long sinceMs = before.isOnProbation() ? before.sinceMs : connectedMs;
       State state = isPut ? State.FAILING : State.EXPIRED;
       entries.put(id, new Entry(before.instance, before.endpoint, state, sinceMs));
@@ -186,6 +187,14 @@ final class InstanceTable {
     if (entries
         .values()
         .removeIf(entry -> entry.isOnProbation() && connectedMs - entry.sinceMs >= PROBATION_MS)) {
+      listed = null;
+    }
+  }
+
+  /** An exempt service has no probation, except for instances that the registry has lost. */
+  void setExempt(boolean exempt) {
+    isExempt = exempt;
+    if (exempt && entries.values().removeIf(e -> e.isOnProbation() && e.state != State.LOST)) {
       listed = null;
     }
   }
