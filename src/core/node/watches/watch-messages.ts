@@ -173,13 +173,14 @@ export class WatchMessages {
       const definition = this.#node.registry.definitions.get(namespace, serviceName)?.definition;
       return definition && canSee(view, namespace, serviceName) ? { serviceName, definition } : [];
     });
+    const exemptServices = defined.flatMap(({ serviceName, definition }) =>
+      definition.protection?.isOn === false ? serviceName : [],
+    );
     return {
       callPolicies: defined.flatMap(({ serviceName, definition: { callPolicy: policy } }) =>
         policy ? { serviceName, policy } : [],
       ),
-      exemptServices: defined.flatMap(({ serviceName, definition }) =>
-        definition.protection?.isOn === false ? serviceName : [],
-      ),
+      ...(exemptServices.length > 0 && { exemptServices }),
     };
   }
 
