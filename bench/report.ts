@@ -1,6 +1,7 @@
 // Formats results as tables or JSON: the median and range over the rounds, and the ratio to the
 // peer system.
 import type { Target } from './targets/target.ts';
+import type { Verdict } from './verdict.ts';
 import {
   type Figure,
   generatorLimit,
@@ -13,6 +14,7 @@ export interface WorkloadReport {
   readonly workload: Workload;
   readonly results: ReadonlyMap<string, readonly Round[]>;
   readonly targets: readonly Target[];
+  readonly verdict: Verdict;
 }
 
 interface Summary {
@@ -61,7 +63,7 @@ function saturationNotes(results: WorkloadReport['results']): readonly string[] 
   );
 }
 
-function lines({ workload, results, targets }: WorkloadReport): readonly string[] {
+function lines({ workload, results, targets, verdict }: WorkloadReport): readonly string[] {
   const own = summarize(results.get('rollcall') ?? []);
   const peers = targets
     .filter(({ name }) => name !== 'rollcall')
@@ -88,6 +90,8 @@ function lines({ workload, results, targets }: WorkloadReport): readonly string[
     ...rows,
     ...invalidRounds,
     ...saturationNotes(results),
+    ...verdict.failures.map((failure) => `FAILED ${failure}`),
+    ...(verdict.isComplete && verdict.failures.length === 0 ? ['All bounds hold.'] : []),
     '',
   ];
 }
@@ -104,8 +108,9 @@ export function report(
     const systems = reports[0]?.targets.map(({ name, version }) => `${name} ${version}`) ?? [];
     return [`${systems.join(' and ')} on ${host}`, '', ...reports.flatMap(lines), ''].join('\n');
   }
-  const document = reports.map(({ workload, results, targets }) => ({
+  const document = reports.map(({ workload, results, targets, verdict }) => ({
     benchmark: workload.name,
+    failures: verdict.failures,
     command,
     host,
     systems: targets.map(({ name, version }) => ({

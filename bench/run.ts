@@ -12,6 +12,7 @@ import { startCoreDns } from './targets/coredns.ts';
 import { startEtcd } from './targets/etcd.ts';
 import { type RollcallOptions, startRollcall } from './targets/rollcall.ts';
 import type { Peer, Security, Target } from './targets/target.ts';
+import { judge } from './verdict.ts';
 import { agent } from './workloads/agent.ts';
 import { docker } from './workloads/docker.ts';
 import { bulk } from './workloads/bulk.ts';
@@ -44,6 +45,7 @@ import { replicas } from './workloads/replicas.ts';
 import { stack } from './workloads/stack.ts';
 import { stalls } from './workloads/stalls.ts';
 import { startup } from './workloads/startup.ts';
+import { survival } from './workloads/survival.ts';
 import { crowded, watch, watchWithGo } from './workloads/watch.ts';
 import { watchTrace } from './workloads/watch-trace.ts';
 import type { Round, Workload } from './workloads/workload.ts';
@@ -59,6 +61,7 @@ const workloads: readonly Workload[] = [
   failover,
   handover,
   pausing,
+  survival,
   election,
   heartbeat,
   mixed,
@@ -102,6 +105,9 @@ const workloads: readonly Workload[] = [
   flood,
 ];
 
+/** How the name of the target of `--against` begins. */
+const BASELINE = 'commit ';
+
 interface BenchOptions {
   readonly peer?: Peer;
   readonly against?: string;
@@ -113,6 +119,7 @@ interface BenchOptions {
   readonly rounds?: string;
   readonly inFlight?: string;
   readonly json?: boolean;
+  readonly verdict?: true;
 }
 
 async function measure(
@@ -148,7 +155,9 @@ async function measure(
       }
     }
   }
-  return { workload, results, targets: [...targets] };
+  const [, baseline = []] = [...results].find(([name]) => name.startsWith(BASELINE)) ?? [];
+  const verdict = judge(workload.bounds ?? [], results.get('rollcall') ?? [], baseline);
+  return { workload, results, targets: [...targets], verdict };
 }
 
 /** Appends to `targets` as they start: this build first, then the comparison target. */
@@ -182,7 +191,7 @@ async function startTargets(
   const start = async (own: RollcallOptions): Promise<void> =>
     void targets.push(await startRollcall({ nodes, flags, nodeFlags, tokens, security, ...own }));
   await start({});
-  if (baseline !== undefined) await start({ name: `commit ${against}`, checkout: baseline });
+  if (baseline !== undefined) await start({ name: BASELINE + against, checkout: baseline });
   if (grpcJs === true) await start({ name: 'grpc-js', flags: [...flags, '--grpc-server=grpc-js'] });
   if (secure === true) {
     await start({ name: 'with TLS', security: 'mtls' });
@@ -254,8 +263,12 @@ async function main(names: readonly string[], options: BenchOptions): Promise<vo
   const args = process.argv.slice(2).filter((arg) => arg !== '--json');
   const command = `npm run bench -- ${args.join(' ')}`;
   process.stdout.write(report(reports, { host, command, json: options.json === true }));
-  if (reports.some(({ results }) => [...results.values()].flat().some((round) => round.void))) {
-    process.exitCode = 1;
+  for (const { workload, results, verdict } of reports) {
+    const isUnjudged = options.verdict === true && !verdict.isComplete;
+    if (isUnjudged)
+      process.stderr.write(`${workload.name} has no verdict: it needs bounds, or --against\n`);
+    const isVoid = [...results.values()].flat().some((round) => round.void);
+    if (isUnjudged || isVoid || verdict.failures.length > 0) process.exitCode = 1;
   }
 }
 
@@ -288,6 +301,7 @@ await new Command('npm run bench --')
     '--in-flight <list>',
     'callers (watchers, kills, leases, runs) instead of the defaults, as 1,16',
   )
+  .option('--verdict', 'also exit with 1 if a workload has no bounds, or cannot check one')
   .option('--json', 'print JSON')
   .action(main)
   .parseAsync();

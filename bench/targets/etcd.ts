@@ -25,6 +25,7 @@ const rangeRequest = etcdCodec('RangeRequest');
 /** RangeResponse.kvs. */
 const rangedPairs = 2;
 const keepAliveRequest = etcdCodec('LeaseKeepAliveRequest');
+const keepAliveResponse = etcdCodec('LeaseKeepAliveResponse');
 const statusResponse = etcdCodec('StatusResponse');
 
 const paths = {
@@ -174,6 +175,32 @@ function keepAliveStream(connection: GrpcConnection, ids: readonly unknown[]): H
   };
 }
 
+const expiring: NonNullable<Target['expiring']> = async (connection, service, count, leaseMs) => {
+  const requests = await Promise.all(
+    Array.from({ length: count }, async (_, n) => {
+      const [lease, id] = [await grant(connection, leaseMs / 1000), `${service}-${n}`];
+      const [key, value] = [Buffer.from(`/${service}/${id}`), instanceValue(service, id)];
+      await connection.unary(paths.put, putRequest.encode({ key, value, lease }));
+      return keepAliveRequest.encode({ ID: lease });
+    }),
+  );
+  return (current, timeoutMs) =>
+    new Promise((resolve, reject) => {
+      const ttls: number[] = [];
+      const onMessage = (response: Buffer): void => {
+        if (ttls.push(Number(keepAliveResponse.decode(response)['TTL'] ?? 0)) < count) return;
+        resolve(ttls.filter((ttl) => ttl <= 0).length);
+        stream.close();
+      };
+      const timer = setTimeout(() => stream.close(), timeoutMs);
+      const stream = current.stream(paths.keepAlive, onMessage, (error) => {
+        clearTimeout(timer);
+        reject(error ?? new Error('the stream ended'));
+      });
+      for (const request of requests) stream.write(request);
+    });
+};
+
 async function grantMany(
   connections: readonly GrpcConnection[],
   count: number,
@@ -273,6 +300,8 @@ export async function startEtcd(
       }
       return streams;
     },
+    expiring,
+    signal: (position, signal) => void members[position]?.child?.kill(signal),
     instances: async (count) => {
       const connection = openConnection(defined(members[0], 'three members').address);
       const lease = await grant(connection, ttlMs / 1000);

@@ -141,6 +141,21 @@ function heartbeatStream(connection: GrpcConnection, ids: readonly string[]): He
   };
 }
 
+const expiring: NonNullable<Target['expiring']> = async (connection, service, count, ttl_ms) => {
+  const ids = Array.from({ length: count }, (_, n) => `${service}-${n}`);
+  const instances = ids.map((id) => ({
+    ...instance.toObject(instance.decode(instanceValue(service, id))),
+    ttl_ms,
+  }));
+  await connection.unary(path('RegisterBatch'), encode(registerBatchRequest, { instances }));
+  const request = encode(heartbeatRequest, { beats: ids.map((instance_id) => ({ instance_id })) });
+  return async (current, timeoutMs) => {
+    const response = await current.unary(path('Heartbeat'), request, timeoutMs);
+    return (heartbeatResponse.decode(response) as unknown as { failures: unknown[] }).failures
+      .length;
+  };
+};
+
 function watchService(
   connection: GrpcConnection,
   service: string,
@@ -296,6 +311,7 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
       }
       return streams;
     },
+    expiring,
     instances: async (count) => {
       await registerMany(node((await leader()) ?? 0).clientAddress, count, { ttl_ms: ttlMs });
     },

@@ -9,6 +9,9 @@ export interface HeartbeatStream {
   close(): void;
 }
 
+/** Renews a service's leases, and resolves with the number that no longer exist. */
+export type Renewal = (connection: GrpcConnection, timeoutMs: number) => Promise<number>;
+
 /** An empty node that is joining the cluster. */
 export interface JoiningNode {
   /** Whether the node has applied everything that was committed at the time of this call. */
@@ -81,6 +84,13 @@ export interface Target {
    * Returns streams that cover all of them.
    */
   leases(count: number, perMessage: number): Promise<readonly HeartbeatStream[]>;
+  /** Registers a service whose instances each have this TTL. */
+  expiring?(
+    connection: GrpcConnection,
+    service: string,
+    count: number,
+    ttlMs: number,
+  ): Promise<Renewal>;
   /** Registers `count` instances with a long TTL, in the fastest way available. */
   instances?(count: number): Promise<void>;
   /**

@@ -5,7 +5,7 @@ import { defined } from '../../src/shared/lib/assert.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import { residentMegabytes } from '../load/process-memory.ts';
 import type { Target } from '../targets/target.ts';
-import { type Figure, figure, type Workload } from './workload.ts';
+import { noRegression, type Figure, figure, type Workload } from './workload.ts';
 
 /** Time for background work to settle after startup and after the import. */
 const settleMs = { empty: 5000, full: 20_000 };
@@ -21,6 +21,7 @@ function memory(target: Target, instances: number): Figure {
 
 export const bulk: Workload = {
   name: 'bulk',
+  bounds: [noRegression(/ instances registered$/)],
   summary:
     'bulk registration in batches of 1000 (etcd: 128): seconds, server CPU, memory before and after',
   inFlight: [100_000],

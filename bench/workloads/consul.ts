@@ -12,7 +12,7 @@ import { type Load, measure, type Measured } from '../load/http-load.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import { residentMegabytes } from '../load/process-memory.ts';
 import type { Target } from '../targets/target.ts';
-import { type Figure, figure, generatorLoadName, type Workload } from './workload.ts';
+import { noRegression, type Figure, figure, generatorLoadName, type Workload } from './workload.ts';
 
 const WATCHERS = 1000;
 const WAITING = 10_000;
@@ -178,6 +178,7 @@ export const consul: Workload = {
 export const consulGo: Workload = {
   ...common,
   name: 'consul-go',
+  bounds: [noRegression(/./)],
   summary: "`consul` through Consul's Go client, which decodes every response (needs Go)",
   async run(target, { seconds, inFlight, round }) {
     const program = buildConsulClient();

@@ -19,7 +19,7 @@ interface Fault {
 }
 
 const restart = (target: Target, position: number): Promise<void> => target.restart(position);
-const kill: Fault = {
+export const kill: Fault = {
   what: 'kill -9',
   inject: (target, position) => target.kill(position),
   recover: restart,
@@ -29,7 +29,7 @@ const stop: Fault = {
   inject: (target, position) => target.kill(position, 'SIGTERM'),
   recover: restart,
 };
-const pause: Fault = {
+export const pause: Fault = {
   what: 'SIGSTOP',
   inject: async (target, position) => target.signal?.(position, 'SIGSTOP'),
   recover: async (target, position) => target.signal?.(position, 'SIGCONT'),
@@ -39,7 +39,7 @@ const pause: Fault = {
  * Takes the leader down and probes the other nodes with a new registration every 5 ms. Resolves
  * with the outage duration.
  */
-async function failOverOnce(
+export async function failOverOnce(
   target: Target,
   fault: Fault,
   label: string,
@@ -72,7 +72,7 @@ async function failOverOnce(
 }
 
 /** Resolves when the node serves a linearizable read again and a leader is known. */
-function awaitRecovery(target: Target, position: number): Promise<void> {
+export function awaitRecovery(target: Target, position: number): Promise<void> {
   return pollUntil(
     async () => {
       if ((await target.leader()) === undefined) return false;

@@ -114,7 +114,13 @@ const fleetOf = (name: string, serviceSize: number): Workload => ({
   },
 });
 
-export const fleet = fleetOf('fleet', 90);
+export const fleet: Workload = {
+  ...fleetOf('fleet', 90),
+  bounds: [
+    { figures: /(expired instances|failed calls in the mass start)$/, max: 0 },
+    { figures: /elections without a fault$/, factor: 2, slack: 1 },
+  ],
+};
 export const smallServices = fleetOf('fleet-small-services', 10);
 
 const startOf = (name: string, summary: string, dialing?: FleetOptions['dialing']): Workload => ({

@@ -87,6 +87,7 @@ function batchesOf(services: number, ports: readonly number[]) {
 
 export const massExpiry: Workload = {
   name: 'mass-expiry',
+  bounds: [{ figures: /^elections$/, max: 0 }],
   summary:
     'elections and delayed checks after 50,000 instances in 2000 protected services miss their heartbeats',
   inFlight: [50_000],

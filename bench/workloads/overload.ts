@@ -76,6 +76,11 @@ async function measure(
 
 export const overload: Workload = {
   name: 'overload',
+  bounds: [
+    { figures: /expired instances$/, max: 0 },
+    { figures: /elections$/, factor: 2, slack: 0.5 },
+    { figures: /failed heartbeats/, factor: 2, slack: 20 },
+  ],
   summary: 'a leader with a quarter of a core gets twice the calls that it can serve (needs Go)',
   inFlight: [100, 1000],
   peers: [],

@@ -3,12 +3,13 @@ import { defined } from '../../src/shared/lib/assert.ts';
 import { closedLoop } from '../load/closed-loop.ts';
 import { connectToAll } from '../load/grpc-connection.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
-import { figure, generatorLoadName, type Workload } from './workload.ts';
+import { figure, generatorLoadName, noRegression, type Workload } from './workload.ts';
 
 const serviceSize = 10;
 
 export const read: Workload = {
   name: 'read',
+  bounds: [noRegression(/^lists of /)],
   summary: `linearizable lists of ${serviceSize} instances from all nodes; etcd: a linearizable range`,
   inFlight: [64],
   warm: true,

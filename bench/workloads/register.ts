@@ -5,12 +5,13 @@ import { defined } from '../../src/shared/lib/assert.ts';
 import { closedLoop } from '../load/closed-loop.ts';
 import { connectToAll } from '../load/grpc-connection.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
-import { figure, generatorLoadName, type Workload } from './workload.ts';
+import { figure, generatorLoadName, noRegression, type Workload } from './workload.ts';
 
 const connectionCount = 9;
 
 export const register: Workload = {
   name: 'register',
+  bounds: [noRegression(/^registrations /)],
   summary: 'unary registrations with own TTL to all nodes; etcd: lease grant and put',
   inFlight: [1, 16, 256],
   warm: true,

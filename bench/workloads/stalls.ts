@@ -1,5 +1,5 @@
 // The event-loop budget: the longest stall of the leader's main thread for each RPC, HTTP route and
-// DNS, on a large catalogue that keeps changing. The goal is 50 ms of CPU.
+// DNS, on a large catalogue that keeps changing. The limit is 50 ms of CPU, garbage collection aside.
 import { openSync, readFileSync, readSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { systemRuntime } from '../../src/programs/server/system-clock.ts';
@@ -97,6 +97,10 @@ const highestTerm = async (target: Target): Promise<number> =>
 
 export const stalls: Workload = {
   name: 'stalls',
+  bounds: [
+    { figures: /^(?!elections$)/, max: BUDGET_MS },
+    { figures: /^elections$/, max: 0 },
+  ],
   summary: 'the longest event-loop stall that each RPC and route causes, with 200,000 instances',
   inFlight: [1],
   flags: [

@@ -9,6 +9,7 @@ import { startBackgroundLoad } from '../load/background-load.ts';
 import {
   figure,
   generatorLoadName,
+  noRegression,
   type Round,
   type Workload,
   type WorkloadOptions,
@@ -75,6 +76,7 @@ export const watch: Workload = {
 
 export const watchWithGo: Workload = {
   name: 'watch-go',
+  bounds: [noRegression(/, p50$/)],
   summary: 'the same through grpc-go, and for etcd through its Go client',
   inFlight: watch.inFlight,
   secure: true,

@@ -16,6 +16,13 @@ export interface Round {
   readonly void: string | undefined;
 }
 
+/** Applies to each figure whose name matches. */
+export type Bound = { readonly figures: RegExp } & (
+  | /** No round may exceed this value. */ { readonly max: number }
+  /** The mean may be this many times worse than with `--against`, and by `slack` more. */
+  | { readonly factor: number; readonly slack?: number }
+);
+
 export interface WorkloadOptions {
   readonly seconds: number;
   readonly inFlight: number;
@@ -55,6 +62,8 @@ export interface Workload {
    * them equally.
    */
   readonly concurrent?: true;
+  /** The run fails if it exceeds one of these. */
+  readonly bounds?: readonly Bound[];
   run(target: Target, options: WorkloadOptions): Promise<Round>;
 }
 
@@ -64,6 +73,9 @@ export const figure = (
   unit: string,
   better: Figure['better'],
 ): Figure => ({ name, value, unit, better });
+
+/** Two runs of one build can differ by a quarter, so only a clear regression fails. */
+export const noRegression = (figures: RegExp): Bound => ({ figures, factor: 1.4 });
 
 /** Utilization of the generator's thread, 0 to 1. */
 export const generatorLoadName = 'generator load';
