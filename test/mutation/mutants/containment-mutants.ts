@@ -44,6 +44,12 @@ export const containmentMutants: readonly Mutant[] = [
   descendants('SIGKILL is sent once', 'this.#isClosed ? [] : (this.list() ?? [])', '[]'),
   descendants('SIGKILL continues with the next program', 'this.#isClosed = true;'),
   descendants('the process group is not killed', "sendSignal(-program, 'SIGKILL');", ';'),
+  containment(
+    'there is no periodic scan',
+    'this.#inspect(descendants), SCAN_EVERY_MS',
+    'this.#inspect(descendants), 1e9',
+  ),
+  watchdog('a frozen watchdog is kept', '> MAX_UNREAD_BYTES', '> 1e12'),
   tree('only the session is awaited', 'this.#descendants ? this.#descendants.list() : '),
   tree('daemons get no SIGKILL', 'void this.#descendants.kill();'),
   tree('su kills its command early', 'isSu(target)', 'false'),

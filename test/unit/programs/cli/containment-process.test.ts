@@ -154,6 +154,26 @@ describe.concurrent('run --single', () => {
     await untilGone(worker);
   });
 
+  test('G28: notices an unmarked child by itself, before its parent exits', async () => {
+    using run = new Run(`${UNMARKED} setsid ${WORKER} & sleep 5`);
+    const worker = await run.start();
+    await run.shows('orphans');
+    await run.send('SIGKILL');
+    await untilGone(worker);
+  });
+
+  test('G28: replaces a watchdog that has stopped reading', async () => {
+    using run = new Run(`exec ${WORKER}`);
+    const worker = await run.start();
+    const frozen = await run.watchdog();
+    process.kill(frozen, 'SIGSTOP');
+    run.stdin.write('3600000\n'.repeat(10_000));
+    await run.shows('the watchdog has ended');
+    await run.watchdog(frozen);
+    run.kill('SIGKILL');
+    await untilGone(worker);
+  });
+
   test('G28: repeats SIGKILL while daemons fork', async () => {
     const spawner = `for i in $(seq 300); do setsid ${WORKER} & done; wait`;
     using run = new Run(`trap '' TERM; for j in 1 2 3; do setsid sh -c '${spawner}' & done; wait`);
