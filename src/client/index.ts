@@ -36,6 +36,7 @@ export { fetchAllPages } from './core/pagination.ts';
 export { watch } from './core/watch.ts';
 export { hasProtection, hasRules } from '../shared/model/definition-rules.ts';
 export { clientHeader } from './core/client-name.ts';
+export { uptimeMs } from './core/process.ts';
 export { runCandidate } from './election/candidate.ts';
 export { ElectionView } from './election/election-view.ts';
 export type { Failure, Tenure } from './election/holder.ts';

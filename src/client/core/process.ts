@@ -7,17 +7,19 @@ import type { ClientRuntime } from './runtime.ts';
 
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
+export function uptimeMs(): number {
+  try {
+    return 1000 * uptime();
+  } catch {
+    // A sandbox may deny it.
+    return Number.NaN;
+  }
+}
+
 /** The real runtime. `sleep` does not keep the process alive. */
 export const processRuntime: ClientRuntime = {
   now: () => performance.now(),
-  uptimeMs() {
-    try {
-      return 1000 * uptime();
-    } catch {
-      // A sandbox may deny it.
-      return Number.NaN;
-    }
-  },
+  uptimeMs,
   unixNow: () => Date.now(),
   random: () => Math.random(),
   sleep: (delayMs, signal) =>

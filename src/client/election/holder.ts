@@ -99,6 +99,8 @@ export class Holder implements Tenure {
       report('active', `active, with fencing token ${this.token}`);
       onDeadline?.(this.#timeAt(DEADLINE_AT));
       const end = await work(this);
+      // The watchdog may have ended the work before the monitor has noticed why.
+      this.#inspect();
       if (!this.resigning.aborted) this.#setCause(end, 'ended');
     } catch (error) {
       // Work that was abandoned may still be running.
@@ -133,6 +135,11 @@ export class Holder implements Tenure {
   #setCause(text: string, kind?: Failure['kind']): void {
     this.#release = { code: kind ? 'lease_failed' : 'lease_released', text };
     this.failure = kind && { kind, text };
+  }
+
+  get #suspendNote(): string {
+    const seconds = Math.round(this.#lease.suspendedMs / 1000);
+    return seconds > 0 ? `, because the host was suspended for ${seconds} s` : '';
   }
 
   #timeAt(fraction: number): number {
@@ -173,7 +180,9 @@ export class Holder implements Tenure {
     while (!signal.aborted) {
       this.#inspect();
       if (runtime.now() >= this.#timeAt(DEADLINE_AT))
-        return this.#overdue.abort('the work did not stop before the end of its lease');
+        return this.#overdue.abort(
+          `the work did not stop before the end of its lease${this.#suspendNote}`,
+        );
       const dueMs = this.#timeAt(this.signal.aborted ? DEADLINE_AT : STOP_AT);
       await this.#view.changed(Math.max(1, Math.min(pollMs, dueMs - runtime.now())), signal);
     }
@@ -192,7 +201,8 @@ export class Holder implements Tenure {
     const nowMs = this.#options.api.runtime.now();
     const { lease: record, revision = 0 } = this.#view;
     const isOwn = record?.generation === this.token;
-    if (nowMs >= this.#timeAt(STOP_AT)) return this.#stopNow('the lease could not be renewed');
+    if (nowMs >= this.#timeAt(STOP_AT))
+      return this.#stopNow(`the lease could not be renewed${this.#suspendNote}`);
     if (this.#lease.remainingMs === 0 || (!isOwn && revision >= Number(this.token)))
       return this.#stopNow('the lease was removed or replaced');
     if (!isOwn || this.resigning.aborted) return;

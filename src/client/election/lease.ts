@@ -63,9 +63,14 @@ export class Lease {
    * while the host is suspended, so a suspend moves this time back.
    */
   get renewedAtMs(): number {
+    return this.#renewed.nowMs - this.suspendedMs;
+  }
+
+  /** How long the host has been suspended since then. */
+  get suspendedMs(): number {
     const [then, now] = [this.#renewed, this.#timestamp()];
     const suspendedMs = now.uptimeMs - then.uptimeMs - (now.nowMs - then.nowMs);
-    return then.nowMs - (suspendedMs > UPTIME_RESOLUTION_MS ? suspendedMs : 0);
+    return suspendedMs > UPTIME_RESOLUTION_MS ? suspendedMs : 0;
   }
 
   /** The time for which the lease cannot expire; 0 once it is lost. */

@@ -146,6 +146,9 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
   if (flags.json === true) {
     throw new ConfigError('--json: not supported by run, because the program uses standard output');
   }
+  if (!flags.restart && !flags.single) {
+    throw new ConfigError('--no-restart: needs --single; without it, run exits with its program');
+  }
   if (flags.file === '-') {
     throw new ConfigError('--file: run cannot read standard input, because the program uses it');
   }

@@ -1,4 +1,5 @@
 // The conditions in which `run --single` cannot find or kill a descendant, each with its remedy.
+import { readFileSync, statSync } from 'node:fs';
 import type { Markers } from './markers.ts';
 import { allPids, readProcessFile } from './process-table.ts';
 
@@ -10,12 +11,12 @@ const DELEGATES = [
   command('docker|docker-compose|podman|nerdctl|kubectl|systemd-run|systemctl|run0|ssh'),
   command('pm2|supervisorctl|tmux|screen'),
   // These are also common words.
-  /(?:^|[;&|] *|-c )(?:\S*\/)?(at|batch|service) /,
+  /(?:^ *|[;&|] *|-c )(?:\S*\/)?(at|batch|service) /m,
 ];
 const CHANGES_USER = command('su|runuser|sudo|doas|pkexec');
 
 export function containmentGaps(args: readonly string[], markers: Markers): readonly string[] {
-  const line = args.join(' ');
+  const line = [args.join(' '), ...args.map(scriptOf)].join('\n');
   const delegate = DELEGATES.map((pattern) => pattern.exec(line)?.[1]).find(Boolean);
   const gaps = [
     delegate &&
@@ -24,6 +25,21 @@ export function containmentGaps(args: readonly string[], markers: Markers): read
     userGap(CHANGES_USER.exec(line)?.[1], markers),
   ];
   return gaps.filter((gap) => gap !== undefined);
+}
+
+const MAX_SCRIPT_BYTES = 1 << 16;
+
+/** The commands of a shell script that an argument names, or ''. */
+function scriptOf(path: string): string {
+  try {
+    const stat = statSync(path);
+    const text = stat.isFile() && stat.size <= MAX_SCRIPT_BYTES ? readFileSync(path, 'latin1') : '';
+    const isShell = path.endsWith('.sh') || /^#!.*\b(?:a|ba|da|k|z)?sh\b/.test(text);
+    return isShell ? text.replaceAll(/(?:^|\s)#.*/gm, '') : '';
+  } catch {
+    // Most arguments are not files.
+    return '';
+  }
 }
 
 const isRoot = (): boolean => process.geteuid?.() === 0;

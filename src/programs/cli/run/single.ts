@@ -5,6 +5,7 @@ import {
   type InstanceSpec,
   runCandidate,
   type Tenure,
+  uptimeMs,
 } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
@@ -71,9 +72,8 @@ export async function runSingle(
     supervisor = undefined;
     const end = `the program exited with code ${code}`;
     if (stop.signal.aborted) exitCode = code;
-    else if (!options.once) log(`${end}; it starts again when this process is next active`);
-    else if (code === 0 && !tenure.resigning.aborted) stop.abort();
-    else log(end);
+    else log(options.once ? end : `${end}; it starts again when this process is next active`);
+    if (options.once && code === 0 && !tenure.resigning.aborted) stop.abort();
     return end;
   };
   const onFailure = (failure: Failure, count: number): void => {
@@ -86,7 +86,7 @@ export async function runSingle(
   await runCandidate(
     {
       ...options,
-      api: createRegistryApi(client),
+      api: { ...createRegistryApi(client), runtime: { ...client.runtime, uptimeMs } },
       instance: { ...instance, ttl_ms: instance.ttl_ms || LEASE_TTL_MS },
       newRequestId: () => newRequestId(context),
       startupMs: portWaitMs,

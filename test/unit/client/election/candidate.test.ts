@@ -153,7 +153,10 @@ test('a holder stops at once after a suspend, which its monotonic clock does not
   suspendedMs = 3000;
   expect(await after(2000)).toEqual(['a']);
   suspendedMs += 20_000;
-  expect([await after(50), tenures[0]?.overdue.aborted]).toEqual([[], true]);
+  expect([await after(50), tenures[0]?.overdue.reason]).toEqual([
+    [],
+    expect.stringContaining('the host was suspended'),
+  ]);
 });
 
 test('a holder that is paused during its lock delay starts no work', async () => {

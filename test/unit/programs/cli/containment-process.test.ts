@@ -392,3 +392,10 @@ test.for([
   );
   expect(gaps).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)]);
 });
+
+test('warns of the commands in a shell script, but not of its comments', () => {
+  const script = join(directory, 'start');
+  writeFileSync(script, '#!/bin/sh\n# Not for docker\nsu - app -c ./billing\n');
+  const gaps = containmentGaps([script], { ...markers, lockLimit: '1' }).join('\n');
+  expect([/\bsu\b/.test(gaps), gaps.includes('docker')]).toEqual([true, false]);
+});

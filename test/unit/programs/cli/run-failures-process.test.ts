@@ -12,9 +12,9 @@ const [closedPort] = await freePorts(1);
 const cluster = disposeAfterAll(await ProcessCluster.start({ nodes: 1 }));
 const node = await cluster.waitForLeader();
 
-function single(service: string, flags: string, script: string): SpawnedProgram {
+function single(service: string, flags: string, script: string, more = {}): SpawnedProgram {
   const args = `run --single --service ${service} --host 127.0.0.1 ${flags} -- sh -c`.split(/ +/);
-  const env = { ROLLCALL_ENDPOINTS: node.clientAddress };
+  const env = { ROLLCALL_ENDPOINTS: node.clientAddress, ...more };
   return new SpawnedProgram([process.execPath, MAIN, ...args, script], { env });
 }
 
@@ -41,4 +41,20 @@ test.concurrent('a check that never passes names --port-wait', async ({ expect }
   using run = single('slow', flags, 'exec sleep 600');
   expect(await run.exited()).toBe(1);
   expect(run.output).toMatch(/has not passed within 500 ms.*raise --port-wait/s);
+});
+
+test.concurrent('stops the program after a suspend, and names that cause', async ({ expect }) => {
+  // From SIGHUP on, the uptime runs far ahead of the monotonic clock.
+  const suspend = `import os from 'node:os'; import { syncBuiltinESMExports as sync } from 'node:module';
+    const { uptime } = os; let isResumed = false, seconds = 0;
+    os.uptime = () => uptime() + (isResumed ? (seconds += 60) : 0);
+    sync(); process.on('SIGHUP', () => (isResumed = true));`;
+  const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(suspend)}`;
+  using run = single('suspended', '', 'trap "" HUP; echo started; exec sleep 600', {
+    NODE_OPTIONS,
+  });
+  await run.prints('started');
+  run.kill('SIGHUP');
+  await run.prints('the program exited');
+  expect(run.output).toContain('because the host was suspended');
 });
