@@ -3,7 +3,8 @@
 import { parseArgs } from 'node:util';
 import { defined } from '../../src/shared/lib/assert.ts';
 import type { Violation } from '../support/checkers/history.ts';
-import { drawGuardedPlan, drawCampaignPlan, withDefinitions } from '../sim/plan/plan.ts';
+import { drawCampaignPlan } from '../sim/plan/campaign-plan.ts';
+import { drawGuardedPlan, withDefinitions } from '../sim/plan/plan.ts';
 import { runPlan } from '../sim/run-plan.ts';
 import { scenarios } from '../sim/scenarios/scenarios.ts';
 

@@ -123,6 +123,17 @@ const counters = [
   'failovers',
   'definitionsTooEarly',
   'drains',
+  'lastResorts',
+  'lastResortsByChecks',
+  'lastResortRecoveries',
+  'lastResortsTimedOut',
+  'candidatesOutranked',
+  'candidatesStopped',
+  'addressesReused',
+  'commandsGuarded',
+  'sharesExceeded',
+  'restores',
+  'restoredCandidates',
 ] as const;
 
 /** Only meaningful in runs with access control. */

@@ -2,7 +2,8 @@
 // plan of a seed never changes.
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { drawCampaignPlan, drawPlan } from './plan/plan.ts';
+import { drawCampaignPlan } from './plan/campaign-plan.ts';
+import { drawPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
 
 /** Excludes the parameters that were added after the hash was pinned. */

@@ -7,7 +7,7 @@ import {
   PORT_SHARES_LEVEL,
   QUIESCENCE_LEVEL,
 } from '../../src/shared/model/command-levels.ts';
-import { drawCampaignPlan } from './plan/plan.ts';
+import { drawCampaignPlan } from './plan/campaign-plan.ts';
 import { runPlan } from './run-plan.ts';
 
 const MAX_SEED = 10;

@@ -11,10 +11,12 @@ import { removeRecord } from '../support/checkers/instance-text.ts';
 import { verifyAddresses } from './ledgers/addresses.ts';
 import { verifyChecks } from './clients/checked.ts';
 import type { Coverage } from './coverage.ts';
-import { hasAgents, type Plan } from './plan/plan.ts';
+import type { Plan } from './plan/plan.ts';
 import { everything } from './clients/reader.ts';
 import { contentOf, putRecord } from './clients/record-text.ts';
 import { replayOrder, type ReplayedOrder } from './ledgers/replay-order.ts';
+import { runRestored, scheduleBackup } from './run-restored.ts';
+import { settle, type StableTime } from './settle.ts';
 import { Simulation, type SimulationOptions } from './simulation.ts';
 
 export interface RunReport {
@@ -31,16 +33,6 @@ export interface RunReport {
   readonly levels: ReadonlySet<number>;
 }
 
-/** The cluster must converge within this time after the faults end (G6). */
-const CONVERGENCE_MS = 5000;
-/** Maximum wait for calls in flight. */
-const TIMEOUT_MS = 6000;
-/**
- * The longest lease plus grace period and margin. Instances without heartbeats must be gone after
- * this (G8).
- */
-const SILENCE_MS = 3400;
-const POLL_MS = 20;
 const everyChange = {
   namespace: '*',
   serviceName: '',
@@ -52,47 +44,11 @@ const everyChange = {
 export async function runPlan(plan: Plan, options: SimulationOptions = {}): Promise<RunReport> {
   const sim = new Simulation(plan, options);
   const { timeline } = sim;
-  let undecided = 0;
+  const backup = scheduleBackup(sim);
   await sim.runChaos();
-  if (sim.violations.length === 0) {
-    sim.heal();
-    await converge(sim, 'after the faults');
-    if (await timesOut(sim, TIMEOUT_MS, () => sim.idle))
-      reportTimeout(sim, TIMEOUT_MS, 'every client has an outcome');
-    await sim.checkLiveness();
-    const stableFromMs = Math.max(timeline.nowMs, sim.leaderSinceMs);
-    const { highestTerm } = sim;
-    const { doubleRetransmits } = sim.network.counts;
-    const transfers = sim.coverage.of('transfersStarted');
-    await timeline.run(timeline.nowMs + SILENCE_MS);
-    await converge(sim, 'at the end');
-    const toMs = timeline.nowMs;
-    const hadLongDelay = sim.network.counts.doubleRetransmits > doubleRetransmits;
-    // The leader may wait for the target of a transfer after the operator has given up.
-    const wasRequested = hasTransfer(plan) && sim.coverage.of('transfersStarted') > transfers;
-    if (sim.highestTerm !== highestTerm && !hadLongDelay && !wasRequested) {
-      const evidence = `the term rose from ${highestTerm} to ${sim.highestTerm} while nothing was wrong`;
-      sim.violations.push({ guarantee: 'G16', evidence });
-    }
-    const stable = sim.leaderSinceMs > stableFromMs ? undefined : { fromMs: stableFromMs, toMs };
-    const replayed = replayOrder(sim.ledger.committed, plan.parameters.limits);
-    const verdict = checkHistory(await historyOf(sim, replayed, stable));
-    sim.violations.push(
-      ...replayed.violations,
-      ...verdict.violations,
-      ...checkAvailability(sim.health.readyTimes(), successesOf(sim)),
-      ...sim.health.violations,
-      ...checkDrains(
-        withoutLastInstances(sim.records.drains, replayed.order, sim.appliedAtMs),
-        sim.watchers.flatMap(({ acking }) => acking ?? []),
-      ),
-      ...verifyChecks(sim),
-      ...verifyAddresses(sim.members),
-      ...(sim.tenants === undefined ? [] : checkAccess(sim.tenants.history)),
-    );
-    undecided = verdict.undecided.length;
-    for (const counter of replayed.counters) sim.coverage.count(counter);
-  }
+  let undecided = 0;
+  if (sim.violations.length === 0) undecided = await checkRun(sim, await settle(sim));
+  if (sim.violations.length === 0) await runRestored(sim, backup(), options);
   collectCounts(sim);
   const commands = sim.ledger.committed.flatMap((entry) => entryCommand(entry) ?? []);
   return {
@@ -108,60 +64,31 @@ export async function runPlan(plan: Plan, options: SimulationOptions = {}): Prom
   };
 }
 
-const hasTransfer = ({ actions }: Plan): boolean =>
-  actions.some(({ action }) => action.kind === 'operate' && action.operation.kind === 'transfer');
-
-async function converge(sim: Simulation, when: string): Promise<void> {
-  const holds = (): boolean => sim.converged;
-  if (!(await timesOut(sim, CONVERGENCE_MS, holds))) return;
-  // Measured late, because writes that a partition held reach the log only after it has ended.
-  // Measured once, so that a log that keeps growing cannot extend the wait.
-  const workMs = applyingMs(sim) + sendingMs(sim) + transferMs(sim);
-  if (await timesOut(sim, workMs, holds))
-    reportTimeout(sim, CONVERGENCE_MS + workMs, `everything converged ${when}`);
-}
-
-/** A node that lost its state reapplies the whole log, using two thirds of its time. */
-const applyingMs = ({ plan, ledger }: Simulation): number =>
-  1.5 * ledger.committed.length * (plan.parameters.applyMs ?? 0);
-
-/** Definitions and agents lengthen the log, which a window of two messages sends slowly. */
-function sendingMs({ plan, ledger, members }: Simulation): number {
-  const { definitions, network, raftLimits } = plan.parameters;
-  if (raftLimits.maxInflightMessages !== 2 || !(definitions === true || hasAgents(plan))) return 0;
-  const lastIndexes = members.map(({ node }) => node?.status().lastIndex ?? 0);
-  // Two entries for each round trip between the farthest sites.
-  const [farthest = 0, next = 0] = (network.sitesMs ?? []).toSorted((a, b) => b - a);
-  return Math.max(ledger.committed.length, ...lastIndexes) * (farthest + next);
-}
-
-/** The time that a narrow link needs for a snapshot. A corrupt record shows only at its end. */
-function transferMs({ plan, coverage, members }: Simulation): number {
-  const { bytesPerMs = Number.POSITIVE_INFINITY } = plan.parameters.network;
-  const transfers = coverage.of('chunksGarbled') > 0 ? 2 : 1;
-  return (transfers * Math.max(...members.map(({ state }) => state.bytes))) / bytesPerMs;
-}
-
-/** Runs until the condition holds, a violation is found or the time has passed. */
-async function timesOut(sim: Simulation, withinMs: number, holds: () => boolean): Promise<boolean> {
-  const byMs = sim.timeline.nowMs + withinMs;
-  while (!holds() && sim.violations.length === 0) {
-    if (sim.timeline.nowMs >= byMs) return true;
-    sim.startAll();
-    await sim.timeline.run(sim.timeline.nowMs + POLL_MS);
-  }
-  return false;
-}
-
-function reportTimeout(sim: Simulation, afterMs: number, what: string): void {
-  const evidence = `${afterMs} ms timeout waiting until ${what}: ${sim.summary()}`;
-  sim.violations.push({ guarantee: 'G6', evidence });
+/** Returns the number of instances that the search could not decide. */
+async function checkRun(sim: Simulation, stable: StableTime | undefined): Promise<number> {
+  const replayed = replayOrder(sim.ledger.committed, sim.plan.parameters);
+  const verdict = checkHistory(await historyOf(sim, replayed, stable));
+  sim.violations.push(
+    ...replayed.violations,
+    ...verdict.violations,
+    ...checkAvailability(sim.health.readyTimes(), successesOf(sim)),
+    ...sim.health.violations,
+    ...checkDrains(
+      withoutLastInstances(sim.records.drains, replayed.order, sim.appliedAtMs),
+      sim.watchers.flatMap(({ acking }) => acking ?? []),
+    ),
+    ...verifyChecks(sim),
+    ...verifyAddresses(sim.members),
+    ...(sim.tenants === undefined ? [] : checkAccess(sim.tenants.history)),
+  );
+  for (const counter of replayed.counters) sim.coverage.count(counter);
+  return verdict.undecided.length;
 }
 
 async function historyOf(
   sim: Simulation,
   { order, forgotten, journalFrom, empty }: ReplayedOrder,
-  stable: { readonly fromMs: number; readonly toMs: number } | undefined,
+  stable: StableTime | undefined,
 ): Promise<History> {
   const { records, watchers, members, appliedAtMs, plan } = sim;
   return {

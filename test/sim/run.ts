@@ -4,15 +4,9 @@
 import { Command } from 'commander';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { runCampaign, speed, referenceSpeed } from './campaign.ts';
-import {
-  drawGuardedPlan,
-  drawCampaignPlan,
-  drawPlan,
-  type Plan,
-  replayOf,
-  withAgents,
-  withDefinitions,
-} from './plan/plan.ts';
+import { drawGuardedPlan, drawPlan, type Plan, withAgents, withDefinitions } from './plan/plan.ts';
+import { drawCampaignPlan, replayOf } from './plan/campaign-plan.ts';
+import { withProtection } from './plan/protection-plan.ts';
 import { readRegressions, writeRegression } from './plan/regression.ts';
 import { type RunReport, runPlan } from './run-plan.ts';
 import { shrinkPlan } from './plan/shrink.ts';
@@ -28,6 +22,7 @@ interface Options {
   readonly shrink?: boolean;
   readonly accessControl?: boolean;
   readonly agents?: boolean;
+  readonly protection?: boolean;
   readonly serviceDefinitions?: boolean;
 }
 
@@ -56,9 +51,10 @@ async function runOne(plan: Plan, options: Options): Promise<void> {
 
 function drawnFor(seed: number, options: Options, otherwise: typeof drawPlan): Plan {
   const draw = options.accessControl === true ? drawGuardedPlan : otherwise;
-  const plan = draw(seed, Number(options.chaosMs));
-  const extended = options.serviceDefinitions === true ? withDefinitions(plan) : plan;
-  return options.agents === true ? withAgents(extended) : extended;
+  let plan = draw(seed, Number(options.chaosMs));
+  if (options.serviceDefinitions === true) plan = withDefinitions(plan);
+  if (options.agents === true) plan = withAgents(plan);
+  return options.protection === true ? withProtection(plan) : plan;
 }
 
 async function runMany(options: Options): Promise<void> {
@@ -121,6 +117,7 @@ await new Command('npm run sim --')
   .option('--access-control', 'enable access control, with changing grants')
   .option('--service-definitions', 'add service definitions and drains')
   .option('--agents', 'add agent maintenance and reported checks, except with access control')
+  .option('--protection', 'protect all services and reserve shares, with incidents and a restore')
   .option('--trace', 'print every event')
   .option('--shrink', 'shrink a failing plan and save it in test/sim/regressions')
   .action(async (options: Options, command: Command) => {

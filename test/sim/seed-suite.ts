@@ -1,6 +1,6 @@
 // Defines one test per seed in a range. The files that call it run in parallel.
 import { describe, expect, test } from 'vitest';
-import { drawCampaignPlan, replayOf } from './plan/plan.ts';
+import { drawCampaignPlan, replayOf } from './plan/campaign-plan.ts';
 import { runPlan } from './run-plan.ts';
 
 /** With healing and lease expiry, a run takes about 11 simulated seconds. */

@@ -1,5 +1,5 @@
 // Protection mutants: a running service is emptied, or failed instances stay in use wrongly.
-import { inArea, type Mutant, tests } from '../mutant.ts';
+import { inArea, type Mutant, simulation, tests } from '../mutant.ts';
 
 const protection = inArea('protection');
 const recomputed = tests('unit/core/registry/protection/random-incidents.thorough.test.ts');
@@ -15,7 +15,7 @@ const LAST_RESORT = 'core/registry/protection/last-resort.ts';
 export const protectionMutants: readonly Mutant[] = [
   protection(
     'an instance that failed long ago becomes a last resort',
-    recomputed,
+    [recomputed, simulation],
     LAST_RESORT,
     'candidateUntilMs(failure) < sinceMs',
     'sinceMs === Infinity',
@@ -36,7 +36,7 @@ export const protectionMutants: readonly Mutant[] = [
   ),
   protection(
     'a last resort outlasts its time limit',
-    recomputed,
+    [recomputed, simulation],
     LAST_RESORT,
     'const untilMs = sinceMs + limitMsOf',
     'const untilMs = sinceMs + 2 * limitMsOf',
@@ -50,7 +50,7 @@ export const protectionMutants: readonly Mutant[] = [
   ),
   protection(
     'the leader removes a last resort',
-    onNodes,
+    [onNodes, simulation],
     'core/node/leases/lease-expirer.ts',
     'registry.protection.mustKeep(record)',
     'false',
@@ -64,7 +64,7 @@ export const protectionMutants: readonly Mutant[] = [
   ),
   protection(
     'a candidate that accepts is not preferred',
-    recomputed,
+    [recomputed, simulation],
     LAST_RESORT,
     '? best : all',
     '? all : all',
@@ -138,6 +138,20 @@ export const protectionMutants: readonly Mutant[] = [
     ADDRESS_REUSE,
     ': allPortsOf(body)',
     ': [mainPortOf(body)]',
+  ),
+  protection(
+    'a registration leaves the candidate at its address in use',
+    simulation,
+    'core/registry/protection/follow-failures.ts',
+    'if (state.catalog.failures === 0) return changes;',
+    'if (state.catalog.failures >= 0) return changes;',
+  ),
+  protection(
+    'a restore trusts the heartbeats in its backup',
+    simulation,
+    'core/storage/offline/restored-state.ts',
+    'batch.filter(({ ttlMs }) => ttlMs > 0)',
+    'batch.filter(({ ttlMs }) => ttlMs < 0)',
   ),
   protection(
     'an expired lease holds its id',

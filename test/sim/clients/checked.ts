@@ -6,15 +6,23 @@ import { checkOf, type ItemFields, reportedCheck } from '../../unit/core/registr
 import type { Condition, InstanceFixture } from '../../support/instance-fixture.ts';
 import type { Machine } from '../machines/machine.ts';
 import { AGENT, EXTENDED, OWNED } from '../plan/agent-plan.ts';
+import { DB, MANAGED, SUCCESSORS, WEB } from '../plan/incident-plan.ts';
 import { CHECKED } from '../plan/plan.ts';
 
 /** These instances are removed after their check has failed for too long. */
 const REMOVED: readonly string[] = ['k3', 'k4'];
 const REMOVED_AFTER_MS = 2000;
 const PORT = 8080;
+const MANAGEMENT_PORT = 8081;
 
 const isChecked = (instanceId: string): boolean =>
-  CHECKED.includes(instanceId) || instanceId === EXTENDED;
+  CHECKED.includes(instanceId) || DB.includes(instanceId) || instanceId === EXTENDED;
+
+const hasOwnHost = (instanceId: string): boolean =>
+  isChecked(instanceId) || WEB.includes(instanceId) || SUCCESSORS.includes(instanceId);
+
+const checkedAddress = (instanceId: string): string =>
+  `${hostOf(instanceId)}:${MANAGED.includes(instanceId) ? MANAGEMENT_PORT : PORT}`;
 
 /** Whether the registry may remove the instance even though it never missed a heartbeat. */
 export const mayFail = (instanceId: string): boolean => REMOVED.includes(instanceId);
@@ -25,17 +33,24 @@ export function checkedPart(instanceId: string): ItemFields {
     return { checks: [reportedCheck('up')], origin: { source: 'sim', agent: AGENT, details: '' } };
   }
   const target = { ...EMPTY_HTTP_TARGET, path: '/', expectedStatuses: '200' };
-  const fields = { intervalMs: 500, timeoutMs: 200, ...(instanceId === EXTENDED && { target }) };
+  const fields = {
+    intervalMs: 500,
+    timeoutMs: 200,
+    ...(instanceId === EXTENDED && { target }),
+    ...(MANAGED.includes(instanceId) && {
+      target: { kind: 'tcp', port: MANAGEMENT_PORT } as const,
+    }),
+  };
   return {
     host: hostOf(instanceId),
-    port: isChecked(instanceId) ? PORT : PORT + Number(instanceId.slice(1)),
+    port: hasOwnHost(instanceId) ? PORT : PORT + Number(instanceId.slice(1)),
     checks: isChecked(instanceId) ? [checkOf('tcp', { ...fields, failuresToUnhealthy: 2 })] : [],
     deregisterAfterMs: mayFail(instanceId) ? REMOVED_AFTER_MS : 0,
   };
 }
 
 const hostOf = (instanceId: string): string =>
-  `10.0.0.${isChecked(instanceId) ? 1 + Number(instanceId.slice(1)) : 1}`;
+  `10.0.0.${hasOwnHost(instanceId) ? 1 + Number(instanceId.slice(1)) : 1}`;
 
 /** Sets the condition of the instance's host. */
 export function setCondition(
@@ -43,7 +58,9 @@ export function setCondition(
   instanceId: string,
   condition: Condition,
 ): void {
-  instances.set(`${hostOf(instanceId)}:${PORT}`, condition);
+  // The main port accepts connections while only the management port fails.
+  instances.set(`${hostOf(instanceId)}:${PORT}`, condition === 'gone' ? condition : 200);
+  instances.set(checkedAddress(instanceId), condition);
 }
 
 /**
@@ -60,7 +77,7 @@ export function verifyChecks({
 }): readonly Violation[] {
   const verify = (node: string, record: InstanceRecord): readonly Violation[] => {
     const found = isChecked(record.instanceId) ? record.health?.checks[0] : undefined;
-    const isHealthy = instances.conditionOf(`${hostOf(record.instanceId)}:${PORT}`) === 200;
+    const isHealthy = instances.conditionOf(checkedAddress(record.instanceId)) === 200;
     const expected = isHealthy ? 'healthy' : 'unhealthy';
     if (found === undefined || found.result?.status === expected) return [];
     const evidence = `${node} has ${describe(record)}, and its host is ${expected}`;

@@ -32,7 +32,9 @@ export async function perform(
       // With a request id, a command that changes nothing also enters the log.
       const options = { requestId: number % 2 === 0 ? mark : '', actor: mark, from: mark };
       await env.api.call(anyMachine(env, random), SEND_TIMEOUT_MS, (node) =>
-        node.writes.execute(action.body, options),
+        env.guard === undefined
+          ? node.writes.execute(action.body, options)
+          : env.guard.write(node, session.name, action.body, options.requestId),
       );
       return undefined;
     }

@@ -1,8 +1,17 @@
 // Formats instances as the strings that the checkers compare, and encodes them for simulated RPC.
-import { decodeInstance, type InstanceRecord } from '../../../src/core/registry/index.ts';
+import {
+  decodeInstance,
+  type InstanceRecord,
+  isLastResort,
+} from '../../../src/core/registry/index.ts';
 import type { ProjectedChange, WatchFormat } from '../../../src/core/ports/watch-hub.ts';
 import type { ChangeRecord } from '../../support/checkers/history.ts';
-import { contentText, removeRecord, valueText } from '../../support/checkers/instance-text.ts';
+import {
+  contentText,
+  LAST_RESORT,
+  removeRecord,
+  valueText,
+} from '../../support/checkers/instance-text.ts';
 
 const marks = new WeakMap<InstanceRecord, string>();
 
@@ -33,7 +42,8 @@ export const valueOf = (record: InstanceRecord): string =>
     maintenance: record.maintenance,
   });
 
-export const contentOf = (record: InstanceRecord): string => contentText(record, valueOf(record));
+export const contentOf = (record: InstanceRecord): string =>
+  contentText(record, valueOf(record)) + (isLastResort(record) ? LAST_RESORT : '');
 
 export function putRecord(record: InstanceRecord, reason: string): ChangeRecord {
   return {

@@ -147,6 +147,7 @@ const isRejection = ({ kind }: ApplyResult): boolean =>
   kind === 'denied' ||
   kind === 'notFound' ||
   kind === 'taken' ||
+  kind === 'wouldEmpty' ||
   kind === 'generationNotCurrent' ||
   kind === 'requestIdReused' ||
   kind === 'tooManyInstances';

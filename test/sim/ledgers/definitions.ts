@@ -10,7 +10,9 @@ import {
 import {
   checkDefinitions,
   type DefinedState,
+  lastResortView,
   type ModelInstance,
+  type ServiceView,
 } from '../../support/checkers/definition-checker.ts';
 import type { Violation } from '../../support/checkers/history.ts';
 import { NO_LIMIT, selectorOf } from '../../unit/core/registry/fixtures.ts';
@@ -54,12 +56,21 @@ export function definedState(node: string, registry: Registry): DefinedState {
   };
 }
 
+export const viewOf = (
+  registry: Registry,
+  seen: readonly ModelInstance[],
+): ServiceView | undefined =>
+  registry.protection.lastResorts().length > 0 ? lastResortView(seen) : undefined;
+
 export function observeDefinitions(
   node: string,
   registry: Registry,
   fail: (violation: Violation) => void,
 ): void {
-  const check = (): void => checkDefinitions(definedState(node, registry)).forEach(fail);
+  const check = (): void => {
+    const state = definedState(node, registry);
+    checkDefinitions({ ...state, view: viewOf(registry, state.seen) }).forEach(fail);
+  };
   const apply = registry.apply.bind(registry);
   const replace = registry.replace.bind(registry);
   registry.apply = (command) => {

@@ -5,7 +5,13 @@ import { crc32 } from 'node:zlib';
 import type { Violation } from '../../support/checkers/history.ts';
 import type { StoredLog, LogStore } from '../../../src/core/ports/ports.ts';
 import type { NodeStatus } from '../../../src/core/ports/registry-node.ts';
-import type { LogEntry, CompactionPoint, PersistBatch } from '../../../src/core/raft/index.ts';
+import type {
+  LogEntry,
+  CompactionPoint,
+  Configuration,
+  PersistBatch,
+} from '../../../src/core/raft/index.ts';
+import { term as toTerm } from '../../../src/shared/lib/ids.ts';
 import { termsOf } from './log-terms.ts';
 import { MembershipLedger } from './membership-ledger.ts';
 import { type KnownDisk, MessageLedger } from './message-ledger.ts';
@@ -148,6 +154,13 @@ export class RaftLedger {
   /** The node's identity.json now records its membership. */
   recordedMembership(node: string): void {
     this.#recorded.add(node);
+  }
+
+  /** The first entry of a restored cluster is already compacted. */
+  restored({ index, payload }: Configuration): void {
+    const entry = { kind: 'bootstrap', index, term: toTerm(1), payload } as const;
+    this.#entries.set(keyOf(index, entry.term), { what: 'a restore', entry });
+    this.membership.written(entry);
   }
 
   /** The node lost its log and state before recording its membership or acknowledging it. */

@@ -8,17 +8,24 @@ import type { LogEntry } from '../../../src/core/raft/index.ts';
 import {
   type ApplyResult,
   type Change,
+  CANDIDATE_PROBE,
   type Command,
+  type CommandBody,
+  isLastResort,
+  ownStatus,
+  type Registry,
   createRegistry,
   decodeCommand,
 } from '../../../src/core/registry/index.ts';
 import { differences } from '../../support/checkers/definition-checker.ts';
 import type { ChangeRecord, Violation } from '../../support/checkers/history.ts';
 import { removeRecord } from '../../support/checkers/instance-text.ts';
-import { type NaiveLimits, NaiveRegistry } from '../../unit/core/registry/naive-registry.ts';
+import { NaiveRegistry } from '../../unit/core/registry/naive-registry.ts';
 import type { Counter } from '../coverage.ts';
 import { contentOf, putRecord } from '../clients/record-text.ts';
-import { seenIn } from './definitions.ts';
+import type { Parameters } from '../plan/parameters.ts';
+import { seenIn, viewOf } from './definitions.ts';
+import { isGuarded, ProtectionLedger } from './protection-ledger.ts';
 
 export interface ReplayedOrder {
   readonly order: readonly (readonly ChangeRecord[])[];
@@ -36,9 +43,11 @@ const MAX_VIOLATIONS = 5;
 
 export function replayOrder(
   committed: readonly LogEntry[],
-  limits: NaiveLimits & { readonly ringChanges: number },
+  { limits, protection: isProtected }: Parameters,
 ): ReplayedOrder {
   const registry = createRegistry(limits);
+  const protection = new ProtectionLedger(registry);
+  const hasLastResort = (): boolean => registry.protection.lastResorts().length > 0;
   const naive = new NaiveRegistry(limits);
   const order: (readonly ChangeRecord[])[] = [];
   const violations: Violation[] = [];
@@ -56,7 +65,11 @@ export function replayOrder(
     naive.level = registry.level;
     const command = entryCommand(entry);
     if (command === undefined) continue;
-    const { result, group } = registry.apply(command);
+    const hadLastResort = hasLastResort();
+    const { result, group } = protection.observe(command.body, () => registry.apply(command));
+    const usesLastResort = hadLastResort || hasLastResort();
+    naive.decide = (body, predict) =>
+      isProtected ? withProtection(body, predict, result, usesLastResort) : predict();
     const expected = naive.apply(decodeCommand(entry.payload));
     if (group !== undefined)
       counters.push(...countersOf(command), ...derivedCounters(group.changes));
@@ -67,10 +80,12 @@ export function replayOrder(
       const evidence = `entry ${index} returned ${JSON.stringify(result)}, but the model returned ${JSON.stringify(expected)}`;
       fail(evidence);
     }
+    if (exceedsShare(result)) counters.push('sharesExceeded');
     hasDefinitions ||= command.body.kind === 'putDefinition';
     if (hasDefinitions) {
-      const resolved = naive.definitions.resolve(naive.instances.values());
-      for (const text of differences(seenIn(registry), resolved)) fail(`entry ${index}: ${text}`);
+      const seen = seenIn(registry);
+      const resolved = naive.definitions.resolve(naive.instances.values(), viewOf(registry, seen));
+      for (const text of differences(seen, resolved)) fail(`entry ${index}: ${text}`);
     }
     if (group !== undefined) {
       order.push(group.changes.flatMap((change) => changesOf(change, command.header.from)));
@@ -84,16 +99,49 @@ export function replayOrder(
       fail(`entry ${index} leads to revision ${registry.revision} instead of ${naive.revision}`);
     }
   }
-  if (registry.instanceCount !== naive.instances.size) {
-    fail(`${registry.instanceCount} instances are left instead of ${naive.instances.size}`);
-  }
-  for (const { namespace, instanceId, generation, status } of naive.instances.values()) {
-    // With definitions, the statuses were compared after each entry.
-    const record = registry.get(namespace, instanceId);
-    if (record?.generation === generation && (hasDefinitions || record.status === status)) continue;
-    fail(`${instanceId} is left in generation ${record?.generation}, ${record?.status}`);
-  }
+  for (const evidence of finalDifferences(registry, naive, hasDefinitions)) fail(evidence);
+  violations.push(...protection.violations);
+  counters.push(...protection.counters);
   return { order, violations, forgotten, journalFrom, empty, counters };
+}
+
+function* finalDifferences(
+  registry: Registry,
+  naive: NaiveRegistry,
+  hasDefinitions: boolean,
+): Generator<string> {
+  if (registry.instanceCount !== naive.instances.size)
+    yield `${registry.instanceCount} instances are left instead of ${naive.instances.size}`;
+  for (const { namespace, instanceId, generation, status } of naive.instances.values()) {
+    const record = registry.get(namespace, instanceId);
+    const actual = record && isLastResort(record) ? ownStatus(record) : record?.status;
+    // With definitions, the statuses were compared after each entry.
+    if (record?.generation !== generation || !(hasDefinitions || actual === status))
+      yield `${instanceId} is left in generation ${record?.generation}, ${record?.status}`;
+  }
+}
+
+const exceedsShare = (result: ApplyResult): boolean =>
+  result.kind === 'tooManyInstances' && result.namespace !== undefined;
+
+/**
+ * The model has no guard, shares, candidate probes or last resorts. It takes from the `actual`
+ * result only what those change.
+ */
+function withProtection(
+  body: CommandBody,
+  predict: () => ApplyResult,
+  actual: ApplyResult,
+  usesLastResort: boolean,
+): ApplyResult {
+  if ((actual.kind === 'wouldEmpty' && isGuarded(body)) || exceedsShare(actual)) return actual;
+  const expected = predict();
+  const isProbe =
+    body.kind === 'recordChecks' && body.items.some(({ check }) => check === CANDIDATE_PROBE);
+  if (isProbe || (usesLastResort && body.kind === 'resolveDefinitions')) return actual;
+  if (!usesLastResort || expected.kind !== 'definitionWritten' || actual.kind !== expected.kind)
+    return expected;
+  return { ...actual, version: expected.version };
 }
 
 /** Ignores the human-readable text of a denial. */

@@ -82,12 +82,17 @@ export const asMember = (name: string): Pick<MemberIdentity, 'nodeId' | 'peerAdd
   peerAddress: peerAddress(name),
 });
 
-export async function boot(env: MachineContext, options: BootOptions): Promise<RegistryNode> {
-  const { timeline, network, ledger, parameters, coverage, log, instances } = env;
-  const { id, incarnation, formed, process, clock, disk, state, garble, ...rest } = options;
-  const { logRead, connected, onRead, onCompact, persistFormed, drawSeed, members, ...joining } =
-    rest;
-  const wal = await openWal('/wal', {
+export const identityOf = (id: NodeId, incarnation: string): MemberIdentity => ({
+  ...asMember(id),
+  incarnation,
+  clientAddress: `client:${id}`,
+});
+
+export const openLog = (
+  { parameters, log }: MachineContext,
+  { id, incarnation, formed, disk }: Pick<BootOptions, 'id' | 'incarnation' | 'formed' | 'disk'>,
+): ReturnType<typeof openWal> =>
+  openWal('/wal', {
     segmentBytes: parameters.segmentBytes,
     maxFrameBytes: parameters.maxFrameBytes,
     owner: incarnation,
@@ -95,6 +100,13 @@ export async function boot(env: MachineContext, options: BootOptions): Promise<R
     files: disk.files,
     log: log(id),
   });
+
+export async function boot(env: MachineContext, options: BootOptions): Promise<RegistryNode> {
+  const { timeline, network, ledger, parameters, coverage, log, instances } = env;
+  const { id, incarnation, formed, process, clock, disk, state, garble, ...rest } = options;
+  const { logRead, connected, onRead, onCompact, persistFormed, drawSeed, members, ...joining } =
+    rest;
+  const wal = await openLog(env, { id, incarnation, formed, disk });
   logRead(wal.atOpen.compacted.index);
   const transport = new SimTransport({
     network,
@@ -114,12 +126,7 @@ export async function boot(env: MachineContext, options: BootOptions): Promise<R
   const { index: compactedIndex } = wal.atOpen.compacted;
   const node = await createNode({
     ...joining,
-    self: {
-      nodeId: id,
-      incarnation,
-      peerAddress: peerAddress(id),
-      clientAddress: `client:${id}`,
-    },
+    self: identityOf(id, incarnation),
     clusterId: 'simulated',
     softwareVersion: '0.0.0',
     initialMembers: members.map(asMember),
@@ -140,6 +147,7 @@ export async function boot(env: MachineContext, options: BootOptions): Promise<R
     scrubPauseMs: SCRUB_REST_MS,
     autopilot: parameters.autopilot && autopilotWith(parameters.autopilot),
     virtualRange: rangeOf(id),
+    protectServices: parameters.protection === true,
     holdCommandLevel: timeline.nowMs < (parameters.holdLevelUntilMs ?? 0),
   });
   clocks.set(node, clock);

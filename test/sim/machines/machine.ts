@@ -4,7 +4,9 @@ import { type NodeId, nodeId } from '../../../src/shared/lib/ids.ts';
 import type { Random } from '../../../src/shared/lib/random.ts';
 import type { NodeOptions, RegistryNode } from '../../../src/core/ports/registry-node.ts';
 import { DamagedLogError } from '../../../src/core/storage/errors.ts';
-import { asMember, boot, type MachineContext } from './boot.ts';
+import { asMember, boot, identityOf, type MachineContext, openLog } from './boot.ts';
+import { decodeClusterRecord } from '../../../src/core/ports/cluster-record.ts';
+import { type Backup, epochOf, writeEpochLog } from './restore.ts';
 import { Garble } from '../faults/garble.ts';
 import { type ClockFaults, createNodeClock } from './node-clock.ts';
 import type { DamagedDisk, LogDamage } from '../faults/log-damage.ts';
@@ -141,6 +143,18 @@ export class Machine {
     this.#run = run;
     this.disk.attach(process);
     this.#open(run).catch((error: unknown) => this.#failed(run, error));
+  }
+
+  /** Writes a new cluster with this state to the empty disks. Must finish before `start`. */
+  async restore(restored: Backup): Promise<void> {
+    const { id, incarnation, disk } = this;
+    const epoch = epochOf(identityOf(id, incarnation), restored);
+    disk.attach({ name: `${id}/restore`, alive: true, pausedUntilMs: 0 });
+    await writeEpochLog(await openLog(this.#env, { id, incarnation, disk, formed: false }), epoch);
+    this.state.restore(epoch, incarnation);
+    this.#identity.belongsTo(decodeClusterRecord(epoch.configuration.payload).clusterUuid);
+    this.#env.ledger.restored(epoch.configuration);
+    this.#env.ledger.recordedMembership(id);
   }
 
   /** Simulates kill -9, or a power failure if `power` is set. */

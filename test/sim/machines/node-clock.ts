@@ -11,7 +11,7 @@ export interface ClockFaults {
   wallOffsetMs: number;
 }
 
-const EPOCH_MS = 1_800_000_000_000;
+export const EPOCH_MS = 1_800_000_000_000;
 /** Simulated time between event loop iterations. */
 const ITERATION_MS = 0.05;
 

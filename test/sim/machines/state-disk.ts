@@ -67,6 +67,8 @@ export class StateDisk {
   failWrites = 0;
   /** Number of injected write errors. */
   failed = 0;
+  /** Number of snapshot chunks received. */
+  chunks = 0;
 
   constructor(options: StateDiskOptions) {
     this.#options = options;
@@ -181,6 +183,13 @@ export class StateDisk {
     this.#discardReason = 'a simulated mismatch';
   }
 
+  /** Writes the first state of a restored cluster. */
+  restore(epoch: StateBatch, owner: string): void {
+    applyBatch(this.#state, epoch);
+    this.#state.unsettled.length = 0;
+    this.#owner = owner;
+  }
+
   replace(): void {
     this.#state = emptyMemoryState();
     this.#inFlight = undefined;
@@ -218,6 +227,7 @@ export class StateDisk {
         if (this.#options.timeline.isInEvent) await this.#delay(process, 'lookup');
       },
       beforeStep: async (step: DiskStep) => {
+        if (step === 'add') this.chunks++;
         if (step === 'install') this.#inject();
         await this.#delay(process, step);
         const grows = step === 'stage' || step === 'add' || step === 'seal';

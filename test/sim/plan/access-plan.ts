@@ -25,11 +25,21 @@ const allIn = (service: string): readonly string[] =>
 /** The services that have only copies. */
 const READ_COPIES = ['read front', 'read edge'];
 
+/** The services of incident-plan.ts, which no tenant uses. */
+const INCIDENT_SERVICES = ['web', 'db', 'batch'];
+
 /** The permission to operate the cluster. */
 export const OPERATE = 'operate *';
 
 export const policies = {
-  everything: policy('all:*', ...allIn('orders'), ...allIn('invoices'), ...READ_COPIES, OPERATE),
+  everything: policy(
+    'all:*',
+    ...allIn('orders'),
+    ...allIn('invoices'),
+    ...READ_COPIES,
+    ...INCIDENT_SERVICES.flatMap(allIn),
+    OPERATE,
+  ),
   service: policy('all:default/orders', ...allIn('orders')),
   beginning: policy(
     'register,deregister:default/inv*',
@@ -40,6 +50,7 @@ export const policies = {
     ...rightsIn('orders', 'read'),
     ...rightsIn('invoices', 'read'),
     ...READ_COPIES,
+    ...INCIDENT_SERVICES.flatMap((service) => rightsIn(service, 'read')),
   ),
   mixed: policy(
     'read:default/invoices register:default/orders',

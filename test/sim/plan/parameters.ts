@@ -68,6 +68,8 @@ export interface Parameters {
   readonly maxDrift: number;
   /** Whether the plan has service definitions, and its instances the attributes that they select. */
   readonly definitions?: true;
+  /** The setting `protect_services`. */
+  readonly protection?: true;
   /** Nodes that start before this time hold the command level. Default: 0. */
   readonly holdLevelUntilMs?: number;
 }

@@ -96,6 +96,8 @@ export interface Plan {
   readonly seed: number;
   readonly parameters: Parameters;
   readonly actions: readonly Planned[];
+  /** The run of a second cluster, which is restored from a backup of the first. */
+  readonly restore?: { readonly backupAtMs: number; readonly plan: Plan };
 }
 
 const CLIENTS = ['a', 'b', 'c', 'd', 'e'];
@@ -168,7 +170,7 @@ export const withAgents = (plan: Plan): Plan =>
         drawAgents(plan.seed, plan.parameters.chaosMs),
       );
 
-function withActions(
+export function withActions(
   { seed, parameters, actions }: Plan,
   drawn: readonly (readonly [atMs: number, client: string, action: Planned['action']])[],
 ): Plan {
@@ -188,7 +190,7 @@ function withActions(
 }
 
 /** Copies and agents make snapshots larger, so that they have more than one large chunk. */
-function forLargerStates(plan: Plan): Parameters {
+export function forLargerStates(plan: Plan): Parameters {
   const parameters = forMoreWrites(plan);
   const { network } = parameters;
   if (network.bytesPerMs === undefined) return parameters;
@@ -210,25 +212,8 @@ function forNarrowLinks(parameters: Parameters): Parameters {
   return { ...parameters, retention: { ...retention, idleSnapshotMs } };
 }
 
-/**
- * In a range of seeds, every sixth has access control, and two of five have definitions. One of
- * five has an agent, unless it has access control.
- */
-const GUARDED_EVERY = 6;
-const hasDefinitions = (seed: number): boolean => seed % 5 === 2 || seed % 5 === 3;
-
-export function drawCampaignPlan(seed: number, chaosMs: number): Plan {
-  const plan = (seed % GUARDED_EVERY === 0 ? drawGuardedPlan : drawPlan)(seed, chaosMs);
-  if (seed % 5 === 4) return withAgents(plan);
-  return hasDefinitions(seed) ? withDefinitions(plan) : plan;
-}
-
 export const isGuarded = ({ actions }: Plan): boolean =>
   actions.some(({ action }) => action.kind === 'access');
-
-/** How to replay a generated plan from the command line. */
-export const replayOf = (plan: Plan): string =>
-  `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --access-control' : ''}${plan.parameters.definitions ? ' --service-definitions' : ''}${hasAgents(plan) ? ' --agents' : ''}`;
 
 export function drawPlan(seed: number, chaosMs: number): Plan {
   const drawn = forNarrowLinks(drawParameters(seed, chaosMs));

@@ -74,7 +74,7 @@ class LeaseRun {
       clockDrift: 0,
       disruptions: { electedMs, leader: this.leader.id, overload: this.#overload },
     };
-    const { order } = replayOrder(ledger.committed, plan.parameters.limits);
+    const { order } = replayOrder(ledger.committed, plan.parameters);
     const history = { writes: [], watches: [], finals: [], leases };
     const byRevision = new Map(order.map((changes, at) => [at + 1, changes]));
     return [...this.#sim.violations, ...checkLeases(history, byRevision)];

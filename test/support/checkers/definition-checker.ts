@@ -260,14 +260,45 @@ export function resolveService(
   return { instances, status };
 }
 
+/** Shows an instance as the service treats it. A protected service may treat a failed one as healthy. */
+export type ServiceView = (service: string, instance: ModelInstance) => ModelInstance;
+
+const OWN_STATUS: ServiceView = (_, instance) => instance;
+
+const resolveInView = (
+  definition: ModelDefinition,
+  { definitions, registered, view = OWN_STATUS }: Omit<DefinedState, 'where' | 'seen'>,
+): Resolution =>
+  resolveService(
+    definition,
+    definitions,
+    registered.map((one) => view(definition.name, one)),
+  );
+
 /** Every instance that clients must see. */
 export const resolveAll = (
   definitions: readonly ModelDefinition[],
   registered: readonly ModelInstance[],
+  view = OWN_STATUS,
 ): readonly ModelInstance[] => [
-  ...registered.filter(({ serviceName }) => !definitions.some(({ name }) => name === serviceName)),
-  ...definitions.flatMap((one) => resolveService(one, definitions, registered).instances),
+  ...registered
+    .filter(({ serviceName }) => !definitions.some(({ name }) => name === serviceName))
+    .map((one) => view(one.serviceName, one)),
+  ...definitions.flatMap((one) => resolveInView(one, { definitions, registered, view }).instances),
 ];
+
+/** The view of the last resorts that clients see. The protection checker verifies those (G27). */
+export function lastResortView(seen: readonly ModelInstance[]): ServiceView {
+  const listed = new Set(
+    seen
+      .filter(({ status }) => status !== 'unhealthy')
+      .map(({ serviceName, copyOf, instanceId }) => `${serviceName}/${copyOf || instanceId}`),
+  );
+  return (service, one) =>
+    one.status === 'unhealthy' && listed.has(`${service}/${one.instanceId}`)
+      ? { ...one, status: 'healthy' }
+      : one;
+}
 
 /** The simulator compares the same instances after every command. */
 const texts = new WeakMap<object, string>();
@@ -353,6 +384,7 @@ export interface DefinedState {
   readonly definitions: readonly (ModelDefinition & { readonly status?: ModelStatus })[];
   readonly registered: readonly ModelInstance[];
   readonly seen: readonly ModelInstance[];
+  readonly view?: ServiceView | undefined;
 }
 
 const statusText = (status: ModelStatus): string =>
@@ -360,14 +392,14 @@ const statusText = (status: ModelStatus): string =>
   `failover [${status.activeFailover.join()}], split [${status.splitHealthy.join()}]`;
 
 export function checkDefinitions(state: DefinedState): readonly Violation[] {
-  const { where, definitions, registered, seen } = state;
+  const { where, definitions, registered, seen, view } = state;
   const statuses = definitions.flatMap((definition) => {
     if (definition.status === undefined) return [];
     const actual = statusText(definition.status);
-    const expected = statusText(resolveService(definition, definitions, registered).status);
+    const expected = statusText(resolveInView(definition, state).status);
     return actual === expected ? [] : [`${definition.name} reports ${actual}, not ${expected}`];
   });
-  return [...differences(seen, resolveAll(definitions, registered)), ...statuses]
+  return [...differences(seen, resolveAll(definitions, registered, view)), ...statuses]
     .slice(0, MAX_VIOLATIONS)
     .map((text) => ({ guarantee: 'G22', evidence: `${where}: ${text}`, checker: 'definitions' }));
 }

@@ -20,6 +20,9 @@ export interface InstanceFields {
 export const valueText = ({ mark, lifecycle, maintenance }: InstanceValue): string =>
   `${mark} ${lifecycle}${maintenance ? ' maintenance' : ''}`;
 
+/** Follows the value in the content of an instance that is healthy only as a last resort. */
+export const LAST_RESORT = ' last-resort';
+
 export function contentText(fields: InstanceFields, value: string): string {
   const { serviceName, status, generation, revision } = fields;
   return [serviceName, status, generation, revision, value].join(' ');
@@ -45,7 +48,7 @@ export function isSilentAfter({ mark, content }: ChangeRecord, before: boolean):
   if (mark === 'silent' || mark === 'heard') return mark === 'silent';
   const [, status = ''] = content.toLowerCase().split(' ', 2);
   if (status === 'draining' || content.includes(' maintenance')) return before;
-  return status === 'unhealthy';
+  return status === 'unhealthy' || content.includes(LAST_RESORT);
 }
 
 /** The TTL in milliseconds, if the content includes it. */

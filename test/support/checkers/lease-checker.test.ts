@@ -34,7 +34,7 @@ const expired: ChangeRecord = {
 const beat = (sentAtMs: number, more: Partial<HeartbeatRecord> = {}): HeartbeatRecord =>
   fixtureBeat(sentAtMs, { instanceId: 'a', ...more });
 
-/** Registered at 100 ms; expired, if at all, at `expiredAtMs`. */
+/** Registered at 100 ms; changed at 1100 ms; expired, if at all, at `expiredAtMs`. */
 function check(
   expiredAtMs: number | undefined,
   more: Partial<LeaseHistory> = {},
@@ -45,7 +45,7 @@ function check(
     keeps: [],
     appliedAtMs: [
       100,
-      ...changes.map(() => 100),
+      ...changes.map(() => 1100),
       ...(expiredAtMs === undefined ? [] : [expiredAtMs]),
     ],
     stable: undefined,
@@ -104,6 +104,14 @@ describe('the lease checker', () => {
     const silent = put('silent', 'unhealthy');
     expect(check(undefined, { stable }, [silent, put('heard', 'draining')])).toEqual(['G8']);
     expect(check(undefined, { stable }, [silent, put('why', 'draining')])).toEqual([]);
+  });
+
+  test('detects an instance that is marked as having missed its TTL too early (G7, G9)', () => {
+    const marked = [put('silent', 'unhealthy')];
+    expect(check(undefined, { beats: [beat(500)] }, marked)).toEqual(['G7']);
+    expect(check(undefined, { beats: [beat(1050, { endedAtMs: 1150 })] }, marked)).toEqual([]);
+    const keeps = [{ instanceId: 'a', fromMs: 50, toMs: 5000 }];
+    expect(check(undefined, { keeps }, marked)).toEqual(['G9']);
   });
 
   test('detects an instance that outlives its lease under a stable leader (G8)', () => {

@@ -27,6 +27,8 @@ interface Registration {
   silent: boolean;
   /** When it first left rotation for missed heartbeats without being removed. */
   silentMs?: number;
+  /** Each time that it was marked as having missed its TTL, instead of being removed. */
+  readonly marks: TimeBounds[];
 }
 
 /** Bounds on when a change was first applied. They are equal if the exact time is known. */
@@ -56,12 +58,13 @@ export function checkLeases(history: History, order: RevisionOrder): readonly Vi
   for (const registration of registrations(leases, order)) {
     const { instanceId, ttlMs, expired, end } = registration;
     found.push(...checkRemoved(registration, beatsOf.get(instanceId) ?? []));
-    if (ttlMs === 0 || (!expired && end !== NEVER)) continue;
     const known = beatsOf.get(instanceId) ?? [];
     const beats = known.filter((beat) => mayRenew(beat, registration));
+    const keeps = keepsOf.get(instanceId) ?? [];
+    found.push(...checkMarks(registration, beats, keeps, leases));
+    if (ttlMs === 0 || (!expired && end !== NEVER)) continue;
     found.push(...checkExtension(registration, beats, leases));
     if (expired) {
-      const keeps = keepsOf.get(instanceId) ?? [];
       found.push(
         ...checkEarly(registration, beats, leases),
         ...checkKeptAlive(registration, keeps),
@@ -83,6 +86,7 @@ function registrations(leases: LeaseHistory, order: RevisionOrder): readonly Reg
       const before = current.get(change.instanceId);
       if (before !== undefined && continues(before, change)) {
         before.silent = isSilentAfter(change, before.silent);
+        if (change.mark === 'silent') before.marks.push(bounds);
         if (before.silent) before.silentMs ??= bounds.latestMs;
         continue;
       }
@@ -96,7 +100,16 @@ function registrations(leases: LeaseHistory, order: RevisionOrder): readonly Reg
       // The generation gives the first put's revision, even if that put was not observed.
       const from = boundsOf(leases, generation === 0 ? revision : Math.min(generation, revision));
       const silent = isSilentAfter(change, false);
-      const next = { instanceId, generation, ttlMs, from, end: NEVER, expired: false, silent };
+      const next = {
+        instanceId,
+        generation,
+        ttlMs,
+        from,
+        end: NEVER,
+        expired: false,
+        silent,
+        marks: [],
+      };
       current.set(instanceId, next);
       all.push(next);
     }
@@ -144,6 +157,21 @@ function checkEarly(
   if (endMs >= lastMs + leaseMs) return [];
   const evidence = `${describe(registration)} was expired at ${endMs.toFixed(1)} ms, ${(endMs - lastMs).toFixed(1)} ms after an acknowledged heartbeat, TTL ${ttlMs} ms`;
   return [{ guarantee: 'G7', evidence }];
+}
+
+/** A protected instance is removed one TTL after its mark, so the mark must not be early either. */
+function checkMarks(
+  registration: Registration,
+  beats: readonly HeartbeatRecord[],
+  keeps: readonly KeepAliveRecord[],
+  leases: LeaseHistory,
+): readonly Violation[] {
+  return registration.marks.flatMap((end) => {
+    // A later heartbeat is acknowledged too, and revives the instance.
+    const earlier = beats.filter(({ endedAtMs }) => endedAtMs < end.earliestMs);
+    const marked = { ...registration, end };
+    return [...checkEarly(marked, earlier, leases), ...checkKeptAlive(marked, keeps)];
+  });
 }
 
 /**

@@ -53,6 +53,7 @@ export class NaiveAccess {
       case 'allocateVirtualAddresses':
       case 'resolveDefinitions':
       case 'followNode':
+      case 'startProtection':
         return undefined;
       case 'reportCheck':
       case 'setAgentMaintenance':
@@ -60,7 +61,8 @@ export class NaiveAccess {
       case 'retireService':
         throw new Error(`${body.kind} is modelled in service-counts.test.ts`);
       case 'setProtection':
-      case 'startProtection':
+        if (grant === undefined) return unknown;
+        return may('operate', '*', '*') ? undefined : denied;
       case 'endLastResort':
         throw new Error(`${body.kind} is modelled in protection/`);
       case 'putDefinition':

@@ -14,6 +14,7 @@ import {
   type ModelInstance,
   resolveAll,
   resolveService,
+  type ServiceView,
 } from '../../../support/checkers/definition-checker.ts';
 import { rev } from './fixtures.ts';
 
@@ -55,8 +56,8 @@ export class NaiveDefinitions {
   }
 
   /** Every instance that clients must see. */
-  resolve(registrations: Iterable<Registration>): readonly ModelInstance[] {
-    return resolveAll(this.#all, Array.from(registrations, modelOf));
+  resolve(registrations: Iterable<Registration>, view?: ServiceView): readonly ModelInstance[] {
+    return resolveAll(this.#all, Array.from(registrations, modelOf), view);
   }
 
   /** The command uses a revision only if it changes an instance. */

@@ -49,6 +49,8 @@ export class NaiveRegistry {
   readonly definitions = new NaiveDefinitions();
   readonly #access = new NaiveAccess(this.definitions);
   level = 1;
+  /** Decides the result of a permitted command, for rules that this model lacks. */
+  decide = (_: CommandBody, predict: () => ApplyResult): ApplyResult => predict();
   constructor(limits: NaiveLimits) {
     this.#limits = limits;
     this.#dedup = new NaiveDeduplicationTable(
@@ -104,16 +106,14 @@ export class NaiveRegistry {
       this.revision = granted.revision;
       return granted;
     }
-    const { body, header } = command;
+    const result = this.decide(command.body, () => this.#predict(command));
+    this.revision = result.revision;
+    return result;
+  }
+
+  #predict({ body, header }: Command): ApplyResult {
     if (body.kind === 'putDefinition' || body.kind === 'deleteDefinition') {
-      const result = this.definitions.apply(
-        body,
-        header,
-        [...this.instances.values()],
-        this.revision,
-      );
-      this.revision = result.revision;
-      return result;
+      return this.definitions.apply(body, header, [...this.instances.values()], this.revision);
     }
     const before = new Map(this.instances);
     const result = this.#execute(body, header.unixTimeMs);
@@ -154,6 +154,8 @@ export class NaiveRegistry {
     if (
       body.kind === 'allocateVirtualAddresses' ||
       body.kind === 'resolveDefinitions' ||
+      body.kind === 'startProtection' ||
+      body.kind === 'setProtection' ||
       body.kind === 'followNode'
     )
       return { kind: 'updated', revision: now, count: 0 };
