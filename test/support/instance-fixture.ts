@@ -21,7 +21,7 @@ export class InstanceFixture {
   /** Nodes that cannot reach any instance. */
   readonly cutOff = new Set<string>();
   /** A fault on the path from a node to an address: it replaces the condition. */
-  fault: (by: string, address: string) => Condition | undefined = () => undefined;
+  fault: (by: string, address: string, probe: Probe) => Condition | undefined = () => undefined;
   /** Every probe, in order. */
   readonly probes: ProbeRecord[] = [];
   /** The number of probes in flight per instance. */
@@ -61,7 +61,7 @@ export class InstanceFixture {
   #respond(by: string, address: string, probe: Probe, clock: Clock): Promise<ProbeOutcome> {
     const condition = this.cutOff.has(by)
       ? 'dead'
-      : (this.fault(by, address) ?? this.conditionOf(address));
+      : (this.fault(by, address, probe) ?? this.conditionOf(address));
     if (condition === 'gone') return outcomeOf('failed', 'connection refused');
     if (condition === 'hangs' || condition === 'dead') {
       const output = `timed out after ${probe.timeoutMs} ms`;

@@ -70,6 +70,7 @@ function copyRemovalCause(change: PastChange, { serviceName }: InstanceRecord): 
     case 'ttl_expired':
       return 'the TTL of its original expired';
     case 'checks_failed':
+    case 'demoted':
       return 'the checks of its original failed';
     default:
       return `its original was removed or left rotation${reasonText(change)}`;

@@ -21,6 +21,8 @@ export function stateNote(record: InstanceRecord): string {
       return ' A later registration has its address, so it cannot be a last resort.';
     case 'stopped':
       return ' Its address has refused connections, so it cannot be a last resort.';
+    case 'demoted':
+      return ' A standby has long given the same response, so the check selects a role, and this instance cannot be a last resort.';
     case 'mirrored':
       return evidenceNote(state);
     case 'failed':
@@ -49,6 +51,7 @@ function evidenceOf(failure: Failure | undefined): readonly string[] {
     finding && FINDINGS[finding],
     kind === 'failed' && extendedMs !== undefined && 'a candidate until the time limit',
     kind === 'stopped' && 'counts as stopped after a refused connection',
+    kind === 'demoted' && 'responds like a standby',
     kind === 'superseded' && 'address reused',
     isContested && 'address registered by another tenant',
   ].filter((phrase) => typeof phrase === 'string');

@@ -197,7 +197,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     barrier: new Barrier({ ...base, holders, hub, pendingWatchers, pinnedWatchers, labels }),
     lookups,
     callers: new CallerSearch({ ...base, holders, hub, lookups }),
-    checks: new Checks(base),
+    checks: new Checks({ ...base, leases }),
     allocations: new AddressAllocator(base),
     followUps: new FollowUps(base, definitionWork(base)),
     nodeFollowUps: new FollowUps(base, storedNodeWork(base)),

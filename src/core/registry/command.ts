@@ -183,6 +183,11 @@ export interface FailureRef extends RegistrationRef {
 export interface CheckResultItem extends FailureRef, RecordedResult {
   /** Name of the check, or CANDIDATE_PROBE or ADDRESS_CHECK since level 21. */
   readonly check: string;
+  /**
+   * For CANDIDATE_PROBE: the Unix time at which the instance's address began to refuse its checks.
+   * The leader proposes it only if no heartbeat has arrived since. Since level 22.
+   */
+  readonly refusedAtMs?: number | undefined;
 }
 /**
  * Takes instances that missed their TTL out of rotation, and restores those that resumed

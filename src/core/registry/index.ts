@@ -57,6 +57,7 @@ export { addressOwnerOf } from './codec/address-owner.ts';
 export { addressResultOf, hasAgent, hasLostAddress } from './health/address-check.ts';
 export { findReportedCheck } from './health/health.ts';
 export {
+  awaitsHeartbeat,
   candidateOf,
   failureOf,
   hasMissedTtl,
@@ -66,7 +67,7 @@ export {
   removalTimeoutOf,
   stateOf,
 } from './health/instance-state.ts';
-export { CANDIDATE_PROBE } from './protection/evidence.ts';
+export { CANDIDATE_PROBE, isAtOwnAddress } from './protection/evidence.ts';
 export { heartbeatInterval, sharedInterval } from './heartbeat-interval.ts';
 export {
   type DecodedInstance,

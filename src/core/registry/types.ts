@@ -77,14 +77,15 @@ export type Finding = 'accepts' | 'unknown' | 'refuses';
 
 /**
  * The moment at which an instance left rotation involuntarily (health/failures.ts), and the evidence
- * since. The optional fields and the last two kinds require command level 21.
+ * since. The optional fields, `stopped` and `mirrored` require command level 21, and `demoted` 22.
  */
 export interface Failure {
   /**
    * `restored`: it has sent no heartbeat since a restore. `superseded`: a later registration has its
    * address. `stopped`: it has refused connections. `mirrored`: it is a last resort in its source.
+   * `demoted`: it fails a check that selects a role.
    */
-  readonly kind: 'failed' | 'restored' | 'superseded' | 'stopped' | 'mirrored';
+  readonly kind: 'failed' | 'restored' | 'superseded' | 'stopped' | 'mirrored' | 'demoted';
   /** Registry time. */
   readonly atMs: number;
   /** How long the detection takes: its TTL, or one cycle of its check. */
@@ -97,6 +98,8 @@ export interface Failure {
   readonly extendedMs?: number | undefined;
   /** A later registration has its address, but is unverified. */
   readonly isContested?: true | undefined;
+  /** It counts as stopped within its TTL, so a heartbeat may yet disprove that. Since level 22. */
+  readonly isProvisional?: true | undefined;
 }
 
 /** A registered instance in the catalogue. Immutable: a change creates a new record. */
@@ -144,8 +147,8 @@ export interface Change {
   readonly after: InstanceRecord | undefined;
   /**
    * The client's reason, or `deregistered`, `ttl_expired`, `checks_failed`, `checks_passed`,
-   * `silent` (missed its TTL), `heard` (heartbeats resumed), `last_resort`, `last_resort_ended` or
-   * `address_reused`; '' for a registration or update without a reason.
+   * `silent` (missed its TTL), `heard` (heartbeats resumed), `last_resort`, `last_resort_ended`,
+   * `demoted` or `address_reused`; '' for a registration or update without a reason.
    */
   readonly reason: string;
   readonly actor: string;

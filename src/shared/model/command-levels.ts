@@ -107,5 +107,12 @@ export const EARLIER_RESULT_LEVEL = 21;
 /** Resolving an unchanged service again changes no weight. */
 export const STABLE_WEIGHTS_LEVEL = 21;
 
+// 0.7.0
+
+/** A refusal that a check has seen since the last heartbeat rules out a last resort. */
+export const CHECK_REFUSAL_LEVEL = 22;
+/** An instance that fails a check which selects a role is no candidate for a last resort. */
+export const ROLE_CHECK_LEVEL = 22;
+
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 21;
+export const NEWEST_LEVEL = 22;

@@ -10,6 +10,7 @@ const FAILURES = new Map([
   ['ttl_expired', 'missed heartbeats'],
   ['silent', 'missed heartbeats'],
   ['checks_failed', 'failed its checks'],
+  ['demoted', 'failed its checks'],
   ['no_longer_matches', 'stopped matching'],
   ['last_resort_ended', 'failed'],
 ]);

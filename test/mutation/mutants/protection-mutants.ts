@@ -5,11 +5,13 @@ const protection = inArea('protection');
 const recomputed = tests('unit/core/registry/protection/random-incidents.thorough.test.ts');
 const onNodes = tests('unit/core/node/leases/protection.thorough.test.ts');
 const cases = tests('unit/core/registry/protection/evidence.test.ts');
+const roles = tests('unit/core/registry/protection/roles.test.ts');
 const probed = tests('unit/core/node/checks/candidate-probes.thorough.test.ts');
 const containers = tests('unit/core/node/checks/container-addresses.thorough.test.ts');
 const CONTAINERS = 'core/node/checks/container-addresses.ts';
 const EVIDENCE = 'core/registry/protection/evidence.ts';
 const ADDRESS_REUSE = 'core/registry/protection/address-reuse.ts';
+const ROLES = 'core/registry/protection/roles.ts';
 const LAST_RESORT = 'core/registry/protection/last-resort.ts';
 
 export const protectionMutants: readonly Mutant[] = [
@@ -201,5 +203,76 @@ export const protectionMutants: readonly Mutant[] = [
     'core/registry/health/apply-health.ts',
     'observed && usesEvidence ?',
     'false ?',
+  ),
+  protection(
+    'the refusal of a check does not count',
+    recomputed,
+    EVIDENCE,
+    'refusedAtMs !== undefined &&',
+    'false &&',
+  ),
+  protection(
+    'the refusal of a check counts at an address that was never reached',
+    recomputed,
+    EVIDENCE,
+    'undefined && failure.wasReached)',
+    'undefined)',
+  ),
+  protection(
+    'a heartbeat does not disprove a refusal',
+    recomputed,
+    EVIDENCE,
+    '(sendsHeartbeats(record) && {',
+    '(false && {',
+  ),
+  protection(
+    'a refusal before the last heartbeat counts',
+    probed,
+    'core/node/checks/check-results.ts',
+    '(heartbeatMs ?? Infinity)',
+    '0',
+  ),
+  protection(
+    'the refusal of one member counts',
+    probed,
+    'core/node/checks/check-task.ts',
+    ' || outcome.isDisputed',
+    '',
+  ),
+  protection(
+    'a refusal at another port counts',
+    probed,
+    'core/node/checks/candidate-probes.ts',
+    'isAtOwnAddress(check, instance)',
+    'true',
+  ),
+  protection(
+    'a demoted primary is a last resort',
+    recomputed,
+    'core/registry/health/failures.ts',
+    'return timeMs > 0 &&',
+    'return false &&',
+  ),
+  protection(
+    'instances that fail together count as roles',
+    recomputed,
+    'core/registry/health/failures.ts',
+    ' && timeMs > checkCycleMs(state, before, health)',
+    '',
+  ),
+  protection('a wrong check path counts as a role', roles, ROLES, '(?!3|40)', ''),
+  protection(
+    'a spreading fault counts as a role at once',
+    recomputed,
+    ROLES,
+    '? 0 : SPREAD_MS',
+    '? 0 : 0',
+  ),
+  protection(
+    'a demotion applies below its command level',
+    roles,
+    'core/registry/health/failures.ts',
+    'state.level < ROLE_CHECK_LEVEL || ',
+    '',
   ),
 ];

@@ -1,10 +1,10 @@
 // Checks G27: recomputes from scratch which instances each service must use, and compares that with
 // what clients see. Follows docs/guides/protection.md and shares no code with the registry. Covers
-// one namespace whose instances fail by missing heartbeats.
+// one namespace whose instances fail as candidate-model.ts describes.
 import { isRuledOut, type ModelCandidate } from './candidate-model.ts';
 import { type DefinedState, type ModelInstance, resolveAll } from './definition-checker.ts';
 
-/** What the checker has observed of an instance that misses its heartbeats. */
+/** What the checker has observed of a failed instance. */
 interface ModelFailure extends ModelCandidate {
   /** Nothing else, such as maintenance, keeps it out of rotation. */
   readonly isOnlyCause: boolean;
@@ -15,7 +15,7 @@ export interface ProtectedState extends DefinedState {
   /** The result of `resolveAll` for this state. */
   readonly resolved: readonly ModelInstance[];
   readonly failures: ReadonlyMap<string, ModelFailure>;
-  /** The failed instances that have sent a heartbeat in this command. */
+  /** The failed instances that have recovered in this command. */
   readonly recovered: readonly ModelCandidate[];
 }
 

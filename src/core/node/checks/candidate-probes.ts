@@ -1,7 +1,7 @@
 // Tries a TCP connection to each candidate for a last resort that is assigned to this node, and
 // reports what the log does not have yet (docs/adr/0104). The probes run in rounds at a low rate,
 // apart from the schedule of checks, so that a mass failure delays no check.
-import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CHECK_REFUSAL_LEVEL, EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { CONNECTION_REFUSED, type ProbeOutcome } from '../../ports/prober.ts';
 import {
   CANDIDATE_PROBE,
@@ -9,6 +9,7 @@ import {
   type CheckStatus,
   decodeEndpoint,
   type InstanceRecord,
+  isAtOwnAddress,
 } from '../../registry/index.ts';
 import type { Environment } from '../runtime/environment.ts';
 import { type Assignment, instanceHash } from './assignment.ts';
@@ -20,6 +21,8 @@ type Context = Pick<Environment, 'self' | 'registry' | 'clock'>;
 interface Parts extends Pick<ProbeRunnerParts, 'lease' | 'probe' | 'report'> {
   /** Unlike `probe`, asks no other member. */
   readonly probeLocally: (task: CheckTask) => Promise<ProbeOutcome>;
+  /** The instance's own checks. */
+  readonly checksOf: (key: string) => readonly CheckTask[];
 }
 
 const CHECK: ActiveCheck = {
@@ -41,6 +44,8 @@ const VISITS_PER_TICK = 200;
 const MIN_TIMEOUTS = 2;
 /** Other members repeat a failed probe that would change the record, and one in this many others. */
 const CONFIRMATION_PERIOD = 10;
+/** A check's refusal is reported for this long even without a new finding. Results can be lost. */
+const REFUSAL_REPORT_MS = 5000;
 
 interface Candidate {
   record: InstanceRecord;
@@ -136,11 +141,26 @@ export class CandidateProbes {
     countResult(task, outcome.result);
     const status = statusOf(outcome);
     if (status === 'warning' && task.failures < MIN_TIMEOUTS) return;
-    if (this.#isNew(task, outcome)) this.#parts.report({ task, status, output: '', assignment });
+    const refusedAtMs = this.#refusalOf(key);
+    const isRecent = this.#node.clock.unixNow() < (refusedAtMs ?? -Infinity) + REFUSAL_REPORT_MS;
+    if (isRecent || this.#isNew(task, outcome))
+      this.#parts.report({ task, status, output: '', refusedAtMs, assignment });
+  }
+
+  /** The latest time at which the candidate's address began to refuse one of its checks. */
+  #refusalOf(key: string): number | undefined {
+    if (this.#node.registry.level < CHECK_REFUSAL_LEVEL) return undefined;
+    const timesMs = this.#parts
+      .checksOf(key)
+      .filter(({ check, instance }) => isAtOwnAddress(check, instance))
+      .flatMap(({ refusedAtMs }) => refusedAtMs ?? []);
+    return timesMs.length === 0 ? undefined : Math.floor(Math.max(...timesMs));
   }
 
   #isNew({ instance }: CheckTask, outcome: ProbeOutcome): boolean {
-    return this.#node.registry.protection.isNewFinding(instance.record, statusOf(outcome));
+    return this.#node.registry.protection.isNewFinding(instance.record, {
+      status: statusOf(outcome),
+    });
   }
 }
 

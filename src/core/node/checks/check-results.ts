@@ -10,6 +10,7 @@ import { recordedResult } from './check-task.ts';
 import type { CheckResult } from './probing.ts';
 import { instanceHash } from './assignment.ts';
 import type { AssignmentDispatcher } from './assignment-dispatcher.ts';
+import type { Leases } from '../leases/lease-table.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Proposals } from '../requests/proposals.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
@@ -19,6 +20,7 @@ interface Context extends Pick<Environment, 'self' | 'clock' | 'registry'> {
   readonly core: RaftHandle;
   readonly proposals: Proposals;
   readonly outbox: PeerOutbox;
+  readonly leases: Leases;
 }
 
 /** The maximum number of results in one log entry or frame. */
@@ -59,7 +61,8 @@ export class CheckResultQueue {
   }
 
   onResults(from: NodeId, { items, ...spec }: CheckResults): void {
-    for (const item of items) {
+    for (const reported of items) {
+      const item = this.#withoutOutdatedRefusal(reported);
       const isOwner = this.#dispatcher.isOwner(from, spec, instanceHash(item));
       if (isOwner && item.nodeId === from && this.#isNewResult(item)) this.addAsLeader(item);
     }
@@ -67,6 +70,14 @@ export class CheckResultQueue {
 
   addAsLeader(item: CheckResultItem): void {
     this.#unproposed.set(`${item.namespace}/${item.instanceId}/${item.check}`, item);
+  }
+
+  /** Heartbeats are not replicated, so only the leader knows whether one followed the refusal. */
+  #withoutOutdatedRefusal(item: CheckResultItem): CheckResultItem {
+    if (item.refusedAtMs === undefined) return item;
+    const { refusedAtMs, ...rest } = item;
+    const heartbeatMs = this.#node.leases.lastHeartbeat(item.namespace, item.instanceId);
+    return refusedAtMs > (heartbeatMs ?? Infinity) ? item : rest;
   }
 
   #sendToLeader(nowMs: number): void {
@@ -87,7 +98,7 @@ export class CheckResultQueue {
     }
   }
 
-  #item({ task, status, output, body }: CheckResult): CheckResultItem {
+  #item({ task, status, output, body, refusedAtMs }: CheckResult): CheckResultItem {
     const { self, clock, registry } = this.#node;
     const { namespace, instanceId, generation } = task.instance.record;
     const checkedAtMs = clock.unixNow();
@@ -105,6 +116,7 @@ export class CheckResultQueue {
       checkedAtMs,
       nodeId: self.nodeId,
       ...(body !== undefined && { body }),
+      ...(refusedAtMs !== undefined && { refusedAtMs }),
       ...(isFailure && {
         aliveAtMs: Math.floor(Math.max(task.passedAtMs ?? 0, known.checkedAtMs)),
       }),
@@ -119,7 +131,7 @@ export class CheckResultQueue {
     const { registry } = this.#node;
     const record = registry.get(namespace, instanceId);
     if (record?.generation !== generation) return false;
-    if (check === CANDIDATE_PROBE) return registry.protection.isNewFinding(record, result.status);
+    if (check === CANDIDATE_PROBE) return registry.protection.isNewFinding(record, result);
     const known = record.health?.checks.find(({ name }) => name === check);
     if (known === undefined) return false;
     const { result: recorded } = known;

@@ -1,7 +1,7 @@
 // The state of one check of one instance, with its consecutive probe results. This is the only
 // place where thresholds are applied.
 import { isOutputDue } from '../../../shared/model/check-output.ts';
-import type { ProbeOutcome } from '../../ports/prober.ts';
+import { CONNECTION_REFUSED, type ProbeOutcome } from '../../ports/prober.ts';
 import {
   type CheckStatus,
   type CheckTarget,
@@ -53,6 +53,8 @@ export interface CheckTask {
   readonly reason: FailureReason;
   /** The latest Unix time at which this node knows that the check passed. */
   passedAtMs?: number;
+  /** The Unix time at which the latest run of refused connections began, unless it has passed since. */
+  refusedAtMs?: number | undefined;
 }
 
 /** The failure output as seen by this node. */
@@ -142,6 +144,22 @@ export function resetCounts(task: CheckTask): void {
   task.successes = 0;
   task.failures = 0;
   task.reason.repeats = 0;
+  task.refusedAtMs = undefined;
+}
+
+/** A probe's outcome after its confirmation by another member. */
+export interface ConfirmedOutcome extends ProbeOutcome {
+  /** This node was refused, and the other member failed for another reason. */
+  readonly isDisputed?: true;
+}
+
+/** Updates `refusedAtMs`. Call after `countResult`. */
+export function noteRefusal(task: CheckTask, outcome: ConfirmedOutcome, unixNowMs: number): void {
+  const isFirst = outcome.output === CONNECTION_REFUSED && task.reason.repeats === 1;
+  if (outcome.result !== 'failed' || outcome.isDisputed) task.refusedAtMs = undefined;
+  // A recorded refusal began under an earlier owner, at an unknown time.
+  else if (isFirst && recordedResult(task)?.output !== CONNECTION_REFUSED)
+    task.refusedAtMs = unixNowMs;
 }
 
 /**

@@ -44,6 +44,7 @@ import { Removals } from './removals.ts';
 import { hashKey, instanceHash, type Assignment } from './assignment.ts';
 import { REPORT_INTERVAL_MS, AssignmentDispatcher } from './assignment-dispatcher.ts';
 import { CheckSchedule } from './schedule.ts';
+import type { Leases } from '../leases/lease-table.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Health } from '../runtime/health.ts';
@@ -61,6 +62,7 @@ interface Context
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
   readonly health: Health;
+  readonly leases: Leases;
 }
 
 /**
@@ -131,7 +133,11 @@ export class Checks implements Component {
       },
     };
     this.#runner = new ProbeRunner(node, parts);
-    this.#candidates = new CandidateProbes(node, { ...parts, probeLocally: probe });
+    this.#candidates = new CandidateProbes(node, {
+      ...parts,
+      probeLocally: probe,
+      checksOf: (key) => this.#entries.get(key)?.tasks ?? [],
+    });
     this.containers = new ContainerAddresses(node, {
       askLeader: (record) => this.#peerProbes.confirmsAddress(node.core.leader, record),
       propose: (result) => {

@@ -1,10 +1,16 @@
 // Confirms failures from other members, so that a fault that affects one node neither makes a
 // healthy instance unhealthy nor removes it (docs/adr/0058).
 import { plural } from '../../../shared/lib/plural.ts';
-import { isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
+import { CONNECTION_REFUSED, isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Assignment } from './assignment.ts';
-import { type CheckedInstance, type CheckTask, hostOf, recordedStatus } from './check-task.ts';
+import {
+  type CheckedInstance,
+  type CheckTask,
+  type ConfirmedOutcome,
+  hostOf,
+  recordedStatus,
+} from './check-task.ts';
 import type { Connectivity } from './connectivity.ts';
 import { hasPassed, type PeerProbes, type Verdict } from './peer-probes.ts';
 
@@ -31,6 +37,8 @@ const MAX_UNANSWERED = 2;
 /** One contradiction may only mean that the instance started between the two probes. */
 const MIN_CONTRADICTED = 2;
 
+const isRefusal = ({ output }: Verdict): boolean => output === CONNECTION_REFUSED;
+
 export class Confirmation {
   readonly #node: Context;
   readonly #parts: Parts;
@@ -44,7 +52,7 @@ export class Confirmation {
   }
 
   /** Probes from this node. If that fails, another member's passing probe counts instead. */
-  async probe(task: CheckTask, assignment: Assignment): Promise<ProbeOutcome> {
+  async probe(task: CheckTask, assignment: Assignment): Promise<ConfirmedOutcome> {
     const known = this.#suspicions.get(task);
     // After a first failure the probes run in parallel, so that two timeouts do not add up.
     const early = known && this.#askOthers(task, assignment, known);
@@ -68,7 +76,9 @@ export class Confirmation {
     suspicion.contradicted = 0;
     suspicion.unanswered = second.result === 'unknown' ? suspicion.unanswered + 1 : 0;
     const isPending = suspicion.unanswered > 0 && suspicion.unanswered <= MAX_UNANSWERED;
-    return isPending ? { ...own, result: 'unknown' } : own;
+    if (isPending) return { ...own, result: 'unknown' };
+    const isDisputed = second.result === 'failed' && isRefusal(own) && !isRefusal(second);
+    return isDisputed ? { ...own, isDisputed } : own;
   }
 
   /**

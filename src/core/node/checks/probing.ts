@@ -1,15 +1,16 @@
 // Probes this node's assigned instances when they are due, with bounded concurrency, and reports
 // results that differ from those recorded in the Raft log.
-import type { ProbeOutcome } from '../../ports/prober.ts';
 import type { CheckStatus, CheckTarget } from '../../registry/index.ts';
 import {
   type CheckTask,
+  type ConfirmedOutcome,
   countResult,
   resetCounts,
   hasNewBody,
   hasNewReason,
   hostOf,
   nextStatus,
+  noteRefusal,
   probeInterval,
 } from './check-task.ts';
 import type { Connectivity } from './connectivity.ts';
@@ -24,7 +25,7 @@ export interface ProbeRunnerParts {
   readonly schedule: CheckSchedule<CheckTask>;
   readonly lease: LeasedAssignment;
   readonly connectivity: Connectivity;
-  readonly probe: (task: CheckTask, assignment: Assignment) => Promise<ProbeOutcome>;
+  readonly probe: (task: CheckTask, assignment: Assignment) => Promise<ConfirmedOutcome>;
   readonly report: (result: CheckResult) => void;
 }
 
@@ -34,6 +35,7 @@ export interface CheckResult {
   readonly status: CheckStatus;
   readonly output: string;
   readonly body?: string | undefined;
+  readonly refusedAtMs?: number | undefined;
   /** The assignment under which the probe ran. */
   readonly assignment: Assignment;
 }
@@ -193,7 +195,7 @@ export class ProbeRunner {
 
   #evaluate(
     task: CheckTask,
-    outcome: ProbeOutcome,
+    outcome: ConfirmedOutcome,
     { assignment, beganMs }: { readonly assignment: Assignment; readonly beganMs: number },
   ): void {
     const { connectivity, report } = this.#parts;
@@ -202,6 +204,7 @@ export class ProbeRunner {
     this.#arm(task);
     const { clock } = this.#node;
     if (result !== 'failed') task.passedAtMs = clock.unixNow();
+    noteRefusal(task, outcome, clock.unixNow());
     const status =
       nextStatus(task) ??
       (hasNewReason(task, clock.now()) || hasNewBody(task, outcome, clock.unixNow())

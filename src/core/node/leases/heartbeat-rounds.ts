@@ -8,7 +8,7 @@ import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { LeaseTime } from './lease-time.ts';
 import { RecentCounts } from './recent-counts.ts';
 import type { Beat, BeatFailure, HeartbeatOutcome } from '../../ports/peer-protocol.ts';
-import { heartbeatInterval, hasMissedTtl, resourceOf } from '../../registry/index.ts';
+import { awaitsHeartbeat, heartbeatInterval, resourceOf } from '../../registry/index.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { LeaseExtensions } from './lease-extensions.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
@@ -206,7 +206,8 @@ export class HeartbeatRounds {
       }
       // Before the heartbeat of an instance that missed its TTL is acknowledged, its recovery must
       // be in the log, so that every later leader sees it as healthy too.
-      if (hasMissedTtl(record) && !this.#slots.hasPendingProposal(slot)) this.#leases.revive(slot);
+      if (awaitsHeartbeat(record) && !this.#slots.hasPendingProposal(slot))
+        this.#leases.revive(slot);
       if (this.#slots.hasPendingProposal(slot)) {
         awaitsProposal = true;
         continue;

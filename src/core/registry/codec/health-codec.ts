@@ -90,13 +90,14 @@ export const healthCodec = struct<Health>('health', {
   failingSinceMs: added(uint, undefined),
   failure: independent(
     struct<Failure>('failure', {
-      kind: indexed(['failed', 'restored', 'superseded', 'stopped', 'mirrored']),
+      kind: indexed(['failed', 'restored', 'superseded', 'stopped', 'mirrored', 'demoted']),
       atMs: uint,
       windowMs: uint,
       finding: independent(indexed<Finding>(['accepts', 'unknown', 'refuses'])),
       wasReached: independent(literal(true)),
       extendedMs: independent(uint),
       isContested: independent(literal(true)),
+      isProvisional: independent(literal(true)),
     }),
   ),
   isUnverified: independent(literal(true)),

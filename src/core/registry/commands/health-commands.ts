@@ -2,6 +2,7 @@
 // flag and stored node of an agent.
 import {
   AGENT_EXPIRY_LEVEL,
+  CHECK_REFUSAL_LEVEL,
   CHECK_RESULTS_LEVEL,
   EVIDENCE_LEVEL,
   FAILURE_BODY_LEVEL,
@@ -60,6 +61,7 @@ import {
 import { failureOf } from '../health/instance-state.ts';
 import { CANDIDATE_PROBE } from '../protection/evidence.ts';
 import { guardRemoval } from '../protection/guard.ts';
+import { timeAsPrimaryIn } from '../protection/roles.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { followNodes } from '../agents/stored-nodes.ts';
 import { type CommandSpec, commitWrite, updated } from './command-spec.ts';
@@ -77,8 +79,9 @@ function commitHealth(
   const aliveAt = new Map(
     items.filter(hasAliveAt).map((one) => [resolveRef(state, one), one.aliveAtMs]),
   );
+  const timeAsPrimary = timeAsPrimaryIn(state);
   const changes = Array.from(healths, ([before, health]) =>
-    setHealth(state, header, { before, health, at, aliveAtMs: aliveAt.get(before) }),
+    setHealth(state, header, { before, health, at, aliveAtMs: aliveAt.get(before), timeAsPrimary }),
   );
   const group = commitWrite(state, header, changes, at);
   return { result: updated(state, changes.length), group };
@@ -101,6 +104,7 @@ const checkResult = struct<CheckResultItem>('check result', {
   check: text,
   ...checkResultLayout,
   aliveAtMs: independent(uint),
+  refusedAtMs: independent(uint),
 });
 
 export const recordChecks: CommandSpec<RecordChecks> = {
@@ -108,6 +112,7 @@ export const recordChecks: CommandSpec<RecordChecks> = {
   codec: [6, { items: list(checkResult) }],
   sizeBytes: ({ items }) => items.reduce((sum, { body }) => sum + (body ? 1024 : 512), 0),
   level({ items }) {
+    if (items.some((one) => one.refusedAtMs !== undefined)) return CHECK_REFUSAL_LEVEL;
     if (
       items.some(
         (one) => one.check === CANDIDATE_PROBE || one.check === ADDRESS_CHECK || hasAliveAt(one),

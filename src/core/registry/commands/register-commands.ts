@@ -46,7 +46,7 @@ import type { ApplyOutcome } from '../contract.ts';
 import { findRecord, isUnchanged, staleGeneration } from '../dry-run.ts';
 import { withRegisteredFailure } from '../health/failures.ts';
 import { afterHeartbeat } from '../health/health.ts';
-import { hasMissedTtl, removalTimeOf, stateOf } from '../health/instance-state.ts';
+import { awaitsHeartbeat, removalTimeOf, stateOf } from '../health/instance-state.ts';
 import { unverified } from '../health/unverified.ts';
 import { findReplaced, holderOf } from '../holder.ts';
 import { inheritsMaintenance } from '../health/maintenance.ts';
@@ -180,7 +180,7 @@ function checkRegister(
     return staleGeneration(state, record);
   }
   if (record !== undefined && isUnchanged(record, item)) {
-    if (hasMissedTtl(record)) return undefined;
+    if (awaitsHeartbeat(record)) return undefined;
     return { kind: 'registered', revision: state.revision, generations: [record.generation] };
   }
   if (body.ifAbsent === true && record !== undefined && holdsId(state, record)) {
@@ -210,7 +210,7 @@ function checkBatch(
   let added = 0;
   for (const item of body.items) {
     const record = findRecord(state, item.namespace, item.instanceId);
-    if (record !== undefined && isUnchanged(record, item) && !hasMissedTtl(record)) {
+    if (record !== undefined && isUnchanged(record, item) && !awaitsHeartbeat(record)) {
       generations.push(record.generation);
       continue;
     }
@@ -294,7 +294,7 @@ function registerAll(
 
 /**
  * An unchanged registration counts as a heartbeat. It causes a change only if the instance had
- * missed its TTL.
+ * missed its TTL, or counted as stopped.
  */
 function registerOrHeartbeat(
   state: RegistryState,
@@ -307,8 +307,9 @@ function registerOrHeartbeat(
     return createRegistration(state, header, { item, entry }, at);
   }
   const before = entry.record;
-  if (!hasMissedTtl(before)) return undefined;
-  return setHealth(state, header, { before, health: afterHeartbeat(before.health), at });
+  if (!awaitsHeartbeat(before)) return undefined;
+  const health = afterHeartbeat(before.health, state.registryTimeMs);
+  return setHealth(state, header, { before, health, at });
 }
 
 /**

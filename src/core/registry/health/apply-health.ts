@@ -7,6 +7,7 @@ import { hasLostAddress, withAddressCheck } from './address-check.ts';
 import { failureOf, hasMissedTtl, stateOf } from './instance-state.ts';
 import { unverified } from './unverified.ts';
 import { withFailure } from './failures.ts';
+import type { TimeAsPrimary } from '../protection/roles.ts';
 import { type Cause, putRecord, type RegistryState } from '../registry-state.ts';
 import { deriveStatus, ownStatus } from './status.ts';
 import type { Change, Health, InstanceRecord } from '../types.ts';
@@ -19,15 +20,20 @@ export function setHealth(
     before,
     health: observed,
     at,
-    aliveAtMs,
+    ...evidence
   }: {
     readonly before: InstanceRecord;
     readonly health: Health | undefined;
     readonly at: Revision;
     readonly aliveAtMs?: number | undefined;
+    readonly timeAsPrimary?: TimeAsPrimary;
   },
 ): Change {
-  const times = { unixTimeMs: header.unixTimeMs, registryTimeMs: state.registryTimeMs, aliveAtMs };
+  const times = {
+    unixTimeMs: header.unixTimeMs,
+    registryTimeMs: state.registryTimeMs,
+    ...evidence,
+  };
   const usesEvidence = state.level >= EVIDENCE_LEVEL;
   const checked = observed && usesEvidence ? withAddressCheck(before, observed, times) : observed;
   const kept = before.health?.isUnverified ? unverified(checked) : checked;
@@ -49,6 +55,7 @@ export function setHealth(
  * that the instance missed its TTL, and `heard` that its heartbeats resumed.
  */
 function changeReason(before: InstanceRecord, after: InstanceRecord): string {
+  if (stateOf(after).kind === 'demoted' && stateOf(before).kind !== 'demoted') return 'demoted';
   if (hasMissedTtl(before) !== hasMissedTtl(after)) return hasMissedTtl(after) ? 'silent' : 'heard';
   if (ownStatus(before) === after.status) return '';
   return after.health?.failingSinceMs === undefined ? 'checks_passed' : 'checks_failed';

@@ -2,17 +2,19 @@
 // candidate for a last resort. These functions do not modify the state. Changing a rule or a
 // constant here requires a new command level.
 import { LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
-import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { EVIDENCE_LEVEL, ROLE_CHECK_LEVEL } from '../../../shared/model/command-levels.ts';
 import { LAST_RESORT_KEY } from '../../../shared/model/mirror-status.ts';
 import { hasMetadataKey } from '../codec/body-scan.ts';
 import { decodeChecks } from '../codec/instance-codec.ts';
 import type { RegisterItem } from '../command.ts';
 import { afterClaims, isSameEndpoint, othersAtAddress } from '../protection/address-reuse.ts';
+import { isAtOwnAddress } from '../protection/evidence.ts';
 import { isProtectedMember, limitMsOf } from '../protection/protection-state.ts';
+import type { TimeAsPrimary } from '../protection/roles.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { CheckState, Failure, Health, InstanceRecord } from '../types.ts';
 import { isFailing } from './check-list.ts';
-import { hasMissedTtl } from './instance-state.ts';
+import { candidateOf, hasMissedTtl } from './instance-state.ts';
 import { ownStatus } from './status.ts';
 
 /** For checks that an agent runs, whose interval the registry does not know. */
@@ -39,6 +41,8 @@ export const isOutInvoluntarily = ({ lifecycle, maintenance, health }: InstanceR
 interface Times {
   readonly unixTimeMs: number;
   readonly aliveAtMs?: number | undefined;
+  /** Needed only for the results of checks. */
+  readonly timeAsPrimary?: TimeAsPrimary | undefined;
 }
 
 /** Returns the new health of an instance, with the failure that it has from now on, if any. */
@@ -49,10 +53,26 @@ export function withFailure(
   times: Times,
 ): Health | undefined {
   if (health === undefined) return undefined;
-  const failure = nextFailure(state, before, health, times);
+  const next = nextFailure(state, before, health, times);
+  const failure: Failure | undefined =
+    next && isDemotion(state, before, { ...health, failure: next }, times)
+      ? { kind: 'demoted', atMs: next.atMs, windowMs: next.windowMs }
+      : next;
   if (failure === health.failure) return health;
   const { failure: _, ...rest } = health;
   return failure === undefined ? rest : { ...rest, failure };
+}
+
+/** Instances that fail within one cycle of each other fail together, so that shows no role. */
+function isDemotion(
+  state: RegistryState,
+  before: InstanceRecord,
+  health: Health,
+  { timeAsPrimary }: Times,
+): boolean {
+  if (state.level < ROLE_CHECK_LEVEL || candidateOf({ health }) === undefined) return false;
+  const timeMs = timeAsPrimary?.(before, health) ?? 0;
+  return timeMs > 0 && timeMs > checkCycleMs(state, before, health);
 }
 
 /** The same for a new registration, which replaces `before` if the id was in use. */
@@ -83,7 +103,7 @@ export function withRegisteredFailure(
 
 /** What the probes found is outdated by a heartbeat, or by another address. */
 function withoutFindings(failure: Failure): Failure {
-  const { kind, finding: _, wasReached: __, ...rest } = failure;
+  const { kind, finding: _, wasReached: __, isProvisional: ___, ...rest } = failure;
   return { ...rest, kind: kind === 'stopped' ? 'failed' : kind };
 }
 
@@ -125,13 +145,10 @@ const checksOf = ({ encoded, bodyLength }: InstanceRecord): ReturnType<typeof de
 function passesAtOwnAddress(record: InstanceRecord): boolean {
   const probed = record.health?.checks.filter(({ result }) => result?.nodeId) ?? [];
   if (probed.length === 0) return false;
-  const { host, port, checks } = checksOf(record);
+  const { checks, ...endpoint } = checksOf(record);
   return checks.some(
-    ({ check: { name, target, address = host } }) =>
-      target.kind !== 'reported' &&
-      (target.port || port) === port &&
-      address === host &&
-      probed.some((one) => one.name === name),
+    ({ check }) =>
+      isAtOwnAddress(check, endpoint) && probed.some(({ name }) => name === check.name),
   );
 }
 

@@ -8,7 +8,7 @@ import type { RegistryState } from '../registry-state.ts';
 import type { CheckState, Health, InstanceRecord, RecordedResult } from '../types.ts';
 import { afterLookup } from './address-check.ts';
 import { EMPTY_HEALTH, isFailing, withChecks } from './check-list.ts';
-import { isFailingAtSource } from './instance-state.ts';
+import { awaitsHeartbeat, isFailingAtSource } from './instance-state.ts';
 
 /** Restarts the removal timers of an instance with failing checks. */
 export function restartRemovalTimer(health: Health, registryTimeMs: number): Health {
@@ -39,10 +39,20 @@ export const findReportedCheck = (record: InstanceRecord, name: string): CheckSt
   record.health?.checks.find((check) => check.name === name && check.ttlMs !== undefined);
 
 /** Returns the health after a heartbeat. */
-export function afterHeartbeat(health: Health | undefined): Health | undefined {
+export function afterHeartbeat(
+  health: Health | undefined,
+  registryTimeMs: number,
+): Health | undefined {
   if (health === undefined) return undefined;
   if (health.checks.length === 0 && !isFailingAtSource({ health })) return undefined;
-  return { ...health, removeAtMs: undefined };
+  if (!health.failure?.isProvisional) return { ...health, removeAtMs: undefined };
+  // The instance runs, so a firewall may have refused. Its window may have passed meanwhile.
+  const { isProvisional: _, ...failure } = health.failure;
+  return {
+    ...health,
+    removeAtMs: undefined,
+    failure: { ...failure, kind: 'failed', atMs: registryTimeMs },
+  };
 }
 
 /** Returns the referenced record if its generation is still current. */
@@ -62,11 +72,17 @@ export function missedTtlChanges(state: RegistryState, { items }: MarkMissedTtl)
   }
   const changes = new Map<InstanceRecord, Health | undefined>();
   for (const [record, removeAtMs] of last) {
-    if (record.health?.removeAtMs === removeAtMs) continue;
+    const isKnown =
+      removeAtMs === undefined
+        ? !awaitsHeartbeat(record)
+        : record.health?.removeAtMs === removeAtMs;
+    if (isKnown) continue;
     const { health = EMPTY_HEALTH } = record;
     changes.set(
       record,
-      removeAtMs === undefined ? afterHeartbeat(health) : { ...health, removeAtMs },
+      removeAtMs === undefined
+        ? afterHeartbeat(health, state.registryTimeMs)
+        : { ...health, removeAtMs },
     );
   }
   return changes;
@@ -78,7 +94,7 @@ export function checkResultChanges(state: RegistryState, { items }: RecordChecks
     const record = resolveRef(state, item);
     const health = record && (changes.get(record) ?? record.health);
     if (record === undefined || health === undefined) continue;
-    const failure = item.check === CANDIDATE_PROBE && afterProbe(state, record, item.status);
+    const failure = item.check === CANDIDATE_PROBE && afterProbe(state, record, item);
     const next = failure
       ? { ...health, failure }
       : applyCheckResult(health, item.check, item, state.registryTimeMs);

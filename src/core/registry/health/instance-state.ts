@@ -39,6 +39,7 @@ export function candidateOf(record: Observed): Failure | undefined {
     case 'held':
     case 'superseded':
     case 'stopped':
+    case 'demoted':
       return undefined;
   }
 }
@@ -52,6 +53,10 @@ export const removalTimeOf = ({ health }: Observed): number | undefined => healt
 
 /** Whether the instance has missed its TTL but has not been removed yet. */
 export const hasMissedTtl = (record: Observed): boolean => removalTimeOf(record) !== undefined;
+
+/** Whether a heartbeat changes the record, and so must be written to the log. */
+export const awaitsHeartbeat = (record: Observed): boolean =>
+  hasMissedTtl(record) || failureOf(record)?.isProvisional === true;
 
 /** Whether a mirror has marked the record as failed. Such a record fails without a check. */
 export const isFailingAtSource = ({ health }: Observed): boolean =>

@@ -1,9 +1,10 @@
 // What a TCP probe of a candidate proves (docs/adr/0104). Read-only. Changing a rule here requires a
 // new command level.
 import { entriesOf, findService, type ServiceEntry } from '../catalog.ts';
+import type { CheckResultItem } from '../command.ts';
 import { candidateOf, failureOf, hasMissedTtl } from '../health/instance-state.ts';
 import type { RegistryState } from '../registry-state.ts';
-import type { CheckStatus, Failure, Finding, InstanceRecord } from '../types.ts';
+import type { Failure, Finding, HealthCheck, InstanceRecord } from '../types.ts';
 import { limitMsOf } from './protection-state.ts';
 
 /** The check name under which `recordChecks` carries a finding. No registered check can have it. */
@@ -11,16 +12,30 @@ export const CANDIDATE_PROBE = '_candidate';
 
 const FINDINGS = { healthy: 'accepts', warning: 'unknown', unhealthy: 'refuses' } as const;
 
+export type ProbeResult = Pick<CheckResultItem, 'status' | 'refusedAtMs'>;
+
+/** Whether the nodes run the check against the instance's host and main port, as they do a probe. */
+export const isAtOwnAddress = (
+  { target, address }: HealthCheck,
+  { host, port }: { readonly host: string; readonly port: number },
+): boolean =>
+  target.kind !== 'reported' && (target.port || port) === port && (address ?? host) === host;
+
+const sendsHeartbeats = (record: InstanceRecord): boolean =>
+  record.ttlMs > 0 && !hasMissedTtl(record);
+
 /** Returns the candidate's failure after a probe, or undefined if the probe changes nothing. */
 export function afterProbe(
   state: RegistryState,
   record: InstanceRecord,
-  status: CheckStatus,
+  { status, refusedAtMs }: ProbeResult,
 ): Failure | undefined {
   const failure = candidateOf(record);
   if (failure === undefined) return undefined;
   const finding = FINDINGS[status];
   if (hasStopped(record, failure, finding)) return { ...failure, kind: 'stopped' };
+  if (refusedAtMs !== undefined && failure.wasReached)
+    return { ...failure, kind: 'stopped', ...(sendsHeartbeats(record) && { isProvisional: true }) };
   // A refusal is remembered, because the next program at the address will accept.
   if (failure.finding === 'refuses') return undefined;
   const isAccepted = finding === 'accepts';
@@ -35,8 +50,7 @@ export function afterProbe(
 /** A firewall refuses too, so a refusal counts only at an address that accepts before or after it. */
 function hasStopped(record: InstanceRecord, failure: Failure, finding: Finding): boolean {
   if (finding === 'accepts') return failure.finding === 'refuses';
-  const sendsHeartbeats = record.ttlMs > 0 && !hasMissedTtl(record);
-  return finding === 'refuses' && failure.wasReached === true && !sendsHeartbeats;
+  return finding === 'refuses' && failure.wasReached === true && !sendsHeartbeats(record);
 }
 
 /** One failure alone is no loss: its address may have been reused before the first probe. */

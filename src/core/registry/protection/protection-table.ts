@@ -12,8 +12,8 @@ import {
 import { ownStatus } from '../health/status.ts';
 import { hostAndPort } from '../holder.ts';
 import type { RegistryState } from '../registry-state.ts';
-import type { CheckStatus, InstanceRecord } from '../types.ts';
-import { afterProbe, isMostOf } from './evidence.ts';
+import type { InstanceRecord } from '../types.ts';
+import { afterProbe, isMostOf, type ProbeResult } from './evidence.ts';
 import { emptiedWithout, type RemovalEffect } from './guard.ts';
 import { hasEndedFor } from './last-resort.ts';
 import { activeLastResort, isProtected, isProtectedMember, mayGuard } from './protection-state.ts';
@@ -65,7 +65,7 @@ export interface ProtectionTable {
   /** Whether the instance is a last resort of any service, or can become one. */
   isCandidate(record: InstanceRecord): boolean;
   /** Whether a result of CANDIDATE_PROBE would change the record. */
-  isNewFinding(record: InstanceRecord, status: CheckStatus): boolean;
+  isNewFinding(record: InstanceRecord, result: ProbeResult): boolean;
   /** Whether the service's instances are not known yet after a restore. */
   isUnknown(namespace: string, name: string): boolean;
   /** The number of the service's healthy instances that are a last resort. */
@@ -124,7 +124,7 @@ export const protectionTable = (
   },
   isCandidate: (record) =>
     candidateOf(record) !== undefined && (getsTraffic(state, record) || isEligible(state, record)),
-  isNewFinding: (record, status) => afterProbe(state, record, status) !== undefined,
+  isNewFinding: (record, result) => afterProbe(state, record, result) !== undefined,
   isUnknown(namespace, name) {
     if (!this.awaitsRestore) return isUnknown(state, namespace, name);
     return findService(state.catalog, namespace, name) === undefined;

@@ -27,6 +27,7 @@ const REASONS = new Map([
   ['heard', 'heartbeats resumed'],
   ['last_resort', 'no instance is healthy'],
   ['last_resort_ended', 'the last resort ended'],
+  ['demoted', 'it responds like a standby'],
   ['moved', 'it moved to another service'],
   ['deregistered', ''],
 ]);

@@ -1,7 +1,8 @@
 // G27 on full nodes: the members probe the candidates for a last resort.
 import { expect, onTestFinished, test } from 'vitest';
-import { isLastResort } from '../../../../../src/core/registry/index.ts';
-import { registerBatch, reportedCheck } from '../../registry/fixtures.ts';
+import { revision } from '../../../../../src/shared/lib/ids.ts';
+import { type HealthCheck, isLastResort } from '../../../../../src/core/registry/index.ts';
+import { checkOf, registerBatch, reportedCheck } from '../../registry/fixtures.ts';
 import { addressOf, type CheckCluster, checkCluster } from './check-cluster.ts';
 
 const TTL_MS = 3000;
@@ -123,4 +124,83 @@ test('probes of a mass failure that time out delay no check', async () => {
   await after(env, 4000);
   const own = targets.probes.filter(({ whom }) => whom === addressOf(id));
   expect([own.length, targets.probes.length > 1000]).toEqual([4, true]);
+});
+
+const DEFAULT_CHECK = {
+  intervalMs: 10_000,
+  timeoutMs: 2000,
+  failuresToUnhealthy: 3,
+  successesToHealthy: 1,
+};
+
+async function heartbeat({ cluster }: CheckCluster, instanceId: string): Promise<void> {
+  const beats = [{ namespace: 'default', instanceId, generation: revision(0) }];
+  await cluster.finish(cluster.node(cluster.leader() ?? '').heartbeat(beats, {}));
+}
+
+/** Starts an instance with the default TTL, which has just sent a heartbeat and passed its check. */
+async function startChecked(check: Partial<HealthCheck>, ttlMs = 30_000) {
+  const env = await start();
+  const id = await addRunning(env, 8001, { ttlMs }, { ...DEFAULT_CHECK, ...check });
+  await env.until(id, 'healthy');
+  await heartbeat(env, id);
+  return { env, id };
+}
+
+test('an instance whose check is refused leaves before its port is reused within its TTL', async () => {
+  const { env, id } = await startChecked({ intervalMs: 1000 });
+  env.targets.set(addressOf(id), 'gone');
+  expect(await after(env, 4000, id)).toEqual(['unhealthy']);
+});
+
+test.for([
+  ['its check', 60_000],
+  ['its TTL', 20_000],
+] as const)(
+  'a refusal counts although the port is reused before %s fails the instance',
+  async ([, ttlMs]) => {
+    const { env, id } = await startChecked({}, ttlMs);
+    env.targets.set(addressOf(id), 'gone');
+    await after(env, 12_000);
+    env.targets.set(addressOf(id), 404);
+    expect(await after(env, 20_000, id)).toEqual(['unhealthy']);
+  },
+);
+
+test('a refusal before the last heartbeat does not count', async () => {
+  const { env, id } = await startChecked({});
+  env.targets.set(addressOf(id), 'gone');
+  await after(env, 12_000);
+  await heartbeat(env, id);
+  expect(await after(env, 22_000, id)).toEqual(['last resort']);
+});
+
+test('a heartbeat makes an instance behind a new firewall a last resort again', async () => {
+  const { env, id } = await startChecked({ intervalMs: 1000 });
+  env.targets.fault = () => 'gone';
+  expect(await after(env, 10_000, id)).toEqual(['unhealthy']);
+  await heartbeat(env, id);
+  expect(await after(env, 100, id)).toEqual(['last resort']);
+  await env.cluster.crash(env.probers(id, env.cluster.clock.now() - 3000)[0] ?? '');
+  expect(await after(env, 20_000, id)).toEqual(['last resort']);
+});
+
+test('a refusal on one member does not count while the others get a response', async () => {
+  const { env, id } = await startChecked({ intervalMs: 1000 }, 0);
+  const [owner] = env.probers(id, 0);
+  env.targets.fault = (by, _, { target }) => {
+    if (by === owner) return 'gone';
+    return target.kind === 'tcp' ? 200 : 404;
+  };
+  expect(await after(env, 10_000, id)).toEqual(['last resort']);
+});
+
+test('a refusal of a check of another port does not count', async () => {
+  const env = await start();
+  const other = checkOf('admin', { ...FAST, target: { kind: 'tcp', port: 9001 } });
+  env.targets.set('10.0.0.1:9001', 200);
+  const id = await addRunning(env, 8001, { checks: [other] });
+  await env.until(id, 'healthy');
+  env.targets.set('10.0.0.1:9001', 'gone');
+  expect(await after(env, 10_000, id)).toEqual(['last resort']);
 });

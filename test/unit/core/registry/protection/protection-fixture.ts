@@ -5,6 +5,7 @@ import {
   CANDIDATE_PROBE,
   type CommandBody,
   type Definition,
+  EMPTY_HTTP_TARGET,
   type Finding,
   isLastResort,
   type Registry,
@@ -12,6 +13,7 @@ import {
 import { LIVENESS_CHECK } from '../../../../../src/shared/model/condition.ts';
 import { MEMBER_LIMIT, newSession, put } from '../definitions/definition-fixture.ts';
 import {
+  checkOf,
   type ItemFields,
   NO_LIMIT,
   register,
@@ -30,6 +32,18 @@ export const container = {
   checks: [reportedCheck(LIVENESS_CHECK, TTL_MS, { initialStatus: 'healthy' })],
   origin: { source: 'agent', agent: '10.74.0.10', details: '' },
   metadata: new Map([['rollcall-address-owner', '0123456789ab']]),
+} satisfies ItemFields;
+
+/** An HTTP check of the instance's own port, whose cycle equals the TTL. */
+export const checked = {
+  checks: [
+    checkOf('http', {
+      target: EMPTY_HTTP_TARGET,
+      intervalMs: 10_000,
+      timeoutMs: 5000,
+      failuresToUnhealthy: 2,
+    }),
+  ],
 } satisfies ItemFields;
 
 const STATUS_OF = { accepts: 'healthy', unknown: 'warning', refuses: 'unhealthy' } as const;
@@ -105,12 +119,34 @@ export class Protected {
     this.apply(verdicts(verdict(id, this.registry.get('default', id)?.generation ?? 0, status)));
   }
 
+  /** The command that records this output of the check in `checked`. Only 200 passes. */
+  responses(ids: readonly string[], output: string, aliveAtMs?: number): CommandBody {
+    const records = ids.flatMap((id) => this.registry.get('default', id) ?? []);
+    const fields = {
+      check: 'http',
+      output,
+      sinceMs: this.nowMs,
+      ...(aliveAtMs !== undefined && { aliveAtMs }),
+    };
+    const status = output === '200' ? 'healthy' : 'unhealthy';
+    return verdicts(
+      ...records.map((one) => verdict(one.instanceId, one.generation, status, fields)),
+    );
+  }
+
+  respond(ids: string, output: string): void {
+    this.apply(this.responses(ids.split(' '), output));
+  }
+
   /** The command that records the result of a TCP probe of these candidates. */
-  findings(ids: readonly string[], finding: Finding): CommandBody {
+  findings(ids: readonly string[], finding: Finding, refusedAtMs?: number): CommandBody {
     const records = ids.flatMap((id) => this.registry.get('default', id) ?? []);
     return verdicts(
       ...records.map(({ instanceId, generation }) =>
-        verdict(instanceId, generation, STATUS_OF[finding], { check: CANDIDATE_PROBE }),
+        verdict(instanceId, generation, STATUS_OF[finding], {
+          check: CANDIDATE_PROBE,
+          ...(refusedAtMs !== undefined && { refusedAtMs }),
+        }),
       ),
     );
   }

@@ -5,3 +5,7 @@ import { simulateSeeds } from './random-incidents.ts';
 test.for([13, 33, 53, 73, 93])('G27 holds for 20 seeds from %i', (first) =>
   simulateSeeds(first, 20),
 );
+
+test.for([13, 53, 93])('G27 holds with checks for 40 seeds from %i', (first) =>
+  simulateSeeds(first, 40, true),
+);

@@ -4,6 +4,7 @@ import { expect } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { type Random, seededRandom } from '../../../../../src/shared/lib/random.ts';
 import {
+  CANDIDATE_PROBE,
   type CommandBody,
   createRegistry,
   decodeCommand,
@@ -28,7 +29,7 @@ import {
 } from '../../../../support/definition-draws.ts';
 import { newSession, put, undefine } from '../definitions/definition-fixture.ts';
 import { commandOf, deregister, register, selectorOf, setStatus } from '../fixtures.ts';
-import { Protected, TTL_MS } from './protection-fixture.ts';
+import { checked, Protected, TTL_MS } from './protection-fixture.ts';
 
 const SOURCES = ['a', 'b', 'c'];
 const SERVICES = [...SOURCES, 'd', 'e'];
@@ -96,6 +97,35 @@ function draw(
   ]);
 }
 
+/** A small service with checks, whose instances fail them, change roles and refuse connections. */
+function drawChecked(random: Random, world: Protected): readonly [CommandBody, boolean] {
+  const pick = <T>(choices: readonly T[]): T => choices[random.integer(0, choices.length)] as T;
+  const ids = IDS.slice(0, 3);
+  const [instanceId, some] = [pick(ids), ids.filter(() => random.next() < 0.6)];
+  const record = world.registry.get('default', instanceId);
+  const port = 1 + random.integer(0, 20);
+  if (record === undefined)
+    return [register({ ...checked, instanceId, serviceName: 'a', port }), false];
+  const aliveAtMs = Math.max(0, world.nowMs - TTL_MS);
+  const respond = (output: string): CommandBody => world.responses([instanceId], output, aliveAtMs);
+  const finding = pick(['accepts', 'accepts', 'unknown', 'refuses'] as const);
+  const command = pick([
+    ...['200', '200', '200', '503', '503', '503', pick(['429', '404', 'connection refused'])].map(
+      respond,
+    ),
+    world.responses(some, pick(['200', '404']), aliveAtMs),
+    world.findings(some, finding),
+    world.findings(some, finding, world.nowMs),
+    world.missedTtl(some, false),
+    world.missedTtl(some, false),
+    pick([
+      deregister(instanceId),
+      world.missedTtl(hasMissedTtl(record) ? [] : [instanceId], true, aliveAtMs),
+    ]),
+  ]);
+  return [command, false];
+}
+
 /** A registry whose every command also goes, encoded, to a replica that restarts now and then. */
 function replicated(random: Random): Protected {
   const session = newSession();
@@ -117,6 +147,9 @@ function replicated(random: Random): Protected {
   return world;
 }
 
+const failsCheck = ({ health }: InstanceRecord): boolean =>
+  health?.checks[0]?.result?.status === 'unhealthy';
+
 /** Updates the model after a command. Returns the failures that have ended in a recovery. */
 function observe(
   model: CandidateModel,
@@ -133,21 +166,32 @@ function observe(
     model.register(instanceId, { service, ports: [port, ...ports.values()], atMs: nowMs });
   }
   const statuses = new Map(before.map(({ instanceId, status }) => [instanceId, status]));
-  for (const { instanceId, status } of command.kind === 'recordChecks' ? command.items : [])
-    model.probe(instanceId, FINDINGS[status], statuses);
-  const aliveAtMs = (command.kind === 'markMissedTtl' && command.items[0]?.aliveAtMs) || 0;
-  return before.flatMap((old) => {
+  const results = command.kind === 'recordChecks' ? command.items : [];
+  const ttls = command.kind === 'markMissedTtl' ? command.items : [];
+  for (const { instanceId, status, check, refusedAtMs } of results)
+    if (check === CANDIDATE_PROBE)
+      model.probe(instanceId, FINDINGS[status], statuses, refusedAtMs !== undefined);
+  for (const { instanceId, removeAtMs } of ttls)
+    if (removeAtMs === undefined) model.heartbeat(instanceId, nowMs);
+  const aliveAtMs = (ttls[0] ?? results[0])?.aliveAtMs ?? 0;
+  const recovered = before.flatMap((old) => {
     const { instanceId: id } = old;
     const [now, failure] = [registry.get('default', id), model.failures.get(id)];
     if (now === undefined) model.remove(id);
-    else if (!hasMissedTtl(now)) model.failures.delete(id);
+    else if (!hasMissedTtl(now) && !failsCheck(now)) model.failures.delete(id);
     else if (ownStatus(old) === 'healthy') model.fail(id, nowMs, aliveAtMs);
+    const current = model.failures.get(id);
+    if (current && now) current.isWithinTtl = !hasMissedTtl(now);
     return failure && now && ownStatus(now) === 'healthy' ? failure : [];
   });
+  for (const { instanceId, status, check, output } of results)
+    if (check !== CANDIDATE_PROBE)
+      model.check(instanceId, status === 'healthy' ? undefined : output, nowMs, statuses);
+  return recovered;
 }
 
 /** Returns how often each situation was reached. */
-function simulate(seed: number): readonly Readonly<Record<string, number>>[] {
+function simulate(seed: number, hasChecks: boolean): readonly Readonly<Record<string, number>>[] {
   const random = seededRandom(seed);
   const world = replicated(random);
   const checkers = SERVICES.map((name) => new ProtectionChecker(name, TTL_MS, LIMIT_MS));
@@ -174,7 +218,9 @@ function simulate(seed: number): readonly Readonly<Record<string, number>>[] {
   for (let step = 0; step < STEPS; step++) {
     world.advance(1 + random.integer(0, TTL_MS / 2));
     check();
-    const [command, isGuarded] = draw(random, world, seed % 3 === 0);
+    const [command, isGuarded] = hasChecks
+      ? drawChecked(random, world)
+      : draw(random, world, seed % 3 === 0);
     const before = [...world.registry.records()];
     const served = SERVICES.filter((name) => world.serving(name) !== '');
     if (world.apply(command).kind === 'wouldEmpty') rejection++;
@@ -182,20 +228,16 @@ function simulate(seed: number): readonly Readonly<Record<string, number>>[] {
     expect(emptied, `seed ${seed}: emptied by ${command.kind}`).toEqual([]);
     check(observe(model, world, command, before));
   }
-  return [...checkers.map(({ seen }) => seen), { rejection }];
+  return [...checkers.map(({ seen }) => seen), model.seen, { rejection }];
 }
 
 /** Runs the seeds, and fails unless they reach every situation. */
-export function simulateSeeds(first: number, count: number): void {
-  const seen = Array.from({ length: count }, (_, at) => simulate(first + at)).flat();
-  for (const situation of [
-    'lastResort',
-    'recovery',
-    'timeLimit',
-    'rejection',
-    'outranked',
-    'extended',
-  ]) {
+export function simulateSeeds(first: number, count: number, hasChecks = false): void {
+  const seen = Array.from({ length: count }, (_, at) => simulate(first + at, hasChecks)).flat();
+  const special = hasChecks
+    ? ['demoted', 'refusedCheck', 'revived']
+    : ['timeLimit', 'rejection', 'outranked', 'extended'];
+  for (const situation of ['lastResort', 'recovery', ...special]) {
     const total = seen.reduce((sum, one) => sum + (one[situation] ?? 0), 0);
     expect(total, situation).toBeGreaterThan(count);
   }
