@@ -99,6 +99,8 @@ func TestProbationFollowsOnlyFailures(t *testing.T) {
 	want(t, len(after("", &wire.Change{Kind: wire.Change_PUT, Instance: maintenance}).retained), 0)
 	reused := &wire.Change{Kind: wire.Change_PUT, Instance: &wire.Instance{Status: wire.Status_UNHEALTHY}, Reason: "address_reused"}
 	want(t, len(after("", reused).retained), 0)
+	reused.Reason = "demoted"
+	want(t, len(after("", reused).retained), 0)
 	want(t, len(after("", removal("deregistered")).retained), 0)
 	want(t, len(after("last_resort", removal("ttl_expired")).retained), 0)
 	s := after("", removal("ttl_expired"))

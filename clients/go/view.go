@@ -143,10 +143,14 @@ func (v *view) applyChange(change *wire.Change, wasHealthy *endpoint) {
 	}
 }
 
-// isFailure is false for an instance that was taken out of rotation deliberately, or whose address
-// another instance has.
+// isRuledOut is true if another program has the instance's address, or it has lost its role.
+func isRuledOut(change *wire.Change) bool {
+	return change.Reason == "address_reused" || change.Reason == "demoted"
+}
+
+// isFailure is false for an instance that was taken out of rotation deliberately, or is ruled out.
 func isFailure(change *wire.Change) bool {
-	if record := change.Instance; change.Kind == wire.Change_PUT && change.Reason != "address_reused" {
+	if record := change.Instance; change.Kind == wire.Change_PUT && !isRuledOut(change) {
 		return record.Status == wire.Status_UNHEALTHY && !record.Maintenance && record.Condition != "maintenance"
 	}
 	return change.Reason == "ttl_expired" || change.Reason == "silent" || change.Reason == "checks_failed"

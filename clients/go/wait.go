@@ -30,7 +30,7 @@ type wait struct {
 func isDeparture(change *wire.Change) bool {
 	record := change.Instance
 	if change.Kind != wire.Change_PUT {
-		return !isFailure(change) && change.Reason != "address_reused"
+		return !isFailure(change) && !isRuledOut(change)
 	}
 	return record.Condition == "draining" ||
 		(record.Condition == "" && record.Status == wire.Status_DRAINING && !record.Maintenance)

@@ -60,6 +60,7 @@ class RulesTest(unittest.TestCase):
             put("a", "DRAINING", maintenance=True),
             put("a", "UNHEALTHY", "failing"),
             *(removal("a", one) for one in ("ttl_expired", "checks_failed", "address_reused")),
+            removal("a", "demoted"),
         ):
             self.assertFalse(self.waits([a], change, removal("a")), change)
         self.assertFalse(self.waits([a], is_lost=True))

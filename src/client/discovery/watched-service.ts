@@ -46,6 +46,8 @@ const PROBATION_MS = 30_000;
  * deliberate.
  */
 const FAILURE_REASONS = new Set(['ttl_expired', 'checks_failed', 'silent', 'forgotten']);
+/** Another program has the instance's address, or the instance has lost its role. */
+const RULED_OUT_REASONS = new Set(['address_reused', 'demoted']);
 /** Records in a snapshot carry no reason, because they are not changes. */
 const NO_REASON = '';
 /**
@@ -247,7 +249,7 @@ export class WatchedService {
       this.departed.push(before.instance);
     if (!isUnchanged && hasFailed && !missedHeartbeats && record.checks.length > 0)
       void this.#loadCheckOutput(instance, record);
-    if (!hasFailed || reason === 'address_reused') this.#probations.delete(id);
+    if (!hasFailed || RULED_OUT_REASONS.has(reason)) this.#probations.delete(id);
     else if (wasHealthy(before)) this.#startProbation(before.instance);
   }
 
@@ -274,7 +276,7 @@ export class WatchedService {
     const before = this.#records.get(id);
     this.#records.delete(id);
     const hasFailed = FAILURE_REASONS.has(reason);
-    if (!hasFailed && reason !== 'address_reused' && wasHealthy(before))
+    if (!hasFailed && !RULED_OUT_REASONS.has(reason) && wasHealthy(before))
       this.departed.push(before.instance);
     if (!hasFailed) this.#probations.delete(id);
     else if (wasHealthy(before) || (before?.isLastResort && reason === FORGOTTEN))

@@ -17,6 +17,7 @@ from ._restart import STANDBY_KEY, is_draining, restart_timeout_of
 _MAX_IN_USE = 256
 # Long enough for an instance to register again.
 _PROBATION = 30.0
+_RULED_OUT_REASONS = ("address_reused", "demoted")
 _FAILURE_REASONS = ("ttl_expired", "checks_failed", "silent")
 
 
@@ -223,11 +224,11 @@ class View:
         port = record.ports.get(self._port_name) if self._port_name else record.port
         if change.kind != wire.Change.PUT:
             has_failed = change.reason in _FAILURE_REASONS
-            is_departure = not has_failed and change.reason != "address_reused"
+            is_departure = not has_failed and change.reason not in _RULED_OUT_REASONS
             return Update(None, has_failed, is_departure=is_departure)
         if record.status != wire.HEALTHY or not port:
             is_deliberate = record.maintenance or record.condition == "maintenance"
-            has_failed = record.status == wire.UNHEALTHY and change.reason != "address_reused"
+            has_failed = record.status == wire.UNHEALTHY and change.reason not in _RULED_OUT_REASONS
             return Update(
                 None,
                 has_failed and not is_deliberate,

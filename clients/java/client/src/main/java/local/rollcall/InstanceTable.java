@@ -143,9 +143,7 @@ final class InstanceTable {
     if (record.containsMetadata(RestartWait.STANDBY_KEY)) {
       standbys.add(id);
     }
-    if (isPut
-        ? RestartWait.isDraining(record)
-        : !hasFailed && !change.getReason().equals("address_reused")) {
+    if (isPut ? RestartWait.isDraining(record) : !hasFailed && !isRuledOut(change)) {
       depart(before);
     }
     if (isPut && record.getStatus() == Wire.Status.HEALTHY) {
@@ -177,9 +175,14 @@ final class InstanceTable {
   private static boolean isFailing(Wire.Change change) {
     Wire.Instance record = change.getInstance();
     return record.getStatus() == Wire.Status.UNHEALTHY
-        && !change.getReason().equals("address_reused")
+        && !isRuledOut(change)
         && !record.getMaintenance()
         && !record.getCondition().equals("maintenance");
+  }
+
+  /** Another program has the instance's address, or the instance has lost its role. */
+  private static boolean isRuledOut(Wire.Change change) {
+    return change.getReason().equals("address_reused") || change.getReason().equals("demoted");
   }
 
   void advance(long elapsedMs) {
