@@ -181,6 +181,11 @@ export class Callers {
     this.#isDetecting = false;
   }
 
+  /** Discards the calls of an incident's preparation, so that its counts begin with the fault. */
+  async startCounting(): Promise<void> {
+    await this.takeCalls();
+  }
+
   /** Returns the calls since the last time, including those now in flight. */
   async takeCalls(): Promise<readonly MarkedCall[]> {
     await Promise.all(this.#inFlight.values());

@@ -10,6 +10,7 @@ import { ProductionCluster, type Settings, TIMEOUT_MS } from './production-clust
 import type { CallerKind } from './results.ts';
 import type { Workspace } from './workspace.ts';
 
+/** Short, so that a brief fault outlasts it. The incidents that lose instances use the default. */
 export const TTL_MS = 6000;
 export const AUTOPILOT_DEAD_MS = 3000;
 /** Has the tokens, but predates the service. */
@@ -47,11 +48,13 @@ export class Fixture {
   readonly callers: Callers;
   readonly #settings: Settings;
   readonly #hasReplica: boolean;
+  readonly #isProtected: boolean;
 
   constructor(workspace: Workspace, { hasReplica, isProtected, kinds }: FixtureOptions) {
     this.workspace = workspace;
     this.callers = new Callers(kinds);
     this.#hasReplica = hasReplica;
+    this.#isProtected = isProtected;
     this.#settings = {
       ...(hasReplica && { autopilot_dead_ms: AUTOPILOT_DEAD_MS }),
       ...(!isProtected && { protect_services: undefined }),
@@ -82,6 +85,11 @@ export class Fixture {
     const mirror = workspace.rollcall(`mirror rollcall --name west --from ${from}`, ...credentials);
     workspace.spawn('mirror', mirror, cluster.environmentOf('services', VOTERS));
     return west.environmentOf('services', WEST);
+  }
+
+  /** Without protection, also turns off probation, which would flatter the protected run. */
+  async exemptUnlessProtected(): Promise<void> {
+    if (!this.#isProtected) await this.cluster.command('protect payment --off');
   }
 
   /** Replaces the instances, unless they are of this release. */

@@ -19,6 +19,8 @@ export interface Incident {
   readonly withProtection?: Expectation;
   /** Default: `anything`. */
   readonly withoutProtection?: Expectation;
+  /** The guide names it as a case in which protection is worse than none. */
+  readonly isKnownRisk?: true;
   /** Throws NoEffect if the incident did not take place. */
   readonly run: (fixture: Fixture, timing: Timing) => Promise<void>;
 }

@@ -1,5 +1,5 @@
 // Incidents in which instances really stop or change roles, so that a last resort could be a dead
-// instance or the wrong program (G27).
+// instance or the wrong program (G27). They use the default TTL, and count from the fault.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -7,42 +7,76 @@ import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { defined } from '../../../../../../src/shared/lib/assert.ts';
+import { DEFAULT_TTL_MS } from '../../../../../../src/shared/model/instance/defaults.ts';
 import { pollUntil } from '../../../../../support/poll.ts';
-import { CHECKED, FIRST_NODE, type Fixture, TTL_MS, USUAL } from './fixture.ts';
+import { CHECKED, FIRST_NODE, type Fixture } from './fixture.ts';
 import type { Server } from './fleet.ts';
 import { CLIENT_HOST, PORTS, VOTERS } from './hosts.ts';
 import { alsoUnprotected, type Incident, REFRESH_MS } from './incident.ts';
 
 /** For a refused connection, and its confirmation by a second node. */
 const PROBE_MS = 5000;
-/** After this time, no caller may use an instance that has crashed. */
-const DETECTION_MS = TTL_MS + PROBE_MS + REFRESH_MS;
+/**
+ * After this time, no caller may use an instance that has crashed. A default check takes at most as
+ * long as the default TTL.
+ */
+const DETECTION_MS = DEFAULT_TTL_MS + PROBE_MS + REFRESH_MS;
 /** Longer than the timeout of a request. */
 const OBSERVE_MS = 15_000;
+/** Consul's API has no default. */
 const CHECK_INTERVAL_MS = 2000;
 
+const DEFAULTS = '--service payment --service-version v1';
+const DEFAULT_CHECK = '--service payment --check http:/healthz';
+
 /** One at a time, so that a busy host still sends the heartbeats of the others. */
-async function growToTen({ fleet }: Fixture): Promise<void> {
-  while (fleet.instances.length < 10) await fleet.start(USUAL.flags);
+async function deployTen(fixture: Fixture): Promise<void> {
+  const { fleet, callers } = fixture;
+  await fixture.deploy({ flags: DEFAULTS, count: 1 });
+  while (fleet.instances.length < 10) await fleet.start(DEFAULTS);
+  await callers.startCounting();
 }
 
-/** Kills the only instance, runs `meanwhile`, and waits for the detection. Resolves with its port. */
+/** Deploys one instance and kills it. `reuse` gets its port, and lasts until the detection. */
 async function loseOnlyInstance(
-  { fleet, callers }: Fixture,
-  meanwhile?: (port: number) => Promise<unknown>,
-): Promise<number> {
-  const { port } = defined(fleet.instances[0], 'an instance runs');
+  fixture: Fixture,
+  flags: string,
+  reuse: (port: number) => Promise<unknown>,
+): Promise<void> {
+  const { fleet, callers } = fixture;
+  await fixture.exemptUnlessProtected();
+  await fixture.deploy({ flags, count: 1 });
+  const { id, port } = defined(fleet.instances[0], 'an instance runs');
+  await callers.startCounting();
+  callers.rightIds = [id];
   await callers.detecting(async () => {
-    await fleet.stop(fleet.instances.slice(1));
     await fleet.crash(fleet.instances);
-    // The successes so far would blur the comparison with the unprotected run.
-    await callers.takeCalls();
-    callers.rightIds = [];
-    await meanwhile?.(port);
-    await delay(DETECTION_MS);
+    await reuse(port);
   });
-  return port;
 }
+
+interface Reuse {
+  readonly flags: string;
+  /** When an unregistered program takes the port. Both times count from the crash. */
+  readonly afterMs: number;
+  readonly detectionMs: number;
+}
+
+const portReused = ({ flags, afterMs, detectionMs }: Reuse): Incident => ({
+  runsAlone: true,
+  withProtection: 'errors',
+  withoutProtection: 'errors',
+  async run(fixture, { last }) {
+    const { fleet } = fixture;
+    await loseOnlyInstance(fixture, flags, (port) => {
+      // A program that passed the check would count as the instance, also without protection.
+      fleet.setHealth({ status: 404 });
+      const reuse = delay(afterMs).then(() => fleet.startUnregistered({ port }));
+      return Promise.all([reuse, delay(detectionMs)]);
+    });
+    await last(OBSERVE_MS);
+  },
+});
 
 async function registerThroughConsul({ cluster }: Fixture, { id, port }: Server): Promise<void> {
   const token = readFileSync(cluster.environmentOf('services', VOTERS).ROLLCALL_TOKEN, 'utf8');
@@ -80,13 +114,15 @@ export const INSTANCE_FAULTS = {
     runsAlone: true,
     async run(fixture, { last }) {
       const { cluster, fleet, callers } = fixture;
-      const remote = await fleet.start(USUAL.flags, { environment: await fixture.addWest() });
+      await fixture.deploy({ flags: DEFAULTS, count: 2 });
+      const remote = await fleet.start(DEFAULTS, { environment: await fixture.addWest() });
       const { instances } = fleet;
       const spare = await fleet.start('--service spare');
       const isMirrored = async () =>
         (await cluster.attempt('instances payment-west')).output.includes(remote.id);
       await pollUntil(isMirrored, { what: 'the mirror', everyMs: 1000 });
       await cluster.command('failover payment payment-west spare');
+      await callers.startCounting();
       await callers.detecting(async () => {
         await fleet.crash(instances);
         await delay(DETECTION_MS);
@@ -100,12 +136,15 @@ export const INSTANCE_FAULTS = {
   'database-switches-back': alsoUnprotected({
     runsAlone: true,
     async run(fixture, { last }) {
-      const { fleet } = fixture;
+      const { fleet, callers } = fixture;
+      await fixture.exemptUnlessProtected();
       const [first, second] = [await fleet.startUnregistered(), await fleet.startUnregistered()];
       fleet.setHealth({ status: 503, except: first.id });
       for (const database of [first, second]) await registerThroughConsul(fixture, database);
       await fixture.untilUsed([first]);
       await fleet.stop(fleet.instances);
+      await last(REFRESH_MS);
+      await callers.startCounting();
       for (const primary of [second, first]) {
         await switchOver(fixture, primary);
         await last(OBSERVE_MS);
@@ -113,37 +152,57 @@ export const INSTANCE_FAULTS = {
     },
   }),
 
-  /** The nodes have reached the instance before, so a refusal after its TTL ends its last resort. */
-  'port-reused-checked': {
+  /** The primary is demoted, and the standby is never promoted. */
+  'database-not-promoted': {
     runsAlone: true,
     withProtection: 'errors',
     withoutProtection: 'errors',
     async run(fixture, { last }) {
-      await fixture.deploy({ flags: `${CHECKED} --ttl-ms ${TTL_MS}`, count: 1 });
-      const port = await loseOnlyInstance(fixture);
-      // A program that passed the check would count as the instance, also without protection.
-      fixture.fleet.setHealth({ status: 404 });
-      await fixture.fleet.startUnregistered({ port });
+      const { fleet, callers } = fixture;
+      await fixture.exemptUnlessProtected();
+      await fixture.deploy({ flags: DEFAULT_CHECK, count: 1 });
+      fleet.setHealth({ status: 503, except: defined(fleet.instances[0], 'a primary').id });
+      await fleet.start(DEFAULT_CHECK);
+      await last(DEFAULT_TTL_MS);
+      await callers.startCounting();
+      await callers.detecting(async () => {
+        callers.rightIds = [];
+        fleet.setHealth({ status: 503 });
+        await delay(DETECTION_MS);
+      });
       await last(OBSERVE_MS);
     },
   },
+
+  /** A check every second fails the instance, and the port is reused long before its TTL ends. */
+  'port-reused-checked': portReused({
+    flags: CHECKED,
+    afterMs: 9000,
+    detectionMs: 3000 + PROBE_MS + REFRESH_MS,
+  }),
+
+  /** The check sees one or two refusals, and then fails with the other program's 404. */
+  'port-reused-between-checks': portReused({
+    flags: DEFAULT_CHECK,
+    afterMs: 20_000,
+    detectionMs: DETECTION_MS,
+  }),
 
   /**
    * Without a check, a refusal could come from a firewall. The last resort ends only when a probe
    * finds the port open again, and until then responses are wrong. The guide names this exception.
    */
-  'port-reused-unchecked': {
-    runsAlone: true,
-    withProtection: 'errors',
-    withoutProtection: 'errors',
-    async run(fixture, { last }) {
-      const port = await loseOnlyInstance(fixture);
-      await fixture.callers.detecting(async () => {
-        await fixture.fleet.startUnregistered({ port });
-        await delay(PROBE_MS + REFRESH_MS);
-      });
-      await last(OBSERVE_MS);
-    },
+  'port-reused-unchecked': portReused({
+    flags: DEFAULTS,
+    afterMs: DETECTION_MS,
+    detectionMs: DETECTION_MS + PROBE_MS + REFRESH_MS,
+  }),
+
+  /** No probe sees a refusal, so the other program is a last resort until the time limit. */
+  'port-reused-at-once': {
+    ...portReused({ flags: DEFAULTS, afterMs: 1000, detectionMs: DETECTION_MS }),
+    withProtection: 'anything',
+    isKnownRisk: true,
   },
 
   /** A version with a share of 0 % gets the port at once, so every probe finds it open. */
@@ -153,8 +212,8 @@ export const INSTANCE_FAULTS = {
     async run(fixture, { last }) {
       const { cluster, fleet } = fixture;
       await cluster.command('split payment v2=0');
-      await loseOnlyInstance(fixture, (port) =>
-        fleet.start(USUAL.flags.replace('v1', 'v2'), { port }),
+      await loseOnlyInstance(fixture, DEFAULTS, (port) =>
+        Promise.all([fleet.start(DEFAULTS.replace('v1', 'v2'), { port }), delay(DETECTION_MS)]),
       );
       await last(OBSERVE_MS);
     },
@@ -165,9 +224,9 @@ export const INSTANCE_FAULTS = {
     runsAlone: true,
     async run(fixture, { last }) {
       const { fleet, callers } = fixture;
-      await growToTen(fixture);
+      await deployTen(fixture);
       fleet.stopHeartbeats(fleet.instances.slice(1));
-      await last(4 * TTL_MS);
+      await last(2 * DEFAULT_TTL_MS + REFRESH_MS);
       await callers.detecting(async () => {
         await fleet.crash(fleet.instances.slice(0, 1));
         await delay(DETECTION_MS);
@@ -181,12 +240,12 @@ export const INSTANCE_FAULTS = {
     runsAlone: true,
     async run(fixture, { last }) {
       const { fleet } = fixture;
-      await growToTen(fixture);
+      await deployTen(fixture);
       fleet.stopHeartbeats(fleet.instances);
-      await last(TTL_MS + REFRESH_MS);
-      const repair = await fleet.add(USUAL.flags, 1);
+      await last(DEFAULT_TTL_MS + REFRESH_MS);
+      const repair = await fleet.add(DEFAULTS, 1);
       await fixture.untilUsed(repair);
-      await last(2 * TTL_MS);
+      await last(DEFAULT_TTL_MS + REFRESH_MS);
       await fleet.stop(repair);
       await last(OBSERVE_MS);
     },

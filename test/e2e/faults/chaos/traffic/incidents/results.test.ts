@@ -70,7 +70,7 @@ test('the table sums the seeds, and counts an incident that ended early as faile
     judge({ ...A, incident: 'b' }, [FAILED], SECOND),
   ];
   expect(tableOf(['a'], results).split('\n').slice(2)).toEqual([
-    `| a | on | 1/3 | 1/0/28 | 0/0/3 | 0/0/3 | 1/0/4 |${' 0/0/3 |'.repeat(6)} 0/1/1 |`,
+    `| a | on | 1/3 | 1/1/29 | 0/0/3 | 0/0/3 | 1/1/5 |${' 0/0/3 |'.repeat(6)} 0/1/1 |`,
     `| a | off | 1/1 | 1/1/11 | 0/0/1 | 0/0/1 | 1/1/3 |${' 0/0/1 |'.repeat(6)} - |`,
   ]);
 });

@@ -23,7 +23,7 @@ export type Expectation = 'success' | 'errors' | 'anything';
 export interface MarkedCall extends Call {
   /** The response came from a program that must get no traffic. */
   readonly isWrong?: boolean;
-  /** An instance had just failed, which the caller could not know yet. Reported, but not judged. */
+  /** An instance had just failed, which the caller could not know yet. Counted, but not judged. */
   readonly isBeforeDetection?: boolean;
 }
 
@@ -124,12 +124,15 @@ function cellOf(counts: readonly Count[]): string {
   return sent === 0 ? '-' : `${failed}/${wrong}/${sent}`;
 }
 
-/** A Markdown table of failed/wrong/sent requests, for each incident with and without protection. */
+/**
+ * A Markdown table of failed/wrong/sent requests from the fault on, for each incident with and
+ * without protection.
+ */
 export function tableOf(incidents: readonly string[], results: readonly Result[]): string {
   const rowOf = (incident: string, isProtected: boolean): readonly string[] => {
     const own = select(results, incident, isProtected);
     if (own.length === 0) return [];
-    const counts = own.flatMap((result) => result.counts);
+    const counts = own.flatMap((result) => [...result.beforeDetection, ...result.counts]);
     return [
       incident,
       isProtected ? 'on' : 'off',
@@ -146,7 +149,7 @@ export function tableOf(incidents: readonly string[], results: readonly Result[]
     'seeds passed',
     'all',
     ...CALLER_KINDS,
-    'before detection',
+    'of which before detection',
   ];
   const lines = [head, head.map(() => '---'), ...rows.filter((cells) => cells.length > 0)];
   return lines.map((cells) => `| ${cells.join(' | ')} |`).join('\n');
