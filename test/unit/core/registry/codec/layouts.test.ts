@@ -53,7 +53,10 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
     [5, [ref]],
     [5, [ref], 'checks_failed'],
   ],
-  recordChecks: [[6, [[...ref, 'up', ...checkResult]]]],
+  recordChecks: [
+    [6, [[...ref, 'up', ...checkResult]]],
+    [6, [[...ref, '_candidate', ...checkResult, null, 23, 24]]],
+  ],
   markMissedTtl: [[0], [21], [21, 5]].map((times) => [7, [[...ref, ...times]]]),
   allocateVirtualAddresses: [[8, 256, 24]],
   followNode: [[17, 'ns', 'agent']],
@@ -129,6 +132,8 @@ const HEALTHS = [
     23,
   ],
   [20, [], null, [3, 5, 6, 2, true, 7, true]],
+  [0, [], 4, [3, 5, 6, null, true, null, null, true]],
+  [0, [], 4, [5, 5, 6]],
 ];
 
 /** Checks the samples, and returns a line with the bytes and the decoded value of each. */
