@@ -2,10 +2,14 @@
 import type { Instance__Output } from '../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { ChangeRecord, WatchMessageRecord } from './checkers/history.ts';
-import { contentText, removeRecord, valueText } from './checkers/instance-text.ts';
+import { contentText, LAST_RESORT, removeRecord, valueText } from './checkers/instance-text.ts';
 
 /** The mark of a registration is in its metadata. */
 const markOf = ({ metadata }: Instance__Output): string => metadata['mark'] ?? '';
+
+/** The reason is also empty if only the result of a probe has changed. */
+const isRegistration = ({ generation, revision }: Instance__Output): boolean =>
+  generation === revision;
 
 export const valueOf = (instance: Instance__Output): string =>
   valueText({
@@ -21,14 +25,15 @@ export function contentOf(instance: Instance__Output): string {
   const pairs = Object.values(metadata);
   const bytes = pairs.reduce((sum, value) => sum + value.length, 0);
   const { host, port, ttl_ms: ttlMs, tags } = instance;
-  return `${known} ${host}:${port} ttl ${ttlMs} tags ${tags.join(',')} metadata ${pairs.length}/${bytes}`;
+  const rank = instance.condition === 'last_resort' ? LAST_RESORT : '';
+  return `${known}${rank} ${host}:${port} ttl ${ttlMs} tags ${tags.join(',')} metadata ${pairs.length}/${bytes}`;
 }
 
 export function putRecord(instance: Instance__Output, reason: string): ChangeRecord {
   return {
     kind: 'put',
     instanceId: instance.instance_id,
-    mark: reason === '' ? markOf(instance) : reason,
+    mark: reason === '' && isRegistration(instance) ? markOf(instance) : reason,
     content: contentOf(instance),
     generation: Number(instance.generation),
     ttlMs: instance.ttl_ms,

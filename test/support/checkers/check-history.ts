@@ -7,7 +7,7 @@ import { checkJournals } from './journal-checker.ts';
 import { checkLeases } from './lease-checker.ts';
 import { checkLookups } from './lookup-checker.ts';
 import { checkReads } from './read-checker.ts';
-import { fillHoles } from './order-holes.ts';
+import { type FilledOrder, fillHoles } from './order-holes.ts';
 import { collectOrder, stateAt } from './revision-order.ts';
 import { checkWatch } from './watch-checker.ts';
 import { checkWrites } from './write-checker.ts';
@@ -21,6 +21,8 @@ export interface Verdict {
   readonly hidden: number;
   /** Instances whose history had too much concurrency to search. */
   readonly undecided: readonly string[];
+  /** The changes of each revision, and the revisions whose changes are inferred. */
+  readonly filled: FilledOrder;
 }
 
 /** G12 and G2: each node's final list equals the replayed state at the list's revision. */
@@ -53,7 +55,8 @@ export function checkHistory(history: History): Verdict {
     history.order,
     history.empty,
   );
-  const { order, holes, hidden } = fillHoles(witnessed, history);
+  const filled = fillHoles(witnessed, history);
+  const { order, holes, hidden } = filled;
   const finalRevision = Math.max(0, ...history.finals.map(({ revision }) => revision));
   const observed = firstReported(history);
   const { notBeforeMs = [] } = history.leases ?? {};
@@ -85,5 +88,6 @@ export function checkHistory(history: History): Verdict {
       ...by('search', search.violations),
     ],
     undecided: search.undecided,
+    filled,
   };
 }

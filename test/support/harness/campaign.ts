@@ -18,6 +18,7 @@ import { ViolationError } from './faults/fault.ts';
 import { AccessWorkload } from './access-workload.ts';
 import type { GrpcServers } from './options.ts';
 import { Observer } from './observer.ts';
+import { restoreCluster } from './restore.ts';
 import type { Schedule } from './schedule.ts';
 import { historySuffix, type RunRecord, runFile } from './verdict/evidence.ts';
 
@@ -67,13 +68,28 @@ const smallLimits = {
   ROLLCALL_VIRTUAL_CIDR: '127.64.7.0/24',
 };
 
+/** The settings that `rollcall init` writes for services. */
+const protection = { ROLLCALL_PROTECT_SERVICES: 'true', ROLLCALL_RESERVE_SHARES: 'true' };
+
+/** Other releases may lack access control and protection. */
+const isOwnBuild = ({ main, open }: CampaignSettings): boolean =>
+  main === undefined && open === undefined;
+
+/** Two of four seeds, one of them with access control. */
+const isProtected = (settings: CampaignSettings): boolean =>
+  isOwnBuild(settings) && settings.seed % 4 >= 2;
+
 /** The default server is not named, because an earlier release (--main) lacks the setting. */
-function environmentsOf({
-  grpcServer,
-}: CampaignSettings): Pick<TestbedSettings, 'environment' | 'ownEnvironment'> {
+function environmentsOf(
+  settings: CampaignSettings,
+): Pick<TestbedSettings, 'environment' | 'ownEnvironment' | 'probesOnlyClients'> {
+  const { grpcServer } = settings;
+  const common = isProtected(settings) ? { ...smallLimits, ...protection } : smallLimits;
   const grpcJs = { ROLLCALL_GRPC_SERVER: 'grpc-js' };
   return {
-    environment: grpcServer === 'grpc-js' ? { ...smallLimits, ...grpcJs } : smallLimits,
+    environment: grpcServer === 'grpc-js' ? { ...common, ...grpcJs } : common,
+    // Nodes probe candidates, and most instances have made-up addresses.
+    probesOnlyClients: isProtected(settings),
     ownEnvironment: (id) => (grpcServer === 'mixed' && Number(id.slice(1)) % 2 === 1 ? grpcJs : {}),
   };
 }
@@ -98,32 +114,53 @@ export async function runCampaign(settings: CampaignSettings): Promise<RunRecord
     setClientCert(certificates?.directory, 'client');
     for (const node of testbed.nodes) node.start();
     await untilHealthy(testbed, settings.signal);
-    // Access control is on with TLS, otherwise for every other seed. Other releases may lack it.
-    const isOwn = settings.main === undefined && settings.open === undefined;
-    const usesAuth = isOwn && (settings.secure || settings.seed % 2 === 0);
+    // Access control is on with TLS, otherwise for every other seed.
+    const usesAuth = isOwnBuild(settings) && (settings.secure || settings.seed % 2 === 0);
     const tls = certificates?.files('client');
     const gate = usesAuth ? await AccessWorkload.enable(testbed, settings.seed, tls) : undefined;
     if (gate !== undefined) settings.log('access control is on, and permissions change');
     const unchecked = testbed.missing.get('checks');
     if (unchecked !== undefined) settings.log(`skipped: checked services, as ${unchecked}`);
-    const workload = await Workload.start(testbed, settings.seed, (name) =>
-      join(directory, `${name}${historySuffix}`),
-    );
-    const observer = new Observer(testbed);
-    try {
-      const result = await runAndSettle(settings, testbed, workload, observer, gate);
-      const record = gate === undefined ? result : { ...result, ...gate.record };
-      writeFileSync(join(directory, runFile), `${JSON.stringify(record)}\n`);
-      return record;
-    } finally {
-      observer.stop();
-      await workload.end();
-    }
+    if (isProtected(settings)) settings.log('all services are protected, and shares reserved');
+    const result = { ...(await runWorkload(settings, testbed, gate)), ...gate?.record };
+    const record = isProtected(settings) ? await withRestore(settings, testbed, result) : result;
+    writeFileSync(join(directory, runFile), `${JSON.stringify(record)}\n`);
+    return record;
   } finally {
     await testbed.close();
     setClientCert(undefined);
     AccessWorkload.clearToken();
   }
+}
+
+async function runWorkload(
+  settings: CampaignSettings,
+  testbed: Testbed,
+  gate: AccessWorkload | undefined,
+): Promise<RunRecord> {
+  const historyOf = (name: string): string => join(settings.directory, `${name}${historySuffix}`);
+  const workload = await Workload.start(testbed, settings.seed, historyOf, isProtected(settings));
+  const observer = new Observer(testbed);
+  try {
+    return await runAndSettle(settings, testbed, workload, observer, gate);
+  } finally {
+    observer.stop();
+    await workload.end();
+  }
+}
+
+async function withRestore(
+  settings: CampaignSettings,
+  testbed: Testbed,
+  run: RunRecord,
+): Promise<RunRecord> {
+  const [final] = run.finals;
+  if (final === undefined || run.broken.length > 0) return { ...run, isProtected: true };
+  const broken = await restoreCluster(testbed, final, settings).catch((error: unknown) => [
+    { guarantee: 'G15', evidence: `the restore failed: ${String(error)}` },
+  ]);
+  settings.log('the cluster was restored from a backup');
+  return { ...run, isProtected: true, broken };
 }
 
 async function runAndSettle(

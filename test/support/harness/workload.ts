@@ -46,6 +46,7 @@ export class Workload {
     }: Pick<Testbed, 'endpoints' | 'httpAddresses' | 'resolvers' | 'missing'>,
     seed: number,
     historyOf: (name: string) => string,
+    isProtected = false,
   ): Promise<Workload> {
     const random = seededRandom(seed);
     const start = async (name: string, counts: ClientCounts): Promise<ClientHandle> => {
@@ -65,7 +66,11 @@ export class Workload {
     try {
       return new Workload(
         reading,
-        await start('writers', missing.has('checks') ? { ...writers, checked: 0 } : writers),
+        await start('writers', {
+          ...writers,
+          ...(missing.has('checks') && { checked: 0 }),
+          incidents: isProtected ? 2 : 0,
+        }),
       );
     } catch (error) {
       await reading.end();

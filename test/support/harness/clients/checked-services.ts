@@ -80,7 +80,7 @@ export class CheckedServices {
 }
 
 /** The address at which the nodes reach this process. */
-async function ownAddress({ nodes, work }: ClientContext): Promise<string> {
+export async function ownAddress({ nodes, work }: ClientContext): Promise<string> {
   for (let position = 0; ; position++) {
     const endpoint = defined(nodes.endpoints[position % nodes.endpoints.length], 'there is a node');
     const [host, port] = endpoint.split(':');

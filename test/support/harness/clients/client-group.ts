@@ -7,6 +7,7 @@ import { CheckedServices } from './checked-services.ts';
 import { ClientContext } from './client-context.ts';
 import { startTransients } from './transient-services.ts';
 import { startWatcherHerd } from './herd.ts';
+import { startIncidents } from './incidents.ts';
 import { startKeepers } from './keepers.ts';
 import { startDrainers } from './drainers.ts';
 import { startPinned } from './pinned.ts';
@@ -60,6 +61,7 @@ export class ClientGroup {
       startSilent,
       startDrainers,
       startDefiners,
+      startIncidents,
     ];
     for (const start of [
       ...workloads,

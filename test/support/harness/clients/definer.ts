@@ -132,6 +132,7 @@ class Definer {
     const name = pick(random, this.#services);
     const draft = drawDefinition(random, name, this.#sources, { owner: this.#name });
     const isPut = random.next() < 0.8;
+    const previous = this.#definitions.get(name);
     if (isPut) this.#definitions.set(name, draft);
     else this.#definitions.delete(name);
     const id = { request_id: this.#ctx.nextMark() };
@@ -144,8 +145,13 @@ class Definer {
           : rpc(client, 'deleteDefinition', { name, ...id }, ATTEMPT_MS));
         return true;
       } catch (error) {
-        const { code } = error as ServiceError;
+        const { code, details } = error as ServiceError;
         if (code === status.INVALID_ARGUMENT) throw error;
+        if (code === status.FAILED_PRECONDITION && details.startsWith('protected:')) {
+          if (previous === undefined) this.#definitions.delete(name);
+          else this.#definitions.set(name, previous);
+          return true;
+        }
         // Nodes of an earlier release.
         if (code === status.UNIMPLEMENTED) await this.#ctx.work.pause(RETRY_FOR_MS);
       }

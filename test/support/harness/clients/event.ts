@@ -124,6 +124,8 @@ export interface ClientCounts {
   readonly principals: number;
   /** Change service definitions and their instances, and check the result. */
   readonly definers: number;
+  /** Fail all instances of a protected service. */
+  readonly incidents: number;
 }
 
 export const noClients: ClientCounts = {
@@ -142,6 +144,7 @@ export const noClients: ClientCounts = {
   dnsClients: 0,
   principals: 0,
   definers: 0,
+  incidents: 0,
 };
 
 export interface ClientSettings extends ClientCounts {

@@ -11,6 +11,8 @@ export const SERVICES = ['orders', 'payments', DNS_SERVICE] as const;
 export const TRANSIENTS = Array.from({ length: 60 }, (_, number) => `guest-${number}`);
 /** Starts the ids of the instances that definitions copy or reweight, and those of their copies. */
 export const ROUTED_PREFIX = 'r.';
+/** Starts the ids in the services that fail entirely. The failure of one changes the others. */
+export const INCIDENT_PREFIX = `${ROUTED_PREFIX}incident.`;
 /** Long enough never to expire during a run. */
 export const LONG_TTL_MS = 3_600_000;
 /** The shortest TTL that a server accepts by default. */

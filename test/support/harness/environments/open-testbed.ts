@@ -36,6 +36,10 @@ export async function openTestbed(settings: TestbedSettings): Promise<Testbed> {
   }
 }
 
+/** The clients run on the bridge, which has the first address of the subnet. */
+const clientRangeOf = (host: Host | undefined): string =>
+  `${(host?.ip ?? '127.0.0.1').replace(/\d+$/, '1')}/32`;
+
 /** A node's location and resources. */
 interface NodeSlot {
   readonly id: string;
@@ -175,6 +179,7 @@ class HostTestbed implements Testbed {
       environment: {
         ...this.#settings.environment,
         ...this.#settings.ownEnvironment?.(id),
+        ...(this.#settings.probesOnlyClients && { ROLLCALL_CHECK_TARGETS: clientRangeOf(host) }),
         [claimVariable]: this.#claim.token,
       },
       controls: (owner) => ({

@@ -7,10 +7,12 @@ import { type FaultContext, NoEffect } from './fault.ts';
 
 const timeoutMs = 60_000;
 
+type Cluster = Pick<FaultContext, 'testbed' | 'leader'>;
+
 export type MemberState = 'absent' | 'learner' | 'voter';
 
 /** The member's state as reported by the leader. */
-async function memberState(ctx: FaultContext, id: string): Promise<MemberState> {
+async function memberState(ctx: Cluster, id: string): Promise<MemberState> {
   const { members } = await (await ctx.leader()).status();
   const member = members.find(({ node_id: nodeId }) => nodeId === id);
   if (member === undefined) return 'absent';
@@ -19,7 +21,7 @@ async function memberState(ctx: FaultContext, id: string): Promise<MemberState> 
 
 /** Retries `rollcall <command>` until the leader reports the expected member state. */
 export async function commandUntil(
-  ctx: FaultContext,
+  ctx: Cluster,
   command: string,
   id: string,
   expected: MemberState,
@@ -48,7 +50,7 @@ export async function commandUntil(
 }
 
 /** Adds the node as a member, starts it, and promotes it to voter once it has caught up. */
-export async function addVoter(ctx: FaultContext, node: TestbedNode): Promise<void> {
+export async function addVoter(ctx: Cluster, node: TestbedNode): Promise<void> {
   const { id, peerAddress, clientAddress } = node;
   await commandUntil(ctx, `member add ${id} ${peerAddress} ${clientAddress}`, id, 'learner');
   node.start();

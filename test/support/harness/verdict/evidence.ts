@@ -58,6 +58,8 @@ export interface RunRecord {
   readonly finals: readonly (Omit<FinalList, 'instances'> & {
     readonly instances: readonly (readonly [string, string])[];
   })[];
+  /** Whether all services were protected. */
+  readonly isProtected?: boolean;
   /** The revisions of grants; absent if access control was off. */
   readonly grants?: readonly number[];
   /** One client's permission changes and the responses that it received. */

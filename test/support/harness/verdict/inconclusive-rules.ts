@@ -28,6 +28,9 @@ export interface Counts {
   readonly drained: number;
   /** Checked reads of defined services that returned copies. */
   readonly resolved: number;
+  /** Instances that became a last resort, and those of them that lost their address. */
+  readonly lastResorts: number;
+  readonly reusedAddresses: number;
   /** Revisions that watchers observed individually. */
   readonly witnessed: number;
   /**
@@ -50,6 +53,7 @@ export function inconclusiveReasons(loaded: LoadedRun, counts: Counts): readonly
     ...accessGaps(loaded),
     ...drainGaps(loaded, counts),
     ...searchGaps(loaded, counts),
+    ...protectionGaps(loaded, counts),
   ];
 }
 
@@ -105,6 +109,9 @@ function watchGaps({ run, watches, resumes }: LoadedRun): readonly string[] {
 
 const drainGaps = ({ drains }: LoadedRun, { drained }: Counts): readonly string[] =>
   drains.length > 0 && drained === 0 ? ['no drain returned without pending watchers'] : [];
+
+const protectionGaps = ({ run }: LoadedRun, { reusedAddresses }: Counts): readonly string[] =>
+  run.isProtected === true && reusedAddresses === 0 ? ['no last resort lost its address'] : [];
 
 const endMsOf = (fault: FaultRecord): number =>
   fault.healedAtMs + (blocksWrites(fault) ? RECOVERY_MS : 0);

@@ -6,8 +6,9 @@ import { checkHealthReports } from '../../checkers/check-checker.ts';
 import { checkDrains, checkDnsDrains } from '../../checkers/drain-checker.ts';
 import { firstReported } from '../../checkers/first-reported.ts';
 import type { History, LeaseHistory, LookupHistory, Violation } from '../../checkers/history.ts';
+import { checkLastResorts } from '../../checkers/last-resort-checker.ts';
 import { REMOVED_AFTER_MS } from '../clients/checked-services.ts';
-import { ROUTED_PREFIX } from '../clients/targets.ts';
+import { INCIDENT_PREFIX, ROUTED_PREFIX } from '../clients/targets.ts';
 import { faultFreeTimes, checkHealthyTimes } from './availability.ts';
 import { checkElections } from './election-bound.ts';
 import { gapsOf, type Gap } from './fail-over.ts';
@@ -30,8 +31,15 @@ export function judge(loaded: LoadedRun): Verdict {
   const stalls = hostStalls(loaded);
   const { broken, access } = loaded.run;
   const found = broken.filter((finding) => !isExcused(finding, stalls));
+  const { order, holes } = checked.filled;
+  const { violations: unprotected, ...incidents } = checkLastResorts(
+    order,
+    new Set(holes),
+    isIncident,
+  );
   const violations = [
     ...checked.violations,
+    ...unprotected,
     ...checkDrained(loaded),
     ...checkResolved(loaded),
     ...checkHealthChecks(loaded),
@@ -41,7 +49,7 @@ export function judge(loaded: LoadedRun): Verdict {
     ...checkElections(loaded),
     ...found.map(({ guarantee, evidence }) => ({ guarantee, evidence, checker: 'harness' })),
   ];
-  const counts = countsOf(loaded, checked);
+  const counts = { ...countsOf(loaded, checked), ...incidents };
   const excused = broken.filter((finding) => !found.includes(finding));
   const voids = [
     ...excused.map(({ evidence }) => `inconclusive on a stalled host: ${evidence}`),
@@ -53,6 +61,7 @@ export function judge(loaded: LoadedRun): Verdict {
 }
 
 const isRouted = (instanceId: string): boolean => instanceId.startsWith(ROUTED_PREFIX);
+const isIncident = (instanceId: string): boolean => instanceId.startsWith(INCIDENT_PREFIX);
 
 export function historyOf(loaded: LoadedRun): History {
   const { writes, reads, watches, finals } = loaded;
@@ -139,7 +148,10 @@ function checkHashes({ run }: LoadedRun): readonly Violation[] {
   return [{ guarantee: 'G12', evidence, checker: 'hashes' }];
 }
 
-function countsOf(loaded: LoadedRun, { witnessed, hidden, undecided }: Checked): Counts {
+function countsOf(
+  loaded: LoadedRun,
+  { witnessed, hidden, undecided }: Checked,
+): Omit<Counts, 'lastResorts' | 'reusedAddresses'> {
   const { writes, reads, failedReads, watches, resumes, beats, drains, lookups, run } = loaded;
   const counts = { acknowledged: 0, rejected: 0, unknown: 0 };
   for (const { outcome } of writes) counts[outcome]++;
