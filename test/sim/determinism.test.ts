@@ -12,7 +12,7 @@ const omitNewer = (key: string, value: unknown): unknown =>
   newerKeys.includes(key) ? undefined : value;
 
 describe('the simulator', () => {
-  test.for([101, 102, 105, 106])('runs seed %i identically twice', async (seed) => {
+  test.for([101, 102, 111, 115])('runs seed %i identically twice', async (seed) => {
     const first = await runPlan(drawCampaignPlan(seed, 4000));
     const second = await runPlan(drawCampaignPlan(seed, 4000));
     expect(second.hash).toBe(first.hash);

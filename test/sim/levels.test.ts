@@ -1,7 +1,6 @@
 // Fails if a command level is added without simulated clients that use it.
 import { expect, test } from 'vitest';
 import {
-  CHECK_REFUSAL_LEVEL,
   CONDITION_LEVEL,
   GRANT_CHANGES_LEVEL,
   NEWEST_LEVEL,
@@ -18,8 +17,6 @@ test('the simulated clients commit commands of every level', async () => {
   // These change how earlier commands are applied, and add none.
   for (const level of [QUIESCENCE_LEVEL, GRANT_CHANGES_LEVEL, CONDITION_LEVEL, PORT_SHARES_LEVEL])
     unused.delete(level);
-  // Only a protected service has candidates.
-  unused.delete(CHECK_REFUSAL_LEVEL);
   for (let seed = 3; seed <= MAX_SEED && unused.size > 0; seed++) {
     const { violations, levels } = await runPlan(drawCampaignPlan(seed, 7000));
     expect(violations).toEqual([]);

@@ -12,12 +12,17 @@ import { withProtection } from './protection-plan.ts';
 
 /**
  * Every sixth seed has access control, and two of five have definitions. One of five has an agent,
- * unless it has access control. Two of four protect all services.
+ * unless it has access control.
  */
+export function drawUnprotectedPlan(seed: number, chaosMs: number): Plan {
+  const plan = (seed % 6 === 0 ? drawGuardedPlan : drawPlan)(seed, chaosMs);
+  if (seed % 5 === 4) return withAgents(plan);
+  return seed % 5 === 2 || seed % 5 === 3 ? withDefinitions(plan) : plan;
+}
+
+/** Two of four seeds also protect all services. */
 export function drawCampaignPlan(seed: number, chaosMs: number): Plan {
-  let plan = (seed % 6 === 0 ? drawGuardedPlan : drawPlan)(seed, chaosMs);
-  if (seed % 5 === 4) plan = withAgents(plan);
-  if (seed % 5 === 2 || seed % 5 === 3) plan = withDefinitions(plan);
+  const plan = drawUnprotectedPlan(seed, chaosMs);
   return seed % 4 === 1 || seed % 4 === 2 ? withProtection(plan) : plan;
 }
 
