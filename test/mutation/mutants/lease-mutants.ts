@@ -31,7 +31,7 @@ export const leaseMutants: readonly Mutant[] = [
     simulation,
     'core/node/leases/heartbeat-rounds.ts',
     'if (this.#slots.hasPendingProposal(slot)) {',
-    'if (this.#slots.hasPendingProposal(slot) && hasMissedTtl(record)) {',
+    'if (this.#slots.hasPendingProposal(slot) && awaitsHeartbeat(record)) {',
   ),
   leases(
     'a pause of the leader is counted twice',
