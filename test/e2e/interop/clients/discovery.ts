@@ -5,13 +5,17 @@ import { until } from '../../../support/poll.ts';
 import { ScriptedRegistry } from '../../../support/scripted-registry.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { Driver } from './driver.ts';
-import { Fixture, type Scenario } from './fixture.ts';
+import { Fixture, type Scenario, type Setup } from './fixture.ts';
 
 const PROBATION_MS = 30_000;
 
-function put(id: string, revision: number, flags: object = {}): object {
+function healthy(id: string): object {
   const address = { host: '127.0.0.1', port: 1, weight: 100, status: 'HEALTHY' };
-  const instance = { namespace: 'default', service_name: 'pay', instance_id: id, ...address };
+  return { namespace: 'default', service_name: 'pay', instance_id: id, ...address };
+}
+
+function put(id: string, revision: number, flags: object = {}): object {
+  const instance = healthy(id);
   return { revision, resume_token: id, age_ms: 1, changes: [{ kind: 'PUT', instance }], ...flags };
 }
 
@@ -143,7 +147,32 @@ async function failAtReusedAddress(
   await clients.list(['healthy']);
 }
 
+/** A failed check starts a probation, and a demotion does not. */
+async function demote({ drivers }: Setup, reason: string, left: readonly string[]): Promise<void> {
+  for (const [name, command] of Object.entries(drivers)) {
+    const instance = { ...healthy('a'), revision: 2, status: 'UNHEALTHY', condition: 'failing' };
+    const changes = [{ kind: 'PUT', reason, instance }];
+    const streams = [[put('a', 1, { reset: true }), put('a', 2, { changes })]];
+    let watches = 0;
+    await using registry = await ScriptedRegistry.start(
+      () => ({ kind: 'ok', message: {} }),
+      () => ({
+        messages: streams[watches++] ?? [],
+        end: { code: status.UNAVAILABLE, details: 'shutting_down: restart' },
+      }),
+    );
+    using client = new Driver(name, command, { ROLLCALL_ENDPOINTS: registry.endpoint });
+    await client.send('watch', { service: 'pay' });
+    // Python starts its watch at the first use.
+    await client.send('list');
+    await until(`the second watch of ${name}`, () => watches > 1);
+    assert.deepEqual(await client.send('list'), left, `${name} after ${reason}`);
+  }
+}
+
 export const probation: Scenario = async (setup) => {
+  await demote(setup, 'checks_failed', ['a']);
+  await demote(setup, 'demoted', []);
   await using fixture = await Fixture.start(setup);
   using clients = fixture.drivers();
   const picks = (port: string): Promise<unknown> =>
