@@ -1,7 +1,7 @@
 // Counts wrong and failed responses while the engine gives the addresses of labelled containers to
 // each other. A repeat counts only if an address moved. No response may be wrong, except to a
-// connection attempt by DNS name that was in flight: the control shows that it reaches the next owner
-// with the engine's own names too.
+// connection attempt by DNS name that began before the old container stopped: the control shows that
+// it reaches the next owner with the engine's own names too.
 import { expect } from 'vitest';
 import { pollUntil } from '../../../support/poll.ts';
 import { integerVariable } from '../../../support/test-variables.ts';

@@ -13,7 +13,7 @@ export interface Call {
   /** The path (`dns`, `proxy` or `control`) and the service, as in `dns/mail`. */
   readonly route: string;
   readonly outcome: 'right' | 'wrong' | 'failed';
-  /** The call began before the container that responded had started. */
+  /** The call began before a container of its service stopped, and the responder started after that. */
   readonly wasInFlight: boolean;
   /** The time, the route and the response. */
   readonly line: string;
@@ -26,6 +26,7 @@ const URLS = SERVICES.flatMap((name, n): readonly (readonly [route: string, url:
 ]);
 export const ROUTES: readonly string[] = URLS.map(([route]) => route);
 
+const UPTIME = '$$(cat /proc/uptime)';
 const CALLER = `call() {
   while sleep 0.2; do
     read -r time _ </proc/uptime
@@ -37,12 +38,12 @@ ${URLS.map(([route, url]) => `call ${route} ${url} &`).join('\n')}
 wait`;
 
 /** The Compose service of a server that returns `text` on port 80. */
-export const serverOf = (text: string, delaySeconds = 0): object => ({
+export const serverOf = (text: string, delaySeconds = 0, onStop = ''): object => ({
   image: 'busybox:1.37',
   command: [
     'sh',
     '-c',
-    `trap exit TERM; echo ${text} >/tmp/index.html; (sleep ${delaySeconds}; httpd -f -h /tmp) & wait`,
+    `trap '${onStop}exit' TERM; echo ${text} >/tmp/index.html; (sleep ${delaySeconds}; httpd -f -h /tmp) & wait`,
   ],
 });
 
@@ -58,7 +59,12 @@ export function writeProject(directory: string, stackFile: string): void {
     ...Object.fromEntries(
       SERVICES.map((name) => [
         name,
-        { ...serverOf(`${name} $$(cat /proc/uptime)`), restart, labels: labelsOf(name) },
+        {
+          ...serverOf(`${name} ${UPTIME}`, 0, `echo ${name} ${UPTIME} >>/stops; `),
+          restart,
+          labels: labelsOf(name),
+          volumes: ['./stops:/stops'],
+        },
       ]),
     ),
     proxy: {
@@ -77,16 +83,25 @@ export function writeProject(directory: string, stackFile: string): void {
   };
   const include = [join(repositoryRoot(), stackFile)];
   writeFileSync(join(directory, 'compose.yaml'), JSON.stringify({ include, services }));
-  writeFileSync(join(directory, 'calls'), '');
+  for (const file of ['calls', 'stops']) writeFileSync(join(directory, file), '');
 }
 
-export const readCalls = (directory: string): readonly Call[] =>
-  readFileSync(join(directory, 'calls'), 'utf8')
-    .split('\n')
-    .slice(0, -1)
-    .map((line) => {
-      const [time, route = '', response, startTime] = line.split(' ');
-      const call = { route, line, wasInFlight: Number(time) < Number(startTime) };
-      if (!response) return { ...call, outcome: 'failed' };
-      return { ...call, outcome: route.endsWith(`/${response}`) ? 'right' : 'wrong' };
-    });
+const linesOf = (path: string): readonly string[] =>
+  readFileSync(path, 'utf8').split('\n').slice(0, -1);
+
+export function readCalls(directory: string): readonly Call[] {
+  const lines = linesOf(join(directory, 'calls'));
+  const stops = linesOf(join(directory, 'stops')).map((line) => line.split(' '));
+  return lines.map((line) => {
+    const [time, route = '', response, startTime] = line.split(' ');
+    const wasInFlight = stops.some(
+      ([name, stopTime]) =>
+        route.endsWith(`/${name}`) &&
+        Number(time) <= Number(stopTime) &&
+        Number(stopTime) <= Number(startTime),
+    );
+    const call = { route, line, wasInFlight };
+    if (!response) return { ...call, outcome: 'failed' };
+    return { ...call, outcome: route.endsWith(`/${response}`) ? 'right' : 'wrong' };
+  });
+}
