@@ -2,7 +2,6 @@
 // into a new directory here. Existing ones are never rewritten: they represent users' data.
 import { rejects } from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import {
   cpSync,
   existsSync,
@@ -12,11 +11,8 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { brotliCompressSync } from 'node:zlib';
 import { Command } from 'commander';
 import { defined } from '../../../src/shared/lib/assert.ts';
@@ -43,6 +39,7 @@ import {
   makeQuarantinedDir,
   makeFailedDiskDir,
 } from './rare-dirs.ts';
+import { ruleOutCandidates } from './ruled-out.ts';
 import { samplesInHex } from './samples.ts';
 import { makeSealedDir } from './sealed-dir.ts';
 
@@ -248,42 +245,6 @@ async function startLastResort({ endpoints }: ProcessCluster): Promise<void> {
   });
   const removal = { instance_id: 'protected-1', keep_last: true, request_id: 'golden-protected' };
   await rejects(rpc(registry, 'deregister', removal, TIMEOUT_MS), /protected/);
-}
-
-/** Level 22: a demoted primary, and an instance whose check is refused within its TTL. */
-async function ruleOutCandidates({ endpoints }: ProcessCluster): Promise<void> {
-  using registry = registryClient(defined(endpoints[0], 'an endpoint'));
-  const failing = new Set(['/standby']);
-  const server = createServer(({ url = '' }, response) =>
-    response.writeHead(failing.has(url) ? 503 : 200).end(),
-  ).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  const register = (instance_id: string) => {
-    const checks = [{ name: 'role', http: { path: `/${instance_id}` }, interval_ms: 1000 }];
-    const instance = {
-      service_name: 'protected',
-      instance_id,
-      host: '127.0.0.1',
-      port,
-      ttl_ms: 3_600_000,
-      checks,
-    };
-    return rpc(registry, 'register', { instance }, TIMEOUT_MS);
-  };
-  const explains = (instance_id: string, text: string): Promise<void> =>
-    pollUntil(
-      async () => (await rpc(registry, 'explain', { instance_id })).summary.includes(text),
-      { what: text, timeoutMs: TIMEOUT_MS },
-    );
-  for (const id of ['primary', 'standby', 'refused']) await register(id);
-  await explains('standby', '503');
-  // A role shows only after one check cycle.
-  await delay(6000);
-  failing.add('/primary');
-  await explains('primary', 'selects a role');
-  server.close();
-  await explains('refused', 'has refused connections');
 }
 
 /** The lease and the standby of `run --single`. Both processes are killed, so their records stay. */
