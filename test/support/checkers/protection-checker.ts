@@ -45,6 +45,8 @@ export class ProtectionChecker {
   readonly #limitMs: number;
   #incident: Incident | undefined;
   #endedMs = -1;
+  /** For how long after the time limit the same failures start no other last resort. */
+  #pauseMs = 0;
   /** The last time at which the service had no instance to use, not even a failed one. */
   #emptyMs: number | undefined;
 
@@ -83,12 +85,15 @@ export class ProtectionChecker {
     }
     const sinceMs = this.#incident?.sinceMs ?? nowMs;
     const expected = this.#withFailed(state, sinceMs);
-    const isNew = expected.some(
-      (one) => (failures.get(originalOf(one))?.atMs ?? 0) > this.#endedMs,
-    );
+    const used = expected.flatMap((one) => failures.get(originalOf(one)) ?? []);
+    // Only a candidate that first accepts after the time limit outlasts the pause.
+    const isNew =
+      used.some(({ atMs }) => atMs > this.#endedMs) || nowMs > this.#endedMs + this.#pauseMs;
+    if (this.#incident === undefined && isNew && used.length > 0) this.#pauseMs = this.#ttlMs;
     const isInUse = expected.length > 0 && (this.#incident !== undefined || isNew);
     this.#incident = isInUse ? { sinceMs, recoveredMs: undefined } : undefined;
     if (!isInUse) return [];
+    if (used.some(({ isExtended }) => isExtended)) this.#pauseMs = this.#limitMs;
     this.#endedMs = -1;
     this.seen.lastResort++;
     return expected;
