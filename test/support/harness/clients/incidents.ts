@@ -16,7 +16,7 @@ import { write } from './write.ts';
 
 const INSTANCES = 3;
 const BEAT_MS = 300;
-const CHECK_MS = 300;
+const CHECK_MS = 500;
 const HEALTHY_MS = 1500;
 /** A fault of the cluster delays the detection. */
 const MAX_DETECTION_MS = 15_000;
