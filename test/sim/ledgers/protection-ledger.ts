@@ -64,6 +64,8 @@ export class ProtectionLedger {
   /** The services that the checker cannot follow until none of their instances has failed. */
   readonly #unchecked = new Set<string>();
   #limitMs: number;
+  /** The last revision without protection. */
+  #unprotectedUntil = 0;
 
   constructor(registry: Registry) {
     this.#registry = registry;
@@ -91,7 +93,10 @@ export class ProtectionLedger {
     const outcome = apply();
     const { result, group } = outcome;
     if (result.kind === 'wouldEmpty') this.counters.push('commandsGuarded');
-    if (!isOn) return outcome;
+    if (!isOn) {
+      this.#unprotectedUntil = this.#registry.revision;
+      return outcome;
+    }
     const changes = group?.changes.filter(isOfOriginal) ?? [];
     for (const change of changes) this.#checkChange(change);
     if (served.length > 0) this.#checkGuard(body, served, due);
@@ -120,8 +125,9 @@ export class ProtectionLedger {
     if (after?.generation === after?.revision && after !== undefined) this.#checkClaim(after);
     if (before === undefined) return;
     const { instanceId: id } = before;
-    // Other instances can change their status while their expiry is in flight.
-    if (after === undefined && WEB.includes(id) && before.status === 'healthy')
+    // While an expiry is in flight, protection can begin, and other instances can change their status.
+    const isProtected = before.revision > this.#unprotectedUntil && WEB.includes(id);
+    if (after === undefined && isProtected && before.status === 'healthy')
       this.#fail(`${id} was removed as ${reason} while it was in use`);
     if (after?.generation !== before.generation) return;
     const failure = failureOf(after);
