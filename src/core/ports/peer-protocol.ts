@@ -522,7 +522,10 @@ export type CallerFrame = { readonly id: number } & (
   | ({ readonly kind: 'callersResponse' } & CallersPage)
 );
 
-/** How long client connections wait to be read on the sender. Sent to voters that support it. */
+/**
+ * How long client connections wait to be read on the sender; 0 from a leader with another cause of
+ * overload. Sent to voters that support it.
+ */
 interface OverloadReport {
   readonly kind: 'overloadReport';
   readonly waitMs: number;

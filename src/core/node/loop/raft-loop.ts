@@ -19,6 +19,7 @@ import type { Environment } from '../runtime/environment.ts';
 import type { Freshness } from '../runtime/freshness.ts';
 import type { CrashLoopDetector } from '../history/crash-loops.ts';
 import type { Leases } from '../leases/lease-table.ts';
+import type { OverloadGrace } from '../leases/overload-grace.ts';
 import type { Applier } from '../state/applier.ts';
 import type { IdleSleep } from './idle-sleep.ts';
 import type { LeadershipTracker } from './leadership-tracker.ts';
@@ -40,7 +41,7 @@ import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 interface Context
   extends Pick<
     Environment,
-    'clock' | 'log' | 'logStore' | 'counters' | 'lifecycle' | 'fatal' | 'crash' | 'slicer'
+    'clock' | 'log' | 'logStore' | 'counters' | 'lifecycle' | 'fatal' | 'crash'
   > {
   readonly core: RaftHandle;
   readonly membership: MembershipView;
@@ -56,6 +57,7 @@ interface Context
   readonly writes: Writes;
   readonly hub: NodeWatchHub;
   readonly leases: Leases;
+  readonly overloadGrace: OverloadGrace;
   readonly checks: Checks;
   readonly crashLoops: CrashLoopDetector;
   readonly snapshotPull: SnapshotPull;
@@ -152,7 +154,7 @@ export class RaftLoop {
       this.#node;
     try {
       ticker.flushIdleTicks();
-      core.inputs.stepInto(raft, this.#node.slicer.isOverloaded);
+      core.inputs.stepInto(raft, this.#node.overloadGrace.delaysElections);
       this.#stepRequests(raft);
       for (let readies = 0; readies < MAX_READIES && raft.hasReady(); readies++) {
         this.#runner?.run(raft.takeReady());

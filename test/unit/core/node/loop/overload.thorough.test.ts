@@ -59,6 +59,19 @@ test('they replace a leader whose process has exited at once', async () => {
   expect(await failoverMs('crash', backlog(5000))).toBeLessThan(150);
 });
 
+const leaderBacklog =
+  (forMs: number, restMs = 0): Load =>
+  (cluster, leader) =>
+    backlog(forMs, restMs)(cluster, leader, [leader]);
+
+test('idle followers outwait the stall of a leader that has reported overload', async () => {
+  const ms = await failoverMs('pause', leaderBacklog(5000));
+  expect(ms).toBeGreaterThan(1100);
+  expect(ms).toBeLessThan(2500);
+  expect(await failoverMs('crash', leaderBacklog(5000))).toBeLessThan(150);
+  expect(await failoverMs('pause', leaderBacklog(15_000, 12_000))).toBeLessThan(700);
+});
+
 test('a short or past backlog does not delay the election', async () => {
   expect(await failoverMs('pause', backlog(800))).toBeLessThan(700);
   expect(await failoverMs('pause', backlog(15_000, 10_000))).toBeLessThan(700);
