@@ -10,12 +10,6 @@ while [[ $1 == -* ]]; do
   shift
 done
 
-# Limit the young generation (docs/adr/0062-heap-size.md). Below 1 GB, V8's own limit is lower.
-limit=$(cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null)
-if [[ $1 == server && ! $limit =~ ^[0-9]{1,9}$ ]]; then
-  export NODE_OPTIONS="--max-semi-space-size=16 $NODE_OPTIONS"
-fi
-
 if [[ $$ == 1 && ($1 == agent || $1 == run) ]]; then
   if command -v tini >/dev/null; then exec tini -- "${rollcall[@]}"; fi
   echo 'warning: this image has no tini to reap orphaned processes: use docker run --init' >&2

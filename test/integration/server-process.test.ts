@@ -203,9 +203,7 @@ describe('rollcall dev', () => {
     if (process.platform === 'linux') {
       const given = readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
       expect(given).toEqual(expect.arrayContaining(['UV_THREADPOOL_SIZE=8', 'MALLOC_ARENA_MAX=1']));
-      expect(given).toContainEqual(
-        expect.stringMatching(/^NODE_OPTIONS=--max-semi-space-size=16\b/),
-      );
+      expect(given).not.toContainEqual(expect.stringContaining('semi-space'));
     }
     const register = await cli(endpoint, 'register --service s --host h --port 1 --id i');
     expect(register.code, register.text).toBe(0);

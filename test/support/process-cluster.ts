@@ -4,7 +4,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { serverNodeOptions } from '../../src/shared/config/node-options.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { setClientCertFor } from './client-credentials.ts';
 import type { Certificates } from './certificates.ts';
@@ -124,7 +123,6 @@ export class ProcessNode implements NodeAddresses {
         ...process.env,
         UV_THREADPOOL_SIZE: '8',
         MALLOC_ARENA_MAX: '1',
-        NODE_OPTIONS: serverNodeOptions(process.env['NODE_OPTIONS']),
         ...this.#environment,
       },
     });

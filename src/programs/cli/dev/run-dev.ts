@@ -6,7 +6,6 @@ import { parseAddress } from '../../../shared/config/address.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { hidesConsulZone } from '../../../shared/config/consul-settings.ts';
 import type { NodeConfig } from '../../../shared/config/load-config.ts';
-import { serverNodeOptions } from '../../../shared/config/node-options.ts';
 import { deferred } from '../../../shared/lib/deferred.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { CliContext } from '../context.ts';
@@ -324,6 +323,5 @@ function nodeEnvironment({ environment }: CliContext): NodeJS.ProcessEnv {
     UV_THREADPOOL_SIZE: String(Math.max(MIN_POOL_THREADS, Number.isInteger(threads) ? threads : 0)),
     // Otherwise glibc retains free memory per thread (docs/reference/configuration.md).
     MALLOC_ARENA_MAX: environment['MALLOC_ARENA_MAX'] ?? '1',
-    NODE_OPTIONS: serverNodeOptions(environment['NODE_OPTIONS']),
   };
 }

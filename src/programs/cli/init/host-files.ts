@@ -1,7 +1,6 @@
 // The text of the files that `rollcall init` writes for each host and for the operator.
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { SERVER_NODE_OPTIONS } from '../../../shared/config/node-options.ts';
 import { yamlLibrary } from '../../../shared/input/yaml-library.ts';
 import { formatAddress } from '../../../shared/lib/address.ts';
 import { shellWord } from '../../../shared/lib/printable.ts';
@@ -106,7 +105,7 @@ TimeoutStartSec=5min
 User=rollcall
 StateDirectory=rollcall rollcall-backups
 StateDirectoryMode=0700
-Environment=MALLOC_ARENA_MAX=1 NODE_OPTIONS=${SERVER_NODE_OPTIONS}
+Environment=MALLOC_ARENA_MAX=1
 ExecStart=/usr/bin/env rollcall server --config ${INSTALLED}/${CONFIG_FILE}
 ExecReload=/usr/bin/env rollcall validate ${INSTALLED}/${CONFIG_FILE}
 ExecReload=/bin/kill -HUP $MAINPID

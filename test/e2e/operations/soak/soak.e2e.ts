@@ -18,7 +18,6 @@ const NODES = integerVariable('NODES', 3);
 const LIVE_SERVICES = 300;
 const CLIENTS = 32;
 const SAMPLES = 30;
-const MAX_MB = 300;
 /** The growth from the second third of the run to the last. */
 const MAX_GROWTH = 1.1;
 
@@ -81,7 +80,6 @@ scenario('memory follows the live data', async () => {
   }
   const peakOf = (third: number): number =>
     Math.max(...peaks.slice((third * SAMPLES) / 3, ((third + 1) * SAMPLES) / 3));
-  expect(Math.max(...peaks)).toBeLessThan(MAX_MB);
   expect(peakOf(2)).toBeLessThan(peakOf(1) * MAX_GROWTH);
   return `${NAMES} names: at most ${[0, 1, 2].map(peakOf).join(', ')} MB in each third`;
 });

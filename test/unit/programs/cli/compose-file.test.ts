@@ -6,7 +6,6 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { planNodes } from '../../../../src/programs/cli/dev/plan.ts';
 import { loadConfig, type NodeConfig } from '../../../../src/shared/config/load-config.ts';
-import { SERVER_NODE_OPTIONS } from '../../../../src/shared/config/node-options.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 
 type Service = Readonly<Record<string, unknown>>;
@@ -261,7 +260,7 @@ describe('the image', () => {
     expect(last).toMatch(/^CMD \["server", /m);
     expect(last).toContain('UV_THREADPOOL_SIZE=8');
     expect(last).toContain('MALLOC_ARENA_MAX=1');
-    expect(read('cluster/entrypoint.sh')).toContain(`NODE_OPTIONS="${SERVER_NODE_OPTIONS} `);
+    expect(last + read('cluster/entrypoint.sh')).not.toContain('semi-space');
     expect(last).not.toMatch(/^RUN npm/m);
     expect(stages.every((stage) => stage.startsWith('${BASE}'))).toBe(true);
     expect(dockerfile).toContain('npm ci --omit=dev');
