@@ -318,6 +318,7 @@ const WITHOUT_SCENARIO: Readonly<Record<string, readonly string[]>> = {
     'heartbeat-router.ts',
     'server.ts',
     'probing.ts',
+    'crash-loops.ts',
   ],
 };
 
