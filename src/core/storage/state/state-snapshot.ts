@@ -8,11 +8,13 @@ import { decodeMeta, metaKey, recordKey, recordsEnd, registryKey, type StateMeta
 import type { Database } from './state-database.ts';
 import { retryOnFileLimit } from '../wal/wal-files.ts';
 
+/** A smaller row counts as this size, which bounds the rows of a chunk. */
+const minRowBytes = 128;
 /**
- * A chunk has at most one row per this many bytes of its limit. classic-level reserves 64 bytes of
- * native memory for each requested row, and frees them only at the next full garbage collection.
+ * classic-level allocates a buffer for each row of a read, all in one callback. While V8 is marking
+ * the heap, each allocation can run a marking step: 2,000 rows blocked the event loop for 130 ms.
  */
-const bytesPerRow = 128;
+const rowsPerRead = 128;
 
 type View = ReturnType<Database['snapshot']>;
 
@@ -59,11 +61,17 @@ async function readChunk(
     fillCache: false,
   });
   try {
-    const rows = await iterator.nextv(Math.ceil(maxBytes / bytesPerRow));
-    // Read one more row to find out whether this chunk is the last.
-    const [nextRow] = await iterator.nextv(1);
-    if (nextRow !== undefined) rows.push(nextRow);
-    return { records: rows.map(recordOf), done: nextRow === undefined };
+    const records: StoredRecord[] = [];
+    for (let bytes = 0; ; ) {
+      // Once the chunk is full, one more row shows whether it is the last.
+      const rows = await iterator.nextv(bytes < maxBytes ? rowsPerRead : 1);
+      if (rows.length === 0) return { records, done: true };
+      for (const [key, value] of rows) {
+        if (bytes >= maxBytes && records.length > 0) return { records, done: false };
+        records.push({ key: registryKey(key) ?? key, value });
+        bytes += Math.max(minRowBytes, key.length + value.length);
+      }
+    }
   } finally {
     await iterator.close();
   }
@@ -81,8 +89,4 @@ async function readMeta(database: Database, snapshot: View): Promise<StateMeta |
     if (database.status !== 'open') throw error;
     throw new DiskError('Reading the metadata of the state', error);
   }
-}
-
-function recordOf([key, value]: readonly [string, Uint8Array]): StoredRecord {
-  return { key: registryKey(key) ?? key, value };
 }

@@ -239,6 +239,36 @@ test('G13: a snapshot fails with a disk error for corrupt metadata, but not for 
   await level.close();
 });
 
+test('a chunk of many small records is read from LevelDB in short callbacks', async () => {
+  const store = await open();
+  const put = Object.fromEntries(Array.from({ length: 2000 }, (_, at) => [`k${at}`, 'v']));
+  await store.write(new StateModel().next({ put }));
+  await store.close();
+  const level = databaseAt(directory);
+  await level.open();
+  const callbackRows: number[] = [];
+  const iterator = level.iterator.bind(level);
+  const observed = Object.assign(level, {
+    iterator(options: Parameters<typeof iterator>[0]) {
+      const rows = iterator(options);
+      const nextv = rows.nextv.bind(rows);
+      return Object.assign(rows, {
+        async nextv(size: number) {
+          const page = await nextv(size);
+          callbackRows.push(page.length);
+          return page;
+        },
+      });
+    },
+  });
+  const view = await openSnapshot(observed);
+  const { records, done } = await view.read('', 1 << 20);
+  await view.close();
+  await level.close();
+  expect([records.length, done]).toEqual([2000, true]);
+  expect(Math.max(...callbackRows)).toBeLessThanOrEqual(128);
+});
+
 test('closing the store ends its snapshots, so that a failed read is not a disk error', async () => {
   await writeSome();
   const store = await open();
