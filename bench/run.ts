@@ -134,9 +134,10 @@ async function measure(
   },
 ): Promise<WorkloadReport> {
   const results = new Map<string, Round[]>(targets.map((target) => [target.name, []]));
-  for (const target of workload.warm === true && options.restart === undefined ? targets : []) {
-    process.stderr.write(`${workload.name}: warming up ${target.name}\n`);
-    await warmUp(target);
+  if (workload.warm === true && options.restart === undefined) {
+    process.stderr.write(`${workload.name}: warming up\n`);
+    // Together, so that no cluster is idle before its first round: V8 then shrinks its heap.
+    await Promise.all(targets.map(warmUp));
   }
   for (let round = 0; round < options.rounds; round++) {
     for (const inFlight of options.inFlight) {
