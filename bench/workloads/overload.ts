@@ -67,6 +67,7 @@ async function measure(
     figures: [
       figure(`calls served, ${PEAK_IN_FLIGHT[protocol]} in flight`, peak, '/s', 'higher'),
       figure('calls served in time, of twice as many', overloaded, '/s', 'higher'),
+      figure('the first divided by the second', peak / Math.max(1, overloaded), '', 'lower'),
       figure('failed heartbeats and watches', fleet.total('errors'), '', 'lower'),
       figure('expired instances', fleet.total('expired'), '', 'lower'),
       figure('elections', (await term()) - firstTerm, '', 'lower'),
@@ -74,13 +75,15 @@ async function measure(
   };
 }
 
+const BOUNDS = [
+  { figures: /expired instances$/, max: 0 },
+  { figures: /elections$/, factor: 2, slack: 0.5 },
+  { figures: /failed heartbeats/, factor: 2, slack: 20 },
+];
+
 export const overload: Workload = {
   name: 'overload',
-  bounds: [
-    { figures: /expired instances$/, max: 0 },
-    { figures: /elections$/, factor: 2, slack: 0.5 },
-    { figures: /failed heartbeats/, factor: 2, slack: 20 },
-  ],
+  bounds: BOUNDS,
   summary: 'a leader with a quarter of a core gets twice the calls that it can serve (needs Go)',
   inFlight: [100, 1000],
   peers: [],
@@ -92,6 +95,7 @@ export const overload: Workload = {
 export const overloadHttp: Workload = {
   ...overload,
   name: 'overload-http',
+  bounds: [...BOUNDS, { figures: /divided by the second$/, max: 2 }],
   inFlight: [100],
   flags: ['--listen-http=127.0.0.1:0'],
   summary: 'like overload, with a new HTTP connection for each heartbeat and list (needs Go)',

@@ -6,10 +6,10 @@ import { retryEphemeral } from '../../shared/lib/ephemeral-port.ts';
 import { errorCode } from '../../shared/lib/errors.ts';
 
 /**
- * The kernel lowers this to its own limit. With Node's default of 511, a burst of HTTP clients
- * has to retransmit for many seconds.
+ * In a shorter accept queue, a burst of HTTP clients has to retransmit for seconds. In a longer one,
+ * an overloaded node reaches each connection only after its client has given up (docs/adr/0072).
  */
-const BACKLOG = 65_535;
+const BACKLOG = 1024;
 
 export interface HostListener {
   readonly port: number;
