@@ -57,9 +57,13 @@ const withoutAgent = (leave: string, back: string) => async (project: Project) =
   const addresses = await addressesOf(project);
   const order = addresses
     .toSorted((a, b) => b.localeCompare(a, 'en', { numeric: true }))
-    .map((address) => CONTAINERS[addresses.indexOf(address)])
-    .join(' ');
-  await project.shell(`docker ${leave} ${AGENT}; docker stop ${order}; docker start ${order}`);
+    .map((address) => SERVICES[addresses.indexOf(address)]);
+  // The engine's DNS lists a container until `docker stop` returns, a moment after its process has ended.
+  const stop = '{ docker stop shop-$name-1; echo $name $(cat /proc/uptime) >>stops; } &';
+  const start = `docker start ${order.map((name) => `shop-${name}-1`).join(' ')}`;
+  await project.shell(
+    `docker ${leave} ${AGENT}; for name in ${order.join(' ')}; do ${stop} done; wait; ${start}`,
+  );
   await observe(project, (own) => own.length >= 2 * WINDOW);
   await project.shell(`docker ${back} ${AGENT}`);
 };
