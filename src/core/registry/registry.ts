@@ -91,6 +91,8 @@ export interface Registry extends StateMachine {
   readonly registryTimeMs: number;
   /** Number of instances of the service, in any status. */
   countOf(namespace: string, serviceName: string): number;
+  /** The part of `instanceCount` that is in the namespace. */
+  countIn(namespace: string): number;
   /** Whether the service lists a healthy instance, which may be a copy or a last resort. */
   hasHealthy(namespace: string, serviceName: string): boolean;
   /** The leases of services with one active instance. The order differs between nodes. */
@@ -206,6 +208,7 @@ export function createRegistry(
       return state.registryTimeMs;
     },
     countOf: (namespace, name) => findService(state.catalog, namespace, name)?.total ?? 0,
+    countIn: (namespace) => state.catalog.namespaces.get(namespace)?.instanceCount ?? 0,
     hasHealthy: (namespace, name) => hasHealthy(findService(state.catalog, namespace, name)),
     electionLeases: () => Array.from(state.catalog.electionLeases, ({ record }) => record),
     countServices: (limit) => countServices(state, limit),

@@ -113,6 +113,8 @@ export const STABLE_WEIGHTS_LEVEL = 21;
 export const CHECK_REFUSAL_LEVEL = 22;
 /** An instance that fails a check which selects a role is no candidate for a last resort. */
 export const ROLE_CHECK_LEVEL = 22;
+/** An instance that the expiry brake keeps does not hold its id. */
+export const HELD_ID_LEVEL = 22;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 22;

@@ -110,8 +110,8 @@ export const leaseMutants: readonly Mutant[] = [
     'a deregistration counts as a missed heartbeat',
     tests('unit/core/node/leases/expiry-brake.thorough.test.ts'),
     'core/node/leases/expiry-brake.ts',
-    'this.#removals.add(keyOf(before), 1, this.#node.clock.now());',
-    'this.#expiries.add(keyOf(before), 1, this.#node.clock.now());',
+    'this.#count(this.#removals, before, 1);',
+    'this.#count(this.#expiries, before, 1);',
   ),
   leases(
     'an election gives no extension',

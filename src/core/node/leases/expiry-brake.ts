@@ -3,7 +3,7 @@
 // leave rotation, but only a limited number is removed at once. The rest are "held" (also called
 // "silent"): they stay registered as unhealthy for a while, and their next heartbeat makes them
 // healthy again. Each removal time is stored in the instance's record, so a new leader continues
-// the schedule.
+// the schedule. Each namespace has its own limits and schedule, so that none delays another.
 import { SILENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { HeldInstances } from '../../ports/registry-node.ts';
 import {
@@ -23,18 +23,15 @@ interface Context extends Pick<Environment, 'clock' | 'registry' | 'options' | '
 
 const WINDOW_MS = 30_000;
 /**
- * The fraction of the cluster, and of a service, that may be removed immediately within the window.
- * The cluster limit applies only from `CLUSTER_MIN` expiries on, and the service limit only to
- * services with at least `SERVICE_MIN` instances.
+ * The fraction of a namespace, and of a service, that may be removed immediately within the window.
+ * The first limit applies only from `NAMESPACE_MIN` expiries on, and the second only to services
+ * with at least `SERVICE_MIN` instances.
  */
-const CLUSTER_FRACTION = 0.15;
-const CLUSTER_MIN = 10;
+const NAMESPACE_FRACTION = 0.15;
+const NAMESPACE_MIN = 10;
 const SERVICE_FRACTION = 0.5;
 const SERVICE_MIN = 4;
-/**
- * Held instances are removed at 1% of the cluster's instances per second, and at least one per
- * second.
- */
+/** Held instances are removed at 1% of their namespace per second, and at least one per second. */
 const REMOVE_ALL_MS = 100_000;
 const MAX_STEP_MS = 1000;
 /** Log interval while the brake is engaged. */
@@ -47,17 +44,22 @@ interface HeldService {
   count: number;
 }
 
+interface HeldNamespace {
+  count: number;
+  /** The registry time at which the last held instance is due for removal. */
+  lastDueMs: number;
+}
+
 /** The brake's state while this node leads in one term. */
 export class ExpiryBrake {
   readonly #node: Context;
-  /** Recent immediate expiries, and recent removals for any reason. */
+  /** Recent immediate expiries, and recent removals for any reason, by namespace and by service. */
   readonly #expiries = new RecentCounts(WINDOW_MS);
   readonly #removals = new RecentCounts(WINDOW_MS);
   /** Held instances by service. */
   readonly #held = new Map<string, HeldService>();
+  readonly #namespaces = new Map<string, HeldNamespace>();
   #heldCount = 0;
-  /** The registry time at which the last held instance is due for removal. */
-  #lastDueMs = 0;
   /** Held instances that were removed, and that recovered, since the brake engaged. */
   #removed = 0;
   #recovered = 0;
@@ -74,13 +76,16 @@ export class ExpiryBrake {
   holdUntil(record: InstanceRecord): number | undefined {
     const { registry, registryTime } = this.#node;
     if (!this.#isOn || registry.level < SILENCE_LEVEL || isHeld(record)) return undefined;
-    if (this.#heldCount === 0 && !this.#exceedsLimit(record)) {
-      this.#expiries.add(keyOf(record), 1, this.#node.clock.now());
+    const { namespace } = record;
+    const held = this.#namespaces.get(namespace) ?? { count: 0, lastDueMs: 0 };
+    if (held.count === 0 && !this.#exceedsLimit(record)) {
+      this.#count(this.#expiries, record, 1);
       return undefined;
     }
-    const stepMs = Math.min(MAX_STEP_MS, REMOVE_ALL_MS / this.#clusterSize);
-    this.#lastDueMs = Math.max(this.#lastDueMs, registryTime.now()) + stepMs;
-    return Math.ceil(this.#lastDueMs);
+    const stepMs = Math.min(MAX_STEP_MS, REMOVE_ALL_MS / this.#sizeOf(namespace));
+    held.lastDueMs = Math.max(held.lastDueMs, registryTime.now()) + stepMs;
+    this.#namespaces.set(namespace, held);
+    return Math.ceil(held.lastDueMs);
   }
 
   /**
@@ -89,7 +94,7 @@ export class ExpiryBrake {
    */
   undoExpiry(record: InstanceRecord): void {
     if (isHeld(record) || isElectionLease(record)) return;
-    this.#expiries.add(keyOf(record), -1, this.#node.clock.now());
+    this.#count(this.#expiries, record, -1);
   }
 
   /** The remaining hold time of a silent instance, in milliseconds. */
@@ -100,9 +105,7 @@ export class ExpiryBrake {
 
   /** Called for every applied change, and once for every existing record, as if it were new. */
   applied({ before, after }: Pick<Change, 'before' | 'after'>): void {
-    if (after === undefined && before !== undefined) {
-      this.#removals.add(keyOf(before), 1, this.#node.clock.now());
-    }
+    if (after === undefined && before !== undefined) this.#count(this.#removals, before, 1);
     if (after !== undefined && isHeld(after)) this.#countHeld(after, 1);
     if (before === undefined || !isHeld(before)) return;
     if (after === undefined) this.#removed++;
@@ -115,11 +118,13 @@ export class ExpiryBrake {
     if (this.#heldCount === 0) return undefined;
     const { clock, registryTime } = this.#node;
     const services = [...this.#held.values()].toSorted((a, b) => b.count - a.count);
+    let lastDueMs = registryTime.now();
+    for (const one of this.#namespaces.values()) lastDueMs = Math.max(lastDueMs, one.lastDueMs);
     return {
       count: this.#heldCount,
       services: services.slice(0, MAX_SERVICES_REPORTED).map((service) => ({ ...service })),
       moreServices: Math.max(0, services.length - MAX_SERVICES_REPORTED),
-      untilMs: Math.ceil(clock.unixNow() + Math.max(0, this.#lastDueMs - registryTime.now())),
+      untilMs: Math.ceil(clock.unixNow() + Math.max(0, lastDueMs - registryTime.now())),
     };
   }
 
@@ -151,21 +156,27 @@ export class ExpiryBrake {
     return this.#node.options.expiryBrake !== false;
   }
 
+  #count(counts: RecentCounts, record: InstanceRecord, change: 1 | -1): void {
+    const nowMs = this.#node.clock.now();
+    counts.add(record.namespace, change, nowMs);
+    counts.add(keyOf(record), change, nowMs);
+  }
+
   /**
-   * The cluster size including instances removed within the window, so that deregistrations do not
-   * make the brake more sensitive.
+   * Includes the instances removed within the window, so that deregistrations do not make the brake
+   * more sensitive.
    */
-  get #clusterSize(): number {
+  #sizeOf(namespace: string): number {
     const { clock, registry } = this.#node;
-    return registry.instanceCount + this.#removals.total(clock.now());
+    return registry.countIn(namespace) + this.#removals.countOf(namespace, clock.now());
   }
 
   #exceedsLimit(record: InstanceRecord): boolean {
     const nowMs = this.#node.clock.now();
     const { namespace, serviceName } = record;
     const key = keyOf(record);
-    const total = this.#expiries.total(nowMs) + 1;
-    if (total >= CLUSTER_MIN && total > this.#clusterSize * CLUSTER_FRACTION) return true;
+    const total = this.#expiries.countOf(namespace, nowMs) + 1;
+    if (total >= NAMESPACE_MIN && total > this.#sizeOf(namespace) * NAMESPACE_FRACTION) return true;
     const { registry } = this.#node;
     const copies = registry.definitions.copiesIn(namespace, serviceName);
     const size =
@@ -183,7 +194,11 @@ export class ExpiryBrake {
     this.#heldCount += difference;
     // Log at the next tick when the brake engages or releases.
     if (this.#heldCount === (difference === 1 ? 1 : 0)) this.#nextLogMs = Number.NEGATIVE_INFINITY;
-    this.#lastDueMs = Math.max(this.#lastDueMs, removalTimeOf(record) ?? 0);
+    const held = this.#namespaces.get(namespace) ?? { count: 0, lastDueMs: 0 };
+    held.count += difference;
+    held.lastDueMs = Math.max(held.lastDueMs, removalTimeOf(record) ?? 0);
+    if (held.count === 0) this.#namespaces.delete(namespace);
+    else this.#namespaces.set(namespace, held);
   }
 }
 

@@ -8,6 +8,7 @@ import {
   CHECK_RESULTS_LEVEL,
   EVIDENCE_LEVEL,
   FIRST_LEVEL,
+  HELD_ID_LEVEL,
   NEWEST_LEVEL,
   REPORTED_CHECKS_LEVEL,
   REPORT_REPLACED_LEVEL,
@@ -191,13 +192,13 @@ function checkRegister(
   );
 }
 
-/** Protection keeps the record of an expired lease for its callers, not for its holder. */
+/** Protection and the expiry brake keep an expired record for its callers, not for its holder. */
 function holdsId(state: RegistryState, record: InstanceRecord): boolean {
   const removalMs = removalTimeOf(record);
   if (removalMs === undefined || state.level < EVIDENCE_LEVEL) return true;
   // A restore marks its instances before their TTL has passed.
   if (stateOf(record).kind === 'restored') return state.registryTimeMs < removalMs;
-  return !isProtectedMember(state, record);
+  return state.level < HELD_ID_LEVEL && !isProtectedMember(state, record);
 }
 
 function checkBatch(

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
 import type { Status } from '../../../../../src/core/registry/index.ts';
+import { registerBatch } from '../../registry/fixtures.ts';
 import { selector } from '../catalogue.ts';
 import type { FakeClock } from '../../../../support/fake-clock.ts';
 import { LeaseFixture } from './lease-host.ts';
@@ -240,6 +241,37 @@ describe('no instance is held', () => {
     fleet.silence(ids);
     await fleet.advance(NOTICED_MS);
     expect(fleet.count(ids, undefined)).toBe(40);
+  });
+});
+
+describe('while the instances of one namespace are held', () => {
+  async function shopFails(): Promise<Fleet> {
+    const fleet = await Fleet.start();
+    const items = Array.from({ length: 500 }, (_, at) => ({ instanceId: `m${at}`, ttlMs: 1000 }));
+    const batch = registerBatch(...items.map((item) => ({ ...item, namespace: 'shop' })));
+    await fleet.cluster.finish(fleet.cluster.write(fleet.leader, batch));
+    await fleet.advance(3000);
+    expect(fleet.held?.count).toBeGreaterThan(400);
+    return fleet;
+  }
+
+  test('an instance of another is removed in time', async () => {
+    const fleet = await shopFails();
+    const ids = await fleet.add('cron', 1);
+    fleet.silence(ids);
+    await fleet.advance(TTL_MS + 200);
+    expect(fleet.count(ids, undefined)).toBe(1);
+  });
+
+  test('another has its own limit and schedule', async () => {
+    const fleet = await shopFails();
+    const ids = await fleet.add('a', 8);
+    fleet.silence(ids);
+    await fleet.advance(TTL_MS + 200);
+    expect(fleet.count(ids, 'unhealthy')).toBe(4);
+    await fleet.advance(5000);
+    expect(fleet.count(ids, undefined)).toBe(8);
+    expect(fleet.held?.count).toBeGreaterThan(300);
   });
 });
 

@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { LAST_RESORT_KEY } from '../../../../../src/shared/model/mirror-status.ts';
 import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/protection.ts';
-import { PROTECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { HELD_ID_LEVEL, PROTECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import { describeDiff } from '../../../../../src/core/explain/difference.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
 import { subset } from '../definitions/definition-fixture.ts';
-import { checkOf, deregister, type ItemFields, register, sessionOf } from '../fixtures.ts';
+import { checkOf, deregister, type ItemFields, register, sessionOf, silence } from '../fixtures.ts';
 import { Protected, TTL_MS } from './protection-fixture.ts';
 
 function silent(ids: string, healthy?: string): Protected {
@@ -160,6 +160,18 @@ test('a record that has missed its TTL does not hold its id, from level 21', () 
     expect(web.apply(claim as CommandBody).kind).toBe('taken');
     web.miss('a');
     return web.apply(claim as CommandBody).kind;
+  });
+  expect(results).toEqual(['registered', 'taken']);
+});
+
+test('a record that the expiry brake keeps does not hold its id, from level 22', () => {
+  const claim = { ...register({ instanceId: 'a', port: 99 }), ifAbsent: true } as CommandBody;
+  const results = [HELD_ID_LEVEL, HELD_ID_LEVEL - 1].map((level) => {
+    const session = sessionOf({}, undefined, level);
+    session.apply(register({ instanceId: 'a' }));
+    expect(session.apply(claim).result.kind).toBe('taken');
+    session.apply(silence(['a', 1, true]));
+    return session.apply(claim).result.kind;
   });
   expect(results).toEqual(['registered', 'taken']);
 });
