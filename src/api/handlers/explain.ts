@@ -62,6 +62,7 @@ export async function explain(
       }
     },
     heartbeatMs: (ns, id) => node.lastHeartbeat(ns, id, caller.shortWaitOptions),
+    checkOverdueMs: (record) => node.checkOverdueMs(record),
   };
   if (instanceId !== '') {
     const explanation = await explainInstance(sources, namespace, instanceId);

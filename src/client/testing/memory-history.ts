@@ -89,6 +89,7 @@ export async function explain(
     run: async <T>(steps: Steps<T>) => runSteps(steps),
     changes: (query: Query, max: number) => Promise.resolve(journal.find(query).slice(0, max)),
     heartbeatMs: () => Promise.resolve(memory.lastHeartbeat(namespace, id)),
+    checkOverdueMs: () => Promise.resolve(0),
   };
   const { revision, summary, reasons } = await (id === ''
     ? explainService(sources, namespace, service)

@@ -27,6 +27,7 @@ import {
   removedMirrorNote,
   serviceMirrorNotes,
 } from './mirror-note.ts';
+import { overdueNote } from './overdue-note.ts';
 import { unknownIdHint, unknownServiceHint } from './unknown-names.ts';
 import { instanceClientNote, clientNotes } from './client-notes.ts';
 
@@ -56,6 +57,8 @@ export interface ExplainSources {
   changes(query: ChangeQuery, max: number): Promise<readonly PastChange[]>;
   /** Returns the Unix time of the last heartbeat, or undefined to use the record's value. */
   heartbeatMs(namespace: string, instanceId: string): Promise<number | undefined>;
+  /** Returns how long a check of the instance has been overdue, or 0. */
+  checkOverdueMs(record: InstanceRecord): Promise<number>;
 }
 
 /** Selects one instance or one service. Either `serviceName` or `instanceId` is ''. */
@@ -94,10 +97,12 @@ export async function explainInstance(
   const describe = prepareDescription(registry, record);
   const changes = isSetByClient(record) ? await sources.changes(query, MAX_JOURNAL_SCAN) : [];
   const heartbeatMs = (await sources.heartbeatMs(namespace, instanceId)) ?? record.lastHeartbeatMs;
+  const overdue = await overdueNote([record], sources);
   const sentence =
     describe({ nowMs, heartbeatMs, changes }) +
     mirrorNote(record, sources) +
-    instanceClientNote(record);
+    instanceClientNote(record) +
+    (overdue && ` ${overdue}`);
   const { status } = record;
   return { revision, summary: sentence, reasons: [{ instanceId, status, sentence }] };
 }
@@ -176,7 +181,9 @@ export async function explainService(
   const mirrors = serviceMirrorNotes(sample, sources);
   const standby = isVisible ? await standbyNotes(sources, namespace, serviceName) : [];
   const protection = isVisible ? protectionNote(registry, namespace, serviceName) : '';
-  const notes = [protection, definition, ...standby, ...mirrors, ...clientNotes(sample, total)]
+  const overdue = await overdueNote([...records, ...sample], sources);
+  const clients = clientNotes(sample, total);
+  const notes = [overdue, protection, definition, ...standby, ...mirrors, ...clients]
     .filter((note) => note !== '')
     .join(' ');
   const query = { namespace, serviceName, instanceId: '' };

@@ -1,6 +1,7 @@
 // A node as the API servers see it. assembly.ts builds its components.
 import type { Revision } from '../../shared/lib/ids.ts';
 import {
+  type InstanceRecord,
   type JournalQuery,
   type PinnedRevision,
   type PinScope,
@@ -133,6 +134,10 @@ class Node implements RegistryNode {
     if (leader === undefined || leader === self.nodeId) return undefined;
     const deadline = options.deadline ?? Number.POSITIVE_INFINITY;
     return dispatcher.getLastHeartbeat(leader, namespace, instanceId, deadline);
+  }
+
+  async checkOverdueMs(record: InstanceRecord): Promise<number> {
+    return this.#parts.lifecycle.ended ? 0 : this.#parts.checks.overdueMs(record);
   }
 
   async authenticate(

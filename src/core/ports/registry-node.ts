@@ -9,6 +9,7 @@ import type { RaftConfig, Role } from '../raft/index.ts';
 import type {
   ApplyResult,
   CommandBody,
+  InstanceRecord,
   JournalQuery,
   PastChange,
   PinnedRevision,
@@ -444,6 +445,8 @@ export interface RegistryNode {
     instanceId: string,
     options: CallOptions,
   ): Promise<number | undefined>;
+  /** How long a check of the instance has been overdue on the member that runs it, or 0. */
+  checkOverdueMs(record: InstanceRecord): Promise<number>;
   /**
    * Asks the leader to authenticate credentials that this node does not recognize, possibly because
    * it lags. Undefined on timeout, or if this node's own state may be newer.
@@ -462,8 +465,8 @@ export interface RegistryNode {
   changeMembers(change: MemberChange, options: CallOptions): Promise<readonly Member[]>;
   /**
    * Streams a backup (backup-stream.ts) that includes every write acknowledged before the call, at
-   * the consumer's pace. Fails with noQuorum or behind, or with resourceExhausted if another backup
-   * is running or the consumer stalls.
+   * the consumer's pace. Empty parts come first while it waits for another backup. Fails with noQuorum
+   * or behind, or with resourceExhausted if that wait is too long or the consumer stalls.
    */
   backup(options: BackupOptions): AsyncGenerator<Uint8Array, void, undefined>;
   readonly registry: Registry;

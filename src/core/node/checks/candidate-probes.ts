@@ -13,8 +13,9 @@ import {
 } from '../../registry/index.ts';
 import type { Environment } from '../runtime/environment.ts';
 import { type Assignment, instanceHash } from './assignment.ts';
-import { type ActiveCheck, type CheckTask, countResult, newTask } from './check-task.ts';
-import type { ProbeRunnerParts } from './probing.ts';
+import { type ActiveCheck, type CheckTask, countResult, keyOf, newTask } from './check-task.ts';
+import { ProbeQueue } from './probe-queue.ts';
+import { MAX_IN_FLIGHT, type ProbeRunnerParts } from './probing.ts';
 
 type Context = Pick<Environment, 'self' | 'registry' | 'clock'>;
 
@@ -38,8 +39,9 @@ const CHECK: ActiveCheck = {
  * there while it is still listed.
  */
 const ROUND_MS = 200;
-/** A 10 ms tick starts at most one probe, which with the timeout also bounds the connections. */
 const VISITS_PER_TICK = 200;
+/** In a tick of 10 ms. With the timeout, this also bounds the connections. */
+const STARTS_PER_TICK = 1;
 /** One timeout may be a lost packet. */
 const MIN_TIMEOUTS = 2;
 /** Other members repeat a failed probe that would change the record, and one in this many others. */
@@ -60,6 +62,7 @@ export class CandidateProbes {
   readonly #candidates = new Map<string, Candidate>();
   #round: Iterator<[string, Candidate], undefined> | undefined;
   #nextRoundMs = Number.NEGATIVE_INFINITY;
+  readonly #due = new ProbeQueue(MAX_IN_FLIGHT, (task) => this.#start(task));
 
   constructor(node: Context, parts: Parts) {
     this.#node = node;
@@ -71,7 +74,7 @@ export class CandidateProbes {
   }
 
   get isInRound(): boolean {
-    return this.#round !== undefined && this.hasWork;
+    return (this.#round !== undefined || this.#due.size > 0) && this.hasWork;
   }
 
   /** `record` is undefined if the instance was removed. */
@@ -97,10 +100,12 @@ export class CandidateProbes {
 
   tick(nowMs: number): void {
     const assignment = this.#parts.lease.at(nowMs);
-    if (assignment === undefined || !this.hasWork) {
-      this.#round = undefined;
-      return;
-    }
+    if (assignment === undefined || !this.hasWork) this.#round = undefined;
+    else this.#advanceRound(nowMs, assignment);
+    this.#due.run(nowMs, STARTS_PER_TICK);
+  }
+
+  #advanceRound(nowMs: number, assignment: Assignment): void {
     if (this.#round === undefined) {
       if (nowMs < this.#nextRoundMs) return;
       this.#nextRoundMs = nowMs + ROUND_MS;
@@ -112,22 +117,29 @@ export class CandidateProbes {
         this.#round = undefined;
         return;
       }
-      if (this.#visit(...value, assignment)) return;
+      this.#visit(...value, assignment);
     }
   }
 
-  /** Returns whether it has started a probe. */
-  #visit(key: string, { record }: Candidate, assignment: Assignment): boolean {
+  /** Queues the candidate if it is due. */
+  #visit(key: string, { record }: Candidate, assignment: Assignment): void {
     const { registry, self, clock } = this.#node;
     if (!registry.protection.isCandidate(record)) this.#candidates.delete(key);
-    if (assignment.ownerOf(instanceHash(record)) !== self.nodeId) return false;
+    if (assignment.ownerOf(instanceHash(record)) !== self.nodeId) return;
     const task = this.taskOf(key);
-    if (task === undefined || task.inFlight) return false;
-    if (clock.now() < task.dueMs + CHECK.intervalMs && candidateOf(record)?.finding !== 'refuses')
-      return false;
+    if (task === undefined || task.inFlight) return;
+    if (clock.now() >= task.dueMs + CHECK.intervalMs || candidateOf(record)?.finding === 'refuses')
+      this.#due.add(task, clock.now());
+  }
+
+  #start(task: CheckTask): Promise<void> | undefined {
+    const { self, clock } = this.#node;
+    const { record, hash } = task.instance;
+    const key = keyOf(record);
+    const assignment = this.#parts.lease.at(clock.now());
+    if (assignment?.ownerOf(hash) !== self.nodeId || this.taskOf(key) !== task) return undefined;
     task.dueMs = clock.now();
-    void this.#probe(key, task, assignment);
-    return true;
+    return this.#probe(key, task, assignment);
   }
 
   async #probe(key: string, task: CheckTask, assignment: Assignment): Promise<void> {

@@ -90,6 +90,11 @@ export const newTask = (
   reason: emptyReason(),
 });
 
+export const keyOf = ({
+  namespace,
+  instanceId,
+}: Pick<InstanceRecord, 'namespace' | 'instanceId'>): string => `${namespace}/${instanceId}`;
+
 /** The host that the check probes. */
 export const hostOf = ({ instance, check }: CheckTask): string => check.address ?? instance.host;
 
@@ -127,6 +132,30 @@ const probesPerInterval = (task: CheckTask): number =>
   task.dueMs < task.instance.awaitedUntilMs && (recordedStatus(task) ?? 'unhealthy') === 'unhealthy'
     ? AWAITED_PROBES
     : 1;
+
+/**
+ * Checks in different stages take turns, so that those which have long been failing delay neither a
+ * first result nor a change of status.
+ */
+export function stageOf(task: CheckTask): 'passing' | 'changing' | 'failing' {
+  const isDown = recordedStatus(task) === 'unhealthy' && task.successes === 0;
+  if (isDown && isProbed(task) && !isAwaited(task)) return 'failing';
+  return task.failures === 0 ? 'passing' : 'changing';
+}
+
+/** Whether a status is recorded, other than a failing initial status. */
+function isProbed(task: CheckTask): boolean {
+  const recorded = recordedResult(task);
+  return recorded !== undefined && (recorded.nodeId !== '' || recorded.status !== 'unhealthy');
+}
+
+/**
+ * Whether callers may be waiting for the check to pass. The holder of a failing lease is starting or
+ * about to resign, and its service is down meanwhile.
+ */
+const isAwaited = (task: CheckTask): boolean =>
+  probesPerInterval(task) > 1 ||
+  (recordedStatus(task) === 'unhealthy' && isElectionLease(task.instance.record));
 
 /** Counts a probe result. `output` is the failure reason. */
 export function countResult(task: CheckTask, result: ProbeOutcome['result'], output = ''): void {
@@ -221,12 +250,6 @@ export function probeInterval(task: CheckTask): number {
   const fastMs = Math.min(intervalMs, FAST_INTERVAL_MS);
   const probes = probesPerInterval(task);
   if (probes > 1) return Math.ceil(fastMs / probes);
-  const recorded = recordedResult(task);
-  // Use the fast interval until a probe has replaced a failing initial status.
-  const isProbed =
-    recorded !== undefined && (recorded.nodeId !== '' || recorded.status !== 'unhealthy');
-  // The holder of a failing lease is starting or about to resign, and its service is down meanwhile.
-  const isAwaited = recorded?.status === 'unhealthy' && isElectionLease(task.instance.record);
-  const isSettled = isProbed && !isAwaited && nextStatus(task) === undefined;
+  const isSettled = isProbed(task) && !isAwaited(task) && nextStatus(task) === undefined;
   return isSettled ? intervalMs : fastMs;
 }

@@ -4,6 +4,7 @@ import { defined } from '../../../shared/lib/assert.ts';
 import { plural } from '../../../shared/lib/plural.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { seededRandom } from '../../../shared/lib/random.ts';
+import { durationText } from '../../../shared/lib/time-text.ts';
 import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
 import type {
   CheckResults,
@@ -29,6 +30,7 @@ import {
   type CheckTask,
   hostOf,
   isActive,
+  keyOf,
   newTask,
   recoveryTimeMs,
 } from './check-task.ts';
@@ -38,7 +40,7 @@ import { Connectivity } from './connectivity.ts';
 import { ContainerAddresses } from './container-addresses.ts';
 import { CheckResultQueue } from './check-results.ts';
 import { areOnLoopback } from './loopback.ts';
-import { PeerProbes } from './peer-probes.ts';
+import { PeerProbes, QUEUE_QUERY } from './peer-probes.ts';
 import { type CheckCounts, ProbeRunner, type ProbeRunnerParts } from './probing.ts';
 import { Removals } from './removals.ts';
 import { hashKey, instanceHash, type Assignment } from './assignment.ts';
@@ -71,7 +73,7 @@ interface Context
  */
 const MAX_SCANNED = 2000;
 const MAX_DECODED = 100;
-/** If the oldest queued check is overdue by more than this, the node reports that it is behind. */
+/** A check that has been queued for longer is reported as overdue. */
 const BEHIND_MS = 5000;
 /** How long the result of `areOnLoopback` is cached. */
 const LOOPBACK_CACHE_MS = 1000;
@@ -153,7 +155,7 @@ export class Checks implements Component {
 
   /** The number of checks that are due and queued. */
   get overdue(): number {
-    return this.#runner.backlog(this.#node.clock.now()).count;
+    return this.#runner.overdue;
   }
 
   /** The number of instances assigned to this node. Recounted only when it may have changed. */
@@ -174,17 +176,34 @@ export class Checks implements Component {
   /** One sentence for each problem. */
   problems(): readonly string[] {
     const { clock } = this.#node;
-    const { count, ms } = this.#runner.backlog(clock.now());
+    const backlog = this.#runner.backlog(clock.now());
     const problems: string[] = [];
     const allPartitioned = this.#dispatcher.lease.at(clock.now())?.spec.allPartitioned === true;
     const { problem } = this.#confirmation;
     if (this.#connectivity.isPartitioned)
       problems.push(allPartitioned ? ALL_PARTITIONED : PARTITIONED);
     else if (problem !== undefined) problems.push(problem);
-    if (ms > BEHIND_MS) {
-      problems.push(`this node is behind with its checks: ${plural(count, 'check')} overdue`);
+    if (backlog !== undefined && backlog.ms > BEHIND_MS) {
+      const { ms, namespace, serviceName } = backlog;
+      problems.push(
+        `this node is behind with its checks: ${plural(this.overdue, 'check')} overdue, by up to ${durationText(ms)}. The namespace ${namespace} has the most probes, above all for ${serviceName}`,
+      );
     }
     return problems;
+  }
+
+  /** Asks the member that checks the instance how long a check is overdue. 0 if none is. */
+  async overdueMs(record: InstanceRecord): Promise<number> {
+    const { clock, self, health } = this.#node;
+    const owner = this.#dispatcher.lease.at(clock.now())?.ownerOf(instanceHash(record));
+    const hasTasks = (this.#entries.get(keyOf(record))?.tasks.length ?? 0) > 0;
+    if (!hasTasks || !health.serving || owner === undefined || !this.#peerProbes.canAsk(owner))
+      return 0;
+    const waitedMs =
+      owner === self.nodeId
+        ? this.#waitedMs(keyOf(record))
+        : await this.#peerProbes.waitedMs(owner, record);
+    return waitedMs > BEHIND_MS ? waitedMs : 0;
   }
 
   /** Drops everything tracked and rescans, after the registry's state has been replaced. */
@@ -217,7 +236,7 @@ export class Checks implements Component {
 
   /** The time until the next check may be due on this node, capped at `maxMs`. */
   idleMs(nowMs: number, maxMs: number): number {
-    if (!this.#isScanned || this.#results.busy || this.#runner.backlog(nowMs).count > 0) return 0;
+    if (!this.#isScanned || this.#results.busy || this.overdue > 0) return 0;
     if (this.#candidates.isInRound) return 0;
     // A node that runs checks must report again before its check assignment expires.
     const capMs = this.#hasTargets ? Math.min(maxMs, REPORT_INTERVAL_MS) : maxMs;
@@ -268,10 +287,20 @@ export class Checks implements Component {
   }
 
   #serve(request: ProbeRequest, reply: (frame: PeerFrame) => void): void {
-    if (request.check !== ADDRESS_CHECK)
-      return void this.#peerProbes.serve(request, this.#requestedTask(request), reply);
-    const result = this.containers.isConfirmed(request) ? 'passed' : 'unknown';
-    reply({ kind: 'probeResponse', id: request.id, result, output: '' });
+    const { id, check } = request;
+    if (check === ADDRESS_CHECK) {
+      const result = this.containers.isConfirmed(request) ? 'passed' : 'unknown';
+      reply({ kind: 'probeResponse', id, result, output: '' });
+    } else if (check === QUEUE_QUERY) {
+      const output = String(Math.round(this.#waitedMs(keyOf(request))));
+      reply({ kind: 'probeResponse', id, result: 'unknown', output });
+    } else void this.#peerProbes.serve(request, this.#requestedTask(request), reply);
+  }
+
+  #waitedMs(key: string): number {
+    const nowMs = this.#node.clock.now();
+    const tasks = this.#entries.get(key)?.tasks ?? [];
+    return Math.max(0, ...tasks.map((task) => this.#runner.waitedMs(task, nowMs)));
   }
 
   #requestedTask(request: ProbeRequest): CheckTask | undefined {
@@ -395,11 +424,6 @@ const needsTracking = ({ health }: InstanceRecord): boolean =>
     ({ ttlMs, removal, result }) =>
       ttlMs === undefined || removal !== undefined || result?.status === 'unhealthy',
   ) === true;
-
-const keyOf = ({
-  namespace,
-  instanceId,
-}: Pick<InstanceRecord, 'namespace' | 'instanceId'>): string => `${namespace}/${instanceId}`;
 
 /** Serializes the address and the checks. Earlier results remain valid while this is unchanged. */
 function signatureOf(host: string, port: number, checks: readonly HealthCheck[]): string {

@@ -10,6 +10,7 @@ import { PeerRequests } from '../peers/peer-requests.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { CheckTask } from './check-task.ts';
+import { groupsOf, ProbeLimit } from './probe-limit.ts';
 
 interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId'> {
   readonly peers: Peers;
@@ -22,8 +23,10 @@ export type Verdict = Pick<ProbeOutcome, 'result' | 'output'>;
 const PROBE_REQUEST_FRAME = 24;
 /** How much longer than its probe a member may take to respond. */
 const ROUND_TRIP_MS = 500;
-/** The maximum number of concurrent probes for other members. */
+/** The concurrent probes for other members that one service may have (see `ProbeLimit`). */
 const MAX_SERVED = 2000;
+/** In place of a check's name, asks for `waitedMs`. No registered check can have this name. */
+export const QUEUE_QUERY = '_queue';
 const NO_VERDICT: Verdict = { result: 'unknown', output: '' };
 
 export const hasPassed = ({ result }: Verdict): boolean =>
@@ -33,7 +36,7 @@ export class PeerProbes {
   readonly #node: Context;
   readonly #probe: (task: CheckTask) => Promise<ProbeOutcome>;
   readonly #requests: PeerRequests<Verdict>;
-  #served = 0;
+  readonly #served = new ProbeLimit(MAX_SERVED);
 
   constructor(node: Context, probe: (task: CheckTask) => Promise<ProbeOutcome>) {
     this.#node = node;
@@ -68,10 +71,7 @@ export class PeerProbes {
     task: CheckTask | undefined,
     reply: (frame: PeerFrame) => void,
   ): Promise<void> {
-    const mayRun = task !== undefined && this.#served < MAX_SERVED;
-    this.#served++;
-    const { result, output } = mayRun ? await this.#probe(task) : NO_VERDICT;
-    this.#served--;
+    const { result, output } = (await (task && this.#probeWithinLimit(task))) ?? NO_VERDICT;
     reply({ kind: 'probeResponse', id, result, output });
   }
 
@@ -87,6 +87,20 @@ export class PeerProbes {
   async confirmsAddress(member: NodeId | undefined, record: InstanceRecord): Promise<boolean> {
     if (member === undefined || member === this.#node.self.nodeId) return false;
     return hasPassed(await this.#request(member, record, { name: ADDRESS_CHECK, timeoutMs: 0 }));
+  }
+
+  /** Resolves with how long the checks of an instance have been queued on the member, or 0. */
+  async waitedMs(member: NodeId, record: InstanceRecord): Promise<number> {
+    const { output } = await this.#request(member, record, { name: QUEUE_QUERY, timeoutMs: 0 });
+    return Number(output) || 0;
+  }
+
+  #probeWithinLimit(task: CheckTask): Promise<ProbeOutcome> | undefined {
+    const groups = groupsOf(task);
+    if (!this.#served.fits(groups)) return undefined;
+    const probe = this.#probe(task);
+    this.#served.count(groups, probe);
+    return probe;
   }
 
   #askOne(member: NodeId, task: CheckTask): Promise<Verdict> {

@@ -16,6 +16,7 @@ import {
 import type { Connectivity } from './connectivity.ts';
 import type { LeasedAssignment } from './leased-assignment.ts';
 import type { Assignment } from './assignment.ts';
+import { type Backlog, ProbeQueue } from './probe-queue.ts';
 import type { CheckSchedule } from './schedule.ts';
 import type { Environment } from '../runtime/environment.ts';
 
@@ -40,6 +41,11 @@ export interface CheckResult {
   readonly assignment: Assignment;
 }
 
+interface Run {
+  readonly assignment: Assignment;
+  readonly beganMs: number;
+}
+
 /** Monotonic counters for metrics. */
 export interface CheckCounts {
   readonly run: Readonly<Record<CheckTarget['kind'], number>>;
@@ -48,8 +54,8 @@ export interface CheckCounts {
   readonly late: number;
 }
 
-/** The maximum number of concurrent probes, and thus of connections for checks. */
-const MAX_IN_FLIGHT = 1000;
+/** The concurrent probes, and thus connections, that one service may have (see `ProbeLimit`). */
+export const MAX_IN_FLIGHT = 1000;
 /** Probes started per 10 ms tick, so that a burst of due checks does not block the event loop. */
 const STARTS_PER_TICK = 10;
 const LATE_MS = 1000;
@@ -63,12 +69,14 @@ const MISSED_WINDOW_MS = 2000;
 export class ProbeRunner {
   readonly #node: Context;
   readonly #parts: ProbeRunnerParts;
-  /** Due checks, in FIFO order. */
-  readonly #waiting = new Set<CheckTask>();
+  readonly #waiting = new ProbeQueue(MAX_IN_FLIGHT, (task, waitedMs) =>
+    this.#start(task, waitedMs),
+  );
+  /** Due checks that are queued once their previous probe has ended. */
+  readonly #deferred = new Set<CheckTask>();
   /** Checks that were recently due but not assigned to this node. */
   #skipped: CheckTask[] = [];
   #assignment: Assignment | undefined;
-  #inFlight = 0;
   #prunedMs = Number.NEGATIVE_INFINITY;
   readonly #run = { http: 0, tcp: 0, grpc: 0 };
   readonly #failed = { http: 0, tcp: 0, grpc: 0 };
@@ -83,10 +91,17 @@ export class ProbeRunner {
     return { run: { ...this.#run }, failed: { ...this.#failed }, late: this.#late };
   }
 
-  /** The number of queued checks, and how overdue the oldest is. */
-  backlog(nowMs: number): { readonly count: number; readonly ms: number } {
-    const [first] = this.#waiting;
-    return { count: this.#waiting.size, ms: first === undefined ? 0 : nowMs - first.dueMs };
+  /** The number of checks that are due and have not started. */
+  get overdue(): number {
+    return this.#waiting.size + this.#deferred.size;
+  }
+
+  backlog(nowMs: number): Backlog | undefined {
+    return this.#waiting.backlog(nowMs);
+  }
+
+  waitedMs(task: CheckTask, nowMs: number): number {
+    return this.#waiting.waitedMs(task, nowMs);
   }
 
   addTask(task: CheckTask): void {
@@ -95,6 +110,7 @@ export class ProbeRunner {
 
   removeTask(task: CheckTask): void {
     this.#waiting.delete(task);
+    this.#deferred.delete(task);
   }
 
   tick(nowMs: number): void {
@@ -106,7 +122,7 @@ export class ProbeRunner {
     }
     schedule.advance(nowMs, (task) => this.#visit(task, nowMs));
     if (nowMs >= this.#prunedMs + MISSED_WINDOW_MS) this.#pruneSkipped(nowMs);
-    this.#probeNext(nowMs);
+    this.#waiting.run(nowMs, STARTS_PER_TICK);
   }
 
   /**
@@ -128,7 +144,7 @@ export class ProbeRunner {
     const owner = this.#assignment?.ownerOf(task.instance.hash);
     if (owner === this.#node.self.nodeId) {
       // With a timeout above the interval, runs are skipped until the current probe has ended.
-      if (!task.inFlight || task.check.timeoutMs <= task.check.intervalMs) this.#waiting.add(task);
+      if (!task.inFlight || task.check.timeoutMs <= task.check.intervalMs) this.#enqueue(task);
       return;
     }
     this.#skipped.push(task);
@@ -146,7 +162,7 @@ export class ProbeRunner {
    */
   #queueMissed(nowMs: number): void {
     this.#pruneSkipped(nowMs);
-    for (const task of this.#skipped) if (this.#isOwned(task)) this.#waiting.add(task);
+    for (const task of this.#skipped) if (this.#isOwned(task)) this.#enqueue(task);
   }
 
   #pruneSkipped(nowMs: number): void {
@@ -161,43 +177,37 @@ export class ProbeRunner {
     return this.#assignment?.ownerOf(instance.hash) === this.#node.self.nodeId;
   }
 
-  #probeNext(nowMs: number): void {
-    const assignment = this.#assignment;
-    let started = 0;
-    for (const task of this.#waiting) {
-      if (started === STARTS_PER_TICK || this.#inFlight === MAX_IN_FLIGHT) return;
-      // Leave the check queued while its previous probe is still running. A probe outlasts the
-      // interval only if this process is lagging.
-      if (task.inFlight) continue;
-      this.#waiting.delete(task);
-      if (assignment === undefined || !this.#isOwned(task)) continue;
-      started++;
-      if (nowMs > task.dueMs + LATE_MS) this.#late++;
-      void this.#probe(task, assignment);
-    }
+  #enqueue(task: CheckTask): void {
+    if (task.inFlight) this.#deferred.add(task);
+    else this.#waiting.add(task, this.#node.clock.now());
+  }
+
+  #start(task: CheckTask, waitedMs: number): Promise<void> | undefined {
+    if (this.#assignment === undefined || !this.#isOwned(task)) return undefined;
+    if (waitedMs > LATE_MS) this.#late++;
+    return this.#probe(task, this.#assignment);
   }
 
   async #probe(task: CheckTask, assignment: Assignment): Promise<void> {
     const beganMs = this.#node.clock.now();
     task.inFlight = true;
-    this.#inFlight++;
     const outcome = await this.#parts.probe(task, assignment);
-    this.#inFlight--;
     task.inFlight = false;
+    this.#count(task, outcome, { assignment, beganMs });
+    if (this.#deferred.delete(task)) this.#enqueue(task);
+  }
+
+  #count(task: CheckTask, outcome: ConfirmedOutcome, run: Run): void {
     if (outcome.result === 'unknown') return;
     const { kind } = task.check.target;
     this.#run[kind]++;
     if (outcome.result === 'failed') this.#failed[kind]++;
-    this.#parts.connectivity.observe(outcome, beganMs);
+    this.#parts.connectivity.observe(outcome, run.beganMs);
     // The instance may have been removed by now, or re-registered with other checks.
-    if (this.#parts.schedule.has(task)) this.#evaluate(task, outcome, { assignment, beganMs });
+    if (this.#parts.schedule.has(task)) this.#evaluate(task, outcome, run);
   }
 
-  #evaluate(
-    task: CheckTask,
-    outcome: ConfirmedOutcome,
-    { assignment, beganMs }: { readonly assignment: Assignment; readonly beganMs: number },
-  ): void {
+  #evaluate(task: CheckTask, outcome: ConfirmedOutcome, { assignment, beganMs }: Run): void {
     const { connectivity, report } = this.#parts;
     const { result, output, body, reached } = outcome;
     countResult(task, result, output);

@@ -1,7 +1,9 @@
 // The leader removes instances whose checks have failed for their `deregister_after_ms`. Every node
 // runs the countdown, so that a leader change does not reset it. Time during which no node could
 // probe does not count.
+import { ThresholdLimit } from '../../../shared/lib/dynamic-threshold.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
+import { addCount } from '../../../shared/lib/owner-counts.ts';
 import { type RemovalTimeout, removalTimeoutOf } from '../../registry/index.ts';
 import type { CheckedInstance } from './check-task.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -19,6 +21,7 @@ type Confirm = (instance: CheckedInstance) => Promise<boolean>;
 const INTERVAL_MS = 200;
 /** How long a confirmation counts, and how long after a denial the next one is requested. */
 const CONFIRMATION_MS = 2000;
+/** For one namespace. */
 const MAX_CONFIRMING = 500;
 /**
  * A longer gap between ticks is a pause of this node. The excess does not count, because the
@@ -30,8 +33,8 @@ const HANDOVER_MS = 5000;
 /** The maximum number of removals in one log entry. */
 const MAX_ITEMS = 1000;
 /**
- * Mass-removal protection for the timeouts of single checks. If most instances fail at once, a
- * network failure is more likely than a crash of them all, so their removal is delayed.
+ * Mass-removal protection for the timeouts of single checks. If most instances of a namespace fail
+ * at once, a network failure is more likely than a crash of them all, so their removal is delayed.
  */
 const MASS_FAILURE_MIN = 10;
 const MASS_FAILURE_DELAY_MS = 120_000;
@@ -48,6 +51,7 @@ export class Removals {
   readonly #failing = new Map<CheckedInstance, FailurePeriod>();
   /** The instances that have a removal timeout, failing or not. */
   readonly #timed = new Set<CheckedInstance>();
+  readonly #timedByNamespace = new Map<string, number>();
   /** The total time for which this node was running and instances were being probed. */
   #activeMs = 0;
   #lastTickMs: number | undefined;
@@ -62,6 +66,7 @@ export class Removals {
   #removing: ReadonlyMap<CheckedInstance, Revision> = new Map();
   readonly #confirm: Confirm;
   readonly #confirming = new Set<CheckedInstance>();
+  readonly #confirmingLimit = new ThresholdLimit(MAX_CONFIRMING);
   /** The latest response for each instance that is due, on the `#activeMs` clock. */
   readonly #confirmations = new WeakMap<
     CheckedInstance,
@@ -76,8 +81,7 @@ export class Removals {
   /** Called when the instance's record changes. */
   track(instance: CheckedInstance): void {
     const timeout = removalTimeoutOf(instance.record, instance.deregisterAfterMs);
-    if (hasTimeout(instance)) this.#timed.add(instance);
-    else this.#timed.delete(instance);
+    this.#setTimed(instance, hasTimeout(instance));
     if (timeout === undefined) return void this.#failing.delete(instance);
     const { sinceMs, afterMs } = timeout;
     const known = this.#failing.get(instance);
@@ -103,7 +107,7 @@ export class Removals {
   }
 
   forget(instance: CheckedInstance): void {
-    this.#timed.delete(instance);
+    this.#setTimed(instance, false);
     this.#failing.delete(instance);
   }
 
@@ -115,25 +119,39 @@ export class Removals {
       return;
     this.#nextPollMs = nowMs + INTERVAL_MS;
     if (this.#proposedTerm === core.raftStatus?.term) return;
-    const { size } = this.#failing;
-    const delayMs =
-      size >= MASS_FAILURE_MIN && 2 * size > this.#timed.size ? MASS_FAILURE_DELAY_MS : 0;
+    const failing = new Map<string, number>();
+    for (const { record } of this.#failing.keys()) addCount(failing, record.namespace, 1);
+    const delayOf = ({ record: { namespace } }: CheckedInstance): number => {
+      const count = failing.get(namespace) ?? 0;
+      const isMost = 2 * count > (this.#timedByNamespace.get(namespace) ?? 0);
+      return count >= MASS_FAILURE_MIN && isMost ? MASS_FAILURE_DELAY_MS : 0;
+    };
     const due = [...this.#failing]
-      .filter((one) => this.#isDue(...one, delayMs) && this.#isConfirmed(one[0]))
+      .filter(([one, period]) => this.#isDue(one, period, delayOf(one)) && this.#isConfirmed(one))
       .slice(0, MAX_ITEMS)
       .map(([instance]) => instance);
     if (due.length > 0)
       this.#remove(this.#node.registry.definitions.batchOf(due, ({ record }) => record));
   }
 
+  #setTimed(instance: CheckedInstance, isTimed: boolean): void {
+    if (this.#timed.has(instance) === isTimed) return;
+    if (isTimed) this.#timed.add(instance);
+    else this.#timed.delete(instance);
+    addCount(this.#timedByNamespace, instance.record.namespace, isTimed ? 1 : -1);
+  }
+
   /** Requests a confirmation if there is no recent one. */
   #isConfirmed(instance: CheckedInstance): boolean {
     const known = this.#confirmations.get(instance);
     if (known !== undefined && this.#activeMs < known.untilMs) return known.isConfirmed;
-    if (this.#confirming.has(instance) || this.#confirming.size >= MAX_CONFIRMING) return false;
+    const { namespace } = instance.record;
+    if (this.#confirming.has(instance) || !this.#confirmingLimit.fits(namespace)) return false;
     this.#confirming.add(instance);
+    this.#confirmingLimit.adjust(namespace, 1);
     void this.#confirm(instance).then((isConfirmed) => {
       this.#confirming.delete(instance);
+      this.#confirmingLimit.adjust(namespace, -1);
       this.#confirmations.set(instance, { isConfirmed, untilMs: this.#activeMs + CONFIRMATION_MS });
       if (isConfirmed) this.#nextPollMs = Number.NEGATIVE_INFINITY;
     });
