@@ -40,7 +40,8 @@ async function sendBackup(
     unsubscribe = await authorizeBackup(context, caller, consistency, fail);
     const maxBytes = context.limits.messageOutBytes;
     for await (const part of context.node.backup({ ...caller.cancellable(), consistency })) {
-      for (let at = 0; at < part.length; at += maxBytes) {
+      // An empty part is sent too. It says that the backup waits for its turn.
+      for (let at = 0; at === 0 || at < part.length; at += maxBytes) {
         if (signal.aborted) return;
         await writeChunk(call, encodeChunk({ data: part.subarray(at, at + maxBytes) }), signal);
       }

@@ -9,19 +9,29 @@ import type { RegistryClient } from './registry-client.ts';
 const FIRST_CHUNK_MS = 15_000;
 const NEXT_CHUNK_MS = 30_000;
 
-/** Yields the backup's bytes. Throws ClientError if all endpoints fail or the stream breaks. */
+/**
+ * Yields the backup's bytes. Throws ClientError if all endpoints fail or the stream breaks. `onWait`
+ * is called once for each node that has to finish another backup first.
+ */
 export async function* takeBackup(
   client: RegistryClient,
   signal: AbortSignal,
   request: SaveSnapshotRequest,
+  onWait?: (endpoint: string) => void,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let failure: ClientError | undefined;
   for (const endpoint of client.endpoints) {
     let hasStarted = false;
+    let hasWaited = false;
     try {
       for await (const chunk of streamFrom(client, endpoint, signal, request)) {
-        hasStarted = true;
-        yield chunk;
+        if (chunk.length > 0) {
+          hasStarted = true;
+          yield chunk;
+        } else if (!hasWaited) {
+          hasWaited = true;
+          onWait?.(endpoint);
+        }
       }
       return;
     } catch (error) {

@@ -30,6 +30,10 @@ type Limits = Pick<RetentionLimits, 'chunkBytes' | 'idleSnapshotMs'>;
 /** How long to wait for the applied entries to reach the state store. */
 const FLUSH_TIMEOUT_MS = 10_000;
 const POLL_INTERVAL_MS = 20;
+/** How long a backup waits for the others, and how often it tells its client so. */
+const TURN_TIMEOUT_MS = 300_000;
+const NOTICE_INTERVAL_MS = 5000;
+const WAITING = new Uint8Array(0);
 
 export class Backups {
   readonly #node: Context;
@@ -43,12 +47,20 @@ export class Backups {
   }
 
   /**
-   * Yields the bytes of a backup. Throws `noQuorum` or `behind`, or `resourceExhausted` if another
-   * backup is in progress or the client stops reading for too long.
+   * Yields the bytes of a backup, after empty parts while another backup is in progress. Throws
+   * `noQuorum` or `behind`, or `resourceExhausted` if that wait or a pause of the client is too long.
    */
   async *save(options: BackupOptions): AsyncGenerator<Uint8Array, void, undefined> {
-    if (this.#current !== undefined) {
-      throw new RegistryError('resourceExhausted', 'concurrent backups of this node, limit 1');
+    const { clock } = this.#node;
+    const sinceMs = clock.now();
+    for (let noticeMs = sinceMs; this.#current !== undefined; await this.#pause()) {
+      if (clock.now() - sinceMs >= TURN_TIMEOUT_MS || options.signal?.aborted === true) {
+        const problem = `wait for another backup of this node, limit ${TURN_TIMEOUT_MS} ms: retry, or use another node`;
+        throw new RegistryError('resourceExhausted', problem);
+      }
+      if (clock.now() < noticeMs) continue;
+      noticeMs = clock.now() + NOTICE_INTERVAL_MS;
+      yield WAITING;
     }
     const token = {};
     this.#current = token;
@@ -79,8 +91,12 @@ export class Backups {
         throw new RegistryError('behind', 'the state on disk is lagging: retry');
       }
       flusher.flushSoon();
-      await new Promise<void>((resolve) => clock.after(POLL_INTERVAL_MS, resolve));
+      await this.#pause();
     }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => this.#node.clock.after(POLL_INTERVAL_MS, resolve));
   }
 
   async *#blocks(release: () => void): AsyncGenerator<Uint8Array, void, undefined> {

@@ -3,7 +3,7 @@ import { NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
 import { expandPath } from '../../../shared/config/path-settings.ts';
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
-import { takeBackup } from '../../../client/index.ts';
+import { type RegistryClient, takeBackup } from '../../../client/index.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { inputName } from '../../../shared/lib/input-name.ts';
@@ -156,6 +156,16 @@ function routingReport(
   ].filter((line) => typeof line === 'string');
 }
 
+const backupParts = (
+  client: RegistryClient,
+  signal: AbortSignal,
+  { stale }: SaveFlags,
+  context: CliContext,
+): AsyncIterable<Uint8Array> =>
+  takeBackup(client, signal, { stale: stale === true }, (endpoint) =>
+    context.warn(printable(`rollcall: ${endpoint} is writing another backup: waiting for it`)),
+  );
+
 async function saveSnapshot(file: string, flags: SaveFlags, context: CliContext): Promise<void> {
   const path = expandPath('file', file, context.environment['HOME']);
   // Imported lazily: no other client command needs the storage code.
@@ -166,11 +176,7 @@ async function saveSnapshot(file: string, flags: SaveFlags, context: CliContext)
   const existing = await identifyFile(path);
   const summary = await withClient(flags, context, 'idempotent', (client) =>
     runOffline(() =>
-      writeBackup(
-        path,
-        takeBackup(client, signal, { stale: flags.stale === true }),
-        context.randomHex(4),
-      ),
+      writeBackup(path, backupParts(client, signal, flags, context), context.randomHex(4)),
     ),
   );
   if (flags.json === true) {
@@ -190,7 +196,7 @@ async function streamSnapshot(flags: SaveFlags, context: CliContext): Promise<vo
     runOffline(() =>
       verifyStream(
         'the output',
-        tee(takeBackup(client, signal, { stale: flags.stale === true }), context),
+        tee(backupParts(client, signal, flags, context), context),
         undefined,
         'save',
       ),

@@ -58,14 +58,13 @@ export async function scheduledBackup(env: RecoveryCluster): Promise<string> {
   for (let number = 0; number < 10; number++)
     await client.registerNew(`i${number}`, 8000 + number, `before-${number}`);
   const saved = contentOf(await client.list());
-  // Before the schedule starts, because a node takes one backup at a time.
-  await env.runStep('backup', 'create a token');
-  const piped = await env.runStep('backup', 'through a pipe');
-  expectThat(piped.includes('standard input is intact'), `the piped backup: ${piped}`);
   await enableBackups(env, directory);
   const hasRotated = (id: string): boolean =>
     /_(?!000001)\d{6}_/.test(backupsOf(directory, id)[0] ?? '');
   await pollUntil(() => IDS.every(hasRotated), { what: 'all nodes to rotate', ...POLLING });
+  await env.runStep('backup', 'create a token');
+  const piped = await env.runStep('backup', 'through a pipe');
+  expectThat(piped.includes('standard input is intact'), `the piped backup: ${piped}`);
   await loseQuorum(env, directory);
   await env.lose('n3');
   const newest = defined(backupsOf(directory, 'n3').at(-1), 'n3 has a backup');

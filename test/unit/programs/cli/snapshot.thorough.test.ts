@@ -46,6 +46,24 @@ test('save - writes only the backup to stdout, and inspect describes it', async 
   expect([json.out, JSON.parse(json.err).node_id]).toEqual(['', 'n1']);
 });
 
+test('save waits for another backup of the node, and says so once', async () => {
+  const other = env.node.backup({});
+  await other.next();
+  const file = join(root, 'second');
+  const saved = await run(`save ${file} --endpoints ${env.address}`, (context) => {
+    const warn = context.warn.bind(context);
+    context.warn = (line) => {
+      warn(line);
+      void other.return();
+    };
+  });
+  expect(saved).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('written and verified'),
+    err: `rollcall: ${env.address} is writing another backup: waiting for it`,
+  });
+});
+
 test('save - is rejected on a terminal, and fails if the pipe is closed', async () => {
   const terminal = await run(SAVE, (context) => Object.assign(context, { isTerminal: true }));
   expect(terminal).toMatchObject({ code: 2, err: expect.stringContaining('is a terminal') });

@@ -15,7 +15,12 @@ import {
 import { StateModel } from '../../../../support/state-batches.ts';
 import { nodeOf } from '../node-of.ts';
 
-async function setUp({ flushed = 3, quorum = true, beforeRead = (): void => undefined } = {}) {
+async function setUp({
+  flushed = 3,
+  quorum = true,
+  beforeRead = (): void => undefined,
+  idleSnapshotMs = 1000,
+} = {}) {
   const clock = new FakeClock();
   const disk = emptyMemoryState();
   const stateStore = new MemoryStateStore(disk, { beforeRead });
@@ -47,7 +52,7 @@ async function setUp({ flushed = 3, quorum = true, beforeRead = (): void => unde
       log: { info: () => undefined },
       fatal: (_code, reason) => void state.fatals.push(reason),
     }),
-    { chunkBytes: 200, idleSnapshotMs: 1000 },
+    { chunkBytes: 200, idleSnapshotMs },
   );
   const open = (options: CallOptions = {}) => backups.save(options)[Symbol.asyncIterator]();
   return { clock, state, open };
@@ -65,13 +70,43 @@ describe('a backup', () => {
     expect(await restOf(open())).toBeGreaterThan(10);
   });
 
-  test('is rejected while another is running, and accepted afterwards (G17)', async () => {
-    const { open } = await setUp();
-    const first = open();
+  test('waits for another one, says so with an empty part, and then runs alone (G17)', async () => {
+    const { open, clock } = await setUp();
+    const [first, second, third] = [open(), open(), open()];
     await first.next();
-    await expect(open().next()).rejects.toMatchObject({ code: 'resourceExhausted' });
-    await first.return?.();
-    expect(await restOf(open())).toBeGreaterThan(10);
+    for (const waiting of [second, third]) expect((await waiting.next()).value).toHaveLength(0);
+    const started: unknown[] = [];
+    for (const waiting of [second, third]) void waiting.next().then(() => started.push(waiting));
+    await clock.advance(500);
+    expect(started).toEqual([]);
+    const rest = await restOf(first);
+    await clock.advance(500);
+    expect(started).toEqual([second]);
+    expect(await restOf(second)).toBe(rest);
+    await clock.advance(100);
+    expect(await restOf(third)).toBe(rest);
+  });
+
+  test('waits for at most five minutes, and keeps its client informed (G17)', async () => {
+    const { open, clock } = await setUp({ idleSnapshotMs: 600_000 });
+    await open().next();
+    let notices = 0;
+    const waiting = (async () => {
+      for (const parts = open(); ; notices++) await parts.next();
+    })().catch((error: unknown) => error);
+    await clock.advance(300_000);
+    expect(await waiting).toMatchObject({ code: 'resourceExhausted' });
+    expect(notices).toBe(60);
+  });
+
+  test('stops waiting when its client cancels', async () => {
+    const { open, clock } = await setUp();
+    await open().next();
+    const cancelled = new AbortController();
+    const waiting = restOf(open({ signal: cancelled.signal })).catch(() => 'ended');
+    cancelled.abort();
+    await clock.advance(100);
+    expect(await waiting).toBe('ended');
   });
 
   test('is aborted when idle, which allows the next one (G17)', async () => {
