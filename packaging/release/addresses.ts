@@ -1,5 +1,7 @@
 // Reads release.yaml, the only place that has the project's addresses.
-import { parse } from 'yaml';
+import { parseFile } from '../../src/shared/config/config-file.ts';
+import { readTextFile } from '../../src/shared/input/text-file.ts';
+import { messageOf } from '../../src/shared/lib/errors.ts';
 
 const WEB = /^https?:\/\/[\w.:[\]-]+(?:\/[\w.~%/+-]*)?$/;
 /** Without a host, Docker would push to Docker Hub. */
@@ -56,11 +58,20 @@ function checked(field: Field, text: string): string {
   throw new Error(`${field} must be your own value in the form ${example}, without credentials`);
 }
 
-/** Throws an error that names the field for any invalid content. */
-export function parseAddresses(text: string): AddressFile {
-  const given: unknown = parse(text, { schema: 'failsafe' }) ?? {};
+/** Throws an error that names the file, and the field for any invalid content. */
+export function readAddresses(path: string): AddressFile {
+  const given = parseFile(path, readTextFile, 'release.yaml');
+  try {
+    return addressesOf(given);
+  } catch (cause) {
+    throw new Error(`release.yaml: ${messageOf(cause)}`, { cause });
+  }
+}
+
+function addressesOf(given: Readonly<Record<string, unknown>>): AddressFile {
   const values = new Map<string, string>();
-  for (const [name, value] of Object.entries(given as object)) {
+  for (const [name, written] of Object.entries(given)) {
+    const value = written ?? '';
     if (!Object.hasOwn(FIELDS, name))
       throw new Error(`unknown field ${name}: the fields are ${FIELD_NAMES.join(', ')}`);
     if (typeof value !== 'string') throw new Error(`${name} must be a single value`);

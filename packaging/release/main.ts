@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../src/shared/lib/errors.ts';
-import { type AddressFile, type Addresses, parseAddresses } from './addresses.ts';
+import { type Addresses, readAddresses } from './addresses.ts';
 import { chart, image } from './containers.ts';
 import { uploadRelease } from './file-server.ts';
 import { go } from './go.ts';
@@ -20,22 +20,15 @@ const USAGE = `usage: npm run release [PART...], and then npm run release:publis
 The parts are ${PARTS.map(([name]) => name).join(', ')}. See docs/operations/hosting.md.`;
 const root = process.cwd();
 const output = join(root, 'build/release');
+const addressFile = join(root, 'release.yaml');
 
 type Parts = readonly (readonly [name: string, part: Part])[];
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const outdated = (problem: string): Error => new Error(`${problem}: run \`npm run release\``);
 
-function readAddresses(): AddressFile {
-  try {
-    return parseAddresses(read(root, 'release.yaml'));
-  } catch (cause) {
-    throw new Error(`release.yaml: ${messageOf(cause)}`, { cause });
-  }
-}
-
 function build(parts: Parts, scratch: string): void {
-  const { addresses, unfilled } = readAddresses();
+  const { addresses, unfilled } = readAddresses(addressFile);
   const changes = run(root, ['git', 'status', '--porcelain', '--', '.', ':!release.yaml']);
   if (changes !== '') print(`These uncommitted changes are not in the release:\n${changes}`);
   const source = join(scratch, 'rollcall');
@@ -93,7 +86,7 @@ function verifiedBuild(parts: Parts, addresses: Addresses): ReleaseRecord {
 }
 
 function publish(parts: Parts, scratch: string): void {
-  const { addresses, unfilled } = readAddresses();
+  const { addresses, unfilled } = readAddresses(addressFile);
   if (unfilled.length > 0)
     throw new Error(
       `release.yaml is not filled in: set ${unfilled.join(', ')}, with none for a registry that you do not use`,

@@ -1,9 +1,24 @@
 // release.yaml, and the installation instructions that a release makes from it.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FIELD_NAMES, FIELDS, parseAddresses } from '../../packaging/release/addresses.ts';
+import {
+  type AddressFile,
+  FIELD_NAMES,
+  FIELDS,
+  readAddresses,
+} from '../../packaging/release/addresses.ts';
 import { withAddresses, withMissingParts } from '../../packaging/release/manual.ts';
 import { read } from '../../packaging/release/tools.ts';
+import { tempDirForEach } from '../support/hooks.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
+
+const directory = tempDirForEach('release');
+
+function parseAddresses(content: string | Uint8Array): AddressFile {
+  writeFileSync(join(directory, 'release.yaml'), content);
+  return readAddresses(join(directory, 'release.yaml'));
+}
 
 test('the committed file is valid and has every field', () => {
   const text = read(repositoryRoot(), 'release.yaml');
@@ -28,6 +43,14 @@ test.each([
 });
 
 test.each([
+  ['UTF-16', Buffer.from('\uFEFF# ours\r\nnpm: https://a.test\r\n', 'utf16le')],
+  ['carriage returns', Buffer.from('# ours\rnpm: https://a.test\n')],
+])('a file with %s is read', (_, bytes) => {
+  expect(parseAddresses(bytes).addresses).toEqual({ npm: 'https://a.test' });
+});
+
+test.each([
+  ['- npm', 'release.yaml is not a mapping of fields'],
   ['npm: a.test', 'npm must be'],
   ['npm: https://npm.example.com/', 'your own value'],
   ['files: https://user:secret@a.test', /^(?!.*secret).*without credentials/],

@@ -2,7 +2,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ConfigError } from '../../shared/config/config-error.ts';
-import { decodeText } from '../../shared/input/decode-text.ts';
+import { decodeFile } from '../../shared/input/text-file.ts';
 import { parseHcl } from './hcl.ts';
 import { protoName } from '../../shared/input/named-fields.ts';
 import {
@@ -94,7 +94,7 @@ async function readTexts(directory: string): Promise<readonly FileText[]> {
     if (!/^[^.].*\.(?:json|hcl|ya?ml)$/i.test(name)) continue;
     const file = join(directory, name);
     await inFile(file, async () => {
-      if ((await stat(file)).isFile()) texts.push([file, decodeText(await readFile(file))]);
+      if ((await stat(file)).isFile()) texts.push([file, decodeFile(await readFile(file))]);
     });
   }
   return texts;

@@ -1,11 +1,11 @@
 // The CliContext of the real process: environment, standard streams, signals and randomness.
 import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
-import { createReadStream, fstatSync, readFileSync, writeFileSync } from 'node:fs';
+import { createReadStream, fstatSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { fileErrorText } from '../../shared/lib/unquote.ts';
 import { maskTokens } from '../../shared/model/token-text.ts';
-import { decodeText } from '../../shared/input/decode-text.ts';
+import { isatty } from 'node:tty';
+import { readTextFile } from '../../shared/input/text-file.ts';
 import { expandHome } from '../../shared/input/home-path.ts';
 import type { CliContext } from './context.ts';
 import { launchCommand } from './launch-command.ts';
@@ -32,6 +32,7 @@ export function processContext(): CliContext {
     environment: process.env,
     runtime: systemRuntime,
     isTerminal: process.stdout.isTTY,
+    isInteractive: isatty(0) && isatty(1) && isatty(2),
     command: launchCommand(process.argv[1] ?? 'rollcall', process.env['PATH']),
     host: processHost,
     openScreen,
@@ -39,7 +40,7 @@ export function processContext(): CliContext {
     writeBytes,
     streamBytes: (path) => (path === '-' ? process.stdin : createReadStream(path)),
     warn: (text) => process.stderr.write(`${maskTokens(text)}\n`),
-    readText: (path) => decodeText(readBytes(path)),
+    readText: (path) => readTextFile(path === '-' ? 0 : expandHome(path, process.env['HOME'])),
     prompt,
     lookupHost: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
     randomHex: (bytes) => randomBytes(bytes).toString('hex'),
@@ -61,15 +62,6 @@ async function writeBytes(bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     process.stdout.write(bytes, (error) => (error ? reject(error) : resolve()));
   });
-}
-
-function readBytes(path: string): Buffer {
-  try {
-    return readFileSync(path === '-' ? 0 : expandHome(path, process.env['HOME']));
-  } catch (error) {
-    const problem = fileErrorText(error);
-    throw problem === undefined ? error : new Error(problem, { cause: error });
-  }
 }
 
 async function prompt(question: string): Promise<string> {

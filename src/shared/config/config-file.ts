@@ -1,12 +1,13 @@
-// Reads the file of --config as a mapping, without interpreting its fields.
+// Reads a file of settings as a mapping, without interpreting its fields.
 import { parseRawDocuments, type RawValue } from '../input/raw-value.ts';
 import { messageOf } from '../lib/errors.ts';
 import { ConfigError } from './config-error.ts';
 
-/** Throws ConfigError. An empty file has no fields. */
+/** Throws ConfigError, whose message begins with `subject`. An empty file has no fields. */
 export function parseFile(
   path: string,
   readFile: (path: string) => string,
+  subject = `--config: ${path}`,
 ): Readonly<Record<string, unknown>> {
   let content: RawValue | undefined;
   try {
@@ -19,10 +20,10 @@ export function parseFile(
     [content] = documents;
   } catch (error) {
     const [firstLine = ''] = messageOf(error).split('\n');
-    throw new ConfigError(`--config: ${path} cannot be read: ${firstLine}`);
+    throw new ConfigError(`${subject} cannot be read: ${firstLine}`);
   }
   if (content === null || content === undefined) return {};
-  if (!isRecord(content)) throw new ConfigError(`--config: ${path} is not a mapping of fields`);
+  if (!isRecord(content)) throw new ConfigError(`${subject} is not a mapping of fields`);
   return content;
 }
 

@@ -26,6 +26,12 @@ export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
+/**
+ * A carriage return alone also ends a line (YAML 1.2, section 5.4). The parsers do not know that, and
+ * would take the rest of the file for part of a comment.
+ */
+export const withLineFeeds = (text: string): string => text.replaceAll(/\r(?!\n)/g, '\n');
+
 function decodeUtf16(bytes: Uint8Array, encoding: 'utf-16le' | 'utf-16be'): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);

@@ -2,6 +2,7 @@
 // keeps its zero. Field readers convert the text.
 import { LosslessNumber, parse as parseJson, stringify } from 'lossless-json';
 import { messageOf } from '../lib/errors.ts';
+import { withLineFeeds } from './decode-text.ts';
 import { parseYamlDocuments, type SkipsType } from './yaml-documents.ts';
 import type { RawValue } from '../model/values/fields.ts';
 
@@ -19,8 +20,7 @@ export function parseRawDocuments(text: string, skips?: SkipsType): readonly Raw
   if (text.length > MAX_CHARACTERS) {
     throw new Error(`it has ${text.length} characters, limit ${MAX_CHARACTERS}`);
   }
-  // Accept classic Mac OS line endings (CR), which the parsers do not support.
-  const lines = text.includes('\n') ? text : text.replaceAll('\r', '\n');
+  const lines = withLineFeeds(text);
   return jsonDocument(lines) ?? yamlDocuments(lines, skips);
 }
 

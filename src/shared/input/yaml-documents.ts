@@ -1,7 +1,7 @@
 // Reads YAML in linear time, with every scalar as text. The library builds the syntax tree. Aliases
 // and duplicate keys are handled here, because its own handling is quadratic and counts aliases
 // instead of their size.
-import type { Alias, LineCounter, ParsedNode, YAMLMap } from 'yaml';
+import type { Alias, Document, LineCounter, ParsedNode, YAMLError, YAMLMap } from 'yaml';
 import { yamlLibrary } from './yaml-library.ts';
 
 export type YamlValue =
@@ -44,7 +44,14 @@ export const parseYamlDocuments = (
   text: string,
   isLenient = false,
   skips?: SkipsType,
-): readonly YamlValue[] => new YamlReader(text, skips).documents(isLenient);
+): readonly YamlValue[] =>
+  new YamlReader(text, skips).documents(
+    ({ errors, warnings }) => errors[0] ?? (isLenient ? undefined : warnings[0]),
+  );
+
+/** What the parser recovers from text that is cut off. Throws a YamlError for aliases and keys. */
+export const parseYamlStart = (text: string): readonly YamlValue[] =>
+  new YamlReader(text, undefined).documents(() => undefined);
 
 interface Anchor {
   /** Undefined until the end of the anchored node. */
@@ -70,7 +77,7 @@ class YamlReader {
     this.#text = text;
   }
 
-  documents(isLenient: boolean): readonly YamlValue[] {
+  documents(problemOf: (document: Document.Parsed) => YAMLError | undefined): readonly YamlValue[] {
     const parsed = this.#yaml.parseAllDocuments(this.#text, {
       schema: 'failsafe',
       customTags: ['null', ...plainTags],
@@ -81,8 +88,9 @@ class YamlReader {
       lineCounter: this.#lines,
       logLevel: 'silent',
     });
-    return parsed.map(({ errors, warnings, contents, range }) => {
-      const problem = errors[0] ?? (isLenient ? undefined : warnings[0]);
+    return parsed.map((document) => {
+      const { contents, range } = document;
+      const problem = problemOf(document);
       this.#anchors.clear();
       this.#allowsDuplicates = false;
       const skipped = this.#skippedType(contents);

@@ -1,9 +1,10 @@
 // Turns the flags of `rollcall agent --docker` into an engine and the settings of its records.
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_ENGINE_URL, Engine } from '../../../integrations/docker/engine.ts';
 import { isSelected, type ServicePattern } from '../../../integrations/mirror/service-pattern.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
+import { readTextFile } from '../../../shared/input/text-file.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { ContainerSettings } from '../../agent/containers/container-record.ts';
 import type { CliContext } from '../context.ts';
@@ -58,7 +59,7 @@ export function contextWarning(
 function currentContext(environment: CliContext['environment']): string | undefined {
   const directory = environment['DOCKER_CONFIG'] || join(environment['HOME'] ?? '/', '.docker');
   try {
-    const text = readFileSync(join(directory, 'config.json'), 'utf8');
+    const text = readTextFile(join(directory, 'config.json'));
     return (JSON.parse(text) as { currentContext?: string }).currentContext;
   } catch {
     // Docker also uses the default context then.

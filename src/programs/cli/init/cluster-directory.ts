@@ -10,8 +10,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { yamlLibrary } from '../../../shared/input/yaml-library.ts';
 import { DEFAULT_CLUSTER } from '../../../shared/config/address-lists.ts';
+import { ConfigError } from '../../../shared/config/config-error.ts';
+import { parseFile } from '../../../shared/config/config-file.ts';
+import { readTextFile } from '../../../shared/input/text-file.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/lib/printable.ts';
 import { clusterOf } from '../../../shared/net/tls/subject.ts';
@@ -59,9 +61,10 @@ const nodesIn = (path: string): readonly ExistingNode[] =>
   readdirSync(path).flatMap((host) => {
     const file = join(path, host, CONFIG_FILE);
     if (!existsSync(file)) return [];
-    const config = readFileSync(file, 'utf8');
-    const settings = yamlLibrary().parse(config) as { node_id: unknown };
-    return { host, id: String(settings.node_id), config };
+    const settings = parseFile(file, readTextFile, file);
+    if (Object.keys(settings).length === 0)
+      throw new ConfigError(`${file} has no settings: copy it back from that host`);
+    return { host, id: String(settings['node_id']), config: readTextFile(file) };
   });
 
 /** Undefined unless `certs` is the CA's directory of `rollcall init`, and that has the node. */

@@ -1,9 +1,9 @@
 // The URL, token and TLS settings with which `mirror consul` reaches Consul. Each flag falls back to
 // the variable that Consul's own CLI reads.
-import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { openTls } from '../../../shared/config/open-tls.ts';
+import { readTextFile } from '../../../shared/input/text-file.ts';
 import { cleanPath, fileErrorText, unquote } from '../../../shared/lib/unquote.ts';
 import type { ConsulAccess } from '../../../integrations/consul/mirror/http-client.ts';
 import { tlsPaths } from '../../../shared/net/tls/tls-paths.ts';
@@ -106,11 +106,11 @@ function tokenReader(name: string, path: string | undefined, context: Context): 
 function readToken(name: string, path: string): string {
   let text: string;
   try {
-    text = readFileSync(cleanPath(path), 'utf8');
+    text = readTextFile(cleanPath(path));
   } catch (error) {
-    throw new ConfigError(
-      `${name}: the file cannot be read: ${fileErrorText(error) ?? 'check the path'}`,
-    );
+    // The system's message has the path, which may be the token itself.
+    const problem = fileErrorText((error as Error).cause) ?? 'check the path';
+    throw new ConfigError(`${name}: the file cannot be read: ${problem}`);
   }
   return checkedToken(name, text);
 }

@@ -1,12 +1,11 @@
 // Reads and merges kubeconfig files as kubectl does. Errors never quote their content, which
 // includes tokens and private keys.
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { decodeText } from '../../../shared/input/decode-text.ts';
+import { readTextFile } from '../../../shared/input/text-file.ts';
 import { parseYamlDocuments, YamlError } from '../../../shared/input/yaml-documents.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
-import { fileErrorText } from '../../../shared/lib/unquote.ts';
 
 /** The fields of a cluster or a user. */
 export interface KubeconfigEntry {
@@ -45,12 +44,10 @@ export const missingFile = (subject: string): ConfigError =>
 /** `subject` names the setting in the error. Throws ConfigError. */
 export function readSetting(subject: string, path: string): string {
   try {
-    return decodeText(readFileSync(path));
+    return readTextFile(path);
   } catch (error) {
     if (!existsSync(path)) throw missingFile(subject);
-    throw new ConfigError(
-      `${subject}: cannot read ${path}: ${fileErrorText(error) ?? messageOf(error)}`,
-    );
+    throw new ConfigError(`${subject}: cannot read ${path}: ${messageOf(error)}`);
   }
 }
 

@@ -5,6 +5,7 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import { defaultLimits } from '../../../shared/config/limits.ts';
 import { readConsulFile } from '../../../integrations/consul/format/definition-file.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
+import { countFirstInstances, MAX_FILE_INSTANCES } from '../../../shared/input/instance-count.ts';
 import { inputName } from '../../../shared/lib/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { printable } from '../../../shared/lib/printable.ts';
@@ -39,8 +40,6 @@ export interface InstanceFlags extends CheckFlags {
   readonly meta?: readonly string[];
   readonly namedPort?: readonly string[];
 }
-
-const MAX_FILE_INSTANCES = 1000;
 
 /** Generates the id for an instance that has none. */
 export type IdSource = (instance: Instance) => string;
@@ -164,9 +163,12 @@ function readFile(path: string, context: CliContext): readonly InstanceDefinitio
     const problem = 'is ignored here: set it inside an instance';
     context.warn(printable(`rollcall: warning: ${path}: ${key}: ${problem}`));
   };
-  return parseFile(path, context, (text) =>
-    readInstanceDefinitions(text, onIgnored, (file) => readConsulFile(file, defaultLimits)),
-  );
+  return parseFile(path, context, (text) => {
+    const count = countFirstInstances(text);
+    if (count > MAX_FILE_INSTANCES)
+      throw new InputError('', `contains at least ${count} instances, limit ${MAX_FILE_INSTANCES}`);
+    return readInstanceDefinitions(text, onIgnored, (file) => readConsulFile(file, defaultLimits));
+  });
 }
 
 /** Reads and parses the file of --file. Throws ConfigError, naming the file. */

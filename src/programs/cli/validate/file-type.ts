@@ -1,5 +1,6 @@
 // Recognizes which command a file is meant for, by its field names.
 import { fields } from '../../../shared/config/fields.ts';
+import { countFirstInstances, MAX_FILE_INSTANCES } from '../../../shared/input/instance-count.ts';
 import { INSTANCE_READERS } from '../../../shared/input/instance-definition.ts';
 import { protoName } from '../../../shared/input/named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawValue } from '../../../shared/input/raw-value.ts';
@@ -20,6 +21,7 @@ const FIELD_NAMES: Readonly<Record<FileType, readonly string[]>> = {
 
 /** Returns undefined if no field name is known. Throws if the text is neither YAML nor JSON. */
 export function detectFileType(text: string): FileType | undefined {
+  if (countFirstInstances(text) > MAX_FILE_INSTANCES) return 'instances';
   let documents: readonly RawValue[];
   try {
     documents = parseRawDocuments(text);

@@ -73,6 +73,30 @@ test('where hosts differ, an added node follows the majority, and is no replica'
 });
 
 test.for([
+  ['in UTF-16', (text: string) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
+  ['with carriage returns', (text: string) => `${text.replaceAll('\n', '\r')}\n`],
+] as const)('the files of the hosts may be %s', async ([, save]) => {
+  await init('a b c');
+  await init('--add d');
+  const expected = read('d/rollcall.yaml').replaceAll('n4', 'n5');
+  rmSync(join(dir, 'd'), { recursive: true });
+  for (const host of 'abc')
+    writeFileSync(join(dir, host, 'rollcall.yaml'), save(read(`${host}/rollcall.yaml`)));
+  expect(await init('--add d')).toMatchObject({ exitCode: 0, err: '' });
+  expect(read('d/rollcall.yaml')).toBe(expected);
+});
+
+test.for([
+  ['', 'has no settings'],
+  ['a: [', 'cannot be read'],
+  ['text', 'is not a mapping'],
+] as const)("a host's file with %j is named in the error", async ([text, problem]) => {
+  await init('a b c');
+  edit('b', () => text);
+  expect((await init('--add d')).err).toContain(`${join(dir, 'b/rollcall.yaml')} ${problem}`);
+});
+
+test.for([
   ['a b', 'needs 3 to 7'],
   ['a b A', 'listed twice'],
   ['a b c:7400', 'port'],

@@ -1,6 +1,7 @@
 // Decoding of text in the encodings that editors and shells produce.
 import { describe, expect, test } from 'vitest';
 import { decodeText } from '../../../../src/shared/input/decode-text.ts';
+import { decodeFile } from '../../../../src/shared/input/text-file.ts';
 
 const TEXT = 'owner: Müller 😀\nport: 80\n';
 const utf16 = Buffer.from(TEXT, 'utf16le');
@@ -39,4 +40,8 @@ describe('other encodings are rejected instead of garbled', () => {
   ] as const)('%s', ([, bytes, problem]) => {
     expect(() => decodeText(bytes)).toThrow(problem);
   });
+});
+
+test('a carriage return alone ends a line of a file, also beside other line ends', () => {
+  expect(decodeFile(Buffer.from('# a\rb: 1\rc: 2\r\nd: 3\n'))).toBe('# a\nb: 1\nc: 2\r\nd: 3\n');
 });

@@ -1,0 +1,21 @@
+// A file with far too many instances is rejected before its syntax tree fills the heap.
+import { expect, test } from 'vitest';
+import { runAt } from './live-cli.ts';
+
+const each = (format: (at: number) => string): string =>
+  Array.from({ length: 110_000 }, (_, at) => format(at)).join('');
+const block = (at: number, indent: string): string =>
+  `service_name: s\n${indent}instance_id: i${at}\n${indent}host: h\n${indent}port: 80\n`;
+
+test.for([
+  ['a list', () => each((at) => `- ${block(at, '  ')}`)],
+  ['a field', () => `instances:\n${each((at) => `- ${block(at, '  ')}`)}`],
+  ['documents', () => each((at) => `---\n${block(at, '')}`)],
+  ['one line', () => `[${each((at) => `{service_name: s, id: i${at}, host: h, port: 80},`)}]`],
+] as const)('110,000 instances as %s get the limit', async ([, content]) => {
+  const files = { f: content() };
+  for (const line of ['register --file f', 'validate f']) {
+    const { exitCode, out, err } = await runAt('127.0.0.1:1', line, { files });
+    expect([exitCode, out + err]).toEqual([2, expect.stringContaining('instances, limit 1000')]);
+  }
+});
