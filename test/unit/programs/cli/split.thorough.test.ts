@@ -20,7 +20,22 @@ async function setup(versions = ['v1', 'v1', 'v2']) {
       (100 * weightOf(healthy.filter((one) => one.version === version))) / weightOf(healthy),
     );
   }
-  return { cli, share, [Symbol.asyncDispose]: () => env[Symbol.asyncDispose]() };
+  const typed = (line: string, reply: string) => runAt(env.address, line, { answers: [reply] });
+  /** Runs the command that a message suggests, as a shell would. */
+  async function follow(message: string): Promise<void> {
+    const [, file, line = ''] = /run: (?:printf %s '(.*)' \| )?rollcall (.*)/.exec(message) ?? [];
+    expect(await runAt(env.address, line, { files: { '-': file ?? '' } })).toMatchObject({
+      exitCode: 0,
+    });
+  }
+  return {
+    cli,
+    share,
+    typed,
+    follow,
+    address: env.address,
+    [Symbol.asyncDispose]: () => env[Symbol.asyncDispose](),
+  };
 }
 
 const weightOf = (instances: readonly Instance__Output[]): number =>
@@ -82,4 +97,70 @@ test('a rollback works from any split, and gives no traffic to a standby', async
     expect([line, await env.share('v0'), await env.share('v2')]).toEqual([line, v0, 0]);
   }
   expect((await env.cli('split cart --rollback v2')).out).toContain('cart: unchanged');
+});
+
+test.for([
+  ['v1', 'v2'],
+  ['1.9.0', '1.10.0'],
+  ['blue', 'green'],
+  ['9f3c2ab', '12e4f0d'],
+] as const)('stopping %s in favour of %s warns, and one command undoes it', async ([old, next]) => {
+  await using env = await setup([old, old, next]);
+  await env.cli(`split cart ${old}=90 ${next}=10`);
+  const { exitCode, out, err } = await env.cli(`split cart --rollback ${old}`);
+  expect([exitCode, await env.share(next)]).toEqual([0, 100]);
+  expect(err).toContain(`raises the newer ${next} from 10% to 100%`);
+  expect(out).toContain(`To undo this rollback, run: rollcall split cart ${old}=90 ${next}=10`);
+  await env.follow(out);
+  expect(await env.share(next)).toBe(10);
+  expect(await env.typed(`split cart --rollback ${next}`, 'no')).toMatchObject({
+    exitCode: 0,
+    err: '',
+  });
+});
+
+test('in a terminal, stopping the older version needs a yes, even if it was started later', async () => {
+  await using env = await setup(['v2', 'v1']);
+  await env.cli('split cart v1=90 v2=10');
+  for (const reply of ['', 'n']) {
+    expect((await env.typed('split cart --rollback v1', reply)).exitCode).toBe(1);
+    expect(await env.share('v2')).toBe(10);
+  }
+  expect((await env.typed('split cart --rollback v1', 'y')).exitCode).toBe(0);
+  expect(await env.share('v2')).toBe(100);
+});
+
+test.for([
+  ['unprotected', 0],
+  ['protected', 1],
+] as const)('a rollback that empties an %s service names the way back', async ([kind, code]) => {
+  await using env = await setup();
+  if (kind === 'protected') await env.cli('protect cart');
+  await env.cli('split cart v1=90 v2=10');
+  await env.cli('split cart --rollback v1');
+  const { exitCode, err } = await env.cli('split cart --rollback v2');
+  expect(exitCode).toBe(code);
+  await env.follow(err);
+  expect(await env.share('v1')).toBe(100);
+});
+
+test.for([
+  ['no split', 'split cart --off'],
+  ['a split by zone', 'define --file f'],
+] as const)('the undo restores %s, in the same cluster and namespace', async ([, line]) => {
+  await using env = await setup();
+  await env.cli(line, 'name: cart\nsplit: [{selector: {zone: a}, percent: 50}]');
+  await env.cli('policy cart --call-timeout-ms 2s');
+  const stored = async (): Promise<unknown> => ({
+    ...JSON.parse((await env.cli('definitions cart --json')).out).definition,
+    version: 0,
+    status: 0,
+  });
+  const before = await stored();
+  const scope = `--endpoints ${env.address} --namespace default`;
+  const { out, err } = await env.cli(`split cart --rollback v2 --json ${scope}`);
+  expect(JSON.parse(out).definition.name).toBe('cart');
+  expect(err).toContain(scope);
+  await env.follow(err);
+  expect(await stored()).toEqual(before);
 });
