@@ -201,6 +201,10 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     about: 'production setup under systemd, with certificate renewal and expiry; needs root',
     isolation: async () => (await import('./e2e/operations/systemd/isolation.ts')).isolation(),
   },
+  teams: {
+    scenarios: 'faults/teams/teams.e2e.ts',
+    about: "one team has an accident, and another team's callers must not notice",
+  },
   tools: {
     scenarios: 'interop/tools/tools.e2e.ts',
     about: 'HAProxy, nginx, Prometheus and others that find a service by DNS',
