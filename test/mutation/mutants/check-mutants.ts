@@ -47,4 +47,18 @@ export const checkMutants: readonly Mutant[] = [
     "if (hasFailed && recorded !== 'unhealthy') return 'unhealthy';",
     "if (hasFailed && recorded === undefined) return 'unhealthy';",
   ),
+  checks(
+    'hung probes take all capacity',
+    tests('unit/core/node/checks/probe-queue.test.ts'),
+    'core/node/checks/probe-limit.ts',
+    'own < thresholdOf(this.#limit, own, this.#total)',
+    'this.#total < this.#limit',
+  ),
+  checks(
+    'a first result waits behind checks that have long been failing',
+    tests('unit/core/node/checks/probe-queue.test.ts'),
+    'core/node/checks/check-task.ts',
+    "return 'failing';",
+    "return 'passing';",
+  ),
 ];

@@ -189,4 +189,11 @@ export const leaseMutants: readonly Mutant[] = [
     'waitMs = meter.recordQueue(server, false);',
     '',
   ),
+  leases(
+    "the expiry brake holds an instance behind another namespace's",
+    tests('unit/core/node/leases/expiry-brake.thorough.test.ts'),
+    'core/node/leases/expiry-brake.ts',
+    'held.count === 0 && !this.#exceedsLimit(record)',
+    'this.#heldCount === 0 && !this.#exceedsLimit(record)',
+  ),
 ];

@@ -99,7 +99,12 @@ test.for([
     'gone',
     { checks: [checkOf('http', { ...CHECK, deregisterAfterMs: 60_000 })] },
   ],
-  ['hang', 1500, 'hangs', { checks: [checkOf('http', HUNG)], deregisterAfterMs: 1000 }],
+  [
+    'hang',
+    1500,
+    'hangs',
+    { checks: [checkOf('http', { ...HUNG, initialStatus: 'unhealthy' })], deregisterAfterMs: 1000 },
+  ],
 ] as const)(
   'checks that %s delay no removal in another namespace',
   async ([, count, condition, fields]) => {
