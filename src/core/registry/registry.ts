@@ -165,6 +165,11 @@ export const registryDefaults: RegistryLimits = {
   rememberAnswersMs: 600_000,
 };
 
+function isRegistered(state: RegistryState, item: RegisterItem): boolean {
+  const record = findRecord(state, item.namespace, item.instanceId);
+  return record !== undefined && isUnchanged(record, item);
+}
+
 /**
  * Creates a registry, empty or from a stored state. The node's own `limits` apply only to
  * resultIfUnchanged and deduplicatedResult; apply uses the command's. Throws InvariantError if the
@@ -181,10 +186,7 @@ export function createRegistry(
   return {
     apply: (command) => applyCommand(state, command),
     resultIfUnchanged: (body, grant) => noopResult(state, body, grant, limits),
-    isRegistered(item) {
-      const record = findRecord(state, item.namespace, item.instanceId);
-      return record !== undefined && isUnchanged(record, item);
-    },
+    isRegistered: (item) => isRegistered(state, item),
     deduplicatedResult: (request) => deduplicatedResult(state, request, limits),
     takeDirty() {
       markOpenBlockDirty(state);

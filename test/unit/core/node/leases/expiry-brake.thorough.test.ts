@@ -244,17 +244,17 @@ describe('no instance is held', () => {
   });
 });
 
-describe('while the instances of one namespace are held', () => {
-  async function shopFails(): Promise<Fleet> {
-    const fleet = await Fleet.start();
-    const items = Array.from({ length: 500 }, (_, at) => ({ instanceId: `m${at}`, ttlMs: 1000 }));
-    const batch = registerBatch(...items.map((item) => ({ ...item, namespace: 'shop' })));
-    await fleet.cluster.finish(fleet.cluster.write(fleet.leader, batch));
-    await fleet.advance(3000);
-    expect(fleet.held?.count).toBeGreaterThan(400);
-    return fleet;
-  }
+async function shopFails(): Promise<Fleet> {
+  const fleet = await Fleet.start();
+  const items = Array.from({ length: 500 }, (_, at) => ({ instanceId: `m${at}`, ttlMs: 1000 }));
+  const batch = registerBatch(...items.map((item) => ({ ...item, namespace: 'shop' })));
+  await fleet.cluster.finish(fleet.cluster.write(fleet.leader, batch));
+  await fleet.advance(3000);
+  expect(fleet.held?.count).toBeGreaterThan(400);
+  return fleet;
+}
 
+describe('while the instances of one namespace are held', () => {
   test('an instance of another is removed in time', async () => {
     const fleet = await shopFails();
     const ids = await fleet.add('cron', 1);
