@@ -51,7 +51,7 @@ export const checkMutants: readonly Mutant[] = [
     'hung probes take all capacity',
     tests('unit/core/node/checks/probe-queue.test.ts'),
     'core/node/checks/probe-limit.ts',
-    'own < thresholdOf(this.#limit, own, this.#total)',
+    'own < thresholdOf(this.#limit + reserve, own, this.#total)',
     'this.#total < this.#limit',
   ),
   checks(
@@ -59,6 +59,6 @@ export const checkMutants: readonly Mutant[] = [
     tests('unit/core/node/checks/probe-queue.test.ts'),
     'core/node/checks/check-task.ts',
     "return 'failing';",
-    "return 'passing';",
+    "return 'new';",
   ),
 ];

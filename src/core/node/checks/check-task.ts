@@ -137,10 +137,11 @@ const probesPerInterval = (task: CheckTask): number =>
  * Checks in different stages take turns, so that those which have long been failing delay neither a
  * first result nor a change of status.
  */
-export function stageOf(task: CheckTask): 'passing' | 'changing' | 'failing' {
+export function stageOf(task: CheckTask): 'new' | 'passing' | 'changing' | 'failing' {
   const isDown = recordedStatus(task) === 'unhealthy' && task.successes === 0;
   if (isDown && isProbed(task) && !isAwaited(task)) return 'failing';
-  return task.failures === 0 ? 'passing' : 'changing';
+  if (task.failures > 0) return 'changing';
+  return isProbed(task) ? 'passing' : 'new';
 }
 
 /** Whether a status is recorded, other than a failing initial status. */

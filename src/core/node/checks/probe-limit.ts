@@ -12,9 +12,12 @@ export function groupsOf(task: CheckTask): ProbeGroups {
   return [namespace, stage, `${stage}/${serviceName}`];
 }
 
+/** Hundreds of services with a few hung probes each would otherwise leave none for another service. */
+const FIRST_PROBE_RESERVE = 0.1;
+
 /**
  * A probe that hangs cannot be cancelled, so each group leaves capacity for the others. One service
- * alone gets the whole limit, and all together less than twice as much.
+ * alone gets the whole limit, and all together at most 2.2 times as much.
  */
 export class ProbeLimit {
   readonly #limit: number;
@@ -31,7 +34,8 @@ export class ProbeLimit {
 
   fits([namespace, stage, service]: ProbeGroups): boolean {
     const own = (2 * this.inFlight(namespace) + this.inFlight(stage) + this.inFlight(service)) / 4;
-    return own < thresholdOf(this.#limit, own, this.#total);
+    const reserve = this.inFlight(service) === 0 ? this.#limit * FIRST_PROBE_RESERVE : 0;
+    return own < thresholdOf(this.#limit + reserve, own, this.#total);
   }
 
   /** Counts the probe until it has ended. */

@@ -45,17 +45,19 @@ test('one service alone gets the whole limit, and a further probe once one has e
   expect(started).toHaveLength(LIMIT + 1);
 });
 
-test('the probes of all namespaces stay below twice the limit', () => {
+test('the probes of all namespaces stay below 2.2 times the limit', () => {
   const { add, saturate, started } = setUp();
-  add(1000, (at) => taskIn(`n${at % 50}`, 'cart'));
+  add(1000, (at) => taskIn(`n${at}`, 'cart'));
   saturate();
   expect(started.length).toBeGreaterThan(LIMIT);
-  expect(started.length).toBeLessThan(2 * LIMIT);
+  expect(started.length).toBeLessThan(2.2 * LIMIT);
 });
 
 test.for([
   ['another namespace', 300, NEW, taskIn('bank', 'pay')],
   ['another service', 1, NEW, taskIn('shop', 'pay')],
+  ['another service beside many', 60, NEW, taskIn('shop', 'pay')],
+  ['a new instance of a service that begins to hang', 1, taskOf('healthy'), taskIn('shop', 's0')],
   ['a first result in the same service', 300, FAILING, taskIn('shop', 's0')],
   ['a change of status in the same service', 300, FAILING, taskIn('shop', 's0', CHANGING)],
 ] as const)('hung probes leave capacity and the next turn to %s', ([, services, like, other]) => {
