@@ -37,7 +37,9 @@ export async function* takeBackup(
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       const isFinal = error.fate === 'final' && !isAuthRejection(error);
-      if (hasStarted || signal.aborted || isFinal) throw error;
+      const { fate, status } = error;
+      if (signal.aborted) throw new ClientError('the backup was interrupted', { fate, status });
+      if (hasStarted || isFinal) throw error;
       // Prefer a node's own error to a connection error.
       if (failure === undefined || failure.unreachable) failure = error;
     }

@@ -64,6 +64,20 @@ test('save waits for another backup of the node, and says so once', async () => 
   });
 });
 
+test('save says that it was interrupted while it waited', async () => {
+  const other = env.node.backup({});
+  await other.next();
+  const saved = await run(SAVE, (context) => {
+    const warn = context.warn.bind(context);
+    context.warn = (line) => {
+      warn(line);
+      context.interrupt();
+    };
+  });
+  await other.return();
+  expect(saved).toMatchObject({ code: 1, err: expect.stringMatching(/was interrupted$/) });
+});
+
 test('save - is rejected on a terminal, and fails if the pipe is closed', async () => {
   const terminal = await run(SAVE, (context) => Object.assign(context, { isTerminal: true }));
   expect(terminal).toMatchObject({ code: 2, err: expect.stringContaining('is a terminal') });
