@@ -10,6 +10,7 @@ import type { Subset } from '../../../shared/schema/gen/rollcall/v1/Subset.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { newRequestId } from '../options/client-options.ts';
 import { flagUpdate, type UserUpdate } from '../options/definition-input.ts';
+import { qualifiedName } from '../output/definition-text.ts';
 import { findInstance, similarVersionHint } from '../output/definition-warnings.ts';
 import { onlyVersionOf, splitCommand } from '../output/split-command.ts';
 import { isOlderVersion } from '../version-order.ts';
@@ -32,6 +33,9 @@ const serviceOf = ({ name, flags }: Rollback): Service => ({
   namespace: flags.namespace ?? '',
   services: [name],
 });
+
+const labelOf = ({ name, flags }: Rollback): string =>
+  qualifiedName({ namespace: flags.namespace ?? '', name });
 
 export async function rollBack(rollback: Rollback, context: CliContext): Promise<void> {
   const { name, versions, flags, command } = rollback;
@@ -92,7 +96,7 @@ async function warnOfEmptyService(
     const split = stopped.map((one) => (one === subset ? { ...one, percent: 100 } : one));
     const restore = splitCommand({ ...definition, split }, rollback.command, context);
     const warning = `this leaves no instance, because ${version} has 0%. To give ${version} all traffic, run: ${restore}`;
-    return context.warn(printable(`rollcall: warning: ${rollback.name}: ${warning}`));
+    return context.warn(printable(`rollcall: warning: ${labelOf(rollback)}: ${warning}`));
   }
 }
 
@@ -103,13 +107,13 @@ async function confirmDirection(
   client: RegistryClient,
   context: CliContext,
 ): Promise<void> {
-  const { name, versions, flags } = rollback;
+  const { versions, flags } = rollback;
   const gains = traffic.filter(({ version, before, after }) => version !== '' && after > before);
   for (const { version: gaining, before, after } of gains) {
     for (const stopped of versions) {
       if (!(await isOlderVersion(client, serviceOf(rollback), stopped, gaining))) continue;
       const warning = `--rollback names the version to stop. Stopping ${stopped} raises the newer ${gaining} from ${shareText(before)} to ${shareText(after)}. To go back to ${stopped}, use --rollback ${gaining}`;
-      context.warn(printable(`rollcall: warning: ${name}: ${warning}`));
+      context.warn(printable(`rollcall: warning: ${labelOf(rollback)}: ${warning}`));
       if (!context.isInteractive || flags.force || flags.dryRun || flags.json) return;
       const reply = await context.prompt(printable(`Stop the traffic to ${stopped}? [y/N] `));
       if (/^y(?:es)?$/i.test(reply.trim())) return;
