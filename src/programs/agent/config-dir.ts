@@ -2,6 +2,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ConfigError } from '../../shared/config/config-error.ts';
+import { checkFirstInstances } from '../../shared/input/instance-count.ts';
 import { decodeFile } from '../../shared/input/text-file.ts';
 import { parseHcl } from './hcl.ts';
 import { protoName } from '../../shared/input/named-fields.ts';
@@ -94,7 +95,10 @@ async function readTexts(directory: string): Promise<readonly FileText[]> {
     if (!/^[^.].*\.(?:json|hcl|ya?ml)$/i.test(name)) continue;
     const file = join(directory, name);
     await inFile(file, async () => {
-      if ((await stat(file)).isFile()) texts.push([file, decodeFile(await readFile(file))]);
+      if (!(await stat(file)).isFile()) return;
+      const text = decodeFile(await readFile(file));
+      if (/\.ya?ml$/i.test(name)) checkFirstInstances(text, MAX_SERVICES);
+      texts.push([file, text]);
     });
   }
   return texts;

@@ -1,5 +1,6 @@
 // Parses the file of `rollcall define`: service definitions and Kubernetes manifests, as single
 // documents, several documents, lists or API responses.
+import { countFirstInstances, MAX_FILE_INSTANCES } from './instance-count.ts';
 import { messageOf } from '../lib/errors.ts';
 import type { Definition } from '../schema/gen/rollcall/v1/Definition.ts';
 import { InputError } from '../model/values/input-error.ts';
@@ -27,6 +28,8 @@ export interface DefinitionFile {
 
 /** Throws InputError, or an Error with the position if the text is neither YAML nor JSON. */
 export function readDefinitionFile(text: string): DefinitionFile {
+  if (countFirstInstances(text) > MAX_FILE_INSTANCES)
+    throw new InputError('', 'lists instances, not definitions: use rollcall register');
   try {
     // JSON Lines, as `define --json` prints them, become YAML documents.
     const documents = parseRawDocuments(text.replaceAll(/(?<=\}\r?\n)(?=\{)/g, '---\n'), isSkipped);

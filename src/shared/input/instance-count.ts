@@ -1,5 +1,6 @@
 // The limit on the instances of one file. A YAML syntax tree takes a hundred times the size of its
 // text, so the start of a large file is counted before all of it is parsed.
+import { InputError } from '../model/values/input-error.ts';
 import { isRawMap, type RawValue } from './raw-value.ts';
 import { parseYamlStart, YamlError } from './yaml-documents.ts';
 
@@ -18,6 +19,13 @@ export function countFirstInstances(text: string): number {
     }
   }
   return count;
+}
+
+/** Throws InputError if the start of the text alone has too many instances. */
+export function checkFirstInstances(text: string, limit = MAX_FILE_INSTANCES): void {
+  const count = countFirstInstances(text);
+  if (count > limit)
+    throw new InputError('', `contains at least ${count} instances, limit ${limit}`);
 }
 
 function itemsOf(document: RawValue): readonly RawValue[] {

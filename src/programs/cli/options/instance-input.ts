@@ -5,7 +5,7 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import { defaultLimits } from '../../../shared/config/limits.ts';
 import { readConsulFile } from '../../../integrations/consul/format/definition-file.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
-import { countFirstInstances, MAX_FILE_INSTANCES } from '../../../shared/input/instance-count.ts';
+import { checkFirstInstances, MAX_FILE_INSTANCES } from '../../../shared/input/instance-count.ts';
 import { inputName } from '../../../shared/lib/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { printable } from '../../../shared/lib/printable.ts';
@@ -164,9 +164,7 @@ function readFile(path: string, context: CliContext): readonly InstanceDefinitio
     context.warn(printable(`rollcall: warning: ${path}: ${key}: ${problem}`));
   };
   return parseFile(path, context, (text) => {
-    const count = countFirstInstances(text);
-    if (count > MAX_FILE_INSTANCES)
-      throw new InputError('', `contains at least ${count} instances, limit ${MAX_FILE_INSTANCES}`);
+    checkFirstInstances(text);
     return readInstanceDefinitions(text, onIgnored, (file) => readConsulFile(file, defaultLimits));
   });
 }

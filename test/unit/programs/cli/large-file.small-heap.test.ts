@@ -1,6 +1,11 @@
 // A file with far too many instances is rejected before its syntax tree fills the heap.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { tempDirForEach } from '../../../support/hooks.ts';
 import { runAt } from './live-cli.ts';
+
+const directory = tempDirForEach('large');
 
 const each = (format: (at: number) => string): string =>
   Array.from({ length: 110_000 }, (_, at) => format(at)).join('');
@@ -14,8 +19,14 @@ test.for([
   ['one line', () => `[${each((at) => `{service_name: s, id: i${at}, host: h, port: 80},`)}]`],
 ] as const)('110,000 instances as %s get the limit', async ([, content]) => {
   const files = { f: content() };
-  for (const line of ['register --file f', 'validate f']) {
+  writeFileSync(join(directory, 'f.yaml'), files.f);
+  for (const [line, problem] of [
+    ['register --file f', 'instances, limit 1000'],
+    ['validate f', 'instances, limit 1000'],
+    [`agent --config-dir ${directory} --dry-run`, 'instances, limit 900'],
+    ['define --file f', 'lists instances'],
+  ] as const) {
     const { exitCode, out, err } = await runAt('127.0.0.1:1', line, { files });
-    expect([exitCode, out + err]).toEqual([2, expect.stringContaining('instances, limit 1000')]);
+    expect([exitCode, out + err]).toEqual([2, expect.stringContaining(problem)]);
   }
 });
