@@ -29,6 +29,7 @@ const GLOBAL_FIELDS = [
   'command_level_awaits',
   'checked_instances',
   'held',
+  'warnings',
 ] as const;
 
 export const memberMessage = (member: Member): MessageOf<'Member'> => ({
@@ -52,6 +53,7 @@ export function statusFor(context: StatusContext, caller: Caller, withUuid = fal
     diskFreeBytes: others.diskFreeBytes ?? 0,
     role: learner ? 'learner' : role === 'preCandidate' ? 'candidate' : role,
     members: members.map(memberMessage),
+    warnings: (readsAll && context.warnings?.()) || [],
     withheld: [],
   };
   if (readsAll) return status;

@@ -1,7 +1,10 @@
 // Consul's KV store, which is always empty. Reads succeed, because clients that keep optional
 // configuration there would otherwise fail to start or retry in a tight loop.
+import { redactSecrets } from '../../../shared/model/redact-secrets.ts';
+import { shown } from '../format/json-fields.ts';
 import type { BlockingQueries } from './blocking-queries.ts';
 import { textBody } from './json-body.ts';
+import { KV_REMEDY } from './kv-reads.ts';
 import type { ConsulContext, ConsulRoute } from './route.ts';
 import { notImplemented } from './unsupported.ts';
 import { warnRateLimited } from './warnings.ts';
@@ -15,14 +18,16 @@ const write = (): Promise<never> => Promise.reject(notImplemented('writes to /v1
 
 export function kvRoutes(context: ConsulContext, queries: BlockingQueries): readonly ConsulRoute[] {
   const read: ConsulRoute['handle'] = (call) => {
+    const { from } = call.caller.origin();
+    const key = shown(redactSecrets(call.id));
     warnRateLimited(
       context,
-      { event: 'consul_kv_read', from: call.caller.origin().from },
-      'a client read the Consul KV store, which Rollcall does not have, and may be missing its ' +
-        'configuration: set --consul-upstream to forward such requests to Consul, ' +
-        'or --consul-kv-reads fail',
+      { event: 'consul_kv_read', from, key },
+      `${from} read "${key}" from Consul's KV store. ${KV_REMEDY}, or --consul-kv-reads fail`,
+      `${from} ${key}`,
     );
     if (context.settings.kvReads === 'fail') throw notImplemented('reads of /v1/kv');
+    context.kvReads?.add(from, key);
     const listsRoot = call.id === '' && call.query.has('keys');
     return queries.serveConstant(call, listsRoot ? 200 : 404, listsRoot ? NO_KEYS : NO_BODY);
   };

@@ -129,13 +129,15 @@ test('Upgrade: h2c is ignored', async () => {
   expect(body).toBe('["dc1"]');
 });
 
-test('a KV read finds nothing, waits, and is logged once; a KV write gets 501', async () => {
+test('a KV read finds nothing, waits, and is logged once per key; a KV write gets 501', async () => {
   const first = await api.fetch('/v1/kv/config/app/?recurse');
   expect([first.status, first.text, indexOf(first)]).toEqual([404, '', 1]);
   const startMs = performance.now();
   expect((await api.fetch('/v1/kv/a?index=1&wait=50ms')).status).toBe(404);
   expect(performance.now() - startMs).toBeGreaterThan(45);
-  expect(api.logged.filter(({ event }) => event === 'consul_kv_read')).toHaveLength(1);
+  for (let key = 0; key < 70; key++) await api.fetch(`/v1/kv/${key || 'a'}`);
+  const keys = api.logged.flatMap(({ event, key }) => (event === 'consul_kv_read' ? key : []));
+  expect([keys.slice(0, 3), keys.length]).toEqual([['config/app/', 'a', '1'], 64]);
   expect((await api.send('PUT', '/v1/kv/lock?acquire=1', 'x')).status).toBe(501);
 });
 
