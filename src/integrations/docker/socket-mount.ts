@@ -1,8 +1,9 @@
 // An engine that restarts with live restore creates a new socket, and a container that mounts the
 // socket as a file keeps the old one. Only a restart of that container mounts the new one.
-import { Resolver } from 'node:dns/promises';
+import { getServers } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { errorCode } from '../../shared/lib/errors.ts';
+import { uncachedResolver } from '../../shared/lib/uncached-resolver.ts';
 import { shortId } from './container.ts';
 import type { Engine } from './engine.ts';
 
@@ -14,7 +15,7 @@ const SHUTDOWN_MS = 15_000;
 
 export class SocketMount {
   readonly #engine: Engine;
-  readonly #resolver = new Resolver({ timeout: DNS_TIMEOUT_MS, tries: 1 });
+  readonly #query = uncachedResolver([ENGINE_DNS], { timeout: DNS_TIMEOUT_MS, tries: 1 });
   /** The id of the agent's container, if the engine would restart it. */
   #ownId: string | undefined;
   #shutdownEndMs: number | undefined;
@@ -26,7 +27,7 @@ export class SocketMount {
   /** Reads the agent's restart policy while that is possible. Never rejects. */
   async onConnect(): Promise<void> {
     this.#shutdownEndMs = undefined;
-    if (!this.#resolver.getServers().includes(ENGINE_DNS)) return;
+    if (!getServers().includes(ENGINE_DNS)) return;
     const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
     const [, id] = /\/([\da-f]{64})\/hostname \/etc\/hostname /.exec(mounts) ?? [];
     const own = id && (await this.#engine.inspect(id).catch(() => undefined));
@@ -36,7 +37,8 @@ export class SocketMount {
   /** For each failed connection. False while the engine is down: nothing would restart the agent. */
   async needsRestart(nowMs: number): Promise<boolean> {
     if (this.#ownId === undefined) return false;
-    const responds = await this.#resolver.resolve4(shortId(this.#ownId)).then(
+    const name = shortId(this.#ownId);
+    const responds = await this.#query((resolver) => resolver.resolve4(name)).then(
       () => true,
       (error: unknown) => !['ECONNREFUSED', 'ETIMEOUT'].includes(errorCode(error)),
     );

@@ -1,9 +1,10 @@
 // Queries Docker's embedded DNS server, which resolves the short id of each running container in
 // the client's user-defined networks.
-import { getServers, Resolver } from 'node:dns/promises';
+import { getServers } from 'node:dns/promises';
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { rangeMatcher } from './address-range.ts';
+import { uncachedResolver } from './uncached-resolver.ts';
 
 /**
  * - `resolves`: the container has the address.
@@ -26,18 +27,17 @@ export const systemEngineDns = (): EngineDns | undefined =>
   getServers().includes(EMBEDDED_DNS) ? createEngineDns(EMBEDDED_DNS) : undefined;
 
 export function createEngineDns(server: string): EngineDns {
-  const resolver = new Resolver({ tries: 1, timeout: 1000 });
-  resolver.setServers([server]);
+  const query = uncachedResolver([server], { tries: 1, timeout: 1000 });
   /** `CONTAINER.NETWORK`. `Resolver.reverse` would read the hosts file first. */
   const nameAt = async (address: string): Promise<string | undefined> => {
     const name = `${address.split('.').toReversed().join('.')}.in-addr.arpa`;
-    return (await recordsOf(resolver.resolvePtr(name)))[0];
+    return (await recordsOf(query((resolver) => resolver.resolvePtr(name))))[0];
   };
 
   return async (containerId, address) => {
     if (!isIPv4(address)) return 'foreign';
     const resolves = async (name: string): Promise<boolean> =>
-      (await recordsOf(resolver.resolve4(name))).includes(address);
+      (await recordsOf(query((resolver) => resolver.resolve4(name)))).includes(address);
     if (await resolves(containerId)) return 'resolves';
     const own = ownAddressBeside(address);
     if (own === undefined) return 'foreign';
@@ -55,11 +55,11 @@ export function createEngineDns(server: string): EngineDns {
 }
 
 /** The server forwards an unknown name, which may end in any error or in silence. */
-const recordsOf = (query: Promise<string[]>): Promise<readonly string[]> =>
+const recordsOf = (response: Promise<string[]>): Promise<readonly string[]> =>
   new Promise((resolve) => {
     // Deferred, so that a response that arrived during a pause of this process still counts.
     const timer = setTimeout(() => setImmediate(resolve, []), TIMEOUT_MS);
-    void query.then(resolve, () => resolve([])).then(() => clearTimeout(timer));
+    void response.then(resolve, () => resolve([])).then(() => clearTimeout(timer));
   });
 
 /** Each starts with a dot. The names of both containers and networks may contain dots. */

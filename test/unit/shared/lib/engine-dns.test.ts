@@ -20,7 +20,7 @@ async function startServer(zone: Zone, upstream: Reply): Promise<string> {
     const content =
       typeof data === 'number'
         ? { flags: data }
-        : { answers: [{ ...questions[0], data } as Answer] };
+        : { answers: [{ ...questions[0], ttl: 600, data } as Answer] };
     socket.send(encode({ type: 'response', id, questions, ...content }), port, address);
   });
   onTestFinished(() => void socket.close());
@@ -54,4 +54,21 @@ test.for<[string, Zone, Reply, string, string?]>([
   const lookUp = createEngineDns(await startServer(zone, upstream));
   // A busy host can delay a response beyond the timeout.
   await expect.poll(() => lookUp(ID, address), { timeout: 20_000 }).toBe(expected);
+});
+
+// Node 22.12 caches answers: test/e2e/package/node-versions/run.sh 22.12
+test.for([1, 20])('no answer is cached, with %i overlapping clients', async (clients) => {
+  const zone: Record<string, string> = { ...IN_USE, [ID]: ADDRESS };
+  const lookUp = createEngineDns(await startServer(zone, NXDOMAIN));
+  const becomes = (expected: string) =>
+    Promise.all(
+      Array.from({ length: clients }, () =>
+        expect.poll(() => lookUp(ID, ADDRESS), { timeout: 4000, interval: 1 }).toBe(expected),
+      ),
+    );
+  await becomes('resolves');
+  delete zone[ID];
+  await becomes('reassigned');
+  delete zone['5.0.0.127.in-addr.arpa'];
+  await becomes('absent');
 });
