@@ -40,6 +40,7 @@ export interface Container extends Networking {
   readonly health: { readonly status: string; readonly output: string } | undefined;
   readonly healthcheck: Healthcheck | undefined;
   readonly exposedPorts: readonly number[];
+  readonly exposedUdpPorts: readonly number[];
   readonly stopSignal: number | undefined;
   readonly stopTimeoutMs: number;
   /** Whether its command is `agent --docker`, and the engine restarts it after every failure. */
@@ -188,6 +189,9 @@ export function parseContainer(json: InspectJson): Container {
     health: health && health !== 'none' ? { status: health, output } : undefined,
     healthcheck: healthcheckOf(config),
     exposedPorts: byTcpPort(config.ExposedPorts).map(([port]) => port),
+    exposedUdpPorts: Object.keys(config.ExposedPorts ?? {})
+      .filter((key) => /^\d+\/udp$/.test(key))
+      .map((key) => Number.parseInt(key, 10)),
     stopSignal: signalNumber(config.StopSignal || 'SIGTERM'),
     stopTimeoutMs: stopSeconds < 0 ? Number.POSITIVE_INFINITY : stopSeconds * 1000,
     isRestartedAgent: isAgent && (policy || 'no') !== 'no' && !maxRestarts,

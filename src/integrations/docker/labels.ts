@@ -6,7 +6,7 @@ import { MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
 import { MAX_RESTART_TIMEOUT_MS, RESTART_TIMEOUT_KEY } from '../../shared/model/restart-timeout.ts';
 import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
 import { readMilliseconds } from '../../shared/model/values/duration.ts';
-import { integerReader, quoted, readName } from '../../shared/model/values/fields.ts';
+import { integerReader, quoted, readBoolean, readName } from '../../shared/model/values/fields.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
@@ -16,6 +16,7 @@ export const SERVICE_LABEL = 'rollcall.service';
 export const NETWORK_LABEL = 'rollcall.network';
 export const CHECK_LABEL = 'rollcall.check';
 export const PORT_LABEL = 'rollcall.port';
+export const TEST_PORT_LABEL = 'rollcall.test-port';
 const SIGNAL_LABEL = 'rollcall.stop-signal';
 
 /** All ports are the container's own. */
@@ -24,10 +25,12 @@ export interface Labels {
   readonly port: number;
   readonly ports: readonly (readonly [name: string, port: number])[];
   readonly check: HealthCheck | undefined;
+  /** Whether a passing HEALTHCHECK counts only once `port` accepts TCP connections. */
+  readonly testsPort: boolean;
 }
 
 const NAMES =
-  'service port namespace tags version zone weight check network stop-signal restart-timeout'.split(
+  'service port namespace tags version zone weight check network stop-signal restart-timeout test-port'.split(
     ' ',
   );
 const KNOWN = new RegExp(`^rollcall\\.(?:${NAMES.join('|')}|(?:meta|port)\\..+)$`);
@@ -126,6 +129,7 @@ export function readLabels(container: Container): Labels {
       readPort(`${PORT_LABEL}.${name}`, text),
     ]),
     check: read(CHECK_LABEL, (path, text) => readOwnCheck(path, text, port)),
+    testsPort: read(TEST_PORT_LABEL, readBoolean) ?? !container.exposedUdpPorts.includes(port),
   };
 }
 

@@ -1,6 +1,7 @@
 // The check results of one run of a container: its state, its HEALTHCHECK and the agent's probe.
 import { CONNECTION_REFUSED } from '../../../core/ports/prober.ts';
 import type { Container } from '../../../integrations/docker/container.ts';
+import { TEST_PORT_LABEL } from '../../../integrations/docker/labels.ts';
 import {
   type CheckOutcome,
   type CheckResult,
@@ -18,6 +19,7 @@ const DETACHED: CheckResult = {
   status: 'unhealthy',
   output: 'the container whose network it shares has restarted: restart this one too',
 };
+const REFUSAL_REMEDY = `although the HEALTHCHECK passes: listen on all interfaces, or set the label ${TEST_PORT_LABEL} to false`;
 /** For this long, a probe that has never passed leaves the instance STARTING. */
 const START_PERIOD_MS = 30_000;
 const LATE_START_INTERVAL_MS = 750;
@@ -29,6 +31,7 @@ export class ContainerHealth {
   /** Runs the TCP probe of the state check. */
   readonly #stateRunner: CheckRunner;
   readonly #isAssigned: boolean;
+  readonly #testsPort: boolean;
   readonly #onChange: OnChange;
   readonly #closed = new AbortController();
   /** Set once the agent runs the HEALTHCHECK itself, and aborted by the first verdict. */
@@ -49,7 +52,7 @@ export class ContainerHealth {
 
   constructor(
     context: HealthcheckContext,
-    { service: { checks }, isAssigned, isProbedDirectly }: ServiceRecord,
+    { service: { checks }, isAssigned, isProbedDirectly, testsPort }: ServiceRecord,
     onChange: OnChange,
   ) {
     const { runtime, runCheck: run } = context;
@@ -64,8 +67,9 @@ export class ContainerHealth {
     };
     this.#stateRunner = new CheckRunner(runtime, runState, () => this.#notify());
     this.#isAssigned = isAssigned;
+    this.#testsPort = testsPort;
     const [, probe] = checks;
-    this.#isUntested = isProbedDirectly && probe === undefined;
+    this.#isUntested = testsPort && isProbedDirectly && probe === undefined;
     if (probe !== undefined) void this.#awaitFirstPass(probe, run);
   }
 
@@ -123,7 +127,8 @@ export class ContainerHealth {
     const [state] = this.#checks;
     if (state === undefined || this.#early !== undefined) return;
     this.#early = new AbortController();
-    if (await passesEarly(this.#context, container, state, this.#early.signal)) this.notePass();
+    const portProbe = this.#testsPort ? state : undefined;
+    if (await passesEarly(this.#context, container, portProbe, this.#early.signal)) this.notePass();
   }
 
   #applyState(): void {
@@ -131,7 +136,7 @@ export class ContainerHealth {
     const [state, probe] = this.#checks;
     const isInDoubt = this.#isUntested || this.#container?.health?.status === 'starting';
     const isProbed = this.#isEngineAvailable
-      ? probe === undefined && this.#wasHealthy && isInDoubt
+      ? probe === undefined && this.#testsPort && this.#wasHealthy && isInDoubt
       : probe === undefined || this.#isAssigned;
     this.#stateRunner.replace(
       state && isProbed ? [[{ ...state, port: (probe ?? state).port }, PASSING]] : [],
@@ -143,7 +148,8 @@ export class ContainerHealth {
     const failure = result === 'failed' ? ({ status: 'unhealthy', output } as const) : undefined;
     if (this.#isAssigned && !this.#isEngineAvailable) this.#addressLoss ??= failure;
     // A timeout may come from a firewall that only the agent is behind.
-    this.#refusal = output.includes(CONNECTION_REFUSED) ? failure : undefined;
+    const isRefused = failure !== undefined && output.includes(CONNECTION_REFUSED);
+    this.#refusal = isRefused ? { ...failure, output: `${output}, ${REFUSAL_REMEDY}` } : undefined;
     this.#isUntested &&= this.#refusal !== undefined;
     this.#applyState();
   }

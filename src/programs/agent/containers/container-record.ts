@@ -13,6 +13,7 @@ import {
   CHECK_LABEL,
   drainWarning,
   isOneOff,
+  type Labels,
   PORT_LABEL,
   readLabels,
   SERVICE_LABEL,
@@ -56,6 +57,8 @@ export interface ServiceRecord {
   readonly isAssigned: boolean;
   /** Whether the probes go to the container's address in a network that the agent is on. */
   readonly isProbedDirectly: boolean;
+  /** See `Labels.testsPort`. */
+  readonly testsPort: boolean;
   /** '' if there is none. */
   readonly warning: string;
 }
@@ -84,7 +87,8 @@ export async function recordOf(
     const attached = settings.mayShareNetworks ? await attachedNetworks(container) : [];
     const addresses = addressesOf(container, settings, attached);
     if (isOneOff(container)) return { kind: 'one-off', reason: 'started by docker compose run' };
-    const service = serviceOf(container, settings, addresses);
+    const labels = readLabels(container);
+    const service = serviceOf(container, labels, settings, addresses);
     const warnings = [
       drainWarning(container),
       loopbackWarning(service, settings),
@@ -97,6 +101,7 @@ export async function recordOf(
       isProbedDirectly: container.networks.some(
         ({ name, address }) => attached.includes(name) && address === service.checks[0]?.host,
       ),
+      testsPort: labels.testsPort,
       warning: warnings.filter(Boolean).join('; '),
     };
   } catch (error) {
@@ -126,10 +131,10 @@ async function attachedNetworks({ networks }: Container): Promise<readonly strin
 
 function serviceOf(
   container: Container,
+  { fields, port, ports, check }: Labels,
   settings: RecordSettings,
   { advertised, probed, addressOwner }: Addresses,
 ): HostService {
-  const { fields, port, ports, check } = readLabels(container);
   const namespace = fields.namespace || settings.namespace || DEFAULT_NAMESPACE;
   if (!settings.isAllowed(namespace, fields.service_name ?? '')) {
     const problem = `${namespace}/${fields.service_name} is not allowed on this host`;

@@ -26,12 +26,13 @@ const EXIT_POLL_MS = 25;
 export async function passesEarly(
   context: HealthcheckContext,
   { id, healthcheck }: Container,
-  portProbe: LocalCheck,
+  portProbe: LocalCheck | undefined,
   stop: AbortSignal,
 ): Promise<boolean> {
   const { runtime, engine, runCheck } = context;
   if (healthcheck === undefined || !engine.delaysFirstHealthcheck) return false;
   const isRefused = async (): Promise<boolean> =>
+    portProbe !== undefined &&
     (await runCheck(portProbe, stop)).output.includes(CONNECTION_REFUSED);
   while (!stop.aborted && (await isRefused())) await runtime.sleep(STARTING_INTERVAL_MS, stop);
   for (let pauseMs = FIRST_PAUSE_MS; !stop.aborted; pauseMs *= BACKOFF_FACTOR) {

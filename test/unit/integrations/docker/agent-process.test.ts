@@ -234,6 +234,28 @@ test.concurrent('an assigned address that has failed returns only with the engin
   await catalogue.becomes('web', 'HEALTHY');
 });
 
+test.concurrent.for([
+  ['a closed TCP port', 'tcp', '', 'UNHEALTHY'],
+  ['a UDP port', 'udp', '', 'HEALTHY'],
+  ['rollcall.test-port=false', 'tcp', 'false', 'HEALTHY'],
+] as const)('a passing HEALTHCHECK with %s', async ([, protocol, label, status]) => {
+  using host = await fixture();
+  host.server.close();
+  host.engine.play('web', host.port, (json) =>
+    json
+      .replaceAll(/(?<="IPAddress":")[\d.]+/g, '127.0.0.1')
+      .replaceAll('"bridge":', '"shop":')
+      .replaceAll('"8080/tcp"', `"${host.port}/${protocol}"`)
+      .replaceAll(
+        '"Labels":{',
+        `$&"rollcall.port":"${host.port}","rollcall.test-port":"${label}",`,
+      ),
+  );
+  const agent = host.start('--docker-network=shop');
+  await host.catalogue.becomes('web', status);
+  if (status === 'UNHEALTHY') await agent.prints('set the label rollcall.test-port to false');
+});
+
 test.concurrent('a healthy run stays in rotation while a restarted engine says `starting`', async () => {
   using host = await fixture();
   // The run must precede its registration, whatever the date of the recording.

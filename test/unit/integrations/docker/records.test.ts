@@ -77,6 +77,7 @@ test.each([
   ['weight', '0'],
   ['tag', 'x'],
   ['stop-signal', 'SIGNONE'],
+  ['test-port', 'never'],
   ['restart-timeout', 'soon'],
   ['restart-timeout', '-1'],
   ['restart-timeout', '61m'],
