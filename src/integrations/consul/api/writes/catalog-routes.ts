@@ -57,6 +57,7 @@ import {
   storedNode,
 } from './node-writes.ts';
 import { putService, rejectReservedName } from './put-service.ts';
+import { logRename, renameReason } from './rename-report.ts';
 import { removeFormerServices, servicesOfFormerName } from './stated-rename.ts';
 import { authorizeAll, type Plan, transact } from './transaction.ts';
 
@@ -126,8 +127,11 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
   const stored = storedNode(context, current)?.registration;
   const isElsewhere = stored !== undefined && meansOtherHost(context, call, stored, parsed);
   if (isElsewhere && (isKept || isAboutNode(parsed))) await rejectOtherHost(context, call, current);
-  const removal = renamed && !isKept ? await planRemoval(context, call, [renamed]) : undefined;
-  const replacement = former && nodeReplacement(context, call, former);
+  const before = renamed && storedNode(context, renamed)?.registration;
+  const reason = before && renameReason(context, definitionOf(before).name, parsed.node);
+  const removal =
+    renamed && !isKept ? await planRemoval(context, call, [renamed], reason) : undefined;
+  const replacement = former && nodeReplacement(context, call, former, reason);
   const needsNode = parsed.service !== undefined || serviceId === '' || nodeChecks.length > 0;
   const kept =
     skipNodeUpdate && needsNode ? await existingNode(context, current, parsed) : undefined;
@@ -151,11 +155,12 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
       ...(replacement ? [replacement] : []),
     ],
   });
+  if (reason !== undefined) logRename(context, call, reason);
   await removal?.run();
   if (isKept && replacement && owner.agent !== named.agent)
     await transact(context, call, replacement);
   await restoreStatuses(context, call, owner, { serviceId: NODE_SERVICE, checks: nodeChecks });
-  if (serviceId === '') return removeFormerServices(context, call, outdated);
+  if (serviceId === '') return removeFormerServices(context, call, outdated, parsed.node);
   const owners = { node: owner, service: ownerOfService(owner) };
   const copy = { ...node, taggedAddresses: undefined, isCopy: true };
   const onNode =
@@ -164,7 +169,7 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
       atOwnAddress(context, owners.service, parsed, { node: copy, isTrusted: false }));
   await registerService(context, call, owners.service, onNode ?? request);
   // Last, so that a service that moves with its node always has an instance.
-  await removeFormerServices(context, call, outdated);
+  await removeFormerServices(context, call, outdated, parsed.node);
 }
 
 /** A write with the permissions and the validation errors of the request's service. */

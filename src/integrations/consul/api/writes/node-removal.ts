@@ -24,6 +24,7 @@ export async function planRemoval(
   context: WriteContext,
   call: ConsulCall,
   owners: readonly Owner[],
+  reason = '',
 ): Promise<Removal> {
   const { registry, slicer } = context.node;
   const principal = await resolvePrincipal(context, call.caller);
@@ -35,7 +36,7 @@ export async function planRemoval(
     ({ namespace, instanceId }: InstanceRecord): Plan =>
     () => {
       const record = registry.get(namespace, instanceId);
-      return record && removeInstance(context, call, record);
+      return record && removeInstance(context, call, record, reason);
     };
   const isEmpty = records.length === 0;
   return {
@@ -50,7 +51,7 @@ export async function planRemoval(
       // Last, because a critical node keeps its instances out of rotation.
       for (const owner of owners) {
         if (storedNode(context, owner) !== undefined) {
-          const removed = transact(context, call, nodeRemoval(context, call, owner));
+          const removed = transact(context, call, nodeRemoval(context, call, owner, reason));
           await (isEmpty ? removed : removed.catch(ignoreDenial));
         }
         if (registry.agents.maintenanceOf(owner.namespace, owner.agent) !== undefined)

@@ -227,20 +227,20 @@ function scopeOfName(
 
 /** Unlike `nodeRemoval`, denies the removal of a hidden node, which would stay beside the new one. */
 export const nodeReplacement =
-  (context: ConsulContext, call: ConsulCall, owner: Owner): Plan =>
+  (context: ConsulContext, call: ConsulCall, owner: Owner, reason = ''): Plan =>
   (snapshot) => {
     const { principal } = snapshot;
     const stored = storedNode(context, owner);
     if (stored === undefined || isVisible(principal, stored.record))
-      return nodeRemoval(context, call, owner)(snapshot);
+      return nodeRemoval(context, call, owner, reason)(snapshot);
     throw missingPermission(principal.name, 'deregister', `${owner.namespace}/${NODE_SERVICE}`);
   };
 
 export const nodeRemoval =
-  (context: ConsulContext, call: ConsulCall, owner: Owner): Plan =>
+  (context: ConsulContext, call: ConsulCall, owner: Owner, reason = ''): Plan =>
   () => {
     const stored = storedNode(context, owner);
-    return stored && removeInstance(context, call, stored.record);
+    return stored && removeInstance(context, call, stored.record, reason);
   };
 
 /**

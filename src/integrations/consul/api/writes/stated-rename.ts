@@ -3,6 +3,7 @@
 import { CONSUL_SOURCE, isClientAgent } from '../../../../shared/model/consul/names.ts';
 import type { InstanceRecord } from '../../../../core/registry/index.ts';
 import type { Steps } from '../../../../shared/lib/time-slicing.ts';
+import { definitionOf } from '../../format/registration.ts';
 import type { NodeDefinition } from '../../format/requests.ts';
 import { candidatesOf } from '../entry-index.ts';
 import type { ConsulCall, ConsulContext } from '../route.ts';
@@ -10,6 +11,7 @@ import { removeInstance } from './instance-writes.ts';
 import { isVisible, type Owner, storedOf } from './lookup.ts';
 import { ignoreDenial } from './node-removal.ts';
 import { storedNode } from './node-writes.ts';
+import { logRename, renameReason } from './rename-report.ts';
 import { transact } from './transaction.ts';
 
 /** The services that state the node's ID under another name, if the ID is new to this name. */
@@ -42,12 +44,21 @@ export async function removeFormerServices(
   context: ConsulContext,
   call: ConsulCall,
   records: readonly InstanceRecord[],
+  node: NodeDefinition,
 ): Promise<void> {
-  for (const { namespace, instanceId, generation } of records) {
+  for (const former of records) {
+    const { namespace, instanceId, generation } = former;
+    const stated = storedOf(former)?.registration;
+    const reason = renameReason(context, stated ? definitionOf(stated).name : '', node);
     await transact(context, call, ({ principal }) => {
       const record = context.node.registry.get(namespace, instanceId);
       const isRemovable = record?.generation === generation && isVisible(principal, record);
-      return isRemovable ? removeInstance(context, call, record) : undefined;
+      if (!isRemovable) return undefined;
+      const write = removeInstance(context, call, record, reason);
+      return {
+        ...write,
+        submit: () => write.submit().then(() => logRename(context, call, reason)),
+      };
     }).catch(ignoreDenial);
   }
 }

@@ -16,6 +16,8 @@ test('status names the client, the key and the setting, but only with read:*', a
   );
   const nodes = async () => JSON.parse((await run('status --json')).out).nodes;
   expect(await nodes()).toMatchObject([{ problems: [], warnings: [expect.any(String)] }]);
-  await expect.poll(() => run('token bootstrap'), { timeout: 30_000 }).toMatchObject({ exitCode: 0 });
+  await expect
+    .poll(() => run('token bootstrap'), { timeout: 30_000 })
+    .toMatchObject({ exitCode: 0 });
   expect(await nodes()).toMatchObject([{ warnings: [] }]);
 });

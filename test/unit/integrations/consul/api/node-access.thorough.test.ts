@@ -306,3 +306,22 @@ test("a catalog service does not store a copy of its node's large metadata", asy
   expect(registry.get('default', 'ledger:db-1')?.encoded.length).toBeLessThan(500);
   expect((await get('ledger', 'catalog/service/ledger')).json).toMatchObject([{ NodeMeta }]);
 });
+
+test.for([
+  ['stated', false, 'db-2'],
+  ['stored', true, 'db-3'],
+  ['stored, with a long name,', true, '€'.repeat(80)],
+] as const)('history and the log name the rename of a %s node', async ([, isStored, name]) => {
+  const node = { ...DB_1, ID: 'template' };
+  if (isStored) await put('admin', 'catalog/register', node);
+  await put('admin', 'catalog/register', { ...node, Service });
+  const renamed = { ...node, Node: name, Service: { Service: 'app' } };
+  expect(await put('admin', 'catalog/register', renamed)).toBe('200 true');
+  const text = `Consul node ID "template" was renamed from "db-1" to "${name.slice(0, 64)}`;
+  const environment = { ROLLCALL_TOKEN: tokens.get('admin') ?? '' };
+  const { out } = await runAt(api.env.address, 'history --service ledger --json', { environment });
+  expect(out).toContain(JSON.stringify(text).slice(1, -1));
+  expect(api.logged.findLast(({ event }) => event === 'consul_node_renamed')).toMatchObject({
+    msg: expect.stringContaining(text),
+  });
+});
