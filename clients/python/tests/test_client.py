@@ -2,13 +2,18 @@
 
 import errno
 import socket
+import subprocess
+import sys
 import tempfile
 import threading
 import time
 import unittest
 from contextlib import suppress
+from importlib.metadata import requires
 from pathlib import Path
 from typing import Any
+
+import grpc
 
 from rollcall_client import (
     TLS,
@@ -73,11 +78,18 @@ class ClientTest(unittest.TestCase):
                         client.watch("a").instances(0.001)
                     codes.append(raised.exception.code)
                 self.assertEqual(repr(codes[-1]), "<StatusCode.UNAVAILABLE: (14, 'unavailable')>")
-                with suppress(ImportError):  # The oldest environment has no grpcio.
-                    import grpc
-
-                    self.assertIs(codes[-1], grpc.StatusCode.UNAVAILABLE)
+                self.assertIs(codes[-1], grpc.StatusCode.UNAVAILABLE)
                 self.assertEqual(sum("watch" in one.name for one in threading.enumerate()), 1)
+
+    def test_grpcio_is_installed_with_the_client_but_not_needed(self) -> None:
+        self.assertIn("grpcio>=1.49.1", requires("rollcall-client") or [])
+        program = (
+            "import sys; sys.modules['grpc'] = None\n"
+            "from rollcall_client._status import StatusCode\n"
+            "print(repr(StatusCode.UNAVAILABLE))"
+        )
+        output = subprocess.check_output([sys.executable, "-c", program], text=True)
+        self.assertEqual(output.strip(), repr(grpc.StatusCode.UNAVAILABLE))
 
     def test_closing_a_watch_leaves_an_equal_one_open(self) -> None:
         one, other = self.client.watch("payment"), self.client.watch("payment")
