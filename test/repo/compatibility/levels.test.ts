@@ -6,13 +6,22 @@ import * as levels from '../../../src/shared/model/command-levels.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 
 const page = readFileSync(join(repositoryRoot(), 'docs/reference/compatibility.md'), 'utf8');
-const rows = [...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \| [\da-f]{7} \|/gm)].map(
-  ([, level, release]) => ({ level: Number(level), release }),
-);
+const rows = [
+  ...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \| [\da-f]{7} \| ([\da-f]{7,}) \|/gm),
+].map(([, level, release, final]) => ({ level: Number(level), release, final }));
 
 test('every command level is documented with its release and commit', () => {
   expect(new Set(rows.map(({ level }) => level))).toEqual(new Set(Object.values(levels)));
   expect(rows).toHaveLength(levels.NEWEST_LEVEL);
+});
+
+test("a released level is final in its release's commit", () => {
+  const releases = [...page.matchAll(/^\| (0\.[1-9][\d.]+) \| ([\da-f]{7,}) \|$/gm)];
+  const commits = new Map(releases.map(([, release, commit]) => [release, commit]));
+  const released = rows.filter(({ release }) => commits.has(release));
+  expect(released.map(({ final }) => final)).toEqual(
+    released.map(({ release }) => commits.get(release)),
+  );
 });
 
 test('a release after 0.4.0 adds at most one level', () => {
