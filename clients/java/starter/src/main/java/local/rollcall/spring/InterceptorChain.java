@@ -12,7 +12,9 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.cloud.client.loadbalancer.BlockingLoadBalancerInterceptor;
 import org.springframework.cloud.client.loadbalancer.DeferringLoadBalancerInterceptor;
 import org.springframework.http.HttpRequest;
+import org.springframework.http.client.ClientHttpRequest;
 import org.springframework.http.client.ClientHttpRequestExecution;
+import org.springframework.http.client.ClientHttpRequestInitializer;
 import org.springframework.http.client.ClientHttpRequestInterceptor;
 import org.springframework.http.client.ClientHttpResponse;
 import org.springframework.web.client.RestClient;
@@ -44,12 +46,15 @@ record InterceptorChain(List<ClientHttpRequestInterceptor> rest, ClientHttpReque
     }
     Optional<Duration> timeout =
         Optional.ofNullable(CallScope.CURRENT.get()).flatMap(CallScope::remaining);
-    var exchange = new BlockingExchange(network, request, body);
-    return timeout.isPresent() ? exchange.sendWithin(timeout.get()) : exchange.send();
+    return timeout.isPresent()
+        ? BlockingExchange.sendWithin(timeout.get(), network, request, body)
+        : BlockingExchange.send(network, request, body);
   }
 
   /** Finds the end of the interceptors of load-balanced clients. */
   static final class Installer implements BeanPostProcessor {
+    private static final ClientHttpRequestInitializer OBSERVER = BlockingExchange::observe;
+
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
       if (bean instanceof ScopedObject) {
@@ -65,10 +70,11 @@ record InterceptorChain(List<ClientHttpRequestInterceptor> rest, ClientHttpReque
       return bean;
     }
 
-    private static void mark(RestTemplate template, HttpRequest request) {
+    private static void mark(RestTemplate template, ClientHttpRequest request) {
       List<ClientHttpRequestInterceptor> all = template.getInterceptors();
       if (!all.isEmpty() && isBalancer(all.get(all.size() - 1))) {
         request.getAttributes().put(ENDS_WITH_BALANCER, true);
+        BlockingExchange.observe(request);
       }
     }
 
@@ -106,7 +112,13 @@ record InterceptorChain(List<ClientHttpRequestInterceptor> rest, ClientHttpReque
       ClientHttpRequestInterceptor chain =
           (request, body, network) -> new InterceptorChain(all, network).execute(request, body);
       return proxy(
-          builder.clone().requestInterceptors(List::clear).requestInterceptor(chain).build(),
+          builder
+              .clone()
+              .requestInterceptors(List::clear)
+              .requestInterceptor(chain)
+              .requestInitializers(list -> list.remove(OBSERVER))
+              .requestInitializer(OBSERVER)
+              .build(),
           call ->
               call.getMethod().getName().equals("mutate")
                   ? chaining(
