@@ -18,7 +18,7 @@ export interface Release {
 }
 
 /** A set of dependencies in programs/pom.xml. */
-export type Profile = 'rollcall' | 'consul' | 'web' | 'callers' | 'gateway' | 'retry';
+export type Profile = 'rollcall' | 'consul' | 'web' | 'callers' | 'factories' | 'gateway' | 'retry';
 
 export const NEWEST: Release = { boot: '4.0.10', cloud: '2025.1.5' };
 
@@ -33,6 +33,7 @@ export const APPLICATIONS = {
 const OPTIONAL_SOURCES: Readonly<Record<string, readonly Profile[]>> = {
   OtherCallers: ['callers'],
   OtherExchanges: ['callers'],
+  RequestFactories: ['factories'],
   ServiceTls: ['callers', 'gateway'],
   GatewayTls: ['gateway'],
   HeldRequests: ['rollcall'],

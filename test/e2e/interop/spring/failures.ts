@@ -1,9 +1,11 @@
 // Instances that fail: the retries, circuit breaker and call policy of each type of client.
 import assert from 'node:assert/strict';
+import type { ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { freePorts } from '../../../support/free-ports.ts';
 import { eventually } from '../eventually.ts';
 import { build } from '../install.ts';
+import { post } from './application.ts';
 import type { Deployment, Scenario } from './deployment.ts';
 import {
   exchange,
@@ -114,10 +116,43 @@ export const ejection = forEachType(async (deployment, type) => {
     using bad = await serve(respond);
     await offer(deployment, good, bad);
     const request: Exchange = { ...POST, mode: 'limited' };
-    await Promise.all(Array.from({ length: 10 }, () => exchange(deployment, type, request)));
+    while (bad.received.length < 3)
+      await Promise.all(Array.from({ length: 10 }, () => exchange(deployment, type, request)));
     assert.deepEqual(await failuresOf(deployment, type, request), []);
   }
 });
+
+/** Each request starts once the previous one has a response, or has reached the frozen instance. */
+export const accumulation = forEachType(async (deployment, type) => {
+  const held: ServerResponse[] = [];
+  let arrival = Promise.withResolvers<void>();
+  using good = await serve(ok);
+  using frozen = await serve((response) => {
+    held.push(response);
+    arrival.resolve();
+  });
+  await offer(deployment, good, frozen);
+  const calls: Promise<string>[] = [];
+  while (calls.length < 30) {
+    arrival = Promise.withResolvers();
+    const call = exchange(deployment, type, POST);
+    calls.push(call);
+    await Promise.race([call, arrival.promise]);
+  }
+  for (const response of held) response.end('ok');
+  assert.deepEqual([...new Set(await Promise.all(calls))], ['200 ok']);
+  assert.ok(held.length <= 3, `${type}: the frozen instance got ${held.length} of 30 requests`);
+});
+
+export const noInstance: Scenario = async (deployment) => {
+  const caller = await deployment.provider('rollcall.register=false');
+  const warning = 'No servers available for service: pay. See rollcall explain --service pay';
+  for (const type of ['RestTemplate', 'RestClient', 'RestTemplate'])
+    await assert.rejects(post(`${caller.url}/call/${type}/missing`));
+  await caller.stop();
+  assert.equal(caller.count(warning), 1);
+  return warning;
+};
 
 const echoContext: Respond = (response) => response.end(response.req.headers['x-context']);
 

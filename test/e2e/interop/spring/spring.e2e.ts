@@ -17,6 +17,7 @@ import * as differential from './differential.ts';
 import { EXCHANGE_ROUTES } from './exchange.ts';
 import * as failures from './failures.ts';
 import * as providers from './providers.ts';
+import * as factories from './request-factories.ts';
 import * as restarts from './restarts.ts';
 import * as traffic from './traffic.ts';
 
@@ -84,6 +85,8 @@ for (const release of RELEASES) {
     add('a timeout closes the connection', differential.cancellation, FULL);
     add('a processed POST or stream is not repeated', failures.processedRequests, FULL);
     add('an instance that fails or hangs is avoided', failures.ejection, FULL);
+    add('an instance whose requests accumulate is avoided', failures.accumulation, FULL);
+    add('a service without instances causes one warning', failures.noInstance, FULL);
     add('the call policy limits attempts and time, and keeps context', failures.callPolicy, FULL);
     add('calls leave a host that drops packets within their 3 s', failures.lostHost, FULL);
     add('a killed provider fails only requests in flight', traffic.killedProvider(false), FULL);
@@ -96,6 +99,13 @@ for (const release of RELEASES) {
     add('another starter or an invalid setting fails the startup', providers.failedStartups, FULL);
     add('a start in an outage is ready, and uses the cache file', providers.startInOutage, FULL);
     add('applications serve, start and stop in an outage of two minutes', traffic.outage, FULL);
+  });
+
+  describe(`Boot ${release.boot}, request factories`, FULL, () => {
+    const add = group(release, (deployment) => deployment.addCaller(factories.PROFILES, [SHOP]));
+    add("a policy's timeout keeps the state of the caller's thread", factories.threadState);
+    add("a policy's timeout aborts the request", factories.timeouts);
+    add('a property turns the call policy off', factories.ignoredPolicy);
   });
 
   describe(`Boot ${release.boot}, Spring Retry`, FULL, () => {

@@ -48,10 +48,10 @@ public final class Call {
   private boolean isOpen;
   private CompletableFuture<Outcome> outcome = completedFuture(Outcome.UNRELATED);
 
-  Call(Service service, InstanceTable table) {
+  Call(Service service, InstanceTable table, Wire.CallPolicy policy) {
     this.service = service;
     this.table = table;
-    policy = table.policy;
+    this.policy = policy;
     deadlineMs =
         Tasks.nowMs() + (policy.getTimeoutMs() > 0 ? policy.getTimeoutMs() : Tasks.FOREVER_MS);
     table.budget.recordRequest();
@@ -100,9 +100,9 @@ public final class Call {
       if (all.isEmpty()) {
         return null;
       }
-      Instance drawn = service.draw(all);
+      Instance drawn = service.choose(all);
       List<List<Instance>> better = alternatives(drawn);
-      return service.use(better.isEmpty() ? drawn : service.draw(better.get(0)));
+      return service.use(better.isEmpty() ? drawn : service.choose(better.get(0)));
     }
   }
 

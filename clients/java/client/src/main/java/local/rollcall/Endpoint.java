@@ -26,6 +26,9 @@ final class Endpoint {
   /** The highest number of an attempt that has passed its probe or received a response. */
   long lastAccepted;
 
+  /** The requests that it has lost because of its load; negative for those that it has gained. */
+  int credit;
+
   private final String host;
   private final int port;
   private volatile long reachableUntilMs = Long.MIN_VALUE;

@@ -15,6 +15,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import rollcall.client.Wire;
 
 /**
  * A local list of healthy instances, which keeps its contents while the registry is unavailable.
@@ -22,6 +23,7 @@ import java.util.function.Function;
 public final class Service {
   private static final long FIRST_LIST_MS = 10_000;
   private static final int MAX_IN_USE = 256;
+  private static final int MAX_CREDIT = 256;
   private static final long UNUSED_MS = 10_000;
   private static final long RESTART_MS = 3000;
 
@@ -76,7 +78,15 @@ public final class Service {
     if (confirmed == null) {
       instances();
     }
-    return new Call(this, table);
+    return new Call(this, table, table.policy);
+  }
+
+  /** Like {@link #call}, but as if the service had no call policy. */
+  public synchronized Call callWithoutPolicy() {
+    if (confirmed == null) {
+      instances();
+    }
+    return new Call(this, table, Wire.CallPolicy.getDefaultInstance());
   }
 
   /** Waits until the service has an instance, or throws a {@link RollcallException}. */
@@ -109,10 +119,14 @@ public final class Service {
    * {@link #call}, it does not wait for a successor.
    */
   public synchronized Pick pick() {
-    return use(draw(instances()));
+    return use(choose(instances()));
   }
 
-  Instance draw(List<Instance> instances) {
+  Instance choose(List<Instance> instances) {
+    return balance(draw(instances), instances);
+  }
+
+  private Instance draw(List<Instance> instances) {
     double point =
         ThreadLocalRandom.current().nextDouble()
             * instances.stream().mapToLong(Instance::weight).sum();
@@ -123,6 +137,47 @@ public final class Service {
       }
     }
     throw noInstance();
+  }
+
+  /**
+   * Returns an instance that was drawn by weight, or another candidate if requests accumulate at
+   * the drawn one. It gets those requests back later, so that weights hold over time.
+   */
+  public synchronized Instance balance(Instance drawn, List<Instance> candidates) {
+    Endpoint own = table.endpoint(drawn);
+    if (own.breaker.isOpen() || (own.credit >= 0 && inFlight.getOrDefault(drawn, 0) < 2)) {
+      return drawn;
+    }
+    List<Instance> others =
+        candidates.stream()
+            .filter(one -> !one.id().equals(drawn.id()) && table.contains(one))
+            .filter(one -> !table.endpoint(one).breaker.isOpen())
+            .toList();
+    if (others.isEmpty()) {
+      return drawn;
+    }
+    // Its own subset comes first, so that a frozen instance does not shift traffic to a canary.
+    List<Instance> peers =
+        others.stream().filter(one -> table.endpoint(one).subset.equals(own.subset)).toList();
+    Instance other = draw(peers.isEmpty() ? others : peers);
+    if (!isOverloaded(drawn, other)) {
+      other = draw(others);
+      if (own.credit >= 0 || table.endpoint(other).credit <= 0 || isOverloaded(other, drawn)) {
+        return drawn;
+      }
+    }
+    if (own.credit < MAX_CREDIT) {
+      own.credit++;
+      table.endpoint(other).credit--;
+    }
+    return other;
+  }
+
+  /** Returns whether one has more than twice the load of the other, relative to their weights. */
+  private boolean isOverloaded(Instance one, Instance other) {
+    long load = inFlight.getOrDefault(one, 0);
+    long otherLoad = inFlight.getOrDefault(other, 0);
+    return load > 1 && (load + 1) * other.weight() > 2 * (otherLoad + 1) * one.weight();
   }
 
   /**

@@ -120,8 +120,8 @@ final class CallScope {
   }
 
   /** Emits whether the service has an instance, after a wait if its last one is restarting. */
-  Mono<Boolean> awaitSuccessor(Service service) {
-    CompletableFuture<Boolean> successor = callOf(service).successor();
+  Mono<Boolean> awaitSuccessor(Call own) {
+    CompletableFuture<Boolean> successor = own.successor();
     if (successor.isDone()) {
       return Mono.just(successor.join());
     }
@@ -162,9 +162,9 @@ final class CallScope {
     return choices.stream().allMatch(one -> one.service == service && !one.isInFlight());
   }
 
-  Call callOf(Service service) {
+  Call callOf(Service service, boolean followsPolicy) {
     if (!call.isDone()) {
-      call.complete(service.call());
+      call.complete(followsPolicy ? service.call() : service.callWithoutPolicy());
     }
     return call.join();
   }

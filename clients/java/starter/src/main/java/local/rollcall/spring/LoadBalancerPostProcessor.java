@@ -1,6 +1,7 @@
 package local.rollcall.spring;
 
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import local.rollcall.Service;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
@@ -18,23 +19,22 @@ import org.springframework.util.function.SingletonSupplier;
  */
 final class LoadBalancerPostProcessor implements BeanPostProcessor {
   private final ObjectProvider<ServiceInstanceListSupplier> suppliers;
-  private final Supplier<Service> service;
+  private final UnaryOperator<ReactorServiceInstanceLoadBalancer> reserving;
 
   LoadBalancerPostProcessor(
-      ObjectProvider<ServiceInstanceListSupplier> suppliers, Supplier<Service> service) {
+      ObjectProvider<ServiceInstanceListSupplier> suppliers,
+      UnaryOperator<ReactorServiceInstanceLoadBalancer> reserving) {
     this.suppliers = suppliers;
-    this.service = service;
+    this.reserving = reserving;
   }
 
   @Override
   public Object postProcessAfterInitialization(Object bean, String name) {
     if (bean.getClass() == RoundRobinLoadBalancer.class) {
-      return new ReservingLoadBalancer(
-          new WeightedLoadBalancer(SingletonSupplier.of(() -> suppliers.getObject())), service);
+      return reserving.apply(
+          new WeightedLoadBalancer(SingletonSupplier.of(() -> suppliers.getObject())));
     }
-    return bean instanceof ReactorServiceInstanceLoadBalancer own
-        ? new ReservingLoadBalancer(own, service)
-        : bean;
+    return bean instanceof ReactorServiceInstanceLoadBalancer own ? reserving.apply(own) : bean;
   }
 
   /** Spring Cloud adds this to each of those contexts. */
@@ -43,9 +43,15 @@ final class LoadBalancerPostProcessor implements BeanPostProcessor {
     static LoadBalancerPostProcessor rollcallLoadBalancer(
         ObjectProvider<ServiceInstanceListSupplier> suppliers,
         ObjectProvider<RollcallDiscoveryClient> discovery,
+        ObjectProvider<CallerProperties> properties,
         Environment environment) {
       String name = LoadBalancerClientFactory.getName(environment);
-      return new LoadBalancerPostProcessor(suppliers, () -> discovery.getObject().watched(name));
+      Supplier<Service> service = () -> discovery.getObject().watched(name);
+      return new LoadBalancerPostProcessor(
+          suppliers,
+          own ->
+              new ReservingLoadBalancer(
+                  own, service, name, properties.getObject().followsPolicy(name)));
     }
   }
 }

@@ -1,9 +1,12 @@
 package local.rollcall.spring;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import local.rollcall.Call;
 import local.rollcall.Service;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.loadbalancer.DefaultResponse;
 import org.springframework.cloud.client.loadbalancer.Request;
@@ -22,19 +25,31 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
   /** An application's own supplier may keep offering an instance that has left. */
   private static final int MAX_CHOICES = 3;
 
+  private static final long WARNING_INTERVAL_NS = TimeUnit.MINUTES.toNanos(1);
+
   private final ReactorServiceInstanceLoadBalancer delegate;
   private final Supplier<Service> watched;
+  private final String name;
+  private final boolean followsPolicy;
+  private final AtomicLong nextWarningNs = new AtomicLong(System.nanoTime());
 
-  ReservingLoadBalancer(ReactorServiceInstanceLoadBalancer delegate, Supplier<Service> watched) {
+  ReservingLoadBalancer(
+      ReactorServiceInstanceLoadBalancer delegate,
+      Supplier<Service> watched,
+      String name,
+      boolean followsPolicy) {
     this.delegate = delegate;
     this.watched = watched;
+    this.name = name;
+    this.followsPolicy = followsPolicy;
   }
 
   @Override
   public Mono<Response<ServiceInstance>> choose(Request request) {
     CallScope blocking = CallScope.CURRENT.get();
     return Mono.deferContextual(
-        context -> choose(request, context.getOrDefault(CallScope.class, blocking), 1));
+            context -> choose(request, context.getOrDefault(CallScope.class, blocking), 1))
+        .doOnNext(this::warnIfEmpty);
   }
 
   private Mono<Response<ServiceInstance>> choose(Request request, CallScope outer, int round) {
@@ -52,7 +67,8 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
                 return Mono.just(response);
               }
               var scope = outer != null && outer.owns(first.service) ? outer : new CallScope();
-              return Flux.fromIterable(scope.callOf(first.service).alternatives(first.instance))
+              Call call = scope.callOf(first.service, followsPolicy);
+              return Flux.fromIterable(call.alternatives(first.instance))
                   .concatMap(group -> chooseAmong(request, Candidates.of(first.service, group)))
                   .next()
                   .defaultIfEmpty(first)
@@ -60,10 +76,23 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
             });
   }
 
+  /** Starts like the warning of Spring's own load balancer, which alerts may match. */
+  private void warnIfEmpty(Response<ServiceInstance> response) {
+    long dueNs = nextWarningNs.get();
+    if (!response.hasServer()
+        && System.nanoTime() - dueNs >= 0
+        && nextWarningNs.compareAndSet(dueNs, System.nanoTime() + WARNING_INTERVAL_NS)) {
+      LogFactory.getLog(ReservingLoadBalancer.class)
+          .warn(
+              "No servers available for service: %s. See rollcall explain --service %s"
+                  .formatted(name, RollcallDiscoveryClient.toLabel(name)));
+    }
+  }
+
   private Mono<Boolean> awaitSuccessor(CallScope scope) {
     Service service = watched.get();
     return service != null && service.peek().isPresent() && scope.owns(service)
-        ? scope.awaitSuccessor(service)
+        ? scope.awaitSuccessor(scope.callOf(service, followsPolicy))
         : Mono.just(false);
   }
 
@@ -82,7 +111,7 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
 
   private Mono<Response<ServiceInstance>> reserve(
       Request request, CallScope scope, RollcallServiceInstance chosen, int round) {
-    Call call = scope.callOf(chosen.service);
+    Call call = scope.callOf(chosen.service, followsPolicy);
     CompletableFuture<Boolean> selected = call.select(chosen.instance);
     // Suppliers and later filters may read the state of the caller's thread.
     boolean blocks = !Schedulers.isInNonBlockingThread();

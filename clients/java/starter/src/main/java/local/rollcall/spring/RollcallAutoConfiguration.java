@@ -30,7 +30,7 @@ import org.springframework.core.env.Environment;
     })
 @ConditionalOnDiscoveryEnabled
 @ConditionalOnProperty(name = "rollcall.enabled", matchIfMissing = true)
-@EnableConfigurationProperties(RollcallProperties.class)
+@EnableConfigurationProperties({RollcallProperties.class, CallerProperties.class})
 @LoadBalancerClients(defaultConfiguration = LoadBalancerPostProcessor.Registrar.class)
 public class RollcallAutoConfiguration {
   private static final String WEB_CLIENT =

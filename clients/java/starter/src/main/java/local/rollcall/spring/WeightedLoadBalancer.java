@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import local.rollcall.Instance;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.loadbalancer.DefaultResponse;
 import org.springframework.cloud.client.loadbalancer.EmptyResponse;
@@ -42,13 +43,30 @@ final class WeightedLoadBalancer implements ReactorServiceInstanceLoadBalancer {
     for (ServiceInstance instance : instances) {
       point -= weightOf(instance);
       if (point <= 0) {
+        ServiceInstance chosen = balance(instance, instances);
         if (source.get() instanceof SelectedInstanceCallback callback) {
-          callback.selectedServiceInstance(instance);
+          callback.selectedServiceInstance(chosen);
         }
-        return new DefaultResponse(instance);
+        return new DefaultResponse(chosen);
       }
     }
     return new EmptyResponse();
+  }
+
+  /** Stays within the offered instances, so that load overrides no zone preference or hint. */
+  private static ServiceInstance balance(ServiceInstance drawn, List<ServiceInstance> offered) {
+    if (!(drawn instanceof RollcallServiceInstance first)) {
+      return drawn;
+    }
+    List<RollcallServiceInstance> own =
+        offered.stream()
+            .filter(RollcallServiceInstance.class::isInstance)
+            .map(RollcallServiceInstance.class::cast)
+            .filter(one -> one.service == first.service)
+            .toList();
+    List<Instance> candidates = own.stream().map(one -> one.instance).toList();
+    Instance chosen = first.service.balance(first.instance, candidates);
+    return chosen == first.instance ? drawn : own.get(candidates.indexOf(chosen));
   }
 
   private static long weightOf(ServiceInstance instance) {
