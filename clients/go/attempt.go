@@ -45,6 +45,8 @@ func (v *view) pick(eligible func(*endpoint) bool) *attempt {
 		if e = t.draw(eligible); e == nil {
 			return nil
 		}
+	} else {
+		e = v.balance(e, eligible)
 	}
 	v.inFlight[targetOf(e.Instance)]++
 	return &attempt{view: v, endpoint: e, instance: e.Instance, began: now, epoch: v.epoch, isProbe: isProbe}
@@ -52,8 +54,7 @@ func (v *view) pick(eligible func(*endpoint) bool) *attempt {
 
 func anyEndpoint(*endpoint) bool { return true }
 
-// draw chooses by weight. The share of an endpoint that is not eligible stays in its subset if
-// possible, so that a failure does not shift traffic to a canary.
+// draw chooses an eligible endpoint by weight.
 func (t *table) draw(eligible func(*endpoint) bool) *endpoint {
 	n := len(t.endpoints)
 	if n == 0 {
@@ -64,6 +65,11 @@ func (t *table) draw(eligible func(*endpoint) bool) *endpoint {
 	if eligible(first) {
 		return first
 	}
+	return t.drawNear(first, eligible)
+}
+
+// drawNear prefers the subset of first, so that a failure does not shift traffic to a canary.
+func (t *table) drawNear(first *endpoint, eligible func(*endpoint) bool) *endpoint {
 	if e := t.scan(func(e *endpoint) bool { return e.subset == first.subset && eligible(e) }); e != nil {
 		return e
 	}

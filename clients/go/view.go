@@ -51,6 +51,7 @@ type endpoint struct {
 	lastResort bool          // The registry kept it in use after it failed, so it gets no probation.
 	remaining  time.Duration // Of its retention.
 	breaker    breaker
+	credit     int // The requests that it has lost because of its load; negative for those gained.
 }
 
 // A target includes the address, because an ID may move while requests to it are in flight.

@@ -1,4 +1,4 @@
-"""Chooses an instance by weight and circuit breaker, and records the outcome of its request."""
+"""Chooses an instance by weight, load and circuit breaker, and records the request's outcome."""
 
 import errno
 import os
@@ -13,6 +13,7 @@ from ._view import Instance, View
 _UNREACHABLE = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH)
 _MAX_CAUSES = 32
 _MAX_CANCELLATIONS = 3
+_MAX_CREDIT = 256
 
 
 def causes(error: BaseException | None) -> Iterator[BaseException]:
@@ -132,8 +133,45 @@ def pick(view: View, tried: Collection[str] = ()) -> Picked | None:
             usable = [one for one in untried if is_allowed(one)] or untried
             if not usable:
                 return None
-            # An ejected instance's share stays in its subset, so that a canary gets no more.
-            subset = view.record_of(drawn).subset
-            usable = [one for one in usable if view.record_of(one).subset == subset] or usable
-            [drawn] = rng.choices(usable, [one.weight for one in usable])
-        return Picked(view, drawn)
+            drawn = _draw_near(view, drawn, usable)
+        return Picked(view, _balance(view, drawn, tried))
+
+
+def _draw(instances: list[Instance]) -> Instance:
+    return rng.choices(instances, [one.weight for one in instances])[0]
+
+
+def _draw_near(view: View, first: Instance, usable: list[Instance]) -> Instance:
+    """A failing instance's share stays in its subset, so that a canary gets no more."""
+    subset = view.record_of(first).subset
+    return _draw([one for one in usable if view.record_of(one).subset == subset] or usable)
+
+
+def _balance(view: View, drawn: Instance, tried: Collection[str]) -> Instance:
+    """Avoids an instance whose requests accumulate. It gets them back later, so weights hold."""
+
+    def is_ejected(one: Instance) -> bool:
+        return one.id in view.breakers and bool(view.breakers[one.id].opened_at)
+
+    def is_overloaded(one: Instance, other: Instance) -> bool:
+        load, other_load = view.load_of(one), view.load_of(other)
+        return load > 1 and (load + 1) * other.weight > 2 * (other_load + 1) * one.weight
+
+    credit = view.credits[drawn.id]
+    if is_ejected(drawn) or (credit >= 0 and view.load_of(drawn) < 2):
+        return drawn
+    others = [
+        one
+        for one in view.instances
+        if one is not drawn and one.address not in tried and not is_ejected(one)
+    ]
+    if not others:
+        return drawn
+    other = _draw_near(view, drawn, others)
+    if not is_overloaded(drawn, other):
+        other = _draw(others)
+        if credit >= 0 or view.credits[other.id] <= 0 or is_overloaded(other, drawn):
+            return drawn
+    if credit < _MAX_CREDIT:
+        view.credits.update({drawn.id: 1, other.id: -1})
+    return other

@@ -84,6 +84,8 @@ class View:
         self.budget = RetryBudget()
         self.healthy: dict[str, Update] = {}
         self.breakers: dict[str, Breaker] = {}  # Only of healthy instances that have failed.
+        # The requests that an instance has lost because of its load; negative for those gained.
+        self.credits: Counter[str] = Counter()
         self.cumulative_weights: list[int] = []
         self.wait_until = -float("inf")  # Until then, requests are held for a successor.
         self.epoch = 0  # Counts those waits.
@@ -142,6 +144,7 @@ class View:
                 self.healthy[key] = update
             if not update.instance or update.generation != before.generation:
                 self.breakers.pop(key, None)
+                self.credits.pop(key, None)
             is_eligible = key in gone or not (before.is_last_resort or self._is_exempt)
             if not (update.has_failed and self.has_probation):
                 self._probations.pop(key, None)
@@ -175,6 +178,9 @@ class View:
             if probation.is_lost or not self.healthy:
                 self._publish()
                 self._on_unused()
+
+    def load_of(self, instance: Instance) -> int:
+        return self._in_flight[instance.id, instance.address]
 
     def hold(self, instance: Instance) -> None:
         self._in_flight[instance.id, instance.address] += 1

@@ -41,6 +41,8 @@ export interface Results {
   get: string;
   /** Sends a request to the service through the library's HTTP integration. POST sends "x". */
   call: { status: number; body: string };
+  /** Starts a `call` with the default load balancing, and does not wait for its response. */
+  start: null;
   /** Watches the service, and waits at most 5 s for an instance. */
   ready: null;
   /** From now on, logs "holding N" whenever the number of held requests changes. */

@@ -1,10 +1,12 @@
 // HTTP requests through each library: retries, circuit breakers and call policies.
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { Instance } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { freePorts, listenLocally } from '../../../support/free-ports.ts';
+import { print } from '../../../support/print.ts';
+import { TIMEOUT_MS } from '../eventually.ts';
 import type { Driver } from './driver.ts';
 import { Fixture, type Scenario } from './fixture.ts';
 
@@ -109,6 +111,35 @@ export const sentRequests: Scenario = async (setup) => {
       assert.deepEqual(await attemptsOf('POST'), [0, 1], `${client.name}: POST, ${service}`);
     });
   }
+};
+
+/** Each request starts once the previous one has reached an instance. */
+export const accumulation: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  const arrivals = new EventEmitter();
+  await using _ = await provide(fixture, 'pay', 'good', (response) =>
+    response.end(() => arrivals.emit(response.req.url ?? '')),
+  );
+  await using frozen = await provide(fixture, 'pay', 'frozen', (response) =>
+    arrivals.emit(response.req.url ?? ''),
+  );
+  await clients.watch('pay', ['frozen', 'good']);
+  const counts = await clients.each(async (client) => {
+    const path = `/${client.name}`;
+    for (let sent = 0; sent < 80; sent++) {
+      const arrival = once(arrivals, path, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+      await Promise.all([arrival, client.send('start', { service: 'pay', method: 'POST', path })]);
+    }
+    return [client.name, frozen.count(path)] as const;
+  });
+  const summary = `of 80 requests, the frozen instance got: ${counts.map((one) => one.join(' ')).join(', ')}`;
+  print(summary);
+  // Two, and two more for each response that a client has yet to read.
+  assert.ok(
+    counts.every(([, count]) => count <= 20),
+    summary,
+  );
 };
 
 export const callPolicy: Scenario = async (setup) => {

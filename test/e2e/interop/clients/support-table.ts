@@ -9,7 +9,7 @@ import type { Scenario, Setup } from './fixture.ts';
 import { only } from './installation.ts';
 import { cacheFile, learnedMembers } from './node-faults.ts';
 import { hostAndCheck } from './registration.ts';
-import { callPolicy, refusedConnections, sentRequests } from './requests.ts';
+import { accumulation, callPolicy, refusedConnections, sentRequests } from './requests.ts';
 import { heldRequests } from './restart.ts';
 import { missingPermission } from './settings.ts';
 
@@ -23,6 +23,7 @@ export const FEATURES: Readonly<Record<string, Scenario>> = {
   'Retry of refused connections': refusedConnections,
   'Retry of idempotent requests only': sentRequests,
   'Call policy': callPolicy,
+  'Avoidance of a frozen instance': accumulation,
   'Wait for a successor': heldRequests,
 };
 

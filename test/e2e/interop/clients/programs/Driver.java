@@ -16,6 +16,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import local.rollcall.Call;
 import local.rollcall.Check;
@@ -77,6 +78,7 @@ final class Driver {
       case "hold" -> held = watched.pick();
       case "release" -> held.close();
       case "reportHeld" -> reportHeld(watched);
+      case "start" -> new Thread(new FutureTask<>(() -> call(command))).start();
       case "close" -> client.close();
       case "call" -> {
         return call(command);

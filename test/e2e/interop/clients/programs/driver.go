@@ -163,6 +163,11 @@ func (d *driver) run(ctx context.Context, c command) (result any, err error) {
 		}
 		status, body, err := send(ctx, d.transport, c.Method, "http://"+c.Service+c.Path)
 		return map[string]any{"status": status, "body": body}, err
+	case "start":
+		if d.transport == nil {
+			d.transport = newTransport(d)
+		}
+		go send(context.Background(), d.transport, c.Method, "http://"+c.Service+c.Path)
 	case "close":
 		err = d.client.Close()
 	default:

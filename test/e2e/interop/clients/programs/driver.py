@@ -58,6 +58,12 @@ class Driver:
 
         return Session(self.client)
 
+    @cached_property
+    def background(self) -> asyncio.AbstractEventLoop:
+        loop = asyncio.new_event_loop()
+        threading.Thread(target=loop.run_forever, daemon=True).start()
+        return loop
+
     def report_held(self, service: rollcall_client.Service) -> None:
         last = 0
         while True:
@@ -83,6 +89,10 @@ class Driver:
         match op:
             case "call":
                 return await self.call(**args)
+            case "start" if ASYNC:
+                asyncio.run_coroutine_threadsafe(self.call(**args), self.background)
+            case "start":
+                threading.Thread(target=asyncio.run, args=[self.call(**args)], daemon=True).start()
             case "ready":
                 self.watched = self.client.watch(**args)
                 await self.watched.aready(5) if ASYNC else self.watched.ready(5)

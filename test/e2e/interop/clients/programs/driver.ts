@@ -48,6 +48,10 @@ const commands: Record<Op, (args: Arguments) => unknown> = {
     });
     return { status: response.status, body: await response.text() };
   },
+  start({ service = '', method = 'GET', path = '/' }) {
+    const response = client.service(service).fetch(path, { method });
+    response.then((one) => one.text()).catch(log);
+  },
   async ready({ service = '' }) {
     watched = client.service(service);
     await watched.ready({ signal: AbortSignal.timeout(5000) }).catch(() => watched.pick());
