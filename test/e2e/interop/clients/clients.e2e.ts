@@ -15,6 +15,7 @@ import * as java from './java-package.ts';
 import * as faults from './node-faults.ts';
 import * as python from './python.ts';
 import * as registration from './registration.ts';
+import { weightsUnderLoad } from './requests.ts';
 import * as restart from './restart.ts';
 import * as settings from './settings.ts';
 import { FEATURES, supportTable, verifyRow } from './support-table.ts';
@@ -117,6 +118,7 @@ describe.concurrent('this release', () => {
   test('support table: has one row for each feature', () =>
     expect([...supportTable().keys()]).toEqual(Object.keys(FEATURES)));
   for (const [name, run] of [...ANY_RELEASE, ...THIS_RELEASE]) test(name, () => run(setup));
+  test('weights hold under load', FULL, () => weightsUnderLoad(setup));
 
   const javaTest = test.runIf(process.env['CLIENTS']?.includes('java') ?? true);
   javaTest('Java: the programs of the guide call each other, and deregister', () =>

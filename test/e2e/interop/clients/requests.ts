@@ -1,5 +1,6 @@
 // HTTP requests through each library: retries, circuit breakers and call policies.
 import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -140,6 +141,33 @@ export const accumulation: Scenario = async (setup) => {
     counts.every(([, count]) => count <= 20),
     summary,
   );
+};
+
+/** Each instance responds after a random number of later requests, so loads differ by chance. */
+export const weightsUnderLoad: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  const arrivals = new EventEmitter();
+  const held: ServerResponse[] = [];
+  const respond: Respond = (response) => {
+    held.push(response);
+    if (held.length > 6) held.splice(randomInt(held.length), 1)[0]?.end();
+    arrivals.emit('request');
+  };
+  await using light = await provide(fixture, 'pay', 'light', respond, { weight: 100 });
+  await using _ = await provide(fixture, 'pay', 'heavy', respond, { weight: 400 });
+  await clients.watch('pay', ['heavy', 'light']);
+  for (const client of clients.all) {
+    const path = `/${client.name}`;
+    for (let sent = 0; sent < 2000; sent++) {
+      const arrival = once(arrivals, 'request', { signal: AbortSignal.timeout(TIMEOUT_MS) });
+      await Promise.all([arrival, client.send('start', { service: 'pay', method: 'POST', path })]);
+    }
+    const summary = `${client.name}: a fifth of the weight got ${light.count(path)} of 2000 requests`;
+    print(summary);
+    // More than four standard deviations.
+    assert.ok(Math.abs(light.count(path) - 400) < 80, summary);
+  }
 };
 
 export const callPolicy: Scenario = async (setup) => {

@@ -1,5 +1,6 @@
 // Instances that fail: the retries, circuit breaker and call policy of each type of client.
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { freePorts } from '../../../support/free-ports.ts';
@@ -125,24 +126,41 @@ export const ejection = forEachType(async (deployment, type) => {
 /** Each request starts once the previous one has a response, or has reached the frozen instance. */
 export const accumulation = forEachType(async (deployment, type) => {
   const held: ServerResponse[] = [];
-  let arrival = Promise.withResolvers<void>();
+  const arrivals = new EventEmitter();
   using good = await serve(ok);
   using frozen = await serve((response) => {
     held.push(response);
-    arrival.resolve();
+    arrivals.emit('request');
   });
   await offer(deployment, good, frozen);
   const calls: Promise<string>[] = [];
   while (calls.length < 30) {
-    arrival = Promise.withResolvers();
+    const arrival = once(arrivals.removeAllListeners(), 'request');
     const call = exchange(deployment, type, POST);
     calls.push(call);
-    await Promise.race([call, arrival.promise]);
+    await Promise.race([call, arrival]);
   }
   for (const response of held) response.end('ok');
   assert.deepEqual([...new Set(await Promise.all(calls))], ['200 ok']);
-  assert.ok(held.length <= 3, `${type}: the frozen instance got ${held.length} of 30 requests`);
+  // Two, and two more for each response that the caller has yet to read.
+  assert.ok(held.length <= 6, `${type}: the frozen instance got ${held.length} of 30 requests`);
 });
+
+const jittered: Respond = (response) => setTimeout(() => response.end(), 40 * Math.random());
+
+/** With few requests in flight, chance often makes one instance look overloaded. */
+export const weightsUnderLoad: Scenario = async (deployment) => {
+  using light = await serve(jittered);
+  using heavy = await serve(jittered);
+  await deployment.put(light.port, { weight: 100 });
+  await deployment.put(heavy.port, { weight: 400 });
+  await deployment.lists(light, heavy);
+  const send = (): Promise<string[]> => failuresOf(deployment, 'RestTemplate', POST, 125);
+  assert.deepEqual((await Promise.all(Array.from({ length: 8 }, send))).flat(), []);
+  const summary = `a fifth of the weight got ${light.received.length} of 1000 requests`;
+  assert.ok(Math.abs(light.received.length - 200) <= 15, summary);
+  return summary;
+};
 
 export const noInstance: Scenario = async (deployment) => {
   const caller = await deployment.provider('rollcall.register=false');

@@ -86,6 +86,7 @@ for (const release of RELEASES) {
     add('a processed POST or stream is not repeated', failures.processedRequests, FULL);
     add('an instance that fails or hangs is avoided', failures.ejection, FULL);
     add('an instance whose requests accumulate is avoided', failures.accumulation, FULL);
+    add('weights hold for equally fast instances under load', failures.weightsUnderLoad, FULL);
     add('a service without instances causes one warning', failures.noInstance, FULL);
     add('the call policy limits attempts and time, and keeps context', failures.callPolicy, FULL);
     add('calls leave a host that drops packets within their 3 s', failures.lostHost, FULL);
