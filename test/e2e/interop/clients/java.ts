@@ -25,7 +25,9 @@ export function maven(cwd: string, command: string): Promise<void> {
 
 export function digestOfSources(directory: string): string {
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-  const sources = files.filter((file) => /^(?!.*target\/).*\.(java|xml|imports|txt)$/.test(file));
+  const sources = files.filter((file) =>
+    /^(?!.*target\/).*\.(java|xml|imports|factories|txt)$/.test(file),
+  );
   return digestOf(directory, ...sources.toSorted());
 }
 

@@ -18,7 +18,15 @@ export interface Release {
 }
 
 /** A set of dependencies in programs/pom.xml. */
-export type Profile = 'rollcall' | 'consul' | 'web' | 'callers' | 'factories' | 'gateway' | 'retry';
+export type Profile =
+  | 'rollcall'
+  | 'consul'
+  | 'web'
+  | 'callers'
+  | 'factories'
+  | 'gateway'
+  | 'retry'
+  | 'config';
 
 export const NEWEST: Release = { boot: '4.0.10', cloud: '2025.1.5' };
 

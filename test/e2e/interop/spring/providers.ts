@@ -67,7 +67,7 @@ export const secureServer: Scenario = async (deployment) => {
     `management.server.port=${managementPort}`,
     'management.server.address=127.0.0.1',
     'management.server.base-path=/manage',
-    ...propertiesIn('guides/spring.md', 'check-actuator'),
+    ...propertiesIn('guides/spring.md', 'check-path'),
   );
   await deployment.lists(provider);
   const { instances } = await deployment.admin.listInstances({ selector: { services: ['pay'] } });
@@ -85,7 +85,7 @@ export const startInOutage: Scenario = async (deployment) => {
   const file = join(directory.path, 'lists');
   const shared = [`rollcall.cache-file=${file}`, 'rollcall.instance.service=cart'];
   const first = await deployment.provider(...shared);
-  await first.prints('set rollcall.instance.check-actuator');
+  await first.prints('set rollcall.instance.check-path=/actuator/health/readiness');
   await post(`${first.url}/call/RestTemplate/saved`);
   await first.stop();
   assert.ok(existsSync(file));

@@ -15,6 +15,7 @@ import * as callers from './callers.ts';
 import { Deployment, type Scenario } from './deployment.ts';
 import * as differential from './differential.ts';
 import { EXCHANGE_ROUTES } from './exchange.ts';
+import * as existing from './existing-applications.ts';
 import * as failures from './failures.ts';
 import * as providers from './providers.ts';
 import * as factories from './request-factories.ts';
@@ -134,6 +135,15 @@ for (const release of RELEASES) {
     add('a GET moves after a 503, and a POST after a refusal', failures.retries);
     add('a processed POST or stream is not repeated', failures.processedRequests);
     add('a certificate may name the service', (one) => differential.tlsNames(one, ca));
+  });
+
+  describe(`Boot ${release.boot}, existing applications`, FULL, () => {
+    const add = group(release, () => Promise.resolve());
+    add("a shared health indicator does not fail the guide's check", existing.sharedIndicator);
+    add('a switch of an absent starter has a warning', existing.leftoverSwitches);
+    add('the Registration bean describes the instance', existing.registrationBean);
+    add('a monitor lists unhealthy instances, and calls none', existing.monitor);
+    add('the config server is found through the registry', existing.configServer);
   });
 
   describe(`Boot ${release.boot}, Spring Cloud Consul`, FULL, () => {

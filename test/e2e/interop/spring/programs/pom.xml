@@ -105,5 +105,14 @@
         </dependency>
       </dependencies>
     </profile>
+    <profile>
+      <id>config</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.springframework.cloud</groupId>
+          <artifactId>spring-cloud-starter-config</artifactId>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>

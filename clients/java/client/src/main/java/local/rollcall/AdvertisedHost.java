@@ -8,14 +8,23 @@ import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
+import java.util.function.Supplier;
 
 /** Chooses the address at which other hosts reach this one. */
 final class AdvertisedHost {
+  private static final long PREDICTION_MS = 5000;
+
   private AdvertisedHost() {}
 
   /** Returns the given host, unless it is empty or a wildcard. The bound address may be null. */
   static String choose(Nodes nodes, String given, InetAddress bound) {
+    return choose(nodes, given, bound, () -> members(nodes, Tasks.FOREVER_MS));
+  }
+
+  private static String choose(
+      Nodes nodes, String given, InetAddress bound, Supplier<Collection<String>> members) {
     String host = given.replaceAll("^\\[|]$", "");
     boolean isWildcard =
         InetAddresses.isInetAddress(host) && InetAddresses.forString(host).isAnyLocalAddress();
@@ -28,7 +37,7 @@ final class AdvertisedHost {
     }
     // An endpoint on loopback may be one node of a larger cluster, so the members count too.
     List<String> addresses = new ArrayList<>(nodes.configured);
-    addresses.addAll(Members.addressesOf(nodes.call(Rpc.STATUS, Tasks.FOREVER_MS)));
+    addresses.addAll(members.get());
     for (String address : addresses) {
       InetAddress local = routeTo(HostAndPort.fromString(address));
       if (local == null || local.isLoopbackAddress() || local.isAnyLocalAddress()) {
@@ -46,6 +55,25 @@ final class AdvertisedHost {
       return InetAddresses.toAddrString(local);
     }
     return isBound ? InetAddresses.toAddrString(bound) : "127.0.0.1";
+  }
+
+  /** Uses only the configured endpoints if the registry does not respond in time. */
+  static String predict(Nodes nodes, String given, InetAddress bound) {
+    return choose(
+        nodes,
+        given,
+        bound,
+        () -> {
+          try {
+            return members(nodes, PREDICTION_MS);
+          } catch (RollcallException e) {
+            return List.of();
+          }
+        });
+  }
+
+  private static Collection<String> members(Nodes nodes, long timeoutMs) {
+    return Members.addressesOf(nodes.call(Rpc.STATUS, timeoutMs));
   }
 
   /** Connecting a UDP socket selects a route, and sends nothing. Returns null without a route. */

@@ -3,6 +3,7 @@ package local.rollcall;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -48,6 +49,7 @@ final class InstanceTable {
 
   private final String port;
   private final Map<String, Entry> entries = new TreeMap<>();
+  private final Map<String, Instance> notHealthy = new TreeMap<>();
   private final Set<String> standbys = new HashSet<>();
 
   /** The healthy instances that the current message has drained or deregistered. */
@@ -73,6 +75,18 @@ final class InstanceTable {
               .toList();
     }
     return listed;
+  }
+
+  /** An instance on probation is both listed and not healthy, and appears once. */
+  Map<Instance, Boolean> registered() {
+    Map<Instance, Boolean> all = new LinkedHashMap<>();
+    Map<String, Instance> others = new TreeMap<>(notHealthy);
+    for (Instance one : list()) {
+      all.put(one, true);
+      others.remove(one.id());
+    }
+    others.values().forEach(one -> all.put(one, false));
+    return all;
   }
 
   boolean hasHealthy() {
@@ -119,6 +133,7 @@ final class InstanceTable {
   /** Removes the instances that a complete state lacks. */
   void retain(List<Wire.Change> state, boolean hasLostState) {
     standbys.clear();
+    notHealthy.clear();
     Map<String, Entry> missing = new HashMap<>(entries);
     state.forEach(change -> missing.remove(change.getInstance().getInstanceId()));
     missing.forEach(
@@ -134,6 +149,7 @@ final class InstanceTable {
   }
 
   void apply(Wire.Change change) {
+    trackNotHealthy(change);
     Wire.Instance record = change.getInstance();
     String id = record.getInstanceId();
     Entry before = entries.remove(id);
@@ -164,6 +180,17 @@ final class InstanceTable {
       entries.put(id, new Entry(before.instance, before.endpoint, state, sinceMs));
     }
     listed = null;
+  }
+
+  private void trackNotHealthy(Wire.Change change) {
+    Wire.Instance record = change.getInstance();
+    notHealthy.remove(record.getInstanceId());
+    if (change.getKind() == Wire.Change.Kind.PUT && record.getStatus() != Wire.Status.HEALTHY) {
+      Instance instance = Instance.of(record, port);
+      if (instance.port() != 0) {
+        notHealthy.put(instance.id(), instance);
+      }
+    }
   }
 
   private void depart(Entry entry) {

@@ -42,6 +42,11 @@ public final class Registration implements AutoCloseable {
     return lease.record.getInstanceId();
   }
 
+  /** Returns the instance's host. A default one is empty until a node has responded. */
+  public String host() {
+    return lease.record.getHost();
+  }
+
   /** Returns the fencing token of the latest registration, or 0 before the first. */
   public long generation() {
     return lease.generation;

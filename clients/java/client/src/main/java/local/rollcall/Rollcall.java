@@ -6,6 +6,7 @@ import com.google.common.hash.Hashing;
 import com.google.common.net.InetAddresses;
 import com.google.common.util.concurrent.Uninterruptibles;
 import java.lang.System.Logger;
+import java.net.InetAddress;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.time.Duration;
@@ -64,6 +65,17 @@ public final class Rollcall implements AutoCloseable {
     registrations.add(registration);
     registration.start();
     return registration;
+  }
+
+  /**
+   * Returns the host that a registration would get. Waits for the registry for at most 5 s.
+   *
+   * @param host as for {@link Definition#host}, or empty
+   * @param bound the address on which the server listens, or null for all
+   * @throws RollcallException if that is loopback, and the registry is on another host
+   */
+  public String advertisedHost(String host, InetAddress bound) {
+    return AdvertisedHost.predict(nodes, host, bound);
   }
 
   /** Returns whether a call has failed at every configured node, and none has succeeded since. */

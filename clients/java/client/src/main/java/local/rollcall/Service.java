@@ -73,6 +73,20 @@ public final class Service {
     return confirmed == null || isOutdated ? Optional.empty() : Optional.of(table.list());
   }
 
+  /**
+   * Like {@link #instances}, with the starting, unhealthy and draining ones too, for a monitor. The
+   * value is true for an instance that may receive requests.
+   */
+  public synchronized Map<Instance, Boolean> registered() {
+    instances();
+    return table.registered();
+  }
+
+  /** Returns {@link #registered} without blocking; empty while {@link #peek} is. */
+  public synchronized Optional<Map<Instance, Boolean>> peekRegistered() {
+    return peek().map(list -> table.registered());
+  }
+
   /** Starts a request that avoids failing instances. Blocks only until the first list. */
   public synchronized Call call() {
     if (confirmed == null) {

@@ -25,6 +25,16 @@ record HealthPath(String prefix, String base, String health) {
     return isHealth && !path.startsWith(prefix + "/") ? prefix + path : path;
   }
 
+  /** Returns the path of the readiness group, as a value for check-path. */
+  String readiness() {
+    return base + health + "/readiness";
+  }
+
+  /** Returns whether a check of this path includes every health indicator. */
+  boolean isWhole(String path) {
+    return resolve(path).replaceAll("/*(\\?.*)?$", "").equals(resolve(null));
+  }
+
   private static String segment(Binder binder, String name, String fallback) {
     String bare = binder.bind(name, String.class).orElse(fallback).replaceAll("^/+|/+$", "");
     return bare.isEmpty() ? "" : "/" + bare;

@@ -8,15 +8,27 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import org.apache.commons.logging.LogFactory;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
 import org.springframework.core.env.Environment;
+import org.springframework.util.ClassUtils;
 
 /** Finds the properties of other libraries, and warns about those of a replaced starter. */
 final class OtherProperties {
   private static final List<String> REPLACED =
       List.of("spring.cloud.consul.discovery", "eureka.instance", "eureka.client");
+
+  /** Each switch, with a class of the starter that it turns off. */
+  private static final Map<String, String> SWITCHES =
+      Map.of(
+          "eureka.client.enabled",
+          "org.springframework.cloud.netflix.eureka.EurekaClientAutoConfiguration",
+          "spring.cloud.consul.enabled",
+          "org.springframework.cloud.consul.ConsulAutoConfiguration",
+          "spring.cloud.consul.discovery.enabled",
+          "org.springframework.cloud.consul.discovery.ConsulDiscoveryClient");
 
   /** By a pattern for the name without punctuation, so that environment variables match too. */
   private static final Map<String, String> REPLACEMENTS =
@@ -54,9 +66,17 @@ final class OtherProperties {
   }
 
   static void warn(Environment environment) {
+    SWITCHES.forEach(
+        (name, starter) -> {
+          String value = Binder.get(environment).bind(name, String.class).orElse("");
+          if (value.equalsIgnoreCase("false") && !ClassUtils.isPresent(starter, null)) {
+            LogFactory.getLog(OtherProperties.class)
+                .warn(name + "=false is ignored: use rollcall.enabled=false");
+          }
+        });
     for (String prefix : REPLACED) {
       Set<String> names = below(environment, prefix);
-      // This one turns off a starter that is still a dependency.
+      // This one is among the switches.
       names.remove("enabled");
       for (String name : names) {
         String bare = name.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]", "");

@@ -1,6 +1,7 @@
 package local.rollcall.spring;
 
 import java.time.Duration;
+import java.util.Optional;
 import local.rollcall.Definition;
 import local.rollcall.Lifecycle;
 import local.rollcall.Registration;
@@ -43,13 +44,18 @@ final class RegistrationLifecycle
   private final ApplicationContext context;
   private volatile boolean running;
   private boolean ready;
-  private Registration registration;
+  private volatile Registration registration;
 
   RegistrationLifecycle(
       Rollcall client, RollcallProperties properties, ApplicationContext context) {
     this.client = client;
     this.properties = properties;
     this.context = context;
+  }
+
+  /** Is empty until the registry has confirmed the instance, and during the shutdown. */
+  Optional<Registration> registered() {
+    return Optional.ofNullable(registration).filter(one -> one.generation() != 0);
   }
 
   /** Higher phases stop first. The web server's graceful shutdown has DEFAULT_PHASE - 1024. */

@@ -14,6 +14,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.cloud.client.CommonsClientAutoConfiguration;
 import org.springframework.cloud.client.ConditionalOnDiscoveryEnabled;
 import org.springframework.cloud.client.ReactiveCommonsClientAutoConfiguration;
+import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.loadbalancer.annotation.LoadBalancerClients;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEventPublisher;
@@ -31,7 +32,8 @@ import org.springframework.core.env.Environment;
 @ConditionalOnDiscoveryEnabled
 @ConditionalOnProperty(name = "rollcall.enabled", matchIfMissing = true)
 @EnableConfigurationProperties({RollcallProperties.class, CallerProperties.class})
-@LoadBalancerClients(defaultConfiguration = LoadBalancerPostProcessor.Registrar.class)
+@LoadBalancerClients(
+    defaultConfiguration = {LoadBalancerPostProcessor.Registrar.class, UsableInstances.class})
 public class RollcallAutoConfiguration {
   private static final String WEB_CLIENT =
       "org.springframework.web.reactive.function.client.WebClient";
@@ -66,8 +68,8 @@ public class RollcallAutoConfiguration {
 
   @Bean
   RollcallDiscoveryClient rollcallDiscoveryClient(
-      Rollcall client, ApplicationEventPublisher events) {
-    return new RollcallDiscoveryClient(client, events);
+      Rollcall client, ApplicationEventPublisher events, RollcallProperties properties) {
+    return new RollcallDiscoveryClient(client, events, properties.includeUnhealthy());
   }
 
   @Bean
@@ -89,6 +91,17 @@ public class RollcallAutoConfiguration {
   RegistrationLifecycle rollcallRegistration(
       Rollcall client, RollcallProperties properties, ApplicationContext context) {
     return new RegistrationLifecycle(client, properties, context);
+  }
+
+  @Bean
+  @ConditionalOnBean(RegistrationLifecycle.class)
+  @ConditionalOnMissingBean(ServiceInstance.class)
+  RollcallRegistration rollcallOwnInstance(
+      Rollcall client,
+      RollcallProperties properties,
+      Environment environment,
+      RegistrationLifecycle lifecycle) {
+    return new RollcallRegistration(client, properties, environment, lifecycle);
   }
 
   @Bean

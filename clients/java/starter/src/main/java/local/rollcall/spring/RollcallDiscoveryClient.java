@@ -33,6 +33,7 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
 
   private final Rollcall client;
   private final ApplicationEventPublisher events;
+  private final boolean includeUnhealthy;
 
   /** Omits names that are not registered, of which there may be any number. */
   private final Map<String, Service> watched = new ConcurrentHashMap<>();
@@ -42,9 +43,11 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
   private volatile Disposable polling;
   private int skipped;
 
-  RollcallDiscoveryClient(Rollcall client, ApplicationEventPublisher events) {
+  RollcallDiscoveryClient(
+      Rollcall client, ApplicationEventPublisher events, boolean includeUnhealthy) {
     this.client = client;
     this.events = events;
+    this.includeUnhealthy = includeUnhealthy;
   }
 
   /** Service names are DNS labels, so Order_Api and ORDER-API both mean order-api. */
@@ -70,9 +73,20 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
     String name = toLabel(serviceId);
     Service service = client.watch(name);
     List<ServiceInstance> instances = new ArrayList<>();
-    service
-        .instances()
-        .forEach(one -> instances.add(new RollcallServiceInstance(serviceId, service, one)));
+    if (includeUnhealthy) {
+      service
+          .registered()
+          .forEach(
+              (one, isListed) ->
+                  instances.add(
+                      isListed
+                          ? new RollcallServiceInstance(serviceId, service, one)
+                          : new RollcallServiceInstance.Unlisted(serviceId, service, one)));
+    } else {
+      service
+          .instances()
+          .forEach(one -> instances.add(new RollcallServiceInstance(serviceId, service, one)));
+    }
     watched.compute(
         name, (key, before) -> !instances.isEmpty() || exists(name, service) ? service : null);
     return Candidates.among(instances);
@@ -123,7 +137,14 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
       return;
     }
     skipped = 0;
-    events.publishEvent(new HeartbeatEvent(this, List.of(catalog, localLists())));
+    events.publishEvent(new HeartbeatEvent(this, List.of(catalog, localLists(), monitored())));
+  }
+
+  private List<Map<Instance, Boolean>> monitored() {
+    return watched.values().stream()
+        .filter(service -> includeUnhealthy)
+        .flatMap(service -> service.peekRegistered().stream())
+        .toList();
   }
 
   private Map<String, List<Instance>> localLists() {

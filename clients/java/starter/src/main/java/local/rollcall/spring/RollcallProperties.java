@@ -3,11 +3,14 @@ package local.rollcall.spring;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import local.rollcall.Check;
 import local.rollcall.Config;
 import local.rollcall.Definition;
+import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.Binder;
@@ -30,6 +33,7 @@ record RollcallProperties(
     String tlsCert,
     String tlsKey,
     String cacheFile,
+    @DefaultValue("false") boolean includeUnhealthy,
     @DefaultValue("15s") Duration drainTimeout,
     @DefaultValue InstanceProperties instance) {
 
@@ -63,24 +67,17 @@ record RollcallProperties(
   /** Returns null for an application without a port. */
   Definition toDefinition(ApplicationContext context) {
     Environment environment = context.getEnvironment();
-    Integer serverPort = environment.getProperty("local.server.port", Integer.class);
-    Integer port = instance.port != null ? instance.port : serverPort;
+    Integer port = port(environment);
     if (port == null || port < 0) {
       return null;
     }
-    String name =
-        instance.service != null
-            ? instance.service
-            : environment.getProperty("spring.application.name");
+    String name = serviceName(environment);
     if (name == null) {
       throw new IllegalStateException(
           "the service has no name: set spring.application.name, or rollcall.register=false");
     }
     Binder binder = Binder.get(environment);
-    InetAddress bound = binder.bind("server.address", InetAddress.class).orElse(null);
-    boolean secure = usesTls(binder, "server.ssl", false);
-    Integer managementPort = environment.getProperty("local.management.port", Integer.class);
-    boolean hasOwnPort = managementPort != null && !managementPort.equals(serverPort);
+    InetAddress bound = boundAddress(environment);
     Definition definition =
         new Definition(RollcallDiscoveryClient.toLabel(name), new InetSocketAddress(bound, port))
             .id(instance.id)
@@ -92,9 +89,7 @@ record RollcallProperties(
             .ttl(instance.ttl)
             .tags(instance.tags)
             .ports(instance.ports)
-            .metadata(secure ? Map.of("secure", "true") : Map.of())
-            .metadata(hasOwnPort ? Map.of("management.port", "" + managementPort) : Map.of())
-            .metadata(instance.metadata);
+            .metadata(metadata(environment));
     if (instance.restartTimeout != null) {
       try {
         definition.restartTimeout(instance.restartTimeout);
@@ -102,26 +97,86 @@ record RollcallProperties(
         throw new IllegalStateException("rollcall.instance.restart-timeout: " + e.getMessage(), e);
       }
     }
-    if (hasCheck(context.containsBean("healthEndpoint"))) {
-      var path = HealthPath.of(binder, hasOwnPort, context.containsBean("servletContext"));
+    Integer managementPort = ownManagementPort(environment);
+    var path =
+        HealthPath.of(binder, managementPort != null, context.containsBean("servletContext"));
+    boolean hasActuator = context.containsBean("healthEndpoint");
+    if (hasActuator) {
+      warnAboutCheck(path);
+    }
+    if (hasCheck(hasActuator)) {
       Check check = Check.http(path.resolve(instance.checkPath));
-      if (hasOwnPort) {
+      if (managementPort != null) {
         check.port(managementPort);
       }
+      boolean secure = usesTls(binder, "server.ssl", false);
       definition.check(usesTls(binder, "management.server.ssl", secure) ? check.tls() : check);
     }
     return definition;
   }
 
+  /** Returns null for an application without a name. */
+  String serviceName(Environment environment) {
+    return instance.service != null
+        ? instance.service
+        : environment.getProperty("spring.application.name");
+  }
+
+  /** Returns null until a web server has started, unless the port is set. */
+  Integer port(Environment environment) {
+    return instance.port != null ? instance.port : localPort(environment, "server");
+  }
+
+  Map<String, String> metadata(Environment environment) {
+    Map<String, String> metadata = new HashMap<>();
+    if (usesTls(Binder.get(environment), "server.ssl", false)) {
+      metadata.put("secure", "true");
+    }
+    Integer managementPort = ownManagementPort(environment);
+    if (managementPort != null) {
+      metadata.put("management.port", managementPort.toString());
+    }
+    metadata.putAll(instance.metadata);
+    return metadata;
+  }
+
+  /** Returns null for a server that listens on all addresses. */
+  static InetAddress boundAddress(Environment environment) {
+    return Binder.get(environment).bind("server.address", InetAddress.class).orElse(null);
+  }
+
+  private static Integer ownManagementPort(Environment environment) {
+    Integer port = localPort(environment, "management");
+    return Objects.equals(port, localPort(environment, "server")) ? null : port;
+  }
+
+  private static Integer localPort(Environment environment, String server) {
+    return environment.getProperty("local." + server + ".port", Integer.class);
+  }
+
+  private void warnAboutCheck(HealthPath path) {
+    Log log = LogFactory.getLog(RollcallProperties.class);
+    String remedy =
+        "set rollcall.instance.check-path="
+            + path.readiness()
+            + " and management.endpoint.health.probes.enabled=true";
+    if (instance.checkPath == null && instance.checkActuator == null) {
+      log.warn(
+          "the instance stays healthy while it cannot serve requests: "
+              + remedy
+              + ", or set rollcall.instance.check-actuator=false if that is intended");
+    } else if (hasCheck(true) && path.isWhole(instance.checkPath)) {
+      log.warn(
+          "the check covers all of Actuator's health, so one shared health indicator can remove"
+              + " every instance of the service: "
+              + remedy
+              + ", or protect the service with rollcall protect");
+    }
+  }
+
   private boolean hasCheck(boolean hasActuator) {
     if (instance.checkPath != null) {
       return true;
-    }
-    if (instance.checkActuator == null && hasActuator) {
-      LogFactory.getLog(RollcallProperties.class)
-          .warn(
-              "the instance stays healthy while Actuator reports DOWN: set"
-                  + " rollcall.instance.check-actuator to true, or to false if that is intended");
     }
     boolean isWanted = Boolean.TRUE.equals(instance.checkActuator);
     if (isWanted && !hasActuator) {

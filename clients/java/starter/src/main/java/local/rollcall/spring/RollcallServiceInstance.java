@@ -29,10 +29,14 @@ class RollcallServiceInstance implements ServiceInstance {
     return instance.id();
   }
 
-  /** Spring puts the host into URIs as it is, so an IPv6 address has brackets. */
   @Override
   public String getHost() {
-    return instance.host().contains(":") ? "[" + instance.host() + "]" : instance.host();
+    return inUri(instance.host());
+  }
+
+  /** Spring puts the host into URIs as it is, so an IPv6 address has brackets. */
+  static String inUri(String host) {
+    return host.contains(":") ? "[" + host + "]" : host;
   }
 
   @Override
@@ -51,12 +55,16 @@ class RollcallServiceInstance implements ServiceInstance {
     return URI.create((isSecure() ? "https://" : "http://") + instance.address());
   }
 
-  /** Includes the zone, for Spring's zone preference. */
   @Override
   public Map<String, String> getMetadata() {
-    Map<String, String> metadata = new HashMap<>(instance.metadata());
-    if (!instance.zone().isEmpty()) {
-      metadata.putIfAbsent("zone", instance.zone());
+    return withZone(instance.metadata(), instance.zone());
+  }
+
+  /** Includes the zone, for Spring's zone preference. */
+  static Map<String, String> withZone(Map<String, String> given, String zone) {
+    Map<String, String> metadata = new HashMap<>(given);
+    if (!zone.isEmpty()) {
+      metadata.putIfAbsent("zone", zone);
     }
     return metadata;
   }
@@ -76,5 +84,12 @@ class RollcallServiceInstance implements ServiceInstance {
   @Override
   public String toString() {
     return getInstanceId() + " at " + instance.address();
+  }
+
+  /** An instance that a monitor sees, and that must receive no load-balanced request. */
+  static final class Unlisted extends RollcallServiceInstance {
+    Unlisted(String serviceId, Service service, Instance instance) {
+      super(serviceId, service, instance);
+    }
   }
 }
