@@ -10,8 +10,8 @@ import { DEFAULT_VIRTUAL_RANGE } from '../../src/shared/lib/ipv4.ts';
 import { type Random, seededRandom } from '../../src/shared/lib/random.ts';
 import { NODE_SERVICE, nodeRecordId } from '../../src/shared/model/stored-node.ts';
 import { decodeChunk, encodeChunk } from '../../src/core/ports/snapshot-stream.ts';
-import { PERMISSIONS } from '../../src/core/registry/access/access-rule.ts';
-import type { FollowNode } from '../../src/core/registry/command.ts';
+import { PERMISSIONS } from '../../src/core/registry/model/access-rule.ts';
+import type { FollowNode } from '../../src/core/registry/model/command.ts';
 import {
   type Command,
   type CommandBody,

@@ -74,6 +74,8 @@ const BELOW_MODEL: ReadonlySet<string> = new Set(['lib', 'schema', 'raft']);
 const SUBFOLDER_ORDER: Readonly<Record<string, string>> = {
   'core/node': `runtime peers requests state leases watches history drains callers checks members
     snapshots disk loop status lifecycle .`,
+  'core/registry': `instance model codec catalog state access health agents routing protection
+    definitions commands queries .`,
   api: 'listener auth validation handlers . grpc|http',
 };
 

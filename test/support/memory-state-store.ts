@@ -14,7 +14,7 @@ import type {
 import type { StoredRecord } from '../../src/core/registry/index.ts';
 import { markerMismatch } from '../../src/core/storage/state/sealed-marker.ts';
 import { verifySnapshot } from '../../src/core/storage/state/state-validation.ts';
-import { compareBytewise } from '../../src/core/registry/byte-order.ts';
+import { compareBytewise } from '../../src/core/registry/instance/byte-order.ts';
 import { hashOfRecords } from './records-hash.ts';
 
 type Last = Omit<StateBatch, 'records'>;

@@ -4,7 +4,7 @@ import { logIndex, nodeId, revision, term } from '../../src/shared/lib/ids.ts';
 import type { Hello, Member, PeerFrame } from '../../src/core/ports/peer-protocol.ts';
 import { PROTOCOL_VERSION } from '../../src/core/ports/peer-protocol.ts';
 import type { Message } from '../../src/core/raft/index.ts';
-import { viewOf } from '../../src/core/registry/access/view.ts';
+import { viewOf } from '../../src/core/registry/model/view.ts';
 import { key, sampleBodies } from './sample-commands.ts';
 import { callerFrames } from './caller-frames.ts';
 

@@ -4,7 +4,7 @@
 // Without this path, batches register a fifth fewer instances per second (`bench bulk`).
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
 import type { RegisterItem } from '../../core/registry/index.ts';
-import { allocateTransient } from '../../core/registry/record-memory.ts';
+import { allocateTransient } from '../../core/registry/instance/record-memory.ts';
 import { hostProblem } from '../../shared/model/values/host.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { defaultTtlMs, defaultWeight } from '../../shared/model/instance/defaults.ts';

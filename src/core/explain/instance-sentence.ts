@@ -103,7 +103,7 @@ export function describeInstance(
 
 /**
  * Returns every reason why the instance gets no traffic, in the precedence order of
- * core/registry/health/status.ts.
+ * core/registry/instance/status.ts.
  */
 function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cause[] {
   const { lifecycle, maintenance, ttlMs } = record;

@@ -130,7 +130,7 @@ export interface Hello extends MemberIdentity {
    */
   readonly newestFrame?: number;
   /**
-   * Highest command level supported (core/registry/command-level.ts). Old nodes omit it and support
+   * Highest command level supported (core/registry/model/command-level.ts). Old nodes omit it and support
    * only level 1.
    */
   readonly commandLevel?: number;

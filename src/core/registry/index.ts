@@ -1,7 +1,7 @@
 // Public API of the replicated state machine. apply(command) returns a result and changes, and is
 // pure: no clock, I/O or randomness.
-export type * from './command.ts';
-export type * from './contract.ts';
+export type * from './model/command.ts';
+export type * from './catalog/contract.ts';
 export { AGENT_BATCH } from './agents/agents.ts';
 export { isExpiredNode } from './agents/stored-nodes.ts';
 export {
@@ -9,16 +9,16 @@ export {
   EMPTY_GRPC_TARGET,
   EMPTY_HTTP_TARGET,
 } from '../../shared/model/instance/stored-check.ts';
-export { summarizeBody, requireKnownLevel } from './command-level.ts';
+export { summarizeBody, requireKnownLevel } from './model/command-level.ts';
 export {
   commandBodyCodec,
   decodeCommand,
   encodeCommand,
   fingerprintOf,
-} from './codec/command-codec.ts';
+} from './commands/command-codec.ts';
 export { registerItems, requiredLevel, specOf } from './commands/command-table.ts';
-export { isDnsRule, resourceOf, type Rule, type RuleScope } from './access/access-rule.ts';
-export { losesAccess, removedRules, scopesWith } from './access/narrowing.ts';
+export { isDnsRule, resourceOf, type Rule, type RuleScope } from './model/access-rule.ts';
+export { losesAccess, removedRules, scopesWith } from './model/narrowing.ts';
 export {
   apiViewOf,
   allows,
@@ -30,7 +30,7 @@ export {
   isExpired,
   isOperator,
   type Credential,
-} from './access/grant.ts';
+} from './model/grant.ts';
 export type { GrantChange } from './codec/grant-change-codec.ts';
 export {
   ACCESS_CONTROL_ENABLED_KEY,
@@ -47,14 +47,14 @@ export {
   type Protection,
   type Subset,
   withEffectivePolicy,
-} from './definitions/definition.ts';
-export { MAX_RULES_BYTES, maxDefinitions } from './definitions/capacity.ts';
+} from './model/definition.ts';
+export { MAX_RULES_BYTES, maxDefinitions } from './routing/capacity.ts';
 export { MAX_MEMBERS_PER_DEFINITION } from './definitions/legacy/members.ts';
-export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
-export { isLastResort } from './catalog.ts';
-export { ownStatus, recordCondition } from './health/status.ts';
-export { addressOwnerOf } from './codec/address-owner.ts';
-export { addressResultOf, hasAgent, hasLostAddress } from './health/address-check.ts';
+export type { DefinitionTable, VersionedDefinition } from './queries/definition-table.ts';
+export { isLastResort } from './catalog/catalog.ts';
+export { ownStatus, recordCondition } from './instance/status.ts';
+export { addressOwnerOf } from './instance/address-owner.ts';
+export { addressResultOf, hasAgent, hasLostAddress } from './instance/address-check.ts';
 export { findReportedCheck } from './health/health.ts';
 export {
   awaitsHeartbeat,
@@ -66,9 +66,9 @@ export {
   removalTimeOf,
   removalTimeoutOf,
   stateOf,
-} from './health/instance-state.ts';
-export { CANDIDATE_PROBE, isAtOwnAddress } from './protection/evidence.ts';
-export { heartbeatInterval, sharedInterval } from './heartbeat-interval.ts';
+} from './instance/instance-state.ts';
+export { CANDIDATE_PROBE, isAtOwnAddress } from './health/evidence.ts';
+export { heartbeatInterval, sharedInterval } from './instance/heartbeat-interval.ts';
 export {
   type DecodedInstance,
   decodeEndpoint,
@@ -77,10 +77,10 @@ export {
   encodeBody,
   type EndpointFields,
   withLastHeartbeat,
-} from './codec/instance-codec.ts';
+} from './instance/instance-codec.ts';
 export { lifecycleOfStatus, parseInstance } from './commands/register-item.ts';
-export { withValidText } from './codec/valid-text.ts';
-export { BLOCK_CHANGES } from './journal/journal.ts';
+export { withValidText } from './instance/valid-text.ts';
+export { BLOCK_CHANGES } from './state/journal.ts';
 export { instanceBefore, type JournalEntry, loadBlockEntries } from './codec/journal-codec.ts';
 export { createRegistry, type Registry, registryDefaults } from './registry.ts';
 export { createRegistryLoader } from './registry-loader.ts';
@@ -91,23 +91,28 @@ export {
   matches,
   type Selector,
   STATUSES,
-} from './selector.ts';
-export { isInScope, UndoOverlay, type PinnedRevision, type PinScope } from './pinned-revision.ts';
+} from './model/selector.ts';
+export {
+  isInScope,
+  UndoOverlay,
+  type PinnedRevision,
+  type PinScope,
+} from './catalog/pinned-revision.ts';
 export {
   type Hash64,
   hashRecord,
   stateHasher,
   type StateHasher,
   type MetaWithoutHash,
-} from './state-hash.ts';
+} from './model/state-hash.ts';
 export { redact, secretScope, visibleBody } from './access/redaction.ts';
-export { type VisibleRegistry, visibleRegistry } from './access/visible-registry.ts';
+export { type VisibleRegistry, visibleRegistry } from './visible-registry.ts';
 export {
   type PresentedCredentials,
   type Authentication,
   resolveGrant,
 } from './access/authentication.ts';
-export type * from './types.ts';
+export type * from './instance/types.ts';
 export {
   canSee,
   canSeeInstance,
@@ -115,19 +120,19 @@ export {
   canSeeAnyIn,
   type View,
   viewOf as viewOfScopes,
-} from './access/view.ts';
+} from './model/view.ts';
 export { isKnownService, mayLookUp } from './lookup-scope.ts';
-export type { ServiceCount, ServiceCounts } from './service-counts.ts';
-export { noSuchInstance, noSuchInstanceAt, rejectionError } from './rejection-error.ts';
-export type * from './access/grant-command.ts';
+export type { ServiceCount, ServiceCounts } from './queries/service-counts.ts';
+export { noSuchInstance, noSuchInstanceAt, rejectionError } from './model/rejection-error.ts';
+export type * from './model/grant-command.ts';
 export { manages, MAX_ISSUED_RULES } from './access/delegation.ts';
-export { MAX_PREVIOUS_TOKENS, overlapEndMs, usesPreviousToken } from './access/rotation.ts';
+export { MAX_PREVIOUS_TOKENS, overlapEndMs, usesPreviousToken } from './model/rotation.ts';
 export { derivedGrants } from './access/leak.ts';
-export { type LimitUse, WARNING_FRACTION } from './limit-use.ts';
-export { reservesShares } from './shares.ts';
+export { type LimitUse, WARNING_FRACTION } from './queries/limit-use.ts';
+export { reservesShares } from './model/shares.ts';
 export {
   isElectionLease,
   isOutsiderRecord,
   isStandbyRecord,
   restartTimeoutOfRecord,
-} from './codec/body-scan.ts';
+} from './instance/body-scan.ts';

@@ -1,6 +1,6 @@
 // Checks the target of a lookup: a service, or '*' in place of the service or its namespace.
-import type { RuleScope } from './access/access-rule.ts';
-import { canSee, canSeeAnyIn, type View } from './access/view.ts';
+import type { RuleScope } from './model/access-rule.ts';
+import { canSee, canSeeAnyIn, type View } from './model/view.ts';
 import type { Registry } from './registry.ts';
 
 /** False if the view hides the whole target. */

@@ -5,15 +5,15 @@ import { linkMembers } from './definitions/legacy/members.ts';
 import { assert, InvariantError } from '../../shared/lib/assert.ts';
 import { revision } from '../../shared/lib/ids.ts';
 import { loadFlag } from './agents/agent-flags.ts';
-import { deduplicationLoader, emptyDeduplicationTable } from './deduplication.ts';
-import { addInstance, emptyCatalog, findService, type InstanceEntry } from './catalog.ts';
-import type { LoadedRegistry, RegistryLoader } from './contract.ts';
-import { emptyGrants, loadAccessRecord } from './access/grants.ts';
-import { emptyDefinitions, loadDefinedService, queueAll } from './definitions/defined-services.ts';
-import { loadLoggedChange } from './definitions/definition-log.ts';
+import { deduplicationLoader, emptyDeduplicationTable } from './state/deduplication.ts';
+import { addInstance, emptyCatalog, findService, type InstanceEntry } from './catalog/catalog.ts';
+import type { LoadedRegistry, RegistryLoader } from './catalog/contract.ts';
+import { emptyGrants, loadAccessRecord } from './state/grants.ts';
+import { emptyDefinitions, loadDefinedService, queueAll } from './state/defined-services.ts';
+import { loadLoggedChange } from './state/definition-log.ts';
 import { DELETED_VERSIONS_SCOPE } from './codec/definition-codec.ts';
-import { emptyJournal, journalLoader } from './journal/journal.ts';
-import { emptyOverrides, overridesLoader } from './health/overrides.ts';
+import { emptyJournal, journalLoader } from './state/journal.ts';
+import { emptyOverrides, overridesLoader } from './state/overrides.ts';
 import {
   instanceKey,
   loadInstance,
@@ -22,14 +22,14 @@ import {
   RANGE_KEY,
   type RecordKey,
 } from './codec/record-codec.ts';
-import { emptyProtection, loadProtectionRecord } from './protection/protection-state.ts';
-import { emptyTracker, hashLoadedRecord } from './record-tracker.ts';
-import { allocateRecord } from './record-memory.ts';
-import { currentHash, type RegistryState } from './registry-state.ts';
+import { emptyProtection, loadProtectionRecord } from './state/protection-state.ts';
+import { emptyTracker, hashLoadedRecord } from './catalog/record-tracker.ts';
+import { allocateRecord } from './instance/record-memory.ts';
+import { currentHash, type RegistryState } from './state/registry-state.ts';
 import { noteLoadedRecord } from './agents/stored-nodes.ts';
-import type { RegistryMeta, StoredRecord } from './types.ts';
-import { addressesLoader } from './addresses/address-records.ts';
-import { emptyAddresses } from './addresses/virtual-addresses.ts';
+import type { RegistryMeta, StoredRecord } from './instance/types.ts';
+import { addressesLoader } from './state/address-records.ts';
+import { emptyAddresses } from './state/virtual-addresses.ts';
 
 interface RemovalRecord {
   readonly rawKey: string;

@@ -4,12 +4,12 @@ import { assert } from '../../shared/lib/assert.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { runSteps, type Steps } from '../../shared/lib/time-slicing.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
-import { grantTable } from './access/grants.ts';
-import type { View } from './access/view.ts';
+import { grantTable } from './state/grants.ts';
+import type { View } from './model/view.ts';
 import { type AgentTable, agentTable } from './agents/agents.ts';
-import { applyCommand, raiseLevel, type StateMachine } from './apply.ts';
-import { hasHealthy, findInstance, findService } from './catalog.ts';
-import type { ApplyResult, CommandBody, RegisterItem, RegistryLimits } from './command.ts';
+import { applyCommand, raiseLevel, type StateMachine } from './commands/apply.ts';
+import { hasHealthy, findInstance, findService } from './catalog/catalog.ts';
+import type { ApplyResult, CommandBody, RegisterItem, RegistryLimits } from './model/command.ts';
 import { noopResult } from './commands/command-table.ts';
 import type {
   WriteIdentity,
@@ -23,30 +23,35 @@ import type {
   StoredRegistry,
   ServicePosition,
   VirtualAddressTable,
-} from './contract.ts';
-import { type DefinitionTable, definitionTable } from './definitions/definition-table.ts';
-import { findRecord, isUnchanged } from './dry-run.ts';
-import { journalIndex } from './journal/journal-search.ts';
-import { markOpenBlockDirty } from './journal/journal.ts';
-import { type LimitUse, nearLimits } from './limit-use.ts';
-import { namesIn, visibleNames } from './names.ts';
-import { type PinnedRevision, pinFromChanges } from './pinned-revision.ts';
-import { type ProtectionTable, protectionTable } from './protection/protection-table.ts';
-import { listInstances, listServices, onlyUnhealthy, type ServicePage } from './query.ts';
-import { takeDirtyRecords } from './record-tracker.ts';
+} from './catalog/contract.ts';
+import { type DefinitionTable, definitionTable } from './queries/definition-table.ts';
+import { findRecord, isUnchanged } from './commands/dry-run.ts';
+import { journalIndex } from './queries/journal-search.ts';
+import { markOpenBlockDirty } from './state/journal.ts';
+import { type LimitUse, nearLimits } from './queries/limit-use.ts';
+import { namesIn, visibleNames } from './queries/names.ts';
+import { type PinnedRevision, pinFromChanges } from './catalog/pinned-revision.ts';
+import { type ProtectionTable, protectionTable } from './queries/protection-table.ts';
+import { listInstances, listServices, onlyUnhealthy, type ServicePage } from './queries/query.ts';
+import { takeDirtyRecords } from './catalog/record-tracker.ts';
 import { createRegistryLoader, emptyState, takeLoadedState } from './registry-loader.ts';
-import { currentHash, type RegistryState, metaWithoutHash } from './registry-state.ts';
-import { deduplicatedResult } from './retries.ts';
+import { currentHash, type RegistryState, metaWithoutHash } from './state/registry-state.ts';
+import { deduplicatedResult } from './commands/retries.ts';
 import { scrubber } from './scrub.ts';
-import type { Selector } from './selector.ts';
+import type { Selector } from './model/selector.ts';
 import {
   countServices,
   type EmptyServiceCount,
   listEmptyServices,
   type ServiceCounts,
-} from './service-counts.ts';
-import type { RevisionChanges, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
-import { virtualAddressTable } from './addresses/virtual-address-table.ts';
+} from './queries/service-counts.ts';
+import type {
+  RevisionChanges,
+  InstanceRecord,
+  RegistryMeta,
+  StoredRecord,
+} from './instance/types.ts';
+import { virtualAddressTable } from './queries/virtual-address-table.ts';
 
 /** Time-sliced queries at one revision, for catalogues of any size. */
 interface SteppedQueries {

@@ -1,20 +1,20 @@
 // The memory scrubber. It rehashes all replicated records a few at a time, so that memory
 // corruption shows up in the state hash that nodes compare (guarantee G12).
-import { grantRecords } from './access/grants.ts';
+import { grantRecords } from './state/grants.ts';
 import { storeChange, storeDefinition } from './codec/definition-codec.ts';
-import { definedServices } from './definitions/defined-services.ts';
+import { definedServices } from './state/defined-services.ts';
 import {
   instanceKey,
   serviceKey,
   storeAgentMaintenance,
   storeService,
 } from './codec/record-codec.ts';
-import { protectionRecords } from './protection/protection-state.ts';
-import { type RecordHash, verifyRecord } from './record-tracker.ts';
-import { slabCompactor, storedBytes } from './record-memory.ts';
-import type { RegistryState } from './registry-state.ts';
-import type { InstanceRecord } from './types.ts';
-import { addressRecords } from './addresses/address-records.ts';
+import { protectionRecords } from './state/protection-state.ts';
+import { type RecordHash, verifyRecord } from './catalog/record-tracker.ts';
+import { slabCompactor, storedBytes } from './instance/record-memory.ts';
+import type { RegistryState } from './state/registry-state.ts';
+import type { InstanceRecord } from './instance/types.ts';
+import { addressRecords } from './state/address-records.ts';
 
 interface MemoryRecord {
   readonly key: string;

@@ -3,8 +3,8 @@ import { guarded, inArea, patch, type Mutant, tests } from '../mutant.ts';
 
 const access = inArea('access');
 const tenants = tests('unit/api/tenants.thorough.test.ts');
-const grants = tests('unit/core/registry/access/grants.test.ts');
-const retries = tests('unit/core/registry/retries.thorough.test.ts');
+const grants = tests('unit/core/registry/state/grants.test.ts');
+const retries = tests('unit/core/registry/commands/retries.thorough.test.ts');
 const streams = tests('unit/api/grpc/access.thorough.test.ts');
 
 export const accessMutants: readonly Mutant[] = [
@@ -25,7 +25,7 @@ export const accessMutants: readonly Mutant[] = [
   access(
     'GetInstance ignores the visible scope',
     tenants,
-    'core/registry/access/visible-registry.ts',
+    'core/registry/visible-registry.ts',
     'return record && canSeeInstance(view, record) ? record : undefined;',
     'return record;',
   ),
@@ -107,21 +107,21 @@ export const accessMutants: readonly Mutant[] = [
   access(
     'a request_id used by another principal is revealed',
     [tenants, grants],
-    'core/registry/retries.ts',
+    'core/registry/commands/retries.ts',
     "if (isSameGrant) return { kind: 'requestIdReused', revision: state.revision };",
     "return { kind: 'requestIdReused', revision: state.revision };",
   ),
   access(
     'a previously denied write is applied once per token that retries it',
     retries,
-    'core/registry/retries.ts',
+    'core/registry/commands/retries.ts',
     'if (hasFingerprintKeys && tookEffect(state, result))',
     'if (!hasFingerprintKeys && tookEffect(state, result))',
   ),
   access(
     'a retry by another principal reveals the outcome',
     retries,
-    'core/registry/retries.ts',
+    'core/registry/commands/retries.ts',
     'if (grant !== undefined && specOf(body).canSeeResult?.(grant, body, first.serviceName)) {',
     'if (grant !== undefined) {',
   ),
@@ -135,7 +135,7 @@ export const accessMutants: readonly Mutant[] = [
   access(
     'a write through a lagging node uses a revoked grant',
     guarded,
-    'core/registry/access/grants.ts',
+    'core/registry/state/grants.ts',
     '  grants.byNumber.delete(number);\n',
     '',
   ),

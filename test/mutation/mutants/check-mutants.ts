@@ -14,7 +14,7 @@ export const checkMutants: readonly Mutant[] = [
   checks(
     'an instance keeps the check results of its old address',
     tests('unit/core/registry/health/health.test.ts', 'unit/core/registry/model.thorough.test.ts'),
-    'core/registry/health/registered-health.ts',
+    'core/registry/commands/registered-health.ts',
     'const isSameAddress = old.host === now.host && old.port === now.port;',
     'const isSameAddress = true;',
   ),

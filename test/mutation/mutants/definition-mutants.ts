@@ -23,14 +23,14 @@ export const definitionMutants: readonly Mutant[] = [
   definitions(
     'copies are not indexed by their original',
     simulation,
-    'core/registry/catalog.ts',
+    'core/registry/catalog/catalog.ts',
     'indexCopy(catalog, namespace, entry, 1);',
     'void 0;',
   ),
   definitions(
     'a put skips the records that are newer than its scan',
     simulation,
-    'core/registry/definitions/selection.ts',
+    'core/registry/routing/selection.ts',
     'entry.record.revision > scan.revision',
     'false',
   ),

@@ -14,14 +14,14 @@ export const journalMutants: readonly Mutant[] = [
   journal(
     'the journal omits the source address',
     simulation,
-    'core/registry/journal/journal.ts',
+    'core/registry/state/journal.ts',
     '      actor,\n      from,\n',
     "      actor,\n      from: '',\n",
   ),
   journal(
     'a restart loses the newest change',
     simulation,
-    'core/registry/journal/journal.ts',
+    'core/registry/state/journal.ts',
     'reopenBlock(state, loadBlockEntries(last.value));',
     'reopenBlock(state, loadBlockEntries(last.value).slice(0, -1));',
   ),

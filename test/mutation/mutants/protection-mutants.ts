@@ -4,14 +4,14 @@ import { inArea, type Mutant, simulation, tests } from '../mutant.ts';
 const protection = inArea('protection');
 const recomputed = tests('unit/core/registry/protection/random-incidents.thorough.test.ts');
 const onNodes = tests('unit/core/node/leases/protection.thorough.test.ts');
-const cases = tests('unit/core/registry/protection/evidence.test.ts');
-const roles = tests('unit/core/registry/protection/roles.test.ts');
+const cases = tests('unit/core/registry/health/evidence.test.ts');
+const roles = tests('unit/core/registry/health/roles.test.ts');
 const probed = tests('unit/core/node/checks/candidate-probes.thorough.test.ts');
 const containers = tests('unit/core/node/checks/container-addresses.thorough.test.ts');
 const CONTAINERS = 'core/node/checks/container-addresses.ts';
-const EVIDENCE = 'core/registry/protection/evidence.ts';
-const ADDRESS_REUSE = 'core/registry/protection/address-reuse.ts';
-const ROLES = 'core/registry/protection/roles.ts';
+const EVIDENCE = 'core/registry/health/evidence.ts';
+const ADDRESS_REUSE = 'core/registry/health/address-reuse.ts';
+const ROLES = 'core/registry/health/roles.ts';
 const LAST_RESORT = 'core/registry/protection/last-resort.ts';
 
 export const protectionMutants: readonly Mutant[] = [
@@ -172,7 +172,7 @@ export const protectionMutants: readonly Mutant[] = [
   protection(
     'the leader removes a running candidate',
     probed,
-    'core/registry/protection/protection-table.ts',
+    'core/registry/queries/protection-table.ts',
     '(isExtended &&',
     '(false &&',
   ),

@@ -12,8 +12,8 @@ import {
   ownStatus,
   type Registry,
 } from '../../../src/core/registry/index.ts';
-import { isVerified } from '../../../src/core/registry/health/instance-state.ts';
-import type { Failure } from '../../../src/core/registry/types.ts';
+import { isVerified } from '../../../src/core/registry/instance/instance-state.ts';
+import type { Failure } from '../../../src/core/registry/instance/types.ts';
 import type { ModelCandidate } from '../../support/checkers/candidate-model.ts';
 import { type ModelInstance, resolveAll } from '../../support/checkers/definition-checker.ts';
 import type { Violation } from '../../support/checkers/history.ts';

@@ -1,6 +1,6 @@
 // Authentication: maps the credentials of a client to a grant.
-import type { GrantTable } from '../contract.ts';
-import { type Grant, isExpired } from './grant.ts';
+import type { GrantTable } from '../catalog/contract.ts';
+import { type Grant, isExpired } from '../model/grant.ts';
 import { networkGrant } from './networks.ts';
 
 export interface PresentedCredentials {

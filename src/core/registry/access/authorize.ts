@@ -5,13 +5,13 @@ import { NODE_RULE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { coversName } from '../../../shared/model/name-pattern.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { type Permission, resourceOf } from './access-rule.ts';
-import type { ApplyResult } from '../command.ts';
-import { allows, allowsSomeIn, apiViewOf, type Grant } from './grant.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { InstanceRecord } from '../types.ts';
-import { canSee, canSeeAllIn, canSeeInstance } from './view.ts';
-import type { Definition } from '../definitions/definition.ts';
+import { type Permission, resourceOf } from '../model/access-rule.ts';
+import type { ApplyResult } from '../model/command.ts';
+import { allows, allowsSomeIn, apiViewOf, type Grant } from '../model/grant.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type { InstanceRecord } from '../instance/types.ts';
+import { canSee, canSeeAllIn, canSeeInstance } from '../model/view.ts';
+import type { Definition } from '../model/definition.ts';
 
 export const deniedResult = (
   { revision }: RegistryState,

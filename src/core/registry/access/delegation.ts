@@ -1,14 +1,14 @@
 // Delegation (docs/adr/0101): a grant with `delegate` issues token grants. An issued grant never has
 // a permission that its issuer lacks, never outlives it, and cannot delegate.
-import { compareBytewise } from '../byte-order.ts';
-import type { ApplyResult } from '../command.ts';
-import type { GrantRejection } from './grant-command.ts';
-import type { RegistryState } from '../registry-state.ts';
-import { isDelegateRule, type Rule } from './access-rule.ts';
+import { compareBytewise } from '../instance/byte-order.ts';
+import type { ApplyResult } from '../model/command.ts';
+import type { GrantRejection } from '../model/grant-command.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import { isDelegateRule, type Rule } from '../model/access-rule.ts';
 import { deniedResult } from './authorize.ts';
-import { allowsAllOf, earlierExpiry, type Grant, isOperator } from './grant.ts';
-import { dropGrant, putGrant } from './grants.ts';
-import { removedRules } from './narrowing.ts';
+import { allowsAllOf, earlierExpiry, type Grant, isOperator } from '../model/grant.ts';
+import { dropGrant, putGrant } from '../state/grants.ts';
+import { removedRules } from '../model/narrowing.ts';
 
 /**
  * The rules in all grants of one issuer, which bound the work of changing it. All nodes must apply

@@ -1,9 +1,9 @@
 // Finds the grants through which a leaked token may have passed on access (docs/adr/0101). Each
 // grant records its own authors, because the token's holder can flush its entries from the audit log.
 import { SetMap } from '../../../shared/lib/set-map.ts';
-import { compareBytewise } from '../byte-order.ts';
-import { type Author, earlierExpiry, type Grant, isOperator } from './grant.ts';
-import { removedRules } from './narrowing.ts';
+import { compareBytewise } from '../instance/byte-order.ts';
+import { type Author, earlierExpiry, type Grant, isOperator } from '../model/grant.ts';
+import { removedRules } from '../model/narrowing.ts';
 
 /** All nodes must apply the same limit, so changing it requires a new command level. */
 const MAX_AUTHORS = 8;

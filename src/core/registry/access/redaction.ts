@@ -2,11 +2,11 @@
 // only to principals that may register the service, and could therefore replace them anyway.
 import { isCopyId } from '../../../shared/model/copy-id.ts';
 import { coversName } from '../../../shared/model/name-pattern.ts';
-import { decodeInstance, encodeBody } from '../codec/instance-codec.ts';
-import type { Selector } from '../selector.ts';
-import type { HealthCheck, InstanceRecord } from '../types.ts';
-import { allows, type Grant } from './grant.ts';
-import { canSeeInstance, type View, viewOf } from './view.ts';
+import { decodeInstance, encodeBody } from '../instance/instance-codec.ts';
+import type { Selector } from '../model/selector.ts';
+import type { HealthCheck, InstanceRecord } from '../instance/types.ts';
+import { allows, type Grant } from '../model/grant.ts';
+import { canSeeInstance, type View, viewOf } from '../model/view.ts';
 import { REDACTED, redactPath } from '../../../shared/model/redact-secrets.ts';
 
 /**

@@ -2,7 +2,7 @@
 // instances expires, so that it does not affect the next machine that gets the agent's address.
 import { addCount } from '../../../shared/lib/owner-counts.ts';
 import { AGENT_EXPIRY_LEVEL } from '../../../shared/model/command-levels.ts';
-import { agentOf } from '../codec/origin-codec.ts';
+import { agentOf } from '../instance/origin-codec.ts';
 import {
   agentKey,
   loadAgentMaintenance,
@@ -10,10 +10,10 @@ import {
   type StoredAgentFlag,
   storeAgentMaintenance,
 } from '../codec/record-codec.ts';
-import { RETENTION_MS } from '../health/overrides.ts';
-import { addRecord, deleteRecord, hashLoadedRecord } from '../record-tracker.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { Change } from '../types.ts';
+import { RETENTION_MS } from '../state/overrides.ts';
+import { addRecord, deleteRecord, hashLoadedRecord } from '../catalog/record-tracker.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type { Change } from '../instance/types.ts';
 
 /** The number of flags that one sweep changes. Changing it requires a new command level. */
 const FLAGS_PER_SWEEP = 256;

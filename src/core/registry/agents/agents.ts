@@ -1,21 +1,26 @@
 // Agents, the hosts that own instances (rollcall.v1.Origin), and their maintenance flags. While an
 // agent's flag is set, each of its instances has the additional failing check AGENT_MAINTENANCE,
 // including instances that register later.
-import { reservesShares } from '../shares.ts';
+import { reservesShares } from '../model/shares.ts';
 import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
 import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
 import { AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
 import { findFlag, storeFlag } from './agent-flags.ts';
-import { instancesOfAgent } from '../catalog.ts';
-import { agentOf } from '../codec/origin-codec.ts';
+import { instancesOfAgent } from '../catalog/catalog.ts';
+import { agentOf } from '../instance/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';
-import type { ApplyResult, RegistryLimits, FollowNode, SetAgentMaintenance } from '../command.ts';
-import { withChecks } from '../health/check-list.ts';
+import type {
+  ApplyResult,
+  RegistryLimits,
+  FollowNode,
+  SetAgentMaintenance,
+} from '../model/command.ts';
+import { withChecks } from '../instance/check-list.ts';
 import { type HealthChanges } from '../health/health.ts';
-import type { RegistryState } from '../registry-state.ts';
-import { lastItem } from '../sorted-list.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import { lastItem } from '../catalog/sorted-list.ts';
 import { findNode, nextFollowUp, nodeResultOf } from './stored-nodes.ts';
-import type { CheckState, Health, InstanceRecord } from '../types.ts';
+import type { CheckState, Health, InstanceRecord } from '../instance/types.ts';
 
 /** The number of instances that one command changes. Changing it requires a new command level. */
 export const AGENT_BATCH = 100;

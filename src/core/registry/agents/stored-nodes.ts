@@ -9,14 +9,20 @@ import {
   NODE_SERVICE,
   nodeRecordId,
 } from '../../../shared/model/stored-node.ts';
-import { findInstance, instancesOfAgent } from '../catalog.ts';
-import { agentOf } from '../codec/origin-codec.ts';
+import { findInstance, instancesOfAgent } from '../catalog/catalog.ts';
+import { agentOf } from '../instance/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';
-import type { FollowNode } from '../command.ts';
-import { withChecks } from '../health/check-list.ts';
+import type { FollowNode } from '../model/command.ts';
+import { withChecks } from '../instance/check-list.ts';
 import { type HealthChanges } from '../health/health.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { Change, CheckState, Health, InstanceRecord, RecordedResult } from '../types.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type {
+  Change,
+  CheckState,
+  Health,
+  InstanceRecord,
+  RecordedResult,
+} from '../instance/types.ts';
 
 /** The number of instances that one command changes. Changing it requires a new command level. */
 const NODE_BATCH = 100;

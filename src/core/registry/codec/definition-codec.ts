@@ -17,10 +17,10 @@ import {
 } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { pack } from '../../../shared/lib/positional.ts';
-import { compareBytewise } from '../byte-order.ts';
-import type { Definition, DefinitionStatus } from '../definitions/definition.ts';
-import { DEFAULT_SCALE } from '../definitions/weights.ts';
-import { selectAll, type Selector } from '../selector.ts';
+import { compareBytewise } from '../instance/byte-order.ts';
+import type { Definition, DefinitionStatus } from '../model/definition.ts';
+import { DEFAULT_SCALE } from '../model/weights.ts';
+import { selectAll, type Selector } from '../model/selector.ts';
 
 export const definitionKey = (namespace: string, name: string): string => `f/${namespace}/${name}`;
 

@@ -13,7 +13,7 @@ import {
   union,
   versioned,
 } from '../../../shared/lib/codec.ts';
-import { PERMISSIONS, type Rule } from '../access/access-rule.ts';
+import { PERMISSIONS, type Rule } from '../model/access-rule.ts';
 import {
   apiViewOf,
   type Author,
@@ -21,7 +21,7 @@ import {
   type Grant,
   type PreviousToken,
   type Rotation,
-} from '../access/grant.ts';
+} from '../model/grant.ts';
 
 export const ACCESS_CONTROL_ENABLED_KEY = 'a/access/closed';
 export const grantKey = (name: string): string => `a/grant/${name}`;

@@ -17,7 +17,7 @@ import {
   uint,
 } from '../../../shared/lib/codec.ts';
 import { asList, asText } from '../../../shared/lib/positional.ts';
-import type { RegistrationRef } from '../command.ts';
+import type { RegistrationRef } from '../model/command.ts';
 import type {
   CheckState,
   CheckStatus,
@@ -25,7 +25,7 @@ import type {
   Finding,
   Health,
   RecordedResult,
-} from '../types.ts';
+} from '../instance/types.ts';
 
 /** `warning` requires command level 12. */
 export const checkStatusField = enumeration<CheckStatus>({ healthy: 1, unhealthy: 2, warning: 3 });

@@ -12,9 +12,9 @@ import {
   asText,
   asUint,
 } from '../../../shared/lib/positional.ts';
-import { hashRecord } from '../state-hash.ts';
-import type { InstanceRecord } from '../types.ts';
-import { ByteWriter } from './byte-writer.ts';
+import { hashRecord } from '../model/state-hash.ts';
+import type { InstanceRecord } from '../instance/types.ts';
+import { ByteWriter } from '../instance/byte-writer.ts';
 import { loadInstance } from './record-codec.ts';
 
 /** Zero-padded, so that keys sort by block number. */

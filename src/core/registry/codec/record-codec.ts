@@ -36,15 +36,20 @@ import {
   asText,
   asUint,
 } from '../../../shared/lib/positional.ts';
-import type { ApplyResult, CommandKind } from '../command.ts';
-import { ONLY_UNVERIFIED } from '../health/unverified.ts';
-import { deriveStatus } from '../health/status.ts';
-import type { InstanceRecord } from '../types.ts';
+import type { ApplyResult, CommandKind } from '../model/command.ts';
+import { ONLY_UNVERIFIED } from '../instance/unverified.ts';
+import { deriveStatus } from '../instance/status.ts';
+import type { InstanceRecord } from '../instance/types.ts';
 import { healthCodec } from './health-codec.ts';
-import { HEALTH_FORMAT, writeStoredInstance } from './instance-writer.ts';
-import { lifecycleFromNumber } from './lifecycle.ts';
+import { HEALTH_FORMAT, writeStoredInstance } from '../instance/instance-writer.ts';
+import { lifecycleFromNumber } from '../instance/lifecycle.ts';
 import { resultCodec } from './result-codec.ts';
-import { hasRouting, readRouting, type RoutingFields, withRouting } from './routing-fields.ts';
+import {
+  hasRouting,
+  readRouting,
+  type RoutingFields,
+  withRouting,
+} from '../instance/routing-fields.ts';
 import { readStoredInstance, type StoredInstance } from './stored-instance.ts';
 
 const FORMAT_VERSION = 1;

@@ -12,8 +12,8 @@ import {
   uint,
   union,
 } from '../../../shared/lib/codec.ts';
-import { PERMISSIONS } from '../access/access-rule.ts';
-import type { ApplyResult, EmptiedService, Holder, Replaced } from '../command.ts';
+import { PERMISSIONS } from '../model/access-rule.ts';
+import type { ApplyResult, EmptiedService, Holder, Replaced } from '../model/command.ts';
 import { definitionStatusCodec } from './definition-codec.ts';
 
 const revision = revisionField;

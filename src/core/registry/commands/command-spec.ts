@@ -7,20 +7,20 @@ import {
 import { assert } from '../../../shared/lib/assert.ts';
 import type { Variant } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import type { Grant } from '../access/grant.ts';
+import type { Grant } from '../model/grant.ts';
 import { updateFlags } from '../agents/agent-flags.ts';
 import { setHealth } from '../health/apply-health.ts';
-import type { ApplyResult, CommandHeader, RegisterItem, RegistryLimits } from '../command.ts';
-import type { ApplyOutcome } from '../contract.ts';
+import type { ApplyResult, CommandHeader, RegisterItem, RegistryLimits } from '../model/command.ts';
+import type { ApplyOutcome } from '../catalog/contract.ts';
 import { followChanges } from '../definitions/follow-changes.ts';
 import * as legacy from '../definitions/legacy/follow-changes.ts';
-import { RecordWriter } from '../definitions/record-writer.ts';
-import { appendToJournal } from '../journal/journal.ts';
+import { RecordWriter } from '../routing/record-writer.ts';
+import { appendToJournal } from '../state/journal.ts';
 import { followFailures, withSuperseded } from '../protection/follow-failures.ts';
-import type { RegistryState } from '../registry-state.ts';
+import type { RegistryState } from '../state/registry-state.ts';
 import { changedNodes, followNodes } from '../agents/stored-nodes.ts';
-import type { Change, RevisionChanges } from '../types.ts';
-import { updateAddresses } from '../addresses/virtual-addresses.ts';
+import type { Change, RevisionChanges } from '../instance/types.ts';
+import { updateAddresses } from '../state/virtual-addresses.ts';
 
 export interface CommandSpec<Body> {
   /** The format in the log, the peer protocol and the fingerprint. */

@@ -15,8 +15,8 @@ import type {
   RegisterItem,
   RegistryLimits,
   CommandKind,
-} from '../command.ts';
-import type { RegistryState } from '../registry-state.ts';
+} from '../model/command.ts';
+import type { RegistryState } from '../state/registry-state.ts';
 import type { CommandSpec } from './command-spec.ts';
 import * as grants from './grant-commands.ts';
 import * as health from './health-commands.ts';

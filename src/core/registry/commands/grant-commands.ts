@@ -25,7 +25,7 @@ import {
   uint,
 } from '../../../shared/lib/codec.ts';
 import { asList } from '../../../shared/lib/positional.ts';
-import { isDelegateRule, isDnsRule, type Rule } from '../access/access-rule.ts';
+import { isDelegateRule, isDnsRule, type Rule } from '../model/access-rule.ts';
 import { effectiveGrant } from '../access/authorize.ts';
 import {
   coversIssued,
@@ -41,17 +41,17 @@ import type {
   MakeGrant,
   RevokeGrant,
   TokenChange,
-} from '../access/grant-command.ts';
+} from '../model/grant-command.ts';
 import { derivedGrants, withAuthor } from '../access/leak.ts';
-import { MAX_PREVIOUS_TOKENS, rotated } from '../access/rotation.ts';
-import { appendGrantChange } from '../access/grant-changes.ts';
-import { apiViewOf, type Grant, isExpired, isOperator } from '../access/grant.ts';
-import { dropGrant, enableAccessControl, MAX_GRANTS, putGrant } from '../access/grants.ts';
+import { MAX_PREVIOUS_TOKENS, rotated } from '../model/rotation.ts';
+import { appendGrantChange } from '../state/grant-changes.ts';
+import { apiViewOf, type Grant, isExpired, isOperator } from '../model/grant.ts';
+import { dropGrant, enableAccessControl, MAX_GRANTS, putGrant } from '../state/grants.ts';
 import type { GrantChange } from '../codec/grant-change-codec.ts';
 import { credentialCodec, rulesCodec } from '../codec/grant-codec.ts';
-import type { ApplyResult, CommandHeader } from '../command.ts';
-import type { ApplyOutcome } from '../contract.ts';
-import type { RegistryState } from '../registry-state.ts';
+import type { ApplyResult, CommandHeader } from '../model/command.ts';
+import type { ApplyOutcome } from '../catalog/contract.ts';
+import type { RegistryState } from '../state/registry-state.ts';
 import type { CommandSpec } from './command-spec.ts';
 
 export const makeGrant: CommandSpec<MakeGrant> = {

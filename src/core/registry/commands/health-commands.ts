@@ -27,9 +27,9 @@ import {
 } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { deniedResult, denyChange, isHidden } from '../access/authorize.ts';
-import { allowsAllOf } from '../access/grant.ts';
+import { allowsAllOf } from '../model/grant.ts';
 import { setAgentMaintenance as setAgentFlag, checkAgentMaintenance } from '../agents/agents.ts';
-import { instancesOfAgent } from '../catalog.ts';
+import { instancesOfAgent } from '../catalog/catalog.ts';
 import { setHealth } from '../health/apply-health.ts';
 import {
   checkResultLayout,
@@ -47,9 +47,9 @@ import type {
   RecordChecks,
   ReportCheck,
   SetAgentMaintenance,
-} from '../command.ts';
-import type { ApplyOutcome } from '../contract.ts';
-import { findRecord, isFenced, staleGeneration } from '../dry-run.ts';
+} from '../model/command.ts';
+import type { ApplyOutcome } from '../catalog/contract.ts';
+import { findRecord, isFenced, staleGeneration } from './dry-run.ts';
 import {
   applyCheckResult,
   checkResultChanges,
@@ -58,11 +58,11 @@ import {
   missedTtlChanges,
   resolveRef,
 } from '../health/health.ts';
-import { failureOf } from '../health/instance-state.ts';
-import { CANDIDATE_PROBE } from '../protection/evidence.ts';
+import { failureOf } from '../instance/instance-state.ts';
+import { CANDIDATE_PROBE } from '../health/evidence.ts';
 import { guardRemoval } from '../protection/guard.ts';
-import { timeAsPrimaryIn } from '../protection/roles.ts';
-import type { RegistryState } from '../registry-state.ts';
+import { timeAsPrimaryIn } from '../health/roles.ts';
+import type { RegistryState } from '../state/registry-state.ts';
 import { followNodes } from '../agents/stored-nodes.ts';
 import { type CommandSpec, commitWrite, updated } from './command-spec.ts';
 

@@ -16,13 +16,13 @@ import {
   text,
 } from '../../../shared/lib/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import type { Permission } from '../access/access-rule.ts';
+import type { Permission } from '../model/access-rule.ts';
 import { denyChange, firstDefined, isHidden } from '../access/authorize.ts';
-import { allowsAllOf, type Grant } from '../access/grant.ts';
-import { canSee, canSeeAllIn } from '../access/view.ts';
+import { allowsAllOf, type Grant } from '../model/grant.ts';
+import { canSee, canSeeAllIn } from '../model/view.ts';
 import { updateRecord } from '../health/apply-health.ts';
 import { refLayout } from '../codec/health-codec.ts';
-import { lifecycleField } from '../codec/lifecycle.ts';
+import { lifecycleField } from '../instance/lifecycle.ts';
 import type {
   ApplyResult,
   CommandHeader,
@@ -30,8 +30,8 @@ import type {
   Expire,
   RegistrationRef,
   SetStatus,
-} from '../command.ts';
-import { findRecord, isFenced, staleGeneration } from '../dry-run.ts';
+} from '../model/command.ts';
+import { findRecord, isFenced, staleGeneration } from './dry-run.ts';
 import { isRemovable, resolveRef, restartRemovalTimer } from '../health/health.ts';
 import { addressToRestore, siblingsToRestore, trackedAddress } from '../health/maintenance.ts';
 import {
@@ -40,11 +40,11 @@ import {
   dropOverridesAt,
   hasRetainedMaintenance,
   putOverride,
-} from '../health/overrides.ts';
+} from '../state/overrides.ts';
 import { guardRemoval } from '../protection/guard.ts';
-import { type Cause, type RegistryState, removeRecord } from '../registry-state.ts';
-import { deriveStatus } from '../health/status.ts';
-import type { Change, InstanceRecord } from '../types.ts';
+import { type Cause, type RegistryState, removeRecord } from '../state/registry-state.ts';
+import { deriveStatus } from '../instance/status.ts';
+import type { Change, InstanceRecord } from '../instance/types.ts';
 import { type CommandSpec, commitWrite } from './command-spec.ts';
 
 /** What the commands that name one instance by its id have in common. */

@@ -3,12 +3,12 @@ import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { flag, indexed, maybe, text, uint } from '../../../shared/lib/codec.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { denyDefinition, deniedResult } from '../access/authorize.ts';
-import { allowsAllOf } from '../access/grant.ts';
-import type { EndLastResort, SetProtection, StartProtection } from '../command.ts';
-import { RecordWriter } from '../definitions/record-writer.ts';
+import { allowsAllOf } from '../model/grant.ts';
+import type { EndLastResort, SetProtection, StartProtection } from '../model/command.ts';
+import { RecordWriter } from '../routing/record-writer.ts';
 import { Resolver } from '../definitions/resolver.ts';
 import { endLastResort as end } from '../protection/last-resort.ts';
-import { activeLastResort, resolvable, saveSettings } from '../protection/protection-state.ts';
+import { activeLastResort, resolvable, saveSettings } from '../state/protection-state.ts';
 import { beginRestore } from '../protection/restore.ts';
 import { type CommandSpec, commitDerived, updated } from './command-spec.ts';
 

@@ -1,6 +1,6 @@
 // The commands that register instances.
-import { hasAddress } from '../addresses/virtual-addresses.ts';
-import { reservesShares } from '../shares.ts';
+import { hasAddress } from '../state/virtual-addresses.ts';
+import { reservesShares } from '../model/shares.ts';
 import { addCount } from '../../../shared/lib/owner-counts.ts';
 import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
 import {
@@ -25,15 +25,15 @@ import {
   MalformedArrayError,
 } from '../../../shared/lib/positional.ts';
 import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/stored-node.ts';
-import { resourceOf } from '../access/access-rule.ts';
+import { resourceOf } from '../model/access-rule.ts';
 import { deniedResult, firstDefined } from '../access/authorize.ts';
-import { allows, type Grant } from '../access/grant.ts';
-import { canSeeInstance } from '../access/view.ts';
+import { allows, type Grant } from '../model/grant.ts';
+import { canSeeInstance } from '../model/view.ts';
 import { setHealth } from '../health/apply-health.ts';
-import { findInstance, findService, type InstanceEntry, recordCost } from '../catalog.ts';
-import { LIFECYCLE_NUMBER, lifecycleFromNumber } from '../codec/lifecycle.ts';
+import { findInstance, findService, type InstanceEntry, recordCost } from '../catalog/catalog.ts';
+import { LIFECYCLE_NUMBER, lifecycleFromNumber } from '../instance/lifecycle.ts';
 import { addressKey } from '../codec/record-codec.ts';
-import { agentOf } from '../codec/origin-codec.ts';
+import { agentOf } from '../instance/origin-codec.ts';
 import type {
   ApplyResult,
   CommandHeader,
@@ -42,22 +42,22 @@ import type {
   RegisterItem,
   RegistryLimits,
   Replaced,
-} from '../command.ts';
-import type { ApplyOutcome } from '../contract.ts';
-import { findRecord, isUnchanged, staleGeneration } from '../dry-run.ts';
+} from '../model/command.ts';
+import type { ApplyOutcome } from '../catalog/contract.ts';
+import { findRecord, isUnchanged, staleGeneration } from './dry-run.ts';
 import { withRegisteredFailure } from '../health/failures.ts';
 import { afterHeartbeat } from '../health/health.ts';
-import { awaitsHeartbeat, removalTimeOf, stateOf } from '../health/instance-state.ts';
-import { unverified } from '../health/unverified.ts';
-import { findReplaced, holderOf } from '../holder.ts';
+import { awaitsHeartbeat, removalTimeOf, stateOf } from '../instance/instance-state.ts';
+import { unverified } from '../instance/unverified.ts';
+import { findReplaced, holderOf } from '../model/holder.ts';
 import { inheritsMaintenance } from '../health/maintenance.ts';
-import { dropOverride, hasRetainedMaintenance } from '../health/overrides.ts';
-import { healthOfRegistration } from '../health/registered-health.ts';
-import { isUnverifiedClaim } from '../protection/address-reuse.ts';
-import { isProtectedMember } from '../protection/protection-state.ts';
-import { putRecord, type RegistryState } from '../registry-state.ts';
-import { deriveStatus } from '../health/status.ts';
-import type { Change, InstanceRecord } from '../types.ts';
+import { dropOverride, hasRetainedMaintenance } from '../state/overrides.ts';
+import { healthOfRegistration } from './registered-health.ts';
+import { isUnverifiedClaim } from '../health/address-reuse.ts';
+import { isProtectedMember } from '../state/protection-state.ts';
+import { putRecord, type RegistryState } from '../state/registry-state.ts';
+import { deriveStatus } from '../instance/status.ts';
+import type { Change, InstanceRecord } from '../instance/types.ts';
 import { type CommandSpec, commitWrite } from './command-spec.ts';
 
 /**

@@ -10,10 +10,10 @@ import { type InstanceInput, parseBody } from '../../../shared/model/instance/in
 import type { RecordLimits } from '../../../shared/model/instance/record-limits.ts';
 import { invalidArgument } from '../../../shared/model/registry-error.ts';
 import { checkCount } from '../../../shared/model/values/text.ts';
-import { encodeBody } from '../codec/instance-codec.ts';
-import { summarizeBody } from '../command-level.ts';
-import type { RegisterItem } from '../command.ts';
-import type { Lifecycle } from '../types.ts';
+import { encodeBody } from '../instance/instance-codec.ts';
+import { summarizeBody } from '../model/command-level.ts';
+import type { RegisterItem } from '../model/command.ts';
+import type { Lifecycle } from '../instance/types.ts';
 
 /** Enum values of rollcall.v1.Status. */
 const STATUS = {

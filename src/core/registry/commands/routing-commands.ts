@@ -22,10 +22,10 @@ import {
   uint,
 } from '../../../shared/lib/codec.ts';
 import { revision } from '../../../shared/lib/ids.ts';
-import { hasAddress } from '../addresses/virtual-addresses.ts';
+import { hasAddress } from '../state/virtual-addresses.ts';
 import { denyDefinition } from '../access/authorize.ts';
-import { canSee } from '../access/view.ts';
-import { findService } from '../catalog.ts';
+import { canSee } from '../model/view.ts';
+import { findService } from '../catalog/catalog.ts';
 import { definitionCodec, encodeDefinition } from '../codec/definition-codec.ts';
 import { addressKey, rangeLayout } from '../codec/record-codec.ts';
 import type {
@@ -34,12 +34,12 @@ import type {
   PutDefinition,
   ResolveDefinitions,
   RetireService,
-} from '../command.ts';
+} from '../model/command.ts';
 import { applyDefinition, type DefinitionCommand } from '../definitions/apply-definition.ts';
-import { findDefined, findStored } from '../definitions/defined-services.ts';
+import { findDefined, findStored } from '../state/defined-services.ts';
 import { applyFollowUp } from '../definitions/follow-up.ts';
-import { RecordWriter } from '../definitions/record-writer.ts';
-import { allocate, markRetired, needsAllocationCommand } from '../addresses/virtual-addresses.ts';
+import { RecordWriter } from '../routing/record-writer.ts';
+import { allocate, markRetired, needsAllocationCommand } from '../state/virtual-addresses.ts';
 import { type CommandSpec, commitDerived, updated } from './command-spec.ts';
 
 /** Approximate encoded size of the command. */

@@ -9,35 +9,40 @@ import { NO_POLICY } from '../../../shared/model/call-policy.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { coversName } from '../../../shared/model/name-pattern.ts';
 import { effectiveGrant } from '../access/authorize.ts';
-import { sameBytes } from '../codec/body-scan.ts';
+import { sameBytes } from '../instance/body-scan.ts';
 import { encodeDefinition, type StoredDefinition } from '../codec/definition-codec.ts';
-import type { ApplyResult, CommandHeader, DeleteDefinition, PutDefinition } from '../command.ts';
-import { nextPosition } from '../journal/journal.ts';
+import type {
+  ApplyResult,
+  CommandHeader,
+  DeleteDefinition,
+  PutDefinition,
+} from '../model/command.ts';
+import { nextPosition } from '../state/journal.ts';
 import { guardDefinition } from '../protection/guard.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { Change } from '../types.ts';
-import { capacityOf, usageOf } from './capacity.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type { Change } from '../instance/types.ts';
+import { capacityOf, usageOf } from '../routing/capacity.ts';
 import {
   dependentsOf,
   findDefined,
   findStored,
   rulesSize,
   saveDefinition,
-} from './defined-services.ts';
-import { highestVersion, logChange } from './definition-log.ts';
-import { currentStatus, previewStatus } from './definition-status.ts';
+} from '../state/defined-services.ts';
+import { highestVersion, logChange } from '../state/definition-log.ts';
+import { currentStatus, previewStatus } from '../routing/definition-status.ts';
 import {
   type Scan,
   type Definition,
   type DefinitionStatus,
   withEffectivePolicy,
   withoutRules,
-} from './definition.ts';
+} from '../model/definition.ts';
 import * as legacy from './legacy/put.ts';
-import { DEFINITION_CHANGED, RecordWriter } from './record-writer.ts';
+import { DEFINITION_CHANGED, RecordWriter } from '../routing/record-writer.ts';
 import { Resolver } from './resolver.ts';
-import { versionShares } from './version-shares.ts';
-import { DEFAULT_SCALE } from './weights.ts';
+import { versionShares } from '../routing/version-shares.ts';
+import { DEFAULT_SCALE } from '../model/weights.ts';
 
 export type DefinitionCommand = PutDefinition | DeleteDefinition;
 type Author = Pick<CommandHeader, 'actor' | 'grant' | 'unixTimeMs'>;

@@ -9,11 +9,11 @@ import {
   findService,
   type InstanceEntry,
   recordCost,
-} from '../catalog.ts';
-import type { RegistryState } from '../registry-state.ts';
-import { ownStatus, recordCondition } from '../health/status.ts';
-import type { Change, InstanceRecord } from '../types.ts';
-import { capacityOf, freeFanOut } from './capacity.ts';
+} from '../catalog/catalog.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import { ownStatus, recordCondition } from '../instance/status.ts';
+import type { Change, InstanceRecord } from '../instance/types.ts';
+import { capacityOf, freeFanOut } from '../routing/capacity.ts';
 import {
   byKey,
   type DefinedNamespace,
@@ -21,8 +21,8 @@ import {
   dependentsOf,
   findDefined,
   selectorsOf,
-} from './defined-services.ts';
-import { type Definition, selects, sharesOf, subsetOf } from './definition.ts';
+} from '../state/defined-services.ts';
+import { type Definition, selects, sharesOf, subsetOf } from '../model/definition.ts';
 import { isMarked, markIncomplete } from './incomplete-marks.ts';
 import {
   growthOf,
@@ -35,12 +35,12 @@ import {
   newMember,
   subsetName,
   unweightedListing,
-} from './members.ts';
-import { NO_LONGER_MATCHES, type RecordWriter } from './record-writer.ts';
+} from '../routing/members.ts';
+import { NO_LONGER_MATCHES, type RecordWriter } from '../routing/record-writer.ts';
 import { listedHealthy, Resolver } from './resolver.ts';
 import { mayRescue } from './search.ts';
-import { lacksCopy } from './selection.ts';
-import { Exclusions } from './selector-index.ts';
+import { lacksCopy } from '../routing/selection.ts';
+import { Exclusions } from '../state/selector-index.ts';
 import {
   complexityOf,
   CONDITIONS_PER_UNIT,

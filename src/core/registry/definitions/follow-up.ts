@@ -1,17 +1,17 @@
 // Follow-up entries, with which the leader continues the work that earlier entries have deferred.
 import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { Steps } from '../../../shared/lib/time-slicing.ts';
-import type { ResolveDefinitions } from '../command.ts';
+import type { ResolveDefinitions } from '../model/command.ts';
 import { dueMs } from '../protection/last-resort.ts';
-import { findLastResort, resolvable } from '../protection/protection-state.ts';
+import { findLastResort, resolvable } from '../state/protection-state.ts';
 import { endRestoreIfDue, isRestoreDue } from '../protection/restore.ts';
-import type { RegistryState } from '../registry-state.ts';
-import { hasCapacity } from './capacity.ts';
-import { findDefined, saveDefinition } from './defined-services.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import { hasCapacity } from '../routing/capacity.ts';
+import { findDefined, saveDefinition } from '../state/defined-services.ts';
 import { continueMarking } from './incomplete-marks.ts';
-import { DEFINITION_CHANGED, type RecordWriter } from './record-writer.ts';
+import { DEFINITION_CHANGED, type RecordWriter } from '../routing/record-writer.ts';
 import { MAX_SERVICES, Resolver, type Task } from './resolver.ts';
-import { MAX_SCAN_IDS, scanNamespace } from './selection.ts';
+import { MAX_SCAN_IDS, scanNamespace } from '../routing/selection.ts';
 
 /**
  * While a time limit runs, an entry records the registry time at least this often. A new leader

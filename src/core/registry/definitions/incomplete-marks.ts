@@ -1,14 +1,14 @@
 // Marks services as incomplete, so that the leader scans for the instances that they lack. An entry
 // stores a limited number of marks. Beyond it, one flag stands for all selectors of the namespace,
 // until follow-up entries have marked each (docs/adr/0084).
-import type { RegistryState } from '../registry-state.ts';
+import type { RegistryState } from '../state/registry-state.ts';
 import {
   type DefinedNamespace,
   type DefinedService,
   namespaceOf,
   saveDefinition,
   sortedServices,
-} from './defined-services.ts';
+} from '../state/defined-services.ts';
 import { MARK_BUDGET, type WorkBudget } from './work-budget.ts';
 
 /** Whether the service has a mark, or its namespace's flag stands for one. */

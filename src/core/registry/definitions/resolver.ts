@@ -1,7 +1,7 @@
 // Brings defined services in line with their definitions, as far as the work limit of one log entry
 // allows (docs/adr/0068). The rest is queued, and the leader proposes further entries for it.
 import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import { countByStatus, findService, type InstanceEntry, recordCost } from '../catalog.ts';
+import { countByStatus, findService, type InstanceEntry, recordCost } from '../catalog/catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import {
   type Candidates,
@@ -10,16 +10,16 @@ import {
   lastResortReason,
   lastResortView,
 } from '../protection/last-resort.ts';
-import type { RegistryState } from '../registry-state.ts';
-import { type DefinedService, dropDefinition, saveDefinition } from './defined-services.ts';
-import type { Scan } from './definition.ts';
-import { FailoverSources } from './failover-sources.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import { type DefinedService, dropDefinition, saveDefinition } from '../state/defined-services.ts';
+import type { Scan } from '../model/definition.ts';
+import { FailoverSources } from '../routing/failover-sources.ts';
 import { isMarked } from './incomplete-marks.ts';
-import { Membership } from './membership.ts';
-import { planWrites, type Write } from './plan.ts';
-import { NO_LONGER_MATCHES, type RecordWriter } from './record-writer.ts';
+import { Membership } from '../routing/membership.ts';
+import { planWrites, type Write } from '../routing/plan.ts';
+import { NO_LONGER_MATCHES, type RecordWriter } from '../routing/record-writer.ts';
 import { Search } from './search.ts';
-import { lacksCopy, MAX_SCAN_IDS, selectedEntries } from './selection.ts';
+import { lacksCopy, MAX_SCAN_IDS, selectedEntries } from '../routing/selection.ts';
 import { complexityOf, URGENT_BUDGET, WorkBudget } from './work-budget.ts';
 
 /** All nodes must apply the same limits, so changing any requires a new command level. */

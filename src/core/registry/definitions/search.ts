@@ -2,19 +2,19 @@
 // empty. That is rare, and a short stall does less harm than an empty service.
 import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { revision } from '../../../shared/lib/ids.ts';
-import { entriesOf, type InstanceEntry } from '../catalog.ts';
-import { failureOf } from '../health/instance-state.ts';
-import { ownStatus } from '../health/status.ts';
-import type { RegistryState } from '../registry-state.ts';
-import { STATUSES } from '../selector.ts';
-import type { InstanceRecord } from '../types.ts';
-import { freeFanOut } from './capacity.ts';
-import { type DefinedService, namespaceOf, selectorsOf } from './defined-services.ts';
-import { type Definition, selects, sharesOf, subsetOf } from './definition.ts';
+import { entriesOf, type InstanceEntry } from '../catalog/catalog.ts';
+import { failureOf } from '../instance/instance-state.ts';
+import { ownStatus } from '../instance/status.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import { STATUSES } from '../model/selector.ts';
+import type { InstanceRecord } from '../instance/types.ts';
+import { freeFanOut } from '../routing/capacity.ts';
+import { type DefinedService, namespaceOf, selectorsOf } from '../state/defined-services.ts';
+import { type Definition, selects, sharesOf, subsetOf } from '../model/definition.ts';
 import { isMarked } from './incomplete-marks.ts';
-import { hasPortIn } from './members.ts';
-import { changedServices, lacksCopy, selectedEntries } from './selection.ts';
-import { Exclusions } from './selector-index.ts';
+import { hasPortIn } from '../routing/members.ts';
+import { changedServices, lacksCopy, selectedEntries } from '../routing/selection.ts';
+import { Exclusions } from '../state/selector-index.ts';
 import {
   complexityOf,
   CONDITIONS_PER_UNIT,

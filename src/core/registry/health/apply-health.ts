@@ -1,16 +1,16 @@
 // Writes the changes to an instance's health: check results, reports and missed TTLs.
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
-import { findInstance } from '../catalog.ts';
-import type { CommandHeader } from '../command.ts';
-import { hasLostAddress, withAddressCheck } from './address-check.ts';
-import { failureOf, hasMissedTtl, stateOf } from './instance-state.ts';
-import { unverified } from './unverified.ts';
+import { findInstance } from '../catalog/catalog.ts';
+import type { CommandHeader } from '../model/command.ts';
+import { hasLostAddress, withAddressCheck } from '../instance/address-check.ts';
+import { failureOf, hasMissedTtl, stateOf } from '../instance/instance-state.ts';
+import { unverified } from '../instance/unverified.ts';
 import { withFailure } from './failures.ts';
-import type { TimeAsPrimary } from '../protection/roles.ts';
-import { type Cause, putRecord, type RegistryState } from '../registry-state.ts';
-import { deriveStatus, ownStatus } from './status.ts';
-import type { Change, Health, InstanceRecord } from '../types.ts';
+import type { TimeAsPrimary } from './roles.ts';
+import { type Cause, putRecord, type RegistryState } from '../state/registry-state.ts';
+import { deriveStatus, ownStatus } from '../instance/status.ts';
+import type { Change, Health, InstanceRecord } from '../instance/types.ts';
 
 /** Updates health. `lastHeartbeatMs` changes only if the instance has resumed heartbeats. */
 export function setHealth(

@@ -4,18 +4,18 @@
 import { LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import { EVIDENCE_LEVEL, ROLE_CHECK_LEVEL } from '../../../shared/model/command-levels.ts';
 import { LAST_RESORT_KEY } from '../../../shared/model/mirror-status.ts';
-import { hasMetadataKey } from '../codec/body-scan.ts';
-import { decodeChecks } from '../codec/instance-codec.ts';
-import type { RegisterItem } from '../command.ts';
-import { afterClaims, isSameEndpoint, othersAtAddress } from '../protection/address-reuse.ts';
-import { isAtOwnAddress } from '../protection/evidence.ts';
-import { isProtectedMember, limitMsOf } from '../protection/protection-state.ts';
-import type { TimeAsPrimary } from '../protection/roles.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { CheckState, Failure, Health, InstanceRecord } from '../types.ts';
-import { isFailing } from './check-list.ts';
-import { candidateOf, hasMissedTtl } from './instance-state.ts';
-import { ownStatus } from './status.ts';
+import { hasMetadataKey } from '../instance/body-scan.ts';
+import { decodeChecks } from '../instance/instance-codec.ts';
+import type { RegisterItem } from '../model/command.ts';
+import { afterClaims, isSameEndpoint, othersAtAddress } from './address-reuse.ts';
+import { isAtOwnAddress } from './evidence.ts';
+import { isProtectedMember, limitMsOf } from '../state/protection-state.ts';
+import type { TimeAsPrimary } from './roles.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type { CheckState, Failure, Health, InstanceRecord } from '../instance/types.ts';
+import { isFailing } from '../instance/check-list.ts';
+import { candidateOf, hasMissedTtl } from '../instance/instance-state.ts';
+import { ownStatus } from '../instance/status.ts';
 
 /** For checks that an agent runs, whose interval the registry does not know. */
 const AGENT_CYCLE_MS = 30_000;

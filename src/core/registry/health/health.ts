@@ -1,14 +1,14 @@
 // Computes an instance's health after a check result or a missed TTL. These functions do not
 // modify the state.
 import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
-import { findInstance } from '../catalog.ts';
-import type { RegistrationRef, MarkMissedTtl, RecordChecks } from '../command.ts';
-import { afterProbe, CANDIDATE_PROBE } from '../protection/evidence.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { CheckState, Health, InstanceRecord, RecordedResult } from '../types.ts';
-import { afterLookup } from './address-check.ts';
-import { EMPTY_HEALTH, isFailing, withChecks } from './check-list.ts';
-import { awaitsHeartbeat, isFailingAtSource } from './instance-state.ts';
+import { findInstance } from '../catalog/catalog.ts';
+import type { RegistrationRef, MarkMissedTtl, RecordChecks } from '../model/command.ts';
+import { afterProbe, CANDIDATE_PROBE } from './evidence.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type { CheckState, Health, InstanceRecord, RecordedResult } from '../instance/types.ts';
+import { afterLookup } from '../instance/address-check.ts';
+import { EMPTY_HEALTH, isFailing, withChecks } from '../instance/check-list.ts';
+import { awaitsHeartbeat, isFailingAtSource } from '../instance/instance-state.ts';
 
 /** Restarts the removal timers of an instance with failing checks. */
 export function restartRemovalTimer(health: Health, registryTimeMs: number): Health {

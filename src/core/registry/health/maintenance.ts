@@ -2,13 +2,13 @@
 // gives the program a new id. The address is the `maintenanceKey`: namespace, service, host and
 // port. Instances with a fixed id are tracked by id alone (overrides.ts).
 import { BY_ADDRESS_LEVEL } from '../../../shared/model/command-levels.ts';
-import { compareBytewise } from '../byte-order.ts';
-import { findInstance } from '../catalog.ts';
-import type { RegisterItem, SetStatus } from '../command.ts';
-import { maintenanceKey } from '../holder.ts';
-import { addressOfOverride, hasOverrideAt } from './overrides.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { InstanceRecord } from '../types.ts';
+import { compareBytewise } from '../instance/byte-order.ts';
+import { findInstance } from '../catalog/catalog.ts';
+import type { RegisterItem, SetStatus } from '../model/command.ts';
+import { maintenanceKey } from '../model/holder.ts';
+import { addressOfOverride, hasOverrideAt } from '../state/overrides.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type { InstanceRecord } from '../instance/types.ts';
 
 /**
  * Maximum number of other instances that one command takes out of maintenance mode. Changing it

@@ -1,21 +1,21 @@
 // The effects of a command's changes on the last resorts of protected services.
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
-import { countByStatus, findService } from '../catalog.ts';
-import type { DefinedService } from '../definitions/defined-services.ts';
+import { countByStatus, findService } from '../catalog/catalog.ts';
+import type { DefinedService } from '../state/defined-services.ts';
 import { updateRecord } from '../health/apply-health.ts';
-import { candidateOf, candidateUntilMs, failureOf, stateOf } from '../health/instance-state.ts';
-import { ownStatus } from '../health/status.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { Change, InstanceRecord } from '../types.ts';
-import { afterClaims, isSameEndpoint, othersAtAddress } from './address-reuse.ts';
+import { candidateOf, candidateUntilMs, failureOf, stateOf } from '../instance/instance-state.ts';
+import { ownStatus } from '../instance/status.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type { Change, InstanceRecord } from '../instance/types.ts';
+import { afterClaims, isSameEndpoint, othersAtAddress } from '../health/address-reuse.ts';
 import {
   activeLastResort,
   isProtected,
   resolvable,
   saveLastResort,
   servicesOf,
-} from './protection-state.ts';
+} from '../state/protection-state.ts';
 
 /** Without an actor, which would reveal the other tenant. */
 const CONTESTED = { reason: '', actor: '' };

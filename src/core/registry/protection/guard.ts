@@ -9,17 +9,17 @@ import {
   findService,
   type InstanceEntry,
   type ServiceEntry,
-} from '../catalog.ts';
+} from '../catalog/catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
-import type { ApplyResult, EmptiedService } from '../command.ts';
-import { dependentsOf, findStored } from '../definitions/defined-services.ts';
-import type { Definition, Scan } from '../definitions/definition.ts';
-import { FailoverSources } from '../definitions/failover-sources.ts';
-import type { StatusView } from '../definitions/members.ts';
-import { Membership } from '../definitions/membership.ts';
-import { lacksCopy, selectedEntries } from '../definitions/selection.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { InstanceRecord } from '../types.ts';
+import type { ApplyResult, EmptiedService } from '../model/command.ts';
+import { dependentsOf, findStored } from '../state/defined-services.ts';
+import type { Definition, Scan } from '../model/definition.ts';
+import { FailoverSources } from '../routing/failover-sources.ts';
+import type { StatusView } from '../routing/members.ts';
+import { Membership } from '../routing/membership.ts';
+import { lacksCopy, selectedEntries } from '../routing/selection.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type { InstanceRecord } from '../instance/types.ts';
 import { lastResortView } from './last-resort.ts';
 import {
   activeLastResort,
@@ -27,7 +27,7 @@ import {
   mayGuard,
   mayProtect,
   resolvable,
-} from './protection-state.ts';
+} from '../state/protection-state.ts';
 
 /** The number of instances that a result names. Results stay in the deduplication table. */
 const MAX_NAMED = 5;

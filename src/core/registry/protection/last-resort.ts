@@ -1,21 +1,21 @@
 // Starts and ends the last resort of a protected service: while no member is healthy, those that
 // failed in the same incident are listed as healthy. The resolver calls this for every service.
 import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
-import { isLastResort } from '../catalog.ts';
+import { isLastResort } from '../catalog/catalog.ts';
 import type { StoredLastResort } from '../codec/protection-codec.ts';
-import type { DefinedService } from '../definitions/defined-services.ts';
-import type { Definition } from '../definitions/definition.ts';
-import { isServing, type Member, type StatusView } from '../definitions/members.ts';
-import type { Membership } from '../definitions/membership.ts';
+import type { DefinedService } from '../state/defined-services.ts';
+import type { Definition } from '../model/definition.ts';
+import { isServing, type Member, type StatusView } from '../routing/members.ts';
+import type { Membership } from '../routing/membership.ts';
 import { isOutInvoluntarily } from '../health/failures.ts';
 import {
   candidateOf,
   candidateUntilMs,
   failureOf,
   hasMissedTtl,
-} from '../health/instance-state.ts';
-import type { RegistryState } from '../registry-state.ts';
-import type { Failure, Finding } from '../types.ts';
+} from '../instance/instance-state.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import type { Failure, Finding } from '../instance/types.ts';
 import {
   activeLastResort,
   dropLastResort,
@@ -24,7 +24,7 @@ import {
   type LastResort,
   limitMsOf,
   saveLastResort,
-} from './protection-state.ts';
+} from '../state/protection-state.ts';
 
 /** Selects the candidates that a last resort may use. */
 export interface Candidates {

@@ -1,11 +1,11 @@
 // The period after a restore, in which the registry trusts running instances more than its data.
 // Changing a rule or a constant here requires a new command level.
-import { findAllocation } from '../addresses/virtual-addresses.ts';
-import { countByStatus, findService } from '../catalog.ts';
+import { findAllocation } from '../state/virtual-addresses.ts';
+import { countByStatus, findService } from '../catalog/catalog.ts';
 import { addressKey } from '../codec/record-codec.ts';
-import { definedServices, queueAll, saveDefinition } from '../definitions/defined-services.ts';
-import type { RegistryState } from '../registry-state.ts';
-import { isProtected, saveSettings } from './protection-state.ts';
+import { definedServices, queueAll, saveDefinition } from '../state/defined-services.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import { isProtected, saveSettings } from '../state/protection-state.ts';
 
 /** How long a service with instances that have not sent a heartbeat yet is withheld. */
 const UNCONFIRMED_MS = 10_000;

@@ -10,7 +10,7 @@ import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { MIRROR_KEY, mirrorNameOf } from '../../../shared/model/mirror-status.ts';
 import { plural } from '../../../shared/lib/plural.ts';
 import { printable } from '../../../shared/lib/printable.ts';
-import { compareBytewise } from '../../../core/registry/byte-order.ts';
+import { compareBytewise } from '../../../core/registry/instance/byte-order.ts';
 import { batchFailure, keyOf, type Outcome } from '../batch.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { type ClientFlags, normalizeNames, withClient } from '../options/client-options.ts';

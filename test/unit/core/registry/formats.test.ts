@@ -20,8 +20,8 @@ import {
   type StoredRegistry,
   type Rule,
 } from '../../../../src/core/registry/index.ts';
-import { encodeInstance } from '../../../../src/core/registry/codec/instance-writer.ts';
-import { hashRecord, hashText } from '../../../../src/core/registry/state-hash.ts';
+import { encodeInstance } from '../../../../src/core/registry/instance/instance-writer.ts';
+import { hashRecord, hashText } from '../../../../src/core/registry/model/state-hash.ts';
 import {
   fullPut,
   newSession,

@@ -4,7 +4,7 @@ import {
   type Lifecycle,
   type Status,
 } from '../../../../src/core/registry/index.ts';
-import { deriveStatus } from '../../../../src/core/registry/health/status.ts';
+import { deriveStatus } from '../../../../src/core/registry/instance/status.ts';
 
 export interface NaiveInstance {
   readonly namespace: string;

@@ -2,9 +2,13 @@
 // the order in which the command updates the services.
 import { sortedById, MAX_MEMBERS_PER_DEFINITION } from './members.ts';
 import { isCopyId } from '../../../../shared/model/copy-id.ts';
-import { type Catalog, entriesOf, findService, type InstanceEntry } from '../../catalog.ts';
-import { type DefinedService, type Definitions, findDefined } from '../defined-services.ts';
-import { sharesOf } from '../definition.ts';
+import { type Catalog, entriesOf, findService, type InstanceEntry } from '../../catalog/catalog.ts';
+import {
+  type DefinedService,
+  type Definitions,
+  findDefined,
+} from '../../state/defined-services.ts';
+import { sharesOf } from '../../model/definition.ts';
 
 /**
  * Limit on the instances that one command examines without copying them, because these count

@@ -1,7 +1,7 @@
 // Updates the defined services after a command has changed registered instances.
-import { Exclusions } from '../selector-index.ts';
-import type { Member } from './member.ts';
-import { NO_LONGER_MATCHES, type RecordWriter } from '../record-writer.ts';
+import { Exclusions } from '../../state/selector-index.ts';
+import type { Member } from '../../state/legacy-member.ts';
+import { NO_LONGER_MATCHES, type RecordWriter } from '../../routing/record-writer.ts';
 import {
   newMember,
   costOf,
@@ -9,9 +9,9 @@ import {
   freeCapacity,
   MAX_MEMBERS_PER_DEFINITION,
 } from './members.ts';
-import { findInstance, type InstanceEntry } from '../../catalog.ts';
-import type { RegistryState } from '../../registry-state.ts';
-import type { Change } from '../../types.ts';
+import { findInstance, type InstanceEntry } from '../../catalog/catalog.ts';
+import type { RegistryState } from '../../state/registry-state.ts';
+import type { Change } from '../../instance/types.ts';
 import {
   byKey,
   type DefinedNamespace,
@@ -19,8 +19,8 @@ import {
   type Definitions,
   dependentsOf,
   selectorsOf,
-} from '../defined-services.ts';
-import { selects } from '../definition.ts';
+} from '../../state/defined-services.ts';
+import { selects } from '../../model/definition.ts';
 import { Resolution } from './resolution.ts';
 
 interface Update {

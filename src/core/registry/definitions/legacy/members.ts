@@ -1,7 +1,7 @@
 // The members of defined services below FOLLOW_UP_LEVEL. This folder resolves every definition
 // within one log entry, under a limit for the whole cluster. Old entries and clusters with older
 // members depend on its exact results, so its behaviour never changes.
-import type { Member } from './member.ts';
+import type { Member } from '../../state/legacy-member.ts';
 import { parseCopyId } from '../../../../shared/model/copy-id.ts';
 import {
   type Catalog,
@@ -9,19 +9,19 @@ import {
   findInstance,
   findService,
   type InstanceEntry,
-} from '../../catalog.ts';
-import { registeredWeightOf } from '../../codec/body-scan.ts';
-import { hasRouting } from '../../codec/routing-fields.ts';
-import { STATUSES } from '../../selector.ts';
-import { ownStatus } from '../../health/status.ts';
-import type { InstanceRecord } from '../../types.ts';
+} from '../../catalog/catalog.ts';
+import { registeredWeightOf } from '../../instance/body-scan.ts';
+import { hasRouting } from '../../instance/routing-fields.ts';
+import { STATUSES } from '../../model/selector.ts';
+import { ownStatus } from '../../instance/status.ts';
+import type { InstanceRecord } from '../../instance/types.ts';
 import {
   type DefinedService,
   definedServices,
   type Definitions,
   namespaceOf,
-} from '../defined-services.ts';
-import { type Definition, selects, subsetOf } from '../definition.ts';
+} from '../../state/defined-services.ts';
+import { type Definition, selects, subsetOf } from '../../model/definition.ts';
 
 /** Copied or reweighted instances of one service. */
 export const MAX_MEMBERS_PER_DEFINITION = 1000;

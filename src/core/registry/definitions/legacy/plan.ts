@@ -1,8 +1,13 @@
 // Decides which failover instances join a service and which weight each member has. Read-only.
-import type { Member } from './member.ts';
+import type { Member } from '../../state/legacy-member.ts';
 import { newMember, MAX_MEMBERS_PER_DEFINITION } from './members.ts';
-import { type Catalog, countByStatus, findService, type InstanceEntry } from '../../catalog.ts';
-import { type Definition, selects, sharesOf } from '../definition.ts';
+import {
+  type Catalog,
+  countByStatus,
+  findService,
+  type InstanceEntry,
+} from '../../catalog/catalog.ts';
+import { type Definition, selects, sharesOf } from '../../model/definition.ts';
 import type { FailoverSources } from './failover-sources.ts';
 
 /** The total weight of one percent. 100 percent fit in the 16 bits of a DNS SRV weight. */

@@ -1,21 +1,25 @@
 // Resolves a service after its definition was put or deleted.
-import type { Member } from './member.ts';
+import type { Member } from '../../state/legacy-member.ts';
 import { isCopyId } from '../../../../shared/model/copy-id.ts';
-import { entriesOf, findService, type InstanceEntry } from '../../catalog.ts';
+import { entriesOf, findService, type InstanceEntry } from '../../catalog/catalog.ts';
 import type { StoredDefinition } from '../../codec/definition-codec.ts';
-import type { RegistryState } from '../../registry-state.ts';
-import { STATUSES } from '../../selector.ts';
+import type { RegistryState } from '../../state/registry-state.ts';
+import { STATUSES } from '../../model/selector.ts';
 import {
   type DefinedService,
   dependentsOf,
   dropDefinition,
   findDefined,
   saveDefinition,
-} from '../defined-services.ts';
-import type { Scan, Definition, DefinitionStatus } from '../definition.ts';
-import { DEFINITION_CHANGED, NO_LONGER_MATCHES, type RecordWriter } from '../record-writer.ts';
-import { selectedEntries } from '../selection.ts';
-import { currentStatus, summarize } from '../definition-status.ts';
+} from '../../state/defined-services.ts';
+import type { Scan, Definition, DefinitionStatus } from '../../model/definition.ts';
+import {
+  DEFINITION_CHANGED,
+  NO_LONGER_MATCHES,
+  type RecordWriter,
+} from '../../routing/record-writer.ts';
+import { selectedEntries } from '../../routing/selection.ts';
+import { currentStatus, summarize } from '../../routing/definition-status.ts';
 import { FailoverSources } from './failover-sources.ts';
 import { MAX_MEMBERS_PER_DEFINITION, newMember, sortedById } from './members.ts';
 import { countOthers, isServing, planService } from './plan.ts';

@@ -1,14 +1,14 @@
 // Applies failover and the split to a whole service at once.
-import type { Member } from './member.ts';
+import type { Member } from '../../state/legacy-member.ts';
 import { copyId } from '../../../../shared/model/copy-id.ts';
-import { findInstance } from '../../catalog.ts';
-import { readRouting } from '../../codec/routing-fields.ts';
-import type { RegistryState } from '../../registry-state.ts';
-import { ownStatus } from '../../health/status.ts';
-import type { Status } from '../../types.ts';
-import { type DefinedService, saveDefinition } from '../defined-services.ts';
-import { isCurrentCopy } from '../members.ts';
-import { NO_LONGER_MATCHES, type RecordWriter } from '../record-writer.ts';
+import { findInstance } from '../../catalog/catalog.ts';
+import { readRouting } from '../../instance/routing-fields.ts';
+import type { RegistryState } from '../../state/registry-state.ts';
+import { ownStatus } from '../../instance/status.ts';
+import type { Status } from '../../instance/types.ts';
+import { type DefinedService, saveDefinition } from '../../state/defined-services.ts';
+import { isCurrentCopy } from '../../routing/members.ts';
+import { NO_LONGER_MATCHES, type RecordWriter } from '../../routing/record-writer.ts';
 import { FailoverSources } from './failover-sources.ts';
 import { deleteMember, freeCapacity, idOf, setMember, sortedById } from './members.ts';
 import { countOthers, planService, weigher } from './plan.ts';

@@ -1,7 +1,7 @@
 // A version identifies one content of a definition, also across a delete.
 import { expect, test } from 'vitest';
-import { DeletedVersions } from '../../../../../src/core/registry/definitions/deleted-versions.ts';
-import { emptyTracker } from '../../../../../src/core/registry/record-tracker.ts';
+import { DeletedVersions } from '../../../../../src/core/registry/state/deleted-versions.ts';
+import { emptyTracker } from '../../../../../src/core/registry/catalog/record-tracker.ts';
 import { sessionOf } from '../fixtures.ts';
 import { put, undefine } from './definition-fixture.ts';
 

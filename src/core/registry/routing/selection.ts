@@ -1,0 +1,116 @@
+// Finds the instances that a selector matches. A node searches the namespace in time slices before
+// it proposes a command, so that `apply` examines only the result and the records written since.
+import { roundRobin } from '../state/round-robin.ts';
+import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import { copyId } from '../../../shared/model/copy-id.ts';
+import {
+  type Catalog,
+  entriesOf,
+  findInstance,
+  findService,
+  type InstanceEntry,
+  type ServiceEntry,
+} from '../catalog/catalog.ts';
+import type { RegistryState } from '../state/registry-state.ts';
+import { STATUSES } from '../model/selector.ts';
+import { cursorFrom } from '../catalog/sorted-list.ts';
+import { ownStatus } from '../instance/status.ts';
+import { type Scan, type Definition, selects, subsetOf } from '../model/definition.ts';
+
+/** Changing this requires a new command level. */
+export const MAX_SCAN_IDS = 1000;
+const INSTANCES_PER_STEP = 256;
+
+export const lacksCopy = (
+  catalog: Catalog,
+  { namespace, name }: Definition,
+  { record }: InstanceEntry,
+): boolean => findInstance(catalog, namespace, copyId(record.instanceId, name)) === undefined;
+
+/**
+ * The catalogue may change between steps. A record that the scan misses for that reason has a later
+ * revision, so `apply` examines it. Healthy instances come first, from each subset in turn.
+ */
+export function* scanNamespace(
+  { catalog, revision }: RegistryState,
+  definition: Definition,
+  {
+    onlyMissing = false,
+    limit = MAX_SCAN_IDS + 1,
+  }: { readonly onlyMissing?: boolean; readonly limit?: number | undefined },
+): Steps<Scan> {
+  const healthy = Array.from({ length: definition.split.length + 1 }, (): string[] => []);
+  const others: string[] = [];
+  const { namespace, selector } = definition;
+  for (const page of pagesOf(selector ? servicesOf(catalog, namespace, selector.services) : [])) {
+    for (const entry of page) {
+      const { record } = entry;
+      if (!selects(definition, record) || (onlyMissing && !lacksCopy(catalog, definition, entry)))
+        continue;
+      const ids = ownStatus(record) === 'healthy' ? healthy[subsetOf(definition, record)] : others;
+      if (ids !== undefined && ids.length < limit) ids.push(record.instanceId);
+    }
+    yield page.length;
+  }
+  return { revision, instanceIds: [...roundRobin<string>(healthy), ...others].slice(0, limit) };
+}
+
+/** The services may change between pages. */
+function* pagesOf(services: readonly ServiceEntry[]): Generator<readonly InstanceEntry[]> {
+  let page: InstanceEntry[] = [];
+  for (const list of services.flatMap(({ byStatus }) => [...byStatus.values()])) {
+    let next = cursorFrom(list, undefined, false);
+    for (let entry = next(); entry !== undefined; entry = next()) {
+      if (page.push(entry) < INSTANCES_PER_STEP) continue;
+      yield page;
+      page = [];
+      next = cursorFrom(list, entry.record.instanceId, true);
+    }
+  }
+  yield page;
+}
+
+/** The named services, or all without names, except those that have only copies. */
+function servicesOf(
+  catalog: Catalog,
+  namespace: string,
+  names: readonly string[],
+): readonly ServiceEntry[] {
+  const services =
+    names.length > 0
+      ? names.flatMap((name) => findService(catalog, namespace, name) ?? [])
+      : [...(catalog.namespaces.get(namespace)?.registeredServices ?? [])];
+  return services.filter(({ total, copies }) => total > copies);
+}
+
+/** The services that have changed after the revision, in the same order on all nodes. */
+export function changedServices(
+  catalog: Catalog,
+  namespace: string,
+  names: readonly string[],
+  after: number,
+): readonly ServiceEntry[] {
+  return servicesOf(catalog, namespace, names)
+    .filter(({ revision }) => revision > after)
+    .toSorted((one, other) => (one.name < other.name ? -1 : 1));
+}
+
+/** The instances that the selector matches now, among those scanned and those written since. */
+export function selectedEntries(
+  catalog: Catalog,
+  definition: Definition,
+  scan: Scan,
+): readonly InstanceEntry[] {
+  const { namespace, selector } = definition;
+  if (selector === undefined) return [];
+  const found = new Set<InstanceEntry>();
+  const examine = (entry: InstanceEntry | undefined): void => {
+    if (entry !== undefined && selects(definition, entry.record)) found.add(entry);
+  };
+  for (const id of scan.instanceIds) examine(findInstance(catalog, namespace, id));
+  for (const service of changedServices(catalog, namespace, selector.services, scan.revision)) {
+    for (const entry of entriesOf(service, STATUSES))
+      if (entry.record.revision > scan.revision) examine(entry);
+  }
+  return [...found];
+}

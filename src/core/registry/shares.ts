@@ -1,8 +1,0 @@
-// Reserved shares (docs/adr/0061): no namespace takes more of a cluster-wide limit than stays free.
-import { SHARES_LEVEL } from '../../shared/model/command-levels.ts';
-import type { RegistryLimits } from './command.ts';
-
-export const reservesShares = (
-  { level }: { readonly level: number },
-  limits: RegistryLimits,
-): boolean => limits.reserveShares === true && level >= SHARES_LEVEL;
