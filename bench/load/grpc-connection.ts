@@ -6,7 +6,7 @@ import { requestHeaders, OutgoingCall } from '../../src/shared/net/grpc/outgoing
 import { ClientConnection } from '../../src/shared/net/http2/client-connection.ts';
 import { indexableField } from '../../src/shared/net/http2/hpack-encoder.ts';
 import type { HeaderField } from '../../src/shared/net/http2/header-field.ts';
-import { splitAddress } from '../../src/shared/lib/address.ts';
+import { splitAddress } from '../../src/shared/net/address/address.ts';
 import { clientTlsFiles, clientToken } from '../../test/support/client-credentials.ts';
 
 /** A call that ended with a status other than OK, or on a broken connection (code undefined). */

@@ -1,7 +1,7 @@
 // A minimal HTTP client with one connection and one request at a time. fetch would cost more than
 // the server under test.
 import { connect, type Socket } from 'node:net';
-import { splitAddress } from '../../src/shared/lib/address.ts';
+import { splitAddress } from '../../src/shared/net/address/address.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { clientToken } from '../../test/support/client-credentials.ts';
 

@@ -6,7 +6,7 @@ import { request as httpRequest } from 'node:http';
 import { isAbsolute, join } from 'node:path';
 import { encode } from 'dns-packet';
 import protobuf from 'protobufjs';
-import { splitAddress } from '../../src/shared/lib/address.ts';
+import { splitAddress } from '../../src/shared/net/address/address.ts';
 import { PUBLIC_FILES } from '../../src/shared/schema/proto-options.ts';
 import { queryOf } from '../../test/support/dns-client.ts';
 import { repositoryRoot } from '../../test/support/repository-root.ts';

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { fixed, type PolicyName, rollcall } from '../../src/client/sdk.ts';
-import { splitAddress } from '../../src/shared/lib/address.ts';
+import { splitAddress } from '../../src/shared/net/address/address.ts';
 import {
   type SendRequest,
   balancedPool,

@@ -2,7 +2,7 @@
 // names, and their latencies are compared.
 import { createSocket } from 'node:dgram';
 import { encode } from 'dns-packet';
-import { splitAddress } from '../../src/shared/lib/address.ts';
+import { splitAddress } from '../../src/shared/net/address/address.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { RegistryClient, TokenSource } from '../../src/client/index.ts';
 import { systemRuntime } from '../../src/programs/server/system-clock.ts';

@@ -1,5 +1,5 @@
 // A client backed by a static list of addresses, for tests and local development.
-import { splitAddress } from '../shared/lib/address.ts';
+import { splitAddress } from '../shared/net/address/address.ts';
 import type { Change__Output } from '../shared/schema/gen/rollcall/v1/Change.ts';
 import type { ExplainRequest } from '../shared/schema/gen/rollcall/v1/ExplainRequest.ts';
 import type { ExplainResponse__Output } from '../shared/schema/gen/rollcall/v1/ExplainResponse.ts';

@@ -6,7 +6,7 @@ import { NEWEST_LEVEL } from '../../src/shared/model/command-levels.ts';
 import { DEFAULT_LAST_RESORT_MS } from '../../src/shared/model/protection.ts';
 import { assert } from '../../src/shared/lib/assert.ts';
 import { logIndex } from '../../src/shared/lib/ids.ts';
-import { DEFAULT_VIRTUAL_RANGE } from '../../src/shared/lib/ipv4.ts';
+import { DEFAULT_VIRTUAL_RANGE } from '../../src/shared/net/address/ipv4.ts';
 import { type Random, seededRandom } from '../../src/shared/lib/random.ts';
 import { NODE_SERVICE, nodeRecordId } from '../../src/shared/model/stored-node.ts';
 import { decodeChunk, encodeChunk } from '../../src/core/ports/snapshot-stream.ts';

@@ -25,36 +25,43 @@ const INTEGRATION_IMPORTS: Readonly<Record<string, string>> = {
 export const FOLDERS: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   Object.entries({
     'programs/cli': `server proxy agent consul/format consul/mirror kubernetes mirror client probes
-      docker storage explain registry schema net/tls config input telemetry lib`,
+      docker storage explain registry schema net/tls config input telemetry net/sockets package lib`,
     'programs/server': `consul/api dns xds api client transport storage probes node ports
-      registry net/tls config telemetry lib`,
+      registry net/tls config telemetry net/sockets package lib`,
     'programs/agent': 'consul/format docker client ports registry schema config input lib',
-    'programs/proxy': 'client schema lib',
-    // Runs in browsers, so its type check rejects the modules of lib that need Node.
+    'programs/proxy': 'client schema net/sockets lib',
+    // Runs in browsers, so its type check rejects the shared modules that need Node.
     'programs/console': 'schema lib',
     'integrations/consul/format': 'registry input lib',
-    'integrations/consul/api': 'consul/format api ports registry config input lib',
-    'integrations/consul/mirror': 'consul/format mirror client schema lib',
-    'integrations/dns': 'consul/api consul/format api ports registry config lib',
+    'integrations/consul/api': 'consul/format api ports registry config input net/tls lib',
+    'integrations/consul/mirror': 'consul/format mirror client schema net/tls lib',
+    'integrations/dns': 'consul/api consul/format api ports registry config net/sockets lib',
     'integrations/xds': 'api ports registry schema net/grpc telemetry lib',
-    'integrations/kubernetes': 'mirror client schema lib',
-    'integrations/docker': 'mirror client schema input lib',
+    'integrations/kubernetes': 'mirror client schema net/tls lib',
+    'integrations/docker': 'mirror client schema input net/sockets lib',
     'integrations/mirror': 'client schema lib',
-    api: 'ports explain registry schema net/grpc net/tls config input telemetry lib',
+    api: 'ports explain registry schema net/grpc net/tls config input telemetry package lib',
     client: 'schema net/tls lib',
     // The SDK's in-memory test registry reuses the real state machine.
     'client/testing': 'client explain registry schema lib',
     'core/raft': 'lib',
-    'core/registry': 'lib',
-    'core/ports': 'raft registry lib',
+    'core/registry': 'msgpack lib',
+    'core/ports': 'raft registry net/sockets msgpack lib',
     'core/node': 'ports raft registry lib',
     'core/storage': 'ports raft registry lib',
-    'core/transport': 'ports raft registry net/grpc net/http2 net/tls telemetry lib',
-    'core/probes': 'ports registry net/grpc lib',
+    'core/transport':
+      'ports raft registry net/grpc net/http2 net/tls telemetry net/sockets msgpack lib',
+    'core/probes': 'ports registry net/grpc net/tls net/sockets lib',
     'core/explain': 'registry lib',
     'shared/lib': '',
-    'shared/schema': 'lib',
-    'shared/model': 'schema lib',
+    'shared/scheduling': 'lib',
+    'shared/text': 'scheduling lib',
+    'shared/msgpack': 'lib',
+    'shared/package': 'lib',
+    'shared/net/address': 'lib',
+    'shared/net/sockets': 'lib',
+    'shared/schema': 'package lib',
+    'shared/model': 'schema text lib',
     'shared/input': 'schema lib',
     'shared/config': 'input net/tls lib',
     'shared/telemetry': 'lib',
@@ -64,8 +71,12 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = Object.fromE
   }).map(([folder, names]) => [folder, names.match(/\S+/g) ?? []]),
 );
 
-/** Every other folder may import `model`. */
-const BELOW_MODEL: ReadonlySet<string> = new Set(['lib', 'schema', 'raft']);
+/** A folder may import these without listing them, unless it is in EXPLICIT. */
+const IMPLICIT: ReadonlySet<string> = new Set(['model', 'text', 'scheduling', 'net/address']);
+const EXPLICIT: ReadonlySet<string> = new Set([
+  ...IMPLICIT,
+  ...'lib schema msgpack package raft'.split(' '),
+]);
 
 /**
  * Subfolders in order, lowest first. Each may import only those before it, and not those that it is
@@ -90,12 +101,12 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'classic-level': ['storage'],
   commander: ['cli'],
   'eventsource-parser': ['console'],
-  'fastest-levenshtein': ['lib'],
+  'fastest-levenshtein': ['text'],
   fastify: ['api'],
   'ipaddr.js': ['dns'],
   'lossless-json': ['input'],
   'modern-tar': ['cli'],
-  msgpackr: ['lib', 'ports'],
+  msgpackr: ['msgpack', 'ports'],
   preact: ['console'],
   uplot: ['console'],
   'prom-client': ['api', 'proxy'],
@@ -135,7 +146,7 @@ export const IMPORT_RULE_PREFIXES: readonly string[] = [
   ...Object.entries(INTEGRATION_IMPORTS)
     .flat()
     .map((name) => `src/integrations/${name}/`),
-  ...[Object.values(FOLDERS), Object.values(PACKAGES), [...BELOW_MODEL]].flat(2).map((name) => {
+  ...[Object.values(FOLDERS), Object.values(PACKAGES), [...EXPLICIT]].flat(2).map((name) => {
     const folder = LONGEST_FIRST.find((one) => nameOf(one) === name);
     return folder === undefined ? name : `src/${folder}/`;
   }),
@@ -206,7 +217,7 @@ function layerProblem(from: string, to: string): string | undefined {
 }
 
 function folderProblem(from: string, to: string): string | undefined {
-  if (nameOf(to) === 'model' && !BELOW_MODEL.has(nameOf(from))) return undefined;
+  if (IMPLICIT.has(nameOf(to)) && !EXPLICIT.has(nameOf(from))) return undefined;
   const allowed = FOLDERS[from]?.includes(nameOf(to)) ?? false;
   return allowed ? undefined : `${nameOf(from)} may not import ${nameOf(to)}`;
 }

@@ -20,7 +20,7 @@ const EMITTER_FOLDERS = ['src/api/', 'src/core/transport/', 'src/client/adapters
  */
 const ENTRY_POINTS = ['src/programs/cli/', 'src/client/core/process.ts'];
 /** Reads the variables of OpenSSL and Node, which apply to a whole process. */
-const TRUST_STORE = 'src/shared/lib/trust.ts';
+const TRUST_STORE = 'src/shared/net/tls/trust.ts';
 
 /**
  * Modules that must use an injected Clock. The APIs and the client compute gRPC deadlines from the

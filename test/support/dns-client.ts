@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram';
 import { connect } from 'node:net';
 import { type DecodedPacket, decode, encode, type Packet, RECURSION_DESIRED } from 'dns-packet';
 import type { Question } from 'dns-packet';
-import type { Address } from '../../src/shared/lib/address.ts';
+import type { Address } from '../../src/shared/net/address/address.ts';
 
 /** The library's types omit `rcode`. */
 export type DnsResponse = DecodedPacket & { readonly rcode: string };

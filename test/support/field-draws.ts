@@ -1,6 +1,6 @@
 // Draws a random instance from the field tables, so that a property test covers every new field.
 import { defined } from '../../src/shared/lib/assert.ts';
-import { camelCase } from '../../src/shared/lib/camel-case.ts';
+import { camelCase } from '../../src/shared/text/camel-case.ts';
 import { FIELDS_OF, KIND_NAMES } from '../../src/shared/model/instance/check-fields.ts';
 import {
   INSTANCE_FIELDS,

@@ -13,7 +13,7 @@ import {
   type ClientUnaryCall,
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
-import { anchorsOf } from '../../src/shared/lib/trust.ts';
+import { anchorsOf } from '../../src/shared/net/tls/trust.ts';
 import type { ProtoGrpcType as ClusterTypes } from '../../src/shared/schema/gen/cluster.ts';
 import type { ProtoGrpcType as RegistryTypes } from '../../src/shared/schema/gen/registry.ts';
 import type { ClusterClient } from '../../src/shared/schema/gen/rollcall/v1/Cluster.ts';

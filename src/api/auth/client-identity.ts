@@ -9,7 +9,7 @@ import {
   type LookupApi,
 } from '../../core/ports/callers.ts';
 import type { ServiceScope } from '../../core/ports/watch-hub.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { printable } from '../../shared/text/printable.ts';
 import { MAX_CLIENT_NAME_BYTES } from '../../shared/model/client-header.ts';
 import { maskTokens } from '../../shared/model/token-text.ts';
 import type { CallContext, Caller } from './caller.ts';

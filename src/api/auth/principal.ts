@@ -3,7 +3,7 @@
 // state machine (`authorize` in registry/commands).
 import { TOKEN_REMEDY } from '../../shared/model/error-catalogue.ts';
 import type { ReadOptions, WriteOptions } from '../../core/ports/registry-node.ts';
-import { anonymousOwner, type Owner, teamOf } from '../../shared/lib/fair-limit.ts';
+import { anonymousOwner, type Owner, teamOf } from '../../shared/scheduling/fair-limit.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import {
   type ApplyResult,

@@ -2,7 +2,7 @@
 import { type KeyedClient, keyedClient, type LookupApi } from '../../core/ports/callers.ts';
 import type { ServiceScope, WatchUser } from '../../core/ports/watch-hub.ts';
 import type { RuleScope } from '../../core/registry/index.ts';
-import type { Owner } from '../../shared/lib/fair-limit.ts';
+import type { Owner } from '../../shared/scheduling/fair-limit.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { clientOf, type Declaration } from './client-identity.ts';
 import { ownerOf } from './principal.ts';

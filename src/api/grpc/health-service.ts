@@ -2,7 +2,7 @@
 // ready, which needs no leader, like stale reads and watches. The Registry service is SERVING only
 // if a leader is also known.
 import type { Call, Method } from '../../shared/net/grpc/call.ts';
-import { FairLimit } from '../../shared/lib/fair-limit.ts';
+import { FairLimit } from '../../shared/scheduling/fair-limit.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import { serviceNames } from '../../shared/schema/service-names.ts';
 import { ownerOf } from '../auth/principal.ts';

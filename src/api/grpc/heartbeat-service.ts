@@ -1,5 +1,5 @@
 // Heartbeat methods: a unary call, and a stream with one response per request, in order.
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Call, Method } from '../../shared/net/grpc/call.ts';
 import type { Caller } from '../auth/caller.ts';
 import { heartbeat, type HeartbeatOutcome } from '../handlers/heartbeats.ts';

@@ -1,6 +1,6 @@
 // The list methods of the gRPC Registry service, which respond with cached, pre-encoded pages.
 import { defined } from '../../shared/lib/assert.ts';
-import { singleStep, type Steps } from '../../shared/lib/time-slicing.ts';
+import { singleStep, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Method } from '../../shared/net/grpc/call.ts';
 import {
   type InstanceRecord,

@@ -4,7 +4,7 @@
 // limit.
 import protobuf from 'protobufjs/minimal.js';
 import { RegistryError, invalidArgument } from '../../shared/model/registry-error.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Protos } from '../../shared/schema/messages.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import type { InputOf } from '../validation/request-types.ts';

@@ -5,7 +5,7 @@ import { rejectCalls } from '../../shared/net/grpc/reject-calls.ts';
 import { GrpcServer } from '../../shared/net/grpc/server.ts';
 import type { GrpcServerOptions, GrpcStack, Rejection } from '../../shared/net/grpc/stack.ts';
 import { status, statusName } from '../../shared/net/grpc/status.ts';
-import { SLICE_MS } from '../../shared/lib/time-slicing.ts';
+import { SLICE_MS } from '../../shared/scheduling/time-slicing.ts';
 import {
   createListener,
   HANDSHAKE_MS,

@@ -8,8 +8,8 @@ import {
   type View,
   viewOfScopes,
 } from '../../core/registry/index.ts';
-import { mapInSteps } from '../../shared/lib/time-slicing.ts';
-import { durationText } from '../../shared/lib/time-text.ts';
+import { mapInSteps } from '../../shared/scheduling/time-slicing.ts';
+import { durationText } from '../../shared/text/time-text.ts';
 import { MAX_CLIENT_NAME_BYTES } from '../../shared/model/client-header.ts';
 import { invalidArgument } from '../../shared/model/registry-error.ts';
 import { checkLabel, checkText } from '../../shared/model/values/text.ts';

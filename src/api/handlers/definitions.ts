@@ -6,7 +6,7 @@ import {
   PROTECTION_LEVEL,
 } from '../../shared/model/command-levels.ts';
 import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
-import { mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
 import {

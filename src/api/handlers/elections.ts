@@ -8,7 +8,7 @@ import {
   selectAll,
   type View,
 } from '../../core/registry/index.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { activeId } from '../../shared/model/election.ts';
 import {
   crashLoopProblem,

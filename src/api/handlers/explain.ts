@@ -1,6 +1,6 @@
 // The Explain handler: authorizes the client and gathers evidence of why an instance is or is not
 // listed.
-import { teamOf } from '../../shared/lib/fair-limit.ts';
+import { teamOf } from '../../shared/scheduling/fair-limit.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
 import { MAX_LABEL_BYTES } from '../../shared/model/label.ts';
 import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';

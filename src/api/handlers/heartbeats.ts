@@ -1,7 +1,7 @@
 // The handler for batched heartbeats. A beat is one instance's heartbeat. Rejected beats are
 // reported in the response; only a failure of the whole batch is an error.
 import type { Revision } from '../../shared/lib/ids.ts';
-import { runSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { runSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import { maskTokens } from '../../shared/model/token-text.ts';
 import type { Beat, BeatFailure } from '../../core/ports/peer-protocol.ts';
 import type { HeartbeatResult } from '../../core/ports/registry-node.ts';

@@ -1,10 +1,10 @@
 // The paginated audit log of changes to instances and service definitions, newest first.
-import { teamOf } from '../../shared/lib/fair-limit.ts';
+import { teamOf } from '../../shared/scheduling/fair-limit.ts';
 import { JOURNAL_LEVEL } from '../../shared/model/command-levels.ts';
 import { definitionChangeText } from '../../core/explain/definition-text.ts';
 import { describeDiff } from '../../core/explain/difference.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
-import { mapInSteps } from '../../shared/lib/time-slicing.ts';
+import { mapInSteps } from '../../shared/scheduling/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
 import {

@@ -1,6 +1,6 @@
 // The GetInstance handler.
 import type { Revision } from '../../shared/lib/ids.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { CallOptions, ReadOptions } from '../../core/ports/registry-node.ts';
 import {
   noSuchInstanceAt,

@@ -1,6 +1,6 @@
 // Encodes list responses. Single-page lists are cached until one of their services changes.
 import type { Revision } from '../../shared/lib/ids.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { CallContext } from '../auth/caller.ts';
 import { type FinishBuild, ListCache } from './list-cache.ts';
 import type { AuthorizedList, Page } from './lists.ts';

@@ -2,7 +2,7 @@
 // page is then read incrementally at that revision.
 import { defined } from '../../shared/lib/assert.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
-import { mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import {
   decodePageToken,
   encodePageToken,

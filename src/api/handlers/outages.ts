@@ -13,7 +13,7 @@ import {
   type View,
   visibleRegistry,
 } from '../../core/registry/index.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { parseCopyId } from '../../shared/model/copy-id.ts';
 import { countEach, noTrafficReason } from '../../shared/model/no-traffic-reason.ts';
 import { lastInstanceText } from '../../shared/model/outage.ts';

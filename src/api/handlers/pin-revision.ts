@@ -1,6 +1,6 @@
 // Pins a revision, so that it can be read while later writes are applied. The past state comes from
 // the in-memory ring buffer if the revision is recent enough, and otherwise from the journal.
-import { teamOf } from '../../shared/lib/fair-limit.ts';
+import { teamOf } from '../../shared/scheduling/fair-limit.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { ReadOptions } from '../../core/ports/registry-node.ts';

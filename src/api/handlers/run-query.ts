@@ -1,5 +1,5 @@
 // Runs a read whose cost depends on the size of the registry, for as long as its client waits.
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 

@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
-import { runSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { runSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { MessageSchema } from '../../shared/schema/message-schemas.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import type { IntegrationMetrics } from '../handlers/integration-metrics.ts';

@@ -5,7 +5,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { extname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { findUp } from '../../shared/lib/find-up.ts';
+import { findUp } from '../../shared/package/find-up.ts';
 
 export interface ConsoleFile {
   readonly type: string;

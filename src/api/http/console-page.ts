@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { RegistryError } from '../../shared/model/registry-error.ts';
-import { jsonText } from '../../shared/lib/json-text.ts';
+import { jsonText } from '../../shared/text/json-text.ts';
 import { type RouteResponse, type HandlerContext, headerOf, type Route, route } from './call.ts';
 import {
   type ConsoleFile,

@@ -1,7 +1,7 @@
 // Converts parsed requests to handler inputs, with the same tables as the gRPC decoder.
 import { InputError } from '../../shared/model/values/input-error.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
-import { runSteps, mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { runSteps, mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Protos } from '../../shared/schema/messages.ts';
 import { type FieldShape, type MessageShape, messageShapeOf } from '../validation/message-shape.ts';
 import type { InputOf } from '../validation/request-types.ts';

@@ -1,6 +1,6 @@
 // Hand-written JSON encoders for hot paths: heartbeats, and the items of lists and watches. They
 // follow the conventions of response-json.ts.
-import { jsonText } from '../../shared/lib/json-text.ts';
+import { jsonText } from '../../shared/text/json-text.ts';
 import type { HeartbeatResult } from '../../core/ports/registry-node.ts';
 import {
   decodeInstance,

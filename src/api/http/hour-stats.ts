@@ -1,5 +1,5 @@
 // The route for a node's statistics of the last hour, with one array per series for charting.
-import { jsonText } from '../../shared/lib/json-text.ts';
+import { jsonText } from '../../shared/text/json-text.ts';
 import type { HourStats, IntervalStats } from '../../core/ports/node-metrics.ts';
 import type { MessageSchema } from '../../shared/schema/message-schemas.ts';
 import { authorizeStats } from '../handlers/node-status.ts';

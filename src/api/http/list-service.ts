@@ -1,5 +1,5 @@
 // The list routes, which respond with cached, pre-encoded pages.
-import { mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { InstanceRecord, ServiceSummary } from '../../core/registry/index.ts';
 import { ListResponses, type ListFormat } from '../handlers/list-responses.ts';
 import { openInstanceList, openServiceList } from '../handlers/lists.ts';

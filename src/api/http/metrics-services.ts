@@ -1,6 +1,6 @@
 // Prometheus metrics by service: instance counts (docs/adr/0054) and election problems. They are
 // rendered in time slices and without prom-client, which would render all series in one step.
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { type ServiceCount, type ServiceCounts, STATUSES } from '../../core/registry/index.ts';
 import type { ElectionProblem } from '../../shared/model/election-problems.ts';
 import { findElectionProblems } from '../handlers/elections.ts';

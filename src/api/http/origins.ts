@@ -4,7 +4,7 @@
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { parseAddress } from '../../shared/config/address.ts';
-import { isLoopback } from '../../shared/lib/address-range.ts';
+import { isLoopback } from '../../shared/net/address/address-range.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import { HttpError } from './status.ts';
 

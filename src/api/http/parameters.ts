@@ -12,7 +12,7 @@ import { InputError } from '../../shared/model/values/input-error.ts';
 import { readMilliseconds } from '../../shared/model/values/duration.ts';
 import { type Timestamp, readTimestamp, unixTimeOf } from '../../shared/input/timestamp.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
-import { runSteps } from '../../shared/lib/time-slicing.ts';
+import { runSteps } from '../../shared/scheduling/time-slicing.ts';
 import type { ReadInput } from '../validation/request-types.ts';
 import type { HandlerContext } from './call.ts';
 import { converterOf, parseRevision } from './decode.ts';

@@ -1,12 +1,12 @@
 // Prometheus endpoints: node metrics, and HTTP service discovery (http_sd_config), which lists all
 // instances of any status in one response. On an error, Prometheus keeps its current targets.
 import { Readable } from 'node:stream';
-import { formatAddress } from '../../shared/lib/address.ts';
+import { formatAddress } from '../../shared/net/address/address.ts';
 import { STANDBY_KEY } from '../../shared/model/election.ts';
 import { conditionOf } from '../../shared/model/condition.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
-import { jsonText } from '../../shared/lib/json-text.ts';
-import { mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { jsonText } from '../../shared/text/json-text.ts';
+import { mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import { decodeInstance, type InstanceRecord } from '../../core/registry/index.ts';
 import type { Caller } from '../auth/caller.ts';
 import { type AuthorizedList, openInstanceList, type Page } from '../handlers/lists.ts';

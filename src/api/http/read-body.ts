@@ -2,7 +2,7 @@
 // labels JSON as a form.
 import type { IncomingMessage } from 'node:http';
 import { messageOf } from '../../shared/lib/errors.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { decodeText } from '../../shared/input/decode-text.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import { MAX_VALUE_CHARACTERS, parseJsonList } from '../../shared/input/json-list.ts';

@@ -1,5 +1,5 @@
 // HTTP parameters of the Registry calls that differ from their request messages.
-import { mapInSteps } from '../../shared/lib/time-slicing.ts';
+import { mapInSteps } from '../../shared/scheduling/time-slicing.ts';
 import { ZERO_WEIGHT_WARNING } from '../../shared/model/zero-weight.ts';
 import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';

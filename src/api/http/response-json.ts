@@ -1,8 +1,8 @@
 // JSON encoders derived from the .proto files. Fields keep their names and order, and none is
 // omitted. 64-bit integers are strings, enums are lower case, and an absent message is null.
 import protobuf from 'protobufjs';
-import { jsonText } from '../../shared/lib/json-text.ts';
-import { runSteps, mapInSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { jsonText } from '../../shared/text/json-text.ts';
+import { runSteps, mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { MessageOf, Protos } from '../../shared/schema/messages.ts';
 import { publicSchema } from '../../shared/schema/protos.ts';
 import { encodeInstance } from './encode.ts';

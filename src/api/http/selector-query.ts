@@ -8,7 +8,7 @@ import {
   reader,
   readText,
 } from '../../shared/model/values/fields.ts';
-import { runSteps } from '../../shared/lib/time-slicing.ts';
+import { runSteps } from '../../shared/scheduling/time-slicing.ts';
 import type { SelectorInput } from '../validation/request-types.ts';
 import { converterOf, STATUS_NAMES } from './decode.ts';
 import { NAMESPACE, READ_OPTIONS } from './parameters.ts';

@@ -1,5 +1,5 @@
 // Shares one rendering of the metrics among the requests that wait together (docs/adr/0072).
-import type { Slicer } from '../../shared/lib/time-slicing.ts';
+import type { Slicer } from '../../shared/scheduling/time-slicing.ts';
 import type { Requester } from '../handlers/run-query.ts';
 import { RequestQueue } from '../listener/request-queue.ts';
 

@@ -3,7 +3,7 @@
 import type protobuf from 'protobufjs';
 import { type FieldReader, readBoolean, readText } from '../../shared/model/values/fields.ts';
 import { defined } from '../../shared/lib/assert.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { publicSchema } from '../../shared/schema/protos.ts';
 import { type UnaryCall, unaryCalls } from '../call-table.ts';
 import { priorityOf } from '../listener/request-queue.ts';

@@ -2,7 +2,7 @@
 // resume token and the data is one WatchResponse. The watch hub encodes each change once for all
 // watchers.
 import type { ProjectedChange, WatchFormat, WatchMessage } from '../../core/ports/watch-hub.ts';
-import { jsonText } from '../../shared/lib/json-text.ts';
+import { jsonText } from '../../shared/text/json-text.ts';
 import { encodeIdentity, encodeInstance } from './encode.ts';
 import { policyFields } from '../../shared/model/call-policy.ts';
 

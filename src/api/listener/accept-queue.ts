@@ -2,7 +2,7 @@
 // per event loop iteration, so an iteration without one proves that the queue is empty. While it is
 // not, the server connects to itself: accepting that marker ends the wait of all earlier connections.
 import { connect, type Server, type Socket } from 'node:net';
-import type { InputWaitMeter } from '../../shared/lib/input-wait-meter.ts';
+import type { InputWaitMeter } from '../../shared/scheduling/input-wait-meter.ts';
 
 const MARKER_AFTER_MS = 200;
 /** The lowest common kernel limit. A queue of this length may have dropped connections. */

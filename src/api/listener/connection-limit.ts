@@ -1,7 +1,12 @@
 // A fair connection limit shared by several servers. A connection is anonymous until its first
 // authenticated request.
 import type { Server, Socket } from 'node:net';
-import { anonymousOwner, type Claim, FairLimit, type Owner } from '../../shared/lib/fair-limit.ts';
+import {
+  anonymousOwner,
+  type Claim,
+  FairLimit,
+  type Owner,
+} from '../../shared/scheduling/fair-limit.ts';
 
 /** Connections over the limit that may try to authenticate, and the time that they have for it. */
 const MAX_OVERFLOW = 128;

@@ -1,7 +1,7 @@
 // A TCP listener for clients: binding, mTLS, the shared connection limit and graceful shutdown. A
 // Protocol serves the connections.
 import type { Server, Socket } from 'node:net';
-import type { Address } from '../../shared/lib/address.ts';
+import type { Address } from '../../shared/net/address/address.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { Logger } from '../../shared/telemetry/logger.ts';

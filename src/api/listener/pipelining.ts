@@ -2,7 +2,12 @@
 // Node would start them all at once, and never emits `close` for a response that is still queued.
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { anonymousOwner, type Claim, FairLimit, type Owner } from '../../shared/lib/fair-limit.ts';
+import {
+  anonymousOwner,
+  type Claim,
+  FairLimit,
+  type Owner,
+} from '../../shared/scheduling/fair-limit.ts';
 
 /** The queued requests of a listener. */
 const MAX_QUEUED = 32_768;

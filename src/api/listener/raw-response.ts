@@ -1,5 +1,5 @@
 // HTTP/1.1 error responses that a listener writes to a socket without an HTTP server.
-import { jsonText } from '../../shared/lib/json-text.ts';
+import { jsonText } from '../../shared/text/json-text.ts';
 import type { ErrorDetails, FailureStatus } from '../../shared/model/error-catalogue.ts';
 import { maskTokens } from '../../shared/model/token-text.ts';
 

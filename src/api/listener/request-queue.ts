@@ -1,8 +1,8 @@
 // Limits the requests that a listener starts in one event loop iteration, so that replication and
 // heartbeats, which are not queued, go on under any load (docs/adr/0072).
-import type { Abort, FairQueue } from '../../shared/lib/fair-queue.ts';
-import type { Slicer } from '../../shared/lib/time-slicing.ts';
-import { WORK_CLASSES } from '../../shared/lib/work-classes.ts';
+import type { Abort, FairQueue } from '../../shared/scheduling/fair-queue.ts';
+import type { Slicer } from '../../shared/scheduling/time-slicing.ts';
+import { WORK_CLASSES } from '../../shared/scheduling/work-classes.ts';
 import { type ServiceName, serviceNames } from '../../shared/schema/service-names.ts';
 
 /**

@@ -1,6 +1,6 @@
 // A fair limit on the memory of large responses that clients have not read yet. No response waits
 // for capacity: at the limit, the connections of stalled responses are closed.
-import { type Claim, FairLimit } from '../../shared/lib/fair-limit.ts';
+import { type Claim, FairLimit } from '../../shared/scheduling/fair-limit.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 

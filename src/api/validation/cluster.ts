@@ -1,6 +1,6 @@
 // Validation of membership requests: member names, addresses and incarnations.
 import { addressProblem, parseAddress } from '../../shared/config/address.ts';
-import { formatAddress, isWildcard } from '../../shared/lib/address.ts';
+import { formatAddress, isWildcard } from '../../shared/net/address/address.ts';
 import { type NodeId, nodeId } from '../../shared/lib/ids.ts';
 import { invalidArgument } from '../../shared/model/registry-error.ts';
 import type { Member } from '../../core/ports/peer-protocol.ts';

@@ -2,7 +2,7 @@
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
 import { invalidArgument } from '../../shared/model/registry-error.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Consistency } from '../../core/ports/registry-node.ts';
 import {
   type Deregister,

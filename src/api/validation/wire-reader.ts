@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import protobuf from 'protobufjs/minimal.js';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
-import { replaceSurrogates } from '../../shared/lib/surrogates.ts';
+import { replaceSurrogates } from '../../shared/text/surrogates.ts';
 
 export type Reader = protobuf.Reader;
 

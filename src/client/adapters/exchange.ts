@@ -1,6 +1,6 @@
 // A per-call undici dispatcher that routes a fetch to an instance and observes the response. Unsent
 // requests are retried here, where even a one-shot body is still unread.
-import { formatAddress } from '../../shared/lib/address.ts';
+import { formatAddress } from '../../shared/net/address/address.ts';
 import type { Picked } from '../balancer/picked.ts';
 import { afterConnectLimit } from './connect-limit.ts';
 import {

@@ -11,7 +11,7 @@ import {
   type StatusObject,
   status,
 } from '@grpc/grpc-js';
-import { formatAddress } from '../../shared/lib/address.ts';
+import { formatAddress } from '../../shared/net/address/address.ts';
 import { keyOf } from '../balancer/endpoint.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { Instance } from '../discovery/instance.ts';

@@ -1,7 +1,7 @@
 // Session affinity: requests with the same key go to the same instance (weighted rendezvous
 // hashing). Only the keys of an instance that joins or leaves move, and all clients agree.
 import { hostname } from 'node:os';
-import { hashText, mix } from '../../shared/lib/text-hash.ts';
+import { hashText, mix } from '../../shared/text/text-hash.ts';
 import { warnInvalidOption } from '../core/option-names.ts';
 import type { Endpoint } from './endpoint.ts';
 

@@ -1,5 +1,5 @@
 // The load balancer's state for one instance: latency, failures and requests in flight.
-import { hashText } from '../../shared/lib/text-hash.ts';
+import { hashText } from '../../shared/text/text-hash.ts';
 import type { Instance } from '../discovery/instance.ts';
 import { Breaker } from './breaker.ts';
 import { Latency } from './latency.ts';

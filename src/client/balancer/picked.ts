@@ -1,5 +1,5 @@
 // An instance picked for one request. The outcome feeds load balancing and the circuit breaker.
-import { formatAddress } from '../../shared/lib/address.ts';
+import { formatAddress } from '../../shared/net/address/address.ts';
 import { errorCode } from '../../shared/lib/errors.ts';
 import type { Instance } from '../discovery/instance.ts';
 import type { Breaker } from './breaker.ts';

@@ -2,7 +2,7 @@
 // connections.
 import { lookup } from 'node:dns/promises';
 import { connect, isIP } from 'node:net';
-import { formatAddress, splitAddress } from '../../shared/lib/address.ts';
+import { formatAddress, splitAddress } from '../../shared/net/address/address.ts';
 
 const MAX_ADDRESSES = 64;
 

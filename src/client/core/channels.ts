@@ -6,7 +6,7 @@ import {
   credentials,
   Metadata,
 } from '@grpc/grpc-js';
-import { splitAddress } from '../../shared/lib/address.ts';
+import { splitAddress } from '../../shared/net/address/address.ts';
 import type { ExpectedSubject } from '../../shared/net/tls/dial.ts';
 import { secureChannel } from '../../shared/net/tls/grpc-credentials.ts';
 import type { TlsFiles } from '../../shared/net/tls/tls-files.ts';

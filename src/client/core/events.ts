@@ -1,6 +1,6 @@
 // SDK events, which are logged and published on diagnostics channels.
 import { channel } from 'node:diagnostics_channel';
-import { printable } from '../../shared/lib/printable.ts';
+import { printable } from '../../shared/text/printable.ts';
 import type { GrantExpiry } from './grant-expiry.ts';
 import { blockersText } from '../../shared/model/blockers-text.ts';
 

@@ -1,6 +1,6 @@
 // Client-side validation of names and addresses, so that one invalid name cannot fail a watch that
 // several services share.
-import { unquote } from '../../shared/lib/unquote.ts';
+import { unquote } from '../../shared/text/unquote.ts';
 import { LABEL, suggestLabel } from '../../shared/model/label.ts';
 
 export const isServiceName = (name: string): boolean => LABEL.test(name);

@@ -1,6 +1,6 @@
 // Reports unknown and invalid options, which TypeScript finds but JavaScript would ignore silently.
-import { isTypoOf, nearestWord } from '../../shared/lib/nearest-word.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { isTypoOf, nearestWord } from '../../shared/text/nearest-word.ts';
+import { printable } from '../../shared/text/printable.ts';
 
 type Known<T> = Readonly<Record<keyof T, true>>;
 

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { uptime } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { unquote } from '../../shared/lib/unquote.ts';
+import { unquote } from '../../shared/text/unquote.ts';
 import type { ClientRuntime } from './runtime.ts';
 
 const MAX_TIMER_MS = 2 ** 31 - 1;

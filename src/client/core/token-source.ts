@@ -1,6 +1,6 @@
 // Supplies the client's access token. A token file is reread to support rotation.
 import { readFileSync } from 'node:fs';
-import { cleanPath, unquote, fileErrorText } from '../../shared/lib/unquote.ts';
+import { cleanPath, unquote, fileErrorText } from '../../shared/text/unquote.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 import { adoptedTokenIn, tokensIn } from '../../shared/model/token-text.ts';
 

@@ -1,6 +1,6 @@
 // A candidate for the one active instance of a service: a standby until it has the lease, then its
 // holder, and then the last standby in line.
-import { instanceAddress } from '../../shared/lib/address.ts';
+import { instanceAddress } from '../../shared/net/address/address.ts';
 import {
   activeId,
   CAMPAIGN_KEY,

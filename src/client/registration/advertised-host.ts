@@ -2,8 +2,8 @@
 // if all nodes are on loopback.
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
-import { isWildcard, splitAddress } from '../../shared/lib/address.ts';
-import { isLoopback } from '../../shared/lib/address-range.ts';
+import { isWildcard, splitAddress } from '../../shared/net/address/address.ts';
+import { isLoopback } from '../../shared/net/address/address-range.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 

@@ -1,6 +1,6 @@
 // Converts the application's registration options to an instance record.
 import { Server as TlsServer } from 'node:tls';
-import { isWildcard } from '../../shared/lib/address.ts';
+import { isWildcard } from '../../shared/net/address/address.ts';
 import { MAX_RESTART_TIMEOUT_MS, withRestartTimeout } from '../../shared/model/restart-timeout.ts';
 import { ZERO_WEIGHT_WARNING } from '../../shared/model/zero-weight.ts';
 import { validService } from '../core/names.ts';

@@ -1,9 +1,9 @@
 // Describes journal entries: the actor, time, source address and reason of a status change or
 // removal.
 import { isCopyId } from '../../shared/model/copy-id.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { printable } from '../../shared/text/printable.ts';
 import type { InstanceRecord, PastChange } from '../registry/index.ts';
-import { durationText, timeAgo } from '../../shared/lib/time-text.ts';
+import { durationText, timeAgo } from '../../shared/text/time-text.ts';
 import { checkLabels, outputText, quotedLabel } from './check-labels.ts';
 
 /** Returns, for example, "by ann from 10.0.0.7 12 min ago (19:20:01 UTC)". */

@@ -1,5 +1,5 @@
 // Display labels for health checks.
-import { printable } from '../../shared/lib/printable.ts';
+import { printable } from '../../shared/text/printable.ts';
 import {
   decodeInstance,
   type HealthCheck,

@@ -1,6 +1,6 @@
 // Describes what a service definition does to a service or to one of its instances.
 import { parseCopyId } from '../../shared/model/copy-id.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { printable } from '../../shared/text/printable.ts';
 import {
   splitSentence,
   type PortMapFields,
@@ -10,7 +10,7 @@ import {
   selectorText,
 } from '../../shared/model/rule-text.ts';
 import { protectionText } from '../../shared/model/protection.ts';
-import { durationText, timeAgo } from '../../shared/lib/time-text.ts';
+import { durationText, timeAgo } from '../../shared/text/time-text.ts';
 import {
   decodeInstance,
   type Definition,

@@ -1,5 +1,5 @@
 // Summarizes the difference between two versions of an instance record in readable text.
-import { instanceAddress } from '../../shared/lib/address.ts';
+import { instanceAddress } from '../../shared/net/address/address.ts';
 import { AGENT_MAINTENANCE } from '../../shared/model/condition.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
 import {

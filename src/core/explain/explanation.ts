@@ -4,7 +4,7 @@ import { portOf } from '../../shared/model/endpoint.ts';
 import { countEach, trafficSummary } from '../../shared/model/no-traffic-reason.ts';
 import { parseCopyId } from '../../shared/model/copy-id.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import {
   canSee,
   decodeEndpoint,

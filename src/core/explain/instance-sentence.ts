@@ -11,7 +11,7 @@ import {
 } from '../../shared/model/condition.ts';
 import { noTrafficReason } from '../../shared/model/no-traffic-reason.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
-import { shellWord, printable } from '../../shared/lib/printable.ts';
+import { shellWord, printable } from '../../shared/text/printable.ts';
 import { NODE_CHECK } from '../../shared/model/stored-node.ts';
 import {
   decodeEndpoint,
@@ -30,7 +30,7 @@ import {
 import { checkLabel, checkSubject, outputText } from './check-labels.ts';
 import { attributionText } from './change-text.ts';
 import { stateNote } from './state-note.ts';
-import { durationText, timeAgo } from '../../shared/lib/time-text.ts';
+import { durationText, timeAgo } from '../../shared/text/time-text.ts';
 
 function conditionOf({ status, encoded }: InstanceRecord, original: InstanceRecord): Condition {
   const condition = recordCondition(original, original.encoded, status);

@@ -9,7 +9,7 @@ import {
   type MirrorStatus,
   parseStatus,
 } from '../../shared/model/mirror-status.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { printable } from '../../shared/text/printable.ts';
 import {
   canSee,
   decodeInstance,

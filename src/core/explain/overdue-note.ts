@@ -1,5 +1,5 @@
 // Tells a team that its checks wait for their turn. Only operators see that in a node's status.
-import { durationText } from '../../shared/lib/time-text.ts';
+import { durationText } from '../../shared/text/time-text.ts';
 import type { InstanceRecord } from '../registry/index.ts';
 
 /** Each instance may cost a request to another member. */

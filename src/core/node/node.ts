@@ -10,7 +10,7 @@ import {
   type Authentication,
 } from '../registry/index.ts';
 import { assemble, type AssemblyOptions, type NodeParts } from './assembly.ts';
-import type { Slicer } from '../../shared/lib/time-slicing.ts';
+import type { Slicer } from '../../shared/scheduling/time-slicing.ts';
 import { nodeMetrics } from './status/metrics.ts';
 import type { NodeMetrics, HourStats } from '../ports/node-metrics.ts';
 import type { Beat, GrantNarrowing, Member, MemberChange } from '../ports/peer-protocol.ts';

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { Packr } from 'msgpackr/pack';
 import { FIRST_LEVEL, QUIESCENCE_LEVEL } from '../../shared/model/command-levels.ts';
 import { assert } from '../../shared/lib/assert.ts';
-import { checkShape } from '../../shared/lib/msgpack-shape.ts';
+import { checkShape } from '../../shared/msgpack/msgpack-shape.ts';
 import { UnknownFormatError } from '../../shared/lib/unknown-format.ts';
 import { type NodeId, nodeId } from '../../shared/lib/ids.ts';
 import type { Membership } from '../raft/index.ts';

@@ -3,8 +3,8 @@ import type { Validity } from '../../shared/model/grant-expiry.ts';
 import type { BackupState, NodeMetrics, HourStats } from './node-metrics.ts';
 import type { Logger } from 'pino';
 import type { NodeId, Revision } from '../../shared/lib/ids.ts';
-import type { Ipv4Range } from '../../shared/lib/ipv4.ts';
-import type { Slicer } from '../../shared/lib/time-slicing.ts';
+import type { Ipv4Range } from '../../shared/net/address/ipv4.ts';
+import type { Slicer } from '../../shared/scheduling/time-slicing.ts';
 import type { RaftConfig, Role } from '../raft/index.ts';
 import type {
   ApplyResult,
@@ -31,7 +31,7 @@ import type {
   GrantUses,
 } from './peer-protocol.ts';
 import type { Clock, Fatal, LogStore, PeerTransport, StateStore } from './ports.ts';
-import type { EngineDns } from '../../shared/lib/engine-dns.ts';
+import type { EngineDns } from '../../shared/net/sockets/engine-dns.ts';
 import type { ContainerEvidence } from './container-evidence.ts';
 import type { CrashLoops } from './crash-loops.ts';
 import type { Prober } from './prober.ts';

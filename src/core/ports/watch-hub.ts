@@ -1,7 +1,7 @@
 // The watch hub: a ring buffer of recent change groups shared by all watchers, with one cursor per
 // watcher. Watchers have no queues. A slow watcher falls behind and later receives only the latest
 // state of each changed instance.
-import type { Owner } from '../../shared/lib/fair-limit.ts';
+import type { Owner } from '../../shared/scheduling/fair-limit.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import type { RegistryError } from '../../shared/model/registry-error.ts';
 import type {

@@ -1,7 +1,7 @@
 // One probe in flight, from name resolution to its outcome. The first outcome wins; later events
 // are ignored.
 import { type Deferred, deferred } from '../../shared/lib/deferred.ts';
-import { isSelfConnection } from '../../shared/lib/self-connection.ts';
+import { isSelfConnection } from '../../shared/net/sockets/self-connection.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { ProbeOutcome } from '../ports/prober.ts';
 import { classifyError } from './failure-messages.ts';

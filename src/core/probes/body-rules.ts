@@ -5,7 +5,7 @@ import {
   type AddressRange,
   parseAddressRange,
   rangeMatcher,
-} from '../../shared/lib/address-range.ts';
+} from '../../shared/net/address/address-range.ts';
 import type { Probe } from '../ports/prober.ts';
 
 export interface BodySettings {

@@ -2,8 +2,8 @@
 // it ends with an orderly close: a TCP reset crashes some services, and others log it as an error.
 import { connect, isIP, type LookupFunction, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { checkServerIdentity, connect as connectTls, TLSSocket } from 'node:tls';
-import { isSelfConnection } from '../../shared/lib/self-connection.ts';
-import { anchorsOf, hostContext } from '../../shared/lib/trust.ts';
+import { isSelfConnection } from '../../shared/net/sockets/self-connection.ts';
+import { anchorsOf, hostContext } from '../../shared/net/tls/trust.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { TlsSettings } from '../registry/index.ts';
 import { CertificateError } from './failure-messages.ts';

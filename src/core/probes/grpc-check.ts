@@ -1,7 +1,7 @@
 // A gRPC check: grpc.health.v1.Health/Check on its own HTTP/2 connection. The check passes if the
 // response is SERVING and the gRPC status is OK.
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
-import { formatAddress } from '../../shared/lib/address.ts';
+import { formatAddress } from '../../shared/net/address/address.ts';
 import { frameMessage, MESSAGE_PREFIX_BYTES } from '../../shared/net/grpc/message-reader.ts';
 import { status as grpcStatus } from '../../shared/net/grpc/status.ts';
 import type { GrpcTarget } from '../registry/index.ts';

@@ -3,9 +3,9 @@
 import { request } from 'node:http';
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { Duplex, type Readable } from 'node:stream';
-import { formatAddress } from '../../shared/lib/address.ts';
-import { isExpectedStatus } from '../../shared/lib/status-ranges.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { formatAddress } from '../../shared/net/address/address.ts';
+import { isExpectedStatus } from '../../shared/text/status-ranges.ts';
+import { printable } from '../../shared/text/printable.ts';
 import { redactSecrets } from '../../shared/model/redact-secrets.ts';
 import type { HttpTarget } from '../registry/index.ts';
 import { wholeCharacters } from './body-rules.ts';

@@ -1,6 +1,6 @@
 // Runs active checks: resolves the host, applies the target rules, probes, and reports the outcome.
 import { isIP } from 'node:net';
-import type { AddressRange } from '../../shared/lib/address-range.ts';
+import type { AddressRange } from '../../shared/net/address/address-range.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { Probe, ProbeOutcome, Prober } from '../ports/prober.ts';
 import { type BodySettings, createBodyRules } from './body-rules.ts';

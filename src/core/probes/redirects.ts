@@ -1,7 +1,7 @@
 // Derives the next request of an HTTP check from a redirect (RFC 9110, section 15.4). Headers and
 // the body may contain credentials, so they are sent only to the origin that they were meant for.
-import { isLoopback } from '../../shared/lib/address-range.ts';
-import { formatAddress, isWildcard } from '../../shared/lib/address.ts';
+import { isLoopback } from '../../shared/net/address/address-range.ts';
+import { formatAddress, isWildcard } from '../../shared/net/address/address.ts';
 import type { Probe } from '../ports/prober.ts';
 import type { HttpTarget } from '../registry/index.ts';
 import type { Redirect } from './exchange.ts';

@@ -1,7 +1,11 @@
 // SSRF protection for active checks. A client that registers an instance chooses what the nodes
 // connect to, so addresses that only the nodes should reach are denied. The rules apply to the
 // resolved address.
-import { type AddressRange, rangeMatcher, parseCidrs } from '../../shared/lib/address-range.ts';
+import {
+  type AddressRange,
+  rangeMatcher,
+  parseCidrs,
+} from '../../shared/net/address/address-range.ts';
 
 /**
  * Returns why the address is denied, or undefined if it is allowed. `loopback` is true if all

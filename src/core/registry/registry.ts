@@ -2,7 +2,7 @@
 // (a snapshot or stored state).
 import { assert } from '../../shared/lib/assert.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
-import { runSteps, type Steps } from '../../shared/lib/time-slicing.ts';
+import { runSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
 import { grantTable } from './state/grants.ts';
 import type { View } from './model/view.ts';

@@ -1,5 +1,5 @@
 // Wire encoding of a failed peer request: [outcome kind, code, message].
-import { enumeration, text } from '../../shared/lib/codec.ts';
+import { enumeration, text } from '../../shared/msgpack/codec.ts';
 import type { ErrorCode } from '../../shared/model/registry-error.ts';
 
 const errorCodes = enumeration<ErrorCode>({

@@ -20,7 +20,7 @@ import {
   text,
   uint,
   union,
-} from '../../shared/lib/codec.ts';
+} from '../../shared/msgpack/codec.ts';
 import type {
   Beat,
   BeatFailure,

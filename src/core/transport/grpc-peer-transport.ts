@@ -1,6 +1,6 @@
 // PeerTransport over gRPC: a server for inbound streams and one outbound link per peer.
 import type { Logger } from 'pino';
-import { formatAddress, splitAddress } from '../../shared/lib/address.ts';
+import { formatAddress, splitAddress } from '../../shared/net/address/address.ts';
 import { assert, defined } from '../../shared/lib/assert.ts';
 import type { NodeId } from '../../shared/lib/ids.ts';
 import type { Random } from '../../shared/lib/random.ts';

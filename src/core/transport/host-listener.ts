@@ -2,7 +2,7 @@
 // localhost at either 127.0.0.1 or ::1.
 import { lookup } from 'node:dns/promises';
 import type { Server } from 'node:net';
-import { retryEphemeral } from '../../shared/lib/ephemeral-port.ts';
+import { retryEphemeral } from '../../shared/net/sockets/ephemeral-port.ts';
 import { errorCode } from '../../shared/lib/errors.ts';
 
 /**

@@ -11,9 +11,9 @@ import {
   struct,
   text,
   union,
-} from '../../shared/lib/codec.ts';
+} from '../../shared/msgpack/codec.ts';
 import type { NodeId } from '../../shared/lib/ids.ts';
-import { asFields } from '../../shared/lib/positional.ts';
+import { asFields } from '../../shared/msgpack/positional.ts';
 import {
   MAX_LOG_LOSSES,
   type MemberChange,

@@ -5,7 +5,7 @@ import { toError } from '../../shared/lib/errors.ts';
 import { requestHeaders, OutgoingCall } from '../../shared/net/grpc/outgoing-call.ts';
 import { status } from '../../shared/net/grpc/status.ts';
 import { ClientConnection } from '../../shared/net/http2/client-connection.ts';
-import { splitAddress } from '../../shared/lib/address.ts';
+import { splitAddress } from '../../shared/net/address/address.ts';
 import type { Clock } from '../ports/ports.ts';
 import { connectSecurely, type SecurePeer } from '../../shared/net/tls/dial.ts';
 import { CLOSED_BEFORE_DATA } from '../../shared/net/tls/failure.ts';

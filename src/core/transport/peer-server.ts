@@ -25,7 +25,7 @@ import {
   type Payload,
   WireError,
 } from './wire.ts';
-import { Slicer } from '../../shared/lib/time-slicing.ts';
+import { Slicer } from '../../shared/scheduling/time-slicing.ts';
 
 type HelloPayload = Extract<Payload, { readonly kind: 'hello' }>;
 

@@ -12,8 +12,8 @@ import {
   refine,
   uint,
   union,
-} from '../../shared/lib/codec.ts';
-import { asBytes, asFields, asList } from '../../shared/lib/positional.ts';
+} from '../../shared/msgpack/codec.ts';
+import { asBytes, asFields, asList } from '../../shared/msgpack/positional.ts';
 import type { EntryKind, LogEntry, Message } from '../raft/index.ts';
 
 const entryKind = enumeration<EntryKind>({ bootstrap: 0, noop: 1, command: 2, membership: 3 });

@@ -1,7 +1,7 @@
 // Finds out whether a TCP port is open, without sending anything to it.
 import { connect } from 'node:net';
-import { splitAddress } from '../../shared/lib/address.ts';
-import { isSelfConnection } from '../../shared/lib/self-connection.ts';
+import { splitAddress } from '../../shared/net/address/address.ts';
+import { isSelfConnection } from '../../shared/net/sockets/self-connection.ts';
 import type { ConnectResult } from '../ports/registry-node.ts';
 
 const TIMEOUT_MS = 1000;

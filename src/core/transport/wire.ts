@@ -14,7 +14,7 @@ import {
   text,
   uint,
   union,
-} from '../../shared/lib/codec.ts';
+} from '../../shared/msgpack/codec.ts';
 import { logIndex, type NodeId, term } from '../../shared/lib/ids.ts';
 import {
   type Fields,
@@ -22,7 +22,7 @@ import {
   MalformedArrayError,
   packView,
   unpack,
-} from '../../shared/lib/positional.ts';
+} from '../../shared/msgpack/positional.ts';
 import {
   type Hello,
   type PeerFrame,

@@ -1,6 +1,10 @@
 // Access control for DNS. A client is identified only by its source address, so only network grants
 // apply.
-import { rangeMatcher, parseAddressRange, parseCidrs } from '../../shared/lib/address-range.ts';
+import {
+  rangeMatcher,
+  parseAddressRange,
+  parseCidrs,
+} from '../../shared/net/address/address-range.ts';
 import {
   dnsViewOf,
   type Grant,

@@ -1,7 +1,7 @@
 // Collects in the DNS thread which addresses query which services, and reports them once a second.
 import { keyedClient, type LookupRecorder } from '../../core/ports/callers.ts';
 import type { Clock } from '../../core/ports/ports.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { canonicalIp } from '../../shared/model/endpoint.ts';
 import type { Lookup, QueryReport } from './thread-messages.ts';
 

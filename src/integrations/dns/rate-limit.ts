@@ -1,5 +1,5 @@
 // Response rate limiting (RRL) per client network for UDP, where source addresses can be spoofed.
-import { isLoopback } from '../../shared/lib/address-range.ts';
+import { isLoopback } from '../../shared/net/address/address-range.ts';
 import { addressBytes } from './address-bytes.ts';
 
 const RESPONSES_PER_SECOND = 1000;

@@ -2,7 +2,7 @@
 // data and access rules.
 import type { Logger } from 'pino';
 import type { ConsulDnsSettings } from '../../shared/config/consul-settings.ts';
-import type { Address } from '../../shared/lib/address.ts';
+import type { Address } from '../../shared/net/address/address.ts';
 import { UNKNOWN_AGE_MS } from '../../shared/model/freshness.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';

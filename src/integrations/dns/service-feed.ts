@@ -1,7 +1,7 @@
 // Runs on the main thread: serves the DNS thread's lookups and sends it the changes of the services
 // that it has looked up. The work is time-sliced.
 import type { ConsulDnsSettings } from '../../shared/config/consul-settings.ts';
-import { ipv4Number, isWithin } from '../../shared/lib/ipv4.ts';
+import { ipv4Number, isWithin } from '../../shared/net/address/ipv4.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import type { DrainHold, Subscription } from '../../core/ports/watch-hub.ts';

@@ -2,7 +2,7 @@
 import type { Server } from 'node:net';
 import type { MessagePort } from 'node:worker_threads';
 import type { ConsulDnsSettings } from '../../shared/config/consul-settings.ts';
-import { retryEphemeral } from '../../shared/lib/ephemeral-port.ts';
+import { retryEphemeral } from '../../shared/net/sockets/ephemeral-port.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import { DnsClients } from './client-access.ts';

@@ -1,7 +1,7 @@
 // Chooses the address at which clients reach a container, and the one that the agent probes.
 import { isIPv6 } from 'node:net';
-import { isWildcard } from '../../shared/lib/address.ts';
-import { isLoopback } from '../../shared/lib/address-range.ts';
+import { isWildcard } from '../../shared/net/address/address.ts';
+import { isLoopback } from '../../shared/net/address/address-range.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import { type Binding, type Container, shortId } from './container.ts';
 import { NETWORK_LABEL } from './labels.ts';

@@ -1,7 +1,7 @@
 // A client of the Docker Engine API, which Podman also serves.
 import { statSync } from 'node:fs';
 import { Agent, type IncomingMessage } from 'node:http';
-import { isLoopback } from '../../shared/lib/address-range.ts';
+import { isLoopback } from '../../shared/net/address/address-range.ts';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import { exchange, readLines, readText } from '../mirror/http-exchange.ts';

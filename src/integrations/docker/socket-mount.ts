@@ -3,7 +3,7 @@
 import { getServers } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { errorCode } from '../../shared/lib/errors.ts';
-import { uncachedResolver } from '../../shared/lib/uncached-resolver.ts';
+import { uncachedResolver } from '../../shared/net/sockets/uncached-resolver.ts';
 import { shortId } from './container.ts';
 import type { Engine } from './engine.ts';
 

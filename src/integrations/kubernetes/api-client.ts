@@ -4,7 +4,7 @@ import { Agent, type IncomingMessage } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConnectionOptions } from 'node:tls';
-import { withTrust } from '../../shared/lib/trust.ts';
+import { withTrust } from '../../shared/net/tls/trust.ts';
 import { ClientError } from '../../client/index.ts';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';
 import { exchange, readLines, readText } from '../mirror/http-exchange.ts';

@@ -1,7 +1,7 @@
 // Decides when a mirror logs and publishes its status. Each publication is a write to the log.
 import type { MirrorStatus } from '../../shared/model/mirror-status.ts';
-import { plural } from '../../shared/lib/plural.ts';
-import { durationText } from '../../shared/lib/time-text.ts';
+import { plural } from '../../shared/text/plural.ts';
+import { durationText } from '../../shared/text/time-text.ts';
 import type { MirrorLease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';
 

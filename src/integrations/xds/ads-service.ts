@@ -1,7 +1,7 @@
 // The gRPC method of Envoy's Aggregated Discovery Service. A stream waits for its first request and
 // for the node to catch up, is authorized like a watch, and is then served by an XdsSession.
-import { formatAddress } from '../../shared/lib/address.ts';
-import { FairLimit } from '../../shared/lib/fair-limit.ts';
+import { formatAddress } from '../../shared/net/address/address.ts';
+import { FairLimit } from '../../shared/scheduling/fair-limit.ts';
 import { revision } from '../../shared/lib/ids.ts';
 import { type ErrorCode, RegistryError } from '../../shared/model/registry-error.ts';
 import { maskTokens } from '../../shared/model/token-text.ts';

@@ -1,5 +1,5 @@
 // Follows the names of the services in a visible scope, for wildcard CDS subscriptions.
-import type { FairQueue } from '../../shared/lib/fair-queue.ts';
+import type { FairQueue } from '../../shared/scheduling/fair-queue.ts';
 import type { Subscription } from '../../core/ports/watch-hub.ts';
 import type { InstanceRecord, View } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';

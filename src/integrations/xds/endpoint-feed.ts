@@ -1,7 +1,7 @@
 // Follows the endpoints of services for all xDS streams. A service is encoded once for each change,
 // however many streams subscribe to it.
-import type { FairQueue } from '../../shared/lib/fair-queue.ts';
-import { type Claim, FairLimit } from '../../shared/lib/fair-limit.ts';
+import type { FairQueue } from '../../shared/scheduling/fair-queue.ts';
+import { type Claim, FairLimit } from '../../shared/scheduling/fair-limit.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import { SetMap } from '../../shared/lib/set-map.ts';
 import type { XdsTarget } from '../../shared/model/xds-name.ts';

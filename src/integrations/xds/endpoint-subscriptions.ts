@@ -1,7 +1,7 @@
 // The EDS state of one stream: which services it subscribes to, which of them it must be sent, and
 // which of their states its client may still use.
-import type { Claim } from '../../shared/lib/fair-limit.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Claim } from '../../shared/scheduling/fair-limit.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { assignmentResource, encodeNoEndpoints, type Resource, sizeOf } from './encode.ts';
 import {
   type Assignment,

@@ -1,10 +1,10 @@
 // The state-of-the-world protocol of one authorized ADS stream. Each resource type has at most one
 // unacknowledged response; changes that arrive in the meantime are coalesced.
 import { isDeepStrictEqual } from 'node:util';
-import type { FairQueue } from '../../shared/lib/fair-queue.ts';
-import type { Claim, FairLimit, Owner } from '../../shared/lib/fair-limit.ts';
+import type { FairQueue } from '../../shared/scheduling/fair-queue.ts';
+import type { Claim, FairLimit, Owner } from '../../shared/scheduling/fair-limit.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Call } from '../../shared/net/grpc/call.ts';
 import type { Grant, View } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';

@@ -1,6 +1,10 @@
 // The common go-sockaddr templates of Consul's `bind_addr` and `advertise_addr`.
 import { isIP } from 'node:net';
-import { parseAddressRange, parseCidrs, rangeMatcher } from '../../shared/lib/address-range.ts';
+import {
+  parseAddressRange,
+  parseCidrs,
+  rangeMatcher,
+} from '../../shared/net/address/address-range.ts';
 
 export interface InterfaceAddress {
   readonly name: string;

@@ -14,7 +14,7 @@ import {
   type RawValue,
 } from '../../shared/input/raw-value.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
-import { fileErrorText } from '../../shared/lib/unquote.ts';
+import { fileErrorText } from '../../shared/text/unquote.ts';
 import { type ConsulFile, consulServices, readConsulConfig } from './consul-files.ts';
 import { hostNodes, type NodeFlags } from './host-node.ts';
 import { type DefinedService, type HostService, hostService } from './host-service.ts';

@@ -29,8 +29,8 @@ import {
   type ServiceDefinition,
 } from '../../integrations/consul/format/service-definition.ts';
 import { isRawMap, type RawMap, type RawValue } from '../../shared/input/raw-value.ts';
-import { isWildcard } from '../../shared/lib/address.ts';
-import { isTypoOf } from '../../shared/lib/nearest-word.ts';
+import { isWildcard } from '../../shared/net/address/address.ts';
+import { isTypoOf } from '../../shared/text/nearest-word.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import { parseAddressTemplate } from './address-template.ts';
 import { COMMAND_PORT, type DefinedService, LIMITS } from './host-service.ts';

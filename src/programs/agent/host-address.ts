@@ -2,7 +2,7 @@
 // route, as through a VPN, does not move the services.
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { isLoopback } from '../../shared/lib/address-range.ts';
+import { isLoopback } from '../../shared/net/address/address-range.ts';
 import { type InterfaceAddress, parseAddressTemplate } from './address-template.ts';
 
 export interface HostNetwork {

@@ -1,6 +1,6 @@
 // Warnings about the grants that have `operate:*`, which amounts to full access.
 import { allGrants, ClientError, type RegistryClient } from '../../client/index.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { printable } from '../../shared/text/printable.ts';
 import type { Grant__Output } from '../../shared/schema/gen/rollcall/v1/Grant.ts';
 import { bestEffort } from './best-effort.ts';
 import type { CliContext } from './context.ts';

@@ -1,9 +1,9 @@
 // `rollcall instances --wait`: the step of a deployment that waits until callers can use an instance.
 import { ClientError, fetchAllPages, type RegistryClient } from '../../client/index.ts';
-import { instanceAddress } from '../../shared/lib/address.ts';
+import { instanceAddress } from '../../shared/net/address/address.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
-import { printable } from '../../shared/lib/printable.ts';
-import { durationText } from '../../shared/lib/time-text.ts';
+import { printable } from '../../shared/text/printable.ts';
+import { durationText } from '../../shared/text/time-text.ts';
 import { conditionOf } from '../../shared/model/condition.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';

@@ -8,7 +8,7 @@ import {
   runBounded,
 } from '../../client/index.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
-import { plural } from '../../shared/lib/plural.ts';
+import { plural } from '../../shared/text/plural.ts';
 import type { Drain } from '../../shared/schema/gen/rollcall/v1/Drain.ts';
 import { bestEffort } from './best-effort.ts';
 import { CommandFailed } from './context.ts';

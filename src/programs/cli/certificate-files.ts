@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { join } from 'node:path';
 import { messageOf } from '../../shared/lib/errors.ts';
 import type { CertificateAuthority, IssuedCertificate } from '../../shared/net/tls/certificate.ts';
-import { certificatesIn, parsePrivateKey, decodePem } from '../../shared/lib/pem.ts';
+import { certificatesIn, parsePrivateKey, decodePem } from '../../shared/text/pem.ts';
 import { CommandFailed } from './context.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
 

@@ -1,5 +1,5 @@
 // `rollcall deregister` with several ids or a file: one call and one outcome for each instance.
-import { instanceAddress } from '../../shared/lib/address.ts';
+import { instanceAddress } from '../../shared/net/address/address.ts';
 import type { RegistryClient } from '../../client/index.ts';
 import { ConfigError } from '../../shared/config/config-error.ts';
 import { defaultLimits } from '../../shared/config/limits.ts';
@@ -9,9 +9,9 @@ import {
   readInstanceReferences,
 } from '../../shared/input/instance-references.ts';
 import { parseCopyId } from '../../shared/model/copy-id.ts';
-import { inputName } from '../../shared/lib/input-name.ts';
+import { inputName } from './options/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { printable } from '../../shared/text/printable.ts';
 import type { DeregisterRequest } from '../../shared/schema/gen/rollcall/v1/DeregisterRequest.ts';
 import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import {

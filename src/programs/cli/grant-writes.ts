@@ -3,9 +3,9 @@ import { allGrants, ClientError, type RegistryClient } from '../../client/index.
 import { ConfigError } from '../../shared/config/config-error.ts';
 import { parseExpiry } from '../../shared/input/expiry.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
-import { nearestWord } from '../../shared/lib/nearest-word.ts';
-import { printable } from '../../shared/lib/printable.ts';
-import { unquote } from '../../shared/lib/unquote.ts';
+import { nearestWord } from '../../shared/text/nearest-word.ts';
+import { printable } from '../../shared/text/printable.ts';
+import { unquote } from '../../shared/text/unquote.ts';
 import type { Grant__Output } from '../../shared/schema/gen/rollcall/v1/Grant.ts';
 import type { GrantResponse__Output } from '../../shared/schema/gen/rollcall/v1/GrantResponse.ts';
 import { type CliContext, CommandFailed } from './context.ts';

@@ -9,7 +9,7 @@ import {
 } from '../../client/index.ts';
 import type { CliContext } from './context.ts';
 import { newRequestId } from './options/client-options.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { printable } from '../../shared/text/printable.ts';
 
 interface KeepOptions {
   /** Reserves standard output for the registry's response. */

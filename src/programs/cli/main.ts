@@ -2,7 +2,7 @@
 // The program's entry point. Only the modules in this directory access the process's environment
 // and arguments; lower layers get them injected.
 import { processContext } from './process-context.ts';
-import { softwareVersion } from '../../shared/lib/software-version.ts';
+import { softwareVersion } from '../../shared/package/software-version.ts';
 
 // By default SIGUSR1 opens Node's inspector, which runs any code for any local user, and SIGUSR2
 // terminates the process. Log rotation scripts send both. `rollcall run` adds listeners that

@@ -12,8 +12,8 @@ import { expandArgs } from './options/home-expansion.ts';
 import { applyDefaultNamespace } from './options/default-namespace.ts';
 import { separateProgramArguments } from './run/program-arguments.ts';
 import { rejectTokenArguments } from './options/token-arguments.ts';
-import { nearestWord } from '../../shared/lib/nearest-word.ts';
-import { printable } from '../../shared/lib/printable.ts';
+import { nearestWord } from '../../shared/text/nearest-word.ts';
+import { printable } from '../../shared/text/printable.ts';
 import { maskTokens } from '../../shared/model/token-text.ts';
 import { useLocalNode } from './options/local-node.ts';
 

@@ -2,7 +2,7 @@
 // or does not accept it in time is skipped without the client noticing.
 import type { Socket } from 'node:net';
 import type { ServiceCaller, Picked } from '../../client/index.ts';
-import { systemEngineDns } from '../../shared/lib/engine-dns.ts';
+import { systemEngineDns } from '../../shared/net/sockets/engine-dns.ts';
 import { errorCode, toError } from '../../shared/lib/errors.ts';
 import { ADDRESS_OWNER_KEY, parseAddressOwner } from '../../shared/model/address-owner.ts';
 import type { ListenAddress } from './events.ts';

@@ -1,10 +1,10 @@
 // Provides Cluster.RenewCertificate: checks a renewal, stores it and loads it.
 import type { X509Certificate } from 'node:crypto';
 import type { NodeConfig } from '../../shared/config/load-config.ts';
-import { type Address, isWildcard } from '../../shared/lib/address.ts';
+import { type Address, isWildcard } from '../../shared/net/address/address.ts';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';
-import { certificatesIn, isInlinePem } from '../../shared/lib/pem.ts';
-import { cleanPath } from '../../shared/lib/unquote.ts';
+import { certificatesIn, isInlinePem } from '../../shared/text/pem.ts';
+import { cleanPath } from '../../shared/text/unquote.ts';
 import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
 import { connectSecurely } from '../../shared/net/tls/dial.ts';
 import {

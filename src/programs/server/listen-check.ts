@@ -3,7 +3,7 @@
 import { createSocket } from 'node:dgram';
 import { createServer, isIPv6 } from 'node:net';
 import { ConfigError } from '../../shared/config/config-error.ts';
-import { type Address, formatAddress } from '../../shared/lib/address.ts';
+import { type Address, formatAddress } from '../../shared/net/address/address.ts';
 import { messageOf, errorCode } from '../../shared/lib/errors.ts';
 import { listenAtHost } from '../../core/transport/host-listener.ts';
 

@@ -7,7 +7,7 @@ import type { HandlerContext } from '../../api/http/call.ts';
 import { adsMethod } from '../../integrations/xds/ads-method.ts';
 import type { XdsCounters } from '../../integrations/xds/counters.ts';
 import type { NodeConfig } from '../../shared/config/load-config.ts';
-import type { Address } from '../../shared/lib/address.ts';
+import type { Address } from '../../shared/net/address/address.ts';
 import type { Listener, ListenerOptions } from '../../api/listener/listener.ts';
 import { componentLogger } from '../../shared/telemetry/logger.ts';
 import { startThread } from './start-thread.ts';

@@ -1,6 +1,6 @@
 // Loads a node's certificates, logs certificate events and warns about plaintext listeners.
 import type { NodeConfig } from '../../shared/config/load-config.ts';
-import { formatAddress } from '../../shared/lib/address.ts';
+import { formatAddress } from '../../shared/net/address/address.ts';
 import type { Logger } from '../../shared/telemetry/logger.ts';
 import type { NodeTls } from '../../shared/net/tls/acceptor.ts';
 import type { TlsEvents } from '../../shared/net/tls/tls-files.ts';

@@ -3,7 +3,7 @@ import { decoderOf, slicedDecoderOf } from '../../api/grpc/request-decoder.ts';
 import { parseDefinition } from '../../api/validation/definition.ts';
 import { parseRegister, parseRegisterBatch } from '../../api/validation/request.ts';
 import type { Limits } from '../../shared/config/limits.ts';
-import type { Steps } from '../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 
 function complete<T>(steps: Steps<T>): T {
   for (;;) {

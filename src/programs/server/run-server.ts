@@ -3,9 +3,9 @@ import { randomInt } from 'node:crypto';
 import { ConfigError } from '../../shared/config/config-error.ts';
 import type { Limits } from '../../shared/config/limits.ts';
 import type { LoadedConfig, NodeConfig } from '../../shared/config/load-config.ts';
-import { formatAddress } from '../../shared/lib/address.ts';
+import { formatAddress } from '../../shared/net/address/address.ts';
 import { errorCode, messageOf, LostWritesError } from '../../shared/lib/errors.ts';
-import { systemEngineDns } from '../../shared/lib/engine-dns.ts';
+import { systemEngineDns } from '../../shared/net/sockets/engine-dns.ts';
 import { createWorkerProber } from '../../core/probes/worker-prober.ts';
 import { nodeId } from '../../shared/lib/ids.ts';
 import { seededRandom } from '../../shared/lib/random.ts';
@@ -23,7 +23,7 @@ import { tryConnect } from '../../core/transport/try-connect.ts';
 import type { NodeTls } from '../../shared/net/tls/acceptor.ts';
 import type { ReadyNotice } from './child-channel.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
-import { softwareVersion } from '../../shared/lib/software-version.ts';
+import { softwareVersion } from '../../shared/package/software-version.ts';
 import { systemClock } from './system-clock.ts';
 import {
   type Endpoints,

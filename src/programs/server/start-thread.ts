@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { type Transferable, Worker } from 'node:worker_threads';
-import { bundleDirectory } from '../../shared/lib/bundle-directory.ts';
+import { bundleDirectory } from '../../shared/package/bundle-directory.ts';
 
 export interface Thread<Out, In> {
   postMessage(message: Out, transfer?: readonly Transferable[]): void;

@@ -3,8 +3,8 @@
 import { isIP } from 'node:net';
 import { LABEL } from '../model/label.ts';
 import { z } from 'zod';
-import { type AddressRange, parseAddressRange } from '../lib/address-range.ts';
-import { formatAddress, isWildcard } from '../lib/address.ts';
+import { type AddressRange, parseAddressRange } from '../net/address/address-range.ts';
+import { formatAddress, isWildcard } from '../net/address/address.ts';
 import { parseAddress } from './address.ts';
 
 export const DEFAULT_CLUSTER = 'rollcall';

@@ -1,6 +1,6 @@
 // Parses and validates host:port addresses from flags and files.
 import { isIPv6 } from 'node:net';
-import type { Address } from '../lib/address.ts';
+import type { Address } from '../net/address/address.ts';
 import { invalidCharacter } from '../model/values/invalid-character.ts';
 
 const HOST = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$/;

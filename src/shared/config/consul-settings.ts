@@ -1,7 +1,7 @@
 // Settings of the Consul-compatible API, and the schemas of their values.
 import { z } from 'zod';
 import { parseDuration } from '../model/values/duration.ts';
-import type { AddressRange } from '../lib/address-range.ts';
+import type { AddressRange } from '../net/address/address-range.ts';
 import { addressRanges, dnsServers, domain } from './address-lists.ts';
 import { oneOf, withHelp } from './field-help.ts';
 import { flag } from './value-schemas.ts';

@@ -1,5 +1,5 @@
 // Rejects settings that are valid one by one, but not together.
-import { isWildcard } from '../lib/address.ts';
+import { isWildcard } from '../net/address/address.ts';
 import { parseAddress } from './address.ts';
 import { ConfigError } from './config-error.ts';
 import { hidesConsulZone } from './consul-settings.ts';

@@ -1,9 +1,9 @@
 // Loads a node's configuration. Precedence: defaults < file (--config) < ROLLCALL_* < flags. Errors
 // name a setting as the user wrote it.
 import { releasedName } from './setting-aliases.ts';
-import type { AddressRange } from '../lib/address-range.ts';
-import { type Address, formatAddress } from '../lib/address.ts';
-import type { Ipv4Range } from '../lib/ipv4.ts';
+import type { AddressRange } from '../net/address/address-range.ts';
+import { type Address, formatAddress } from '../net/address/address.ts';
+import type { Ipv4Range } from '../net/address/ipv4.ts';
 import { parseAddress } from './address.ts';
 import { type BackupSettings, backupSettingsOf } from './backup-settings.ts';
 import { ConfigError } from './config-error.ts';
@@ -14,7 +14,7 @@ import { type EffectiveSetting, effectiveSettings } from './effective-settings.t
 import { limitNames, type Limits } from './limits.ts';
 import type { InitialMember } from './address-lists.ts';
 import type { TlsPaths } from '../net/tls/tls-files.ts';
-import { nearestWord } from '../lib/nearest-word.ts';
+import { nearestWord } from '../text/nearest-word.ts';
 import { fields } from './fields.ts';
 import { configSchema, type ParsedConfig, snakeCase } from './schema.ts';
 import { expandPath, tlsPathsOf } from './path-settings.ts';

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { parseDuration } from '../model/values/duration.ts';
 import { invalidCharacter } from '../model/values/invalid-character.ts';
 import { parseWholeNumber } from '../model/values/whole-number.ts';
-import { isWildcard } from '../lib/address.ts';
+import { isWildcard } from '../net/address/address.ts';
 import { addressProblem, parseAddress } from './address.ts';
 
 export const path = () => z.string({ error: 'must be a path' }).min(1, { error: 'must be a path' });

@@ -8,7 +8,7 @@ import {
   isWithin,
   rangeText,
   rangeSize,
-} from '../lib/ipv4.ts';
+} from '../net/address/ipv4.ts';
 import { parseWholeNumber } from '../model/values/whole-number.ts';
 
 export const DEFAULT_VIRTUAL_CIDR = rangeText(DEFAULT_VIRTUAL_RANGE);

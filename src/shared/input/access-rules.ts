@@ -3,7 +3,7 @@ import { InputError } from '../model/values/input-error.ts';
 import { DEFAULT_NAMESPACE } from '../model/label.ts';
 import { canonicalIp } from '../model/endpoint.ts';
 import { NODE_ID_PREFIX } from '../model/stored-node.ts';
-import { nearestWord } from '../lib/nearest-word.ts';
+import { nearestWord } from '../text/nearest-word.ts';
 import { invalidCharacter } from '../model/values/invalid-character.ts';
 
 /** The permissions that `all` expands to. Each implies `dns`. */

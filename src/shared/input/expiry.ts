@@ -1,5 +1,5 @@
 // Parses an expiry, given as a lifetime (90d) or a time (2027-06-30, tomorrow 18:00).
-import { unquote } from '../lib/unquote.ts';
+import { unquote } from '../text/unquote.ts';
 import { utcMinute } from '../model/grant-expiry.ts';
 import { parseDuration } from '../model/values/duration.ts';
 import { dateProblem, parseTimestamp, unixTimeOf } from './timestamp.ts';

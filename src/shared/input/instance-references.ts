@@ -1,6 +1,6 @@
 // Parses a file that names instances: a list of ids, a table with an id column, or any file of
 // instance definitions.
-import { unquote } from '../lib/unquote.ts';
+import { unquote } from '../text/unquote.ts';
 import { readName } from '../model/values/fields.ts';
 import { isConsulFile } from './foreign-format.ts';
 import { InputError } from '../model/values/input-error.ts';

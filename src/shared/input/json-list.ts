@@ -1,6 +1,6 @@
 // Large JSON batches: finds the elements of the list with a linear scan, so that each can be
 // checked for size and parsed separately, with time slicing.
-import type { Steps } from '../lib/time-slicing.ts';
+import type { Steps } from '../scheduling/time-slicing.ts';
 import { InputError } from '../model/values/input-error.ts';
 import { isRawMap, parseRawJson, type RawValue } from './raw-value.ts';
 

@@ -2,7 +2,7 @@
 // rejected with a suggestion.
 import { InputError } from '../model/values/input-error.ts';
 import type { FieldReader } from '../model/values/fields.ts';
-import { nearestWord } from '../lib/nearest-word.ts';
+import { nearestWord } from '../text/nearest-word.ts';
 import type { RawValue, RawMap } from './raw-value.ts';
 import { checkUnit } from '../model/values/duration.ts';
 

@@ -1,5 +1,5 @@
 // Converts a Kubernetes v1 Service manifest to the selector and ports of a service definition.
-import { nearestWord } from '../lib/nearest-word.ts';
+import { nearestWord } from '../text/nearest-word.ts';
 import type { PortMap } from '../schema/gen/rollcall/v1/PortMap.ts';
 import { InputError } from '../model/values/input-error.ts';
 import { integerReader, listOf, mapOf, oneOf, readName, readText } from '../model/values/fields.ts';

@@ -1,6 +1,6 @@
 // The reader for every text file that a user writes: encodings, line ends and error messages.
 import { readFileSync } from 'node:fs';
-import { fileErrorText } from '../lib/unquote.ts';
+import { fileErrorText } from '../text/unquote.ts';
 import { decodeText, withLineFeeds } from './decode-text.ts';
 
 export const decodeFile = (bytes: Uint8Array): string => withLineFeeds(decodeText(bytes));

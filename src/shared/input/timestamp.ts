@@ -1,6 +1,6 @@
 // Parses timestamps: 10m and 2h (ago), 2026-12-23, 2026-12-23 19:20, 19:20, today, yesterday 19:20,
 // and common log and command output formats. Times without a zone are UTC, as in Rollcall's output.
-import { unquote } from '../lib/unquote.ts';
+import { unquote } from '../text/unquote.ts';
 import { InputError } from '../model/values/input-error.ts';
 import { MAX_TIME_CHARACTERS, parseDuration } from '../model/values/duration.ts';
 import { type FieldReader, quoted, reader, readText } from '../model/values/fields.ts';

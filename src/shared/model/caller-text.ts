@@ -1,5 +1,5 @@
 // The wording of a list of callers, shared by the CLI and the console.
-import { timeAgo } from '../lib/time-text.ts';
+import { timeAgo } from '../text/time-text.ts';
 import type { Caller__Output as Caller } from '../schema/gen/rollcall/v1/Caller.ts';
 import type { ListCallersResponse__Output as Callers } from '../schema/gen/rollcall/v1/ListCallersResponse.ts';
 

@@ -1,6 +1,6 @@
 // Describes the problems of a service with one active instance, for nodes and the CLI.
-import { printable } from '../lib/printable.ts';
-import { durationText } from '../lib/time-text.ts';
+import { printable } from '../text/printable.ts';
+import { durationText } from '../text/time-text.ts';
 
 export const CRASH_LOOP_WINDOW_MS = 600_000;
 

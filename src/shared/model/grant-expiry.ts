@@ -1,6 +1,6 @@
 // Decides when to warn that a grant, token or certificate is about to expire. Shared by nodes,
 // operator tools and clients.
-import { durationText } from '../lib/time-text.ts';
+import { durationText } from '../text/time-text.ts';
 
 /** The validity period of a grant or certificate, in Unix ms. An `expiresAtMs` of 0 means never. */
 export interface Validity {

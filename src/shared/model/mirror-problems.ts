@@ -1,6 +1,6 @@
 // Finds the mirrors that need attention. Shared by `rollcall status` and the console.
 import { LEASE_PREFIX, mirrorStateText, type MirrorStatus } from './mirror-status.ts';
-import { timeAgo } from '../lib/time-text.ts';
+import { timeAgo } from '../text/time-text.ts';
 
 export interface MirrorProblem {
   readonly name: string;

@@ -1,6 +1,6 @@
 // The names and metadata with which a mirror marks its records and publishes its status. Shared by
 // the mirror, the nodes, the CLI and the console.
-import { durationText } from '../lib/time-text.ts';
+import { durationText } from '../text/time-text.ts';
 
 /** The metadata key of a mirrored record that names the mirror that registered it. */
 export const MIRROR_KEY = 'rollcall.mirror';

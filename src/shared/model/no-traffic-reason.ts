@@ -1,7 +1,7 @@
 // Short explanations of why instances get no traffic, shared by the node and by clients that watch
 // a service.
 import { type Condition, CONDITIONS } from './condition.ts';
-import { plural } from '../lib/plural.ts';
+import { plural } from '../text/plural.ts';
 
 interface CheckSummary {
   /** For an HTTP check, the path, which is more informative than the check's name. */

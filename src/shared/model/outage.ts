@@ -1,5 +1,5 @@
 // The order in which the console and the CLI list services, and why an empty one has no instance.
-import { durationText } from '../lib/time-text.ts';
+import { durationText } from '../text/time-text.ts';
 import type { LastInstance__Output } from '../schema/gen/rollcall/v1/LastInstance.ts';
 import { releaseCodeOf } from './election.ts';
 

@@ -1,7 +1,7 @@
 // Formats the rules of a service definition, given in the shape that the API returns. Shared by the
 // CLI, the console, Explain and History.
 import { type CallPolicy, DEFAULT_EJECTION_MS } from './call-policy.ts';
-import { plural } from '../lib/plural.ts';
+import { plural } from '../text/plural.ts';
 
 export interface SelectorFields {
   readonly services: readonly string[];

@@ -1,7 +1,7 @@
 // The public schema, from the descriptors that the build generates, and the folder of .proto files.
 import protobuf from 'protobufjs';
 import { defined } from '../lib/assert.ts';
-import { findUp } from '../lib/find-up.ts';
+import { findUp } from '../package/find-up.ts';
 import { DESCRIPTOR } from './gen/commented-descriptor.ts';
 
 /** A file unique to this package, so that an unrelated `proto` folder higher up is not picked. */

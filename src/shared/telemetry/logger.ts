@@ -1,7 +1,7 @@
 // The root logger of the process; each component gets a child logger. Events are short messages
 // with searchable fields. raft/ and registry/ do not log.
 import { type Logger, pino } from 'pino';
-import { safeJson } from '../lib/json-text.ts';
+import { safeJson } from '../text/json-text.ts';
 import { LogWriter } from './log-writer.ts';
 
 export type { Logger } from 'pino';

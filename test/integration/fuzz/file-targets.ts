@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as fc from 'fast-check';
 import { InvariantError } from '../../../src/shared/lib/assert.ts';
-import { MalformedArrayError } from '../../../src/shared/lib/positional.ts';
+import { MalformedArrayError } from '../../../src/shared/msgpack/positional.ts';
 import { UnknownFormatError } from '../../../src/shared/lib/unknown-format.ts';
 import { decodeBackup } from '../../../src/core/ports/backup-stream.ts';
 import {

@@ -20,7 +20,7 @@ import { frame, headerBlock, HELLO } from '../../unit/shared/net/http2/pair.ts';
 import { growthTarget } from './growth.ts';
 import { mutated } from './mutation.ts';
 import { type Target, target, unlessRejected } from './target.ts';
-import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../src/shared/scheduling/time-slicing.ts';
 
 const MAX_MESSAGE_BYTES = 1 << 20;
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');

@@ -2,7 +2,7 @@
 import { parseChecks } from '../../../src/shared/model/instance/check-rules.ts';
 import { RegistryError } from '../../../src/shared/model/registry-error.ts';
 import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../../src/core/registry/index.ts';
-import { normalizePem } from '../../../src/shared/lib/pem.ts';
+import { normalizePem } from '../../../src/shared/text/pem.ts';
 import { parseRules } from '../../../src/shared/input/access-rules.ts';
 import { InputError } from '../../../src/shared/model/values/input-error.ts';
 import { defaultLimits } from '../../support/default-limits.ts';

@@ -5,7 +5,7 @@ import { readBody } from '../../../src/api/http/read-body.ts';
 import { compileFilter } from '../../../src/integrations/consul/format/filter/filter.ts';
 import { HEALTH_ENTRY_SHAPE } from '../../../src/integrations/consul/format/filter/shapes.ts';
 import { FilterError } from '../../../src/integrations/consul/format/filter/syntax.ts';
-import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import { InputError } from '../../../src/shared/model/values/input-error.ts';
 import { readMilliseconds } from '../../../src/shared/model/values/duration.ts';
 import { readTimestamp } from '../../../src/shared/input/timestamp.ts';

@@ -16,7 +16,7 @@ import {
   parseTarget,
 } from '../../../src/api/validation/request.ts';
 import { defaultSelector } from '../../../src/api/validation/request-types.ts';
-import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import { InvariantError } from '../../../src/shared/lib/assert.ts';
 import { nodeId } from '../../../src/shared/lib/ids.ts';
 import { RegistryError } from '../../../src/shared/model/registry-error.ts';

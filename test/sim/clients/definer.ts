@@ -1,7 +1,7 @@
 // Puts and deletes service definitions. The outcomes are checked by replaying the committed log.
 import { NO_POLICY } from '../../../src/shared/model/call-policy.ts';
 import type { Random } from '../../../src/shared/lib/random.ts';
-import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import type { CommandBody, Definition, Selector } from '../../../src/core/registry/index.ts';
 import { type SelectorDraft, selectorFrom } from '../../support/definition-draws.ts';
 import { selectorOf } from '../../unit/core/registry/fixtures.ts';

@@ -2,7 +2,7 @@
 // pagination across nodes.
 import { type Revision, revision } from '../../../src/shared/lib/ids.ts';
 import type { Random } from '../../../src/shared/lib/random.ts';
-import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import type { Consistency, RegistryNode } from '../../../src/core/ports/registry-node.ts';
 import type {
   InstanceRecord,

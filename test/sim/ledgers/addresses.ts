@@ -1,6 +1,6 @@
 // Checks across all nodes that virtual addresses are unique and never change. Runs are far too
 // short for an address to be freed.
-import type { Ipv4Range } from '../../../src/shared/lib/ipv4.ts';
+import type { Ipv4Range } from '../../../src/shared/net/address/ipv4.ts';
 import type { RegistryNode } from '../../../src/core/ports/registry-node.ts';
 import type { VirtualAddress } from '../../../src/core/registry/index.ts';
 import type { Violation } from '../../support/checkers/history.ts';

@@ -5,7 +5,7 @@ import { json } from 'node:stream/consumers';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/programs/server/system-clock.ts';
-import { Slicer, type Steps } from '../../../src/shared/lib/time-slicing.ts';
+import { Slicer, type Steps } from '../../../src/shared/scheduling/time-slicing.ts';
 import { rpc } from '../../support/grpc-client.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { bodyOf } from '../../support/spawned-program.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import { monitorAcceptQueue } from '../../../src/api/listener/accept-queue.ts';
-import { InputWaitMeter } from '../../../src/shared/lib/input-wait-meter.ts';
+import { InputWaitMeter } from '../../../src/shared/scheduling/input-wait-meter.ts';
 
 const ACCEPT_MS = 100;
 const CONNECTIONS = 600;

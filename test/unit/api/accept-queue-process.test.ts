@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { splitAddress } from '../../../src/shared/lib/address.ts';
-import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
+import { splitAddress } from '../../../src/shared/net/address/address.ts';
+import { Slicer } from '../../../src/shared/scheduling/time-slicing.ts';
 import { startFixture } from './grpc/server-fixture.ts';
 
 /** The measured wait in each event loop iteration after a burst. */

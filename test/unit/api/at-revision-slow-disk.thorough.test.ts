@@ -5,7 +5,7 @@ import { openInstanceList, openServiceList } from '../../../src/api/handlers/lis
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';
 import { deferred } from '../../../src/shared/lib/deferred.ts';
 import { revision } from '../../../src/shared/lib/ids.ts';
-import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import { itemOf } from '../core/registry/fixtures.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { MemoryCluster } from '../../support/memory-cluster.ts';

@@ -9,7 +9,7 @@ import { defaultRead, defaultSelector } from '../../../src/api/validation/reques
 import { openWatch } from '../../../src/api/handlers/watches.ts';
 import { type Revision, revision } from '../../../src/shared/lib/ids.ts';
 import { seededRandom } from '../../../src/shared/lib/random.ts';
-import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import { type CommandBody, decodeInstance } from '../../../src/core/registry/index.ts';
 import { itemOf } from '../core/registry/fixtures.ts';
 import { callerWith } from '../../support/caller-with.ts';

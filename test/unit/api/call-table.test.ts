@@ -6,7 +6,7 @@ import { decoderOf } from '../../../src/api/grpc/request-decoder.ts';
 import { encoderOf } from '../../../src/api/grpc/response-encoder.ts';
 import { jsonEncoderOf } from '../../../src/api/http/response-json.ts';
 import { type DeregisterInput, defaultRead } from '../../../src/api/validation/request-types.ts';
-import { runSteps } from '../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import { clientConstructors } from '../../../src/shared/schema/clients.ts';
 import { defaultLimits } from '../../support/default-limits.ts';
 

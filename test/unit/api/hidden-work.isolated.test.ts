@@ -15,7 +15,7 @@ import { explain } from '../../../src/api/handlers/explain.ts';
 import { bootstrap, createGrant } from '../../../src/api/handlers/grants.ts';
 import { history } from '../../../src/api/handlers/history.ts';
 import { getInstance } from '../../../src/api/handlers/instance.ts';
-import { runSteps, singleStep } from '../../../src/shared/lib/time-slicing.ts';
+import { runSteps, singleStep } from '../../../src/shared/scheduling/time-slicing.ts';
 import { openInstanceList, openServiceList } from '../../../src/api/handlers/lists.ts';
 import { deregister } from '../../../src/api/handlers/registrations.ts';
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';

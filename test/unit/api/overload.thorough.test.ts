@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/programs/server/system-clock.ts';
-import { Slicer, type Steps } from '../../../src/shared/lib/time-slicing.ts';
+import { Slicer, type Steps } from '../../../src/shared/scheduling/time-slicing.ts';
 import { rpc } from '../../support/grpc-client.ts';
 import { startConsulFixture } from '../integrations/consul/api/consul-fixture.ts';
 import { failure, instance, newestLevel, startFixture } from './grpc/server-fixture.ts';

@@ -1,7 +1,7 @@
 // The order in which a busy listener starts requests, and how many in one event loop iteration.
 import { expect, test } from 'vitest';
 import { RequestQueue } from '../../../src/api/listener/request-queue.ts';
-import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../src/shared/scheduling/time-slicing.ts';
 
 function manualQueue(requestMs = 0) {
   const deferred: (() => void)[] = [];

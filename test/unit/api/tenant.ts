@@ -23,7 +23,7 @@ import { queryOf } from '../../support/dns-client.ts';
 import type { HttpRoute } from './every-call.ts';
 import { call, failure } from './grpc/server-fixture.ts';
 import type { HttpFixture } from './http/http-fixture.ts';
-import { Slicer } from '../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../src/shared/scheduling/time-slicing.ts';
 
 const SERVICES = ['web', 'pay', 'virtual'] as const;
 const IDS = ['a', 'b', 'c', 'd', 'e'] as const;

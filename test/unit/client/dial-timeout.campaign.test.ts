@@ -1,7 +1,7 @@
 // A client after an outage in which the kernel really drops its packets.
 import { connect, createServer } from 'node:net';
 import { expect, test } from 'vitest';
-import { splitAddress } from '../../../src/shared/lib/address.ts';
+import { splitAddress } from '../../../src/shared/net/address/address.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { startFullListener } from '../../support/full-listener.ts';
 import { ScriptedRegistry } from '../../support/scripted-registry.ts';

@@ -1,7 +1,7 @@
 // Asks every member for its callers, or for the watchers that block a drain, and merges the
 // responses. It needs no leader, and writes nothing to the log.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import {
   type CallersPage,
   type CallersQuery,

@@ -1,6 +1,6 @@
 // Describes the watchers on this node that a drain still waits for.
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
-import { durationText } from '../../../shared/lib/time-text.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
+import { durationText } from '../../../shared/text/time-text.ts';
 import type { DrainTarget } from '../../ports/registry-node.ts';
 import type { WatchUser } from '../../ports/watch-hub.ts';
 import { mustWaitFor, usesInstance } from '../drains/drain-rule.ts';

@@ -1,5 +1,5 @@
 // Reads one page of this node's callers from its open streams and its recorded lookups.
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { ALL_IN_USE } from '../../../shared/model/instances-in-use.ts';
 import {
   type CallerRow,

@@ -1,7 +1,7 @@
 // When each client last looked each service up on this node. Kept in memory only.
-import { addCount } from '../../../shared/lib/owner-counts.ts';
-import { type Claim, FairLimit, type Owner } from '../../../shared/lib/fair-limit.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import { addCount } from '../../../shared/scheduling/owner-counts.ts';
+import { type Claim, FairLimit, type Owner } from '../../../shared/scheduling/fair-limit.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { MAX_LABEL_BYTES } from '../../../shared/model/label.ts';
 import type { KeyedClient, LookupRecorder } from '../../ports/callers.ts';
 import { isKnownService, mayLookUp, type RuleScope, type View } from '../../registry/index.ts';

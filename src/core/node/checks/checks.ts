@@ -1,10 +1,10 @@
 // Active health checks, run by the members (docs/adr/0022). Every node tracks all instances with
 // checks and their schedule, and probes the instances assigned to it.
 import { defined } from '../../../shared/lib/assert.ts';
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { seededRandom } from '../../../shared/lib/random.ts';
-import { durationText } from '../../../shared/lib/time-text.ts';
+import { durationText } from '../../../shared/text/time-text.ts';
 import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
 import type {
   CheckResults,

@@ -1,6 +1,6 @@
 // Confirms failures from other members, so that a fault that affects one node neither makes a
 // healthy instance unhealthy nor removes it (docs/adr/0058).
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import { CONNECTION_REFUSED, isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Assignment } from './assignment.ts';

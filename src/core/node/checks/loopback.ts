@@ -1,7 +1,7 @@
 // Detects a cluster that is local to one machine, such as `rollcall dev` creates. Its instances are
 // on loopback too, so health checks may target loopback addresses.
-import { splitAddress } from '../../../shared/lib/address.ts';
-import { isLoopback } from '../../../shared/lib/address-range.ts';
+import { splitAddress } from '../../../shared/net/address/address.ts';
+import { isLoopback } from '../../../shared/net/address/address-range.ts';
 import type { Member } from '../../ports/peer-protocol.ts';
 
 /**

@@ -1,6 +1,6 @@
 // Shares the probes in flight between namespaces, stages of checks and services (docs/adr/0116).
-import { thresholdOf } from '../../../shared/lib/dynamic-threshold.ts';
-import { addCount } from '../../../shared/lib/owner-counts.ts';
+import { thresholdOf } from '../../../shared/scheduling/dynamic-threshold.ts';
+import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { type CheckTask, stageOf } from './check-task.ts';
 
 /** The groups that a probe belongs to, each within the previous one. */

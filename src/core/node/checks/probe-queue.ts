@@ -1,7 +1,7 @@
 // The checks that are due. Namespaces take turns, within each the stages of its checks, and within
 // each stage the services (docs/adr/0116).
-import { FairQueue } from '../../../shared/lib/fair-queue.ts';
-import { addCount } from '../../../shared/lib/owner-counts.ts';
+import { FairQueue } from '../../../shared/scheduling/fair-queue.ts';
+import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import type { CheckTask } from './check-task.ts';
 import { groupsOf, type ProbeGroups, ProbeLimit } from './probe-limit.ts';
 

@@ -1,9 +1,9 @@
 // The leader removes instances whose checks have failed for their `deregister_after_ms`. Every node
 // runs the countdown, so that a leader change does not reset it. Time during which no node could
 // probe does not count.
-import { ThresholdLimit } from '../../../shared/lib/dynamic-threshold.ts';
+import { ThresholdLimit } from '../../../shared/scheduling/dynamic-threshold.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { addCount } from '../../../shared/lib/owner-counts.ts';
+import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { type RemovalTimeout, removalTimeoutOf } from '../../registry/index.ts';
 import type { CheckedInstance } from './check-task.ts';
 import type { Environment } from '../runtime/environment.ts';

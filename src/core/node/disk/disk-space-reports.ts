@@ -1,6 +1,6 @@
 // Tracks which members are low on disk space. Every node reports to all others, so that any future
 // leader knows. The leader decides whether to accept writes that need space (docs/adr/0019).
-import { joinNames } from '../../../shared/lib/plural.ts';
+import { joinNames } from '../../../shared/text/plural.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { Hello } from '../../ports/peer-protocol.ts';
 import { RESERVE_SETTING, type DiskReserve } from './disk-reserve.ts';

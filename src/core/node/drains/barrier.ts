@@ -1,7 +1,7 @@
 // The drain barrier: waits until no watcher on any node can still consider a drained instance
 // healthy. Each member counts its own watchers (pending-watchers.ts). Nothing is written to the
 // log, and a leader change does not affect a drain.
-import { ThresholdLimit } from '../../../shared/lib/dynamic-threshold.ts';
+import { ThresholdLimit } from '../../../shared/scheduling/dynamic-threshold.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { DrainResponse, Member } from '../../ports/peer-protocol.ts';

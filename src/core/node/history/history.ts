@@ -1,11 +1,11 @@
 // Reads the journal. Its index is in memory, and all but the newest entries are on disk. An entry
 // stores the instance as it was before the change. The state after the change comes from the
 // instance's next entry, or from the registry if there is none.
-import { ThresholdLimit } from '../../../shared/lib/dynamic-threshold.ts';
+import { ThresholdLimit } from '../../../shared/scheduling/dynamic-threshold.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { mapInSteps, type Steps } from '../../../shared/lib/time-slicing.ts';
+import { mapInSteps, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import {
   hashRecord,
   instanceBefore,

@@ -1,7 +1,7 @@
 // The lease table: the TTLs of instances and of their reported checks. Renewals exist only in the
 // leader's memory (ARCHITECTURE.md, "Life of a heartbeat"). The log records only the expiries.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { isCopyId } from '../../../shared/model/copy-id.ts';
 import { type Change, type InstanceRecord, removalTimeOf } from '../../registry/index.ts';
 import { ExpiryBrake } from './expiry-brake.ts';

@@ -1,6 +1,6 @@
 // The write path: waiting for the outcome, forwarding to the leader, and the leader's checks before
 // proposing. request-tracker.ts handles retries and timeouts.
-import { ThresholdLimit } from '../../../shared/lib/dynamic-threshold.ts';
+import { ThresholdLimit } from '../../../shared/scheduling/dynamic-threshold.ts';
 import { LIVENESS_CHECK } from '../../../shared/model/condition.ts';
 import { JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type NodeId, type Revision, revision } from '../../../shared/lib/ids.ts';

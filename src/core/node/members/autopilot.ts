@@ -2,7 +2,7 @@
 // selects. Only the intended number of voters is replicated: each new leader starts its
 // observations from zero.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import { durationText } from '../../../shared/lib/time-text.ts';
+import { durationText } from '../../../shared/text/time-text.ts';
 import { encodeMembership } from '../../ports/cluster-record.ts';
 import type { ClusterRecord, Member, MemberIdentity } from '../../ports/peer-protocol.ts';
 import type { AutopilotOptions } from '../../ports/registry-node.ts';

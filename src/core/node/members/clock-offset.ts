@@ -1,7 +1,7 @@
 // Compares this node's wall clock with those of the voters. Raft and leases use the monotonic clock,
 // but each node checks the expiry of grants and certificates against its own wall clock.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import { durationText } from '../../../shared/lib/time-text.ts';
+import { durationText } from '../../../shared/text/time-text.ts';
 import type { ClockRequest, ClockResponse, Hello } from '../../ports/peer-protocol.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';

@@ -5,7 +5,7 @@
 // Adopting a record that a peer has already written is safe: it was written only because every
 // member in it, including this incarnation of this node, had proposed it, and a node that has
 // written a record never proposes another.
-import { joinNames } from '../../../shared/lib/plural.ts';
+import { joinNames } from '../../../shared/text/plural.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { bootstrapRecord } from '../../ports/cluster-record.ts';
 import type {

@@ -1,5 +1,5 @@
 // The members that the leader no longer reaches, and how many more failures the cluster survives.
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { PeerView } from '../../raft/index.ts';
 import type { Peers } from '../peers/peers.ts';

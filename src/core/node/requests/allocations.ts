@@ -1,8 +1,12 @@
 // Proposes `allocateVirtualAddresses` commands, which set the virtual address range, assign
 // addresses to services that are waiting for one, and release those of services that have had no
 // instances for a day. Writes nothing unless needed.
-import { DEFAULT_VIRTUAL_RANGE, type Ipv4Range, rangeText } from '../../../shared/lib/ipv4.ts';
-import { plural } from '../../../shared/lib/plural.ts';
+import {
+  DEFAULT_VIRTUAL_RANGE,
+  type Ipv4Range,
+  rangeText,
+} from '../../../shared/net/address/ipv4.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import { requiredLevel } from '../../registry/index.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';

@@ -2,7 +2,7 @@
 import { InvariantError } from '../../../shared/lib/assert.ts';
 import { LostWritesError } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { Slicer } from '../../../shared/lib/time-slicing.ts';
+import { Slicer } from '../../../shared/scheduling/time-slicing.ts';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
 import type { Fatal } from '../../ports/ports.ts';
 import type { NodeOptions } from '../../ports/registry-node.ts';

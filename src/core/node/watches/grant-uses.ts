@@ -1,7 +1,7 @@
 // Finds the heartbeats and watches that depend on permissions which a grant is about to lose. Only
 // the leader knows the heartbeats and only its own node knows a watch, so every member is asked.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type {
   GrantNarrowing,
   GrantUse,

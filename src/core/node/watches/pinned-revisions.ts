@@ -4,7 +4,7 @@
 // all pages and queries.
 import { nextRevision, type Revision } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import {
   isInScope,
   UndoOverlay,

@@ -3,7 +3,7 @@
 // the ring gets a new full state (guarantees G5, G17).
 import { nextRevision, type Revision, revision } from '../../../shared/lib/ids.ts';
 import type { RegistryError } from '../../../shared/model/registry-error.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type {
   RevisionChanges,
   ListPosition,

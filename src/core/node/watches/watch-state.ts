@@ -2,7 +2,7 @@
 import { defined } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';
-import { mapInSteps, type Slicer, type Steps } from '../../../shared/lib/time-slicing.ts';
+import { mapInSteps, type Slicer, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { WatchFormat, WatchHub } from '../../ports/watch-hub.ts';
 import {
   canSee,

@@ -1,6 +1,6 @@
 // Authentication by source address: longest-prefix match over the network grants. An expired grant
 // gives no more access than a revoked one.
-import { rangeMatcher, parseAddressRange } from '../../../shared/lib/address-range.ts';
+import { rangeMatcher, parseAddressRange } from '../../../shared/net/address/address-range.ts';
 import type { GrantTable } from '../catalog/contract.ts';
 import { type Grant, isDnsOnly, isExpired, mayRead } from '../model/grant.ts';
 

@@ -2,7 +2,7 @@
 // agent's flag is set, each of its instances has the additional failing check AGENT_MAINTENANCE,
 // including instances that register later.
 import { reservesShares } from '../model/shares.ts';
-import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
+import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
 import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
 import { AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
 import { findFlag, storeFlag } from './agent-flags.ts';

@@ -1,7 +1,7 @@
 // Interfaces of the state machine for reading the catalogue and loading it from records. Pure: no
 // clock, I/O or randomness.
 import type { LogIndex, Revision } from '../../../shared/lib/ids.ts';
-import type { Ipv4Range } from '../../../shared/lib/ipv4.ts';
+import type { Ipv4Range } from '../../../shared/net/address/ipv4.ts';
 import type { ApplyResult, CommandBody } from '../model/command.ts';
 import type { Permission } from '../model/access-rule.ts';
 import type { Grant } from '../model/grant.ts';

@@ -2,7 +2,7 @@
 // incrementally, so one revision can be read across loop iterations while writes continue.
 import { addTags } from '../instance/tag-counts.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { singleStep, type Steps } from '../../../shared/lib/time-slicing.ts';
+import { singleStep, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { canSee, type View } from '../model/view.ts';
 import { insert, type SortedList, sortedList } from './sorted-list.ts';
 import type { Change, RevisionChanges, InstanceRecord } from '../instance/types.ts';

@@ -14,9 +14,9 @@ import {
   text,
   uint,
   versioned,
-} from '../../../shared/lib/codec.ts';
+} from '../../../shared/msgpack/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { pack } from '../../../shared/lib/positional.ts';
+import { pack } from '../../../shared/msgpack/positional.ts';
 import { compareBytewise } from '../instance/byte-order.ts';
 import type { Definition, DefinitionStatus } from '../model/definition.ts';
 import { DEFAULT_SCALE } from '../model/weights.ts';

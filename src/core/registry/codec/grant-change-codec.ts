@@ -12,7 +12,7 @@ import {
   text,
   uint,
   versioned,
-} from '../../../shared/lib/codec.ts';
+} from '../../../shared/msgpack/codec.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import { type GrantFields, loadGrantFields, storeGrant } from './grant-codec.ts';
 

@@ -12,7 +12,7 @@ import {
   uint,
   union,
   versioned,
-} from '../../../shared/lib/codec.ts';
+} from '../../../shared/msgpack/codec.ts';
 import { PERMISSIONS, type Rule } from '../model/access-rule.ts';
 import {
   apiViewOf,

@@ -15,8 +15,8 @@ import {
   struct,
   text,
   uint,
-} from '../../../shared/lib/codec.ts';
-import { asList, asText } from '../../../shared/lib/positional.ts';
+} from '../../../shared/msgpack/codec.ts';
+import { asList, asText } from '../../../shared/msgpack/positional.ts';
 import type { RegistrationRef } from '../model/command.ts';
 import type {
   CheckState,

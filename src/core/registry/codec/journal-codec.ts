@@ -1,6 +1,13 @@
 // Storage format of journal blocks, under `j/changes/<number>`. Each block starts with an index of
 // its entries, so startup and searches need not decode the entries.
-import { added, binary, list, revisionField, uint, versioned } from '../../../shared/lib/codec.ts';
+import {
+  added,
+  binary,
+  list,
+  revisionField,
+  uint,
+  versioned,
+} from '../../../shared/msgpack/codec.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import {
   asFields,
@@ -11,7 +18,7 @@ import {
   asCopy,
   asText,
   asUint,
-} from '../../../shared/lib/positional.ts';
+} from '../../../shared/msgpack/positional.ts';
 import { hashRecord } from '../model/state-hash.ts';
 import type { InstanceRecord } from '../instance/types.ts';
 import { ByteWriter } from '../instance/byte-writer.ts';

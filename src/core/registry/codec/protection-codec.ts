@@ -1,6 +1,6 @@
 // Stores the cluster's protection settings under `p/cluster/settings`, and each service's last
 // resort under `l/<namespace>/<service>`.
-import { flag, maybe, struct, uint, versioned } from '../../../shared/lib/codec.ts';
+import { flag, maybe, struct, uint, versioned } from '../../../shared/msgpack/codec.ts';
 
 export const SETTINGS_KEY = 'p/cluster/settings';
 

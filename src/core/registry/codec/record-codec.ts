@@ -22,9 +22,9 @@ import {
   text,
   uint,
   versioned,
-} from '../../../shared/lib/codec.ts';
+} from '../../../shared/msgpack/codec.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
-import type { Ipv4Range } from '../../../shared/lib/ipv4.ts';
+import type { Ipv4Range } from '../../../shared/net/address/ipv4.ts';
 import {
   asFields,
   asList,
@@ -35,7 +35,7 @@ import {
   asFlag,
   asText,
   asUint,
-} from '../../../shared/lib/positional.ts';
+} from '../../../shared/msgpack/positional.ts';
 import type { ApplyResult, CommandKind } from '../model/command.ts';
 import { ONLY_UNVERIFIED } from '../instance/unverified.ts';
 import { deriveStatus } from '../instance/status.ts';
@@ -307,7 +307,7 @@ export const { store: storeOverride, load: loadOverride } = recordFormat<StoredO
 
 /** A service's virtual address and ports, kept until a day after its last instance is removed. */
 export interface VirtualService {
-  /** IPv4 address as a number (shared/lib/ipv4.ts). */
+  /** IPv4 address as a number (shared/net/address/ipv4.ts). */
   readonly address: number;
   readonly port: number;
   /** Additional named ports. */

@@ -11,7 +11,7 @@ import {
   text,
   uint,
   union,
-} from '../../../shared/lib/codec.ts';
+} from '../../../shared/msgpack/codec.ts';
 import { PERMISSIONS } from '../model/access-rule.ts';
 import type { ApplyResult, EmptiedService, Holder, Replaced } from '../model/command.ts';
 import { definitionStatusCodec } from './definition-codec.ts';

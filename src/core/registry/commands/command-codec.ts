@@ -8,7 +8,7 @@ import {
   NEWEST_LEVEL,
 } from '../../../shared/model/command-levels.ts';
 import { assert, InvariantError } from '../../../shared/lib/assert.ts';
-import type { ArrayCodec } from '../../../shared/lib/codec.ts';
+import type { ArrayCodec } from '../../../shared/msgpack/codec.ts';
 import { revision } from '../../../shared/lib/ids.ts';
 import {
   type Fields,
@@ -21,7 +21,7 @@ import {
   unpack,
   asText,
   asUint,
-} from '../../../shared/lib/positional.ts';
+} from '../../../shared/msgpack/positional.ts';
 import { requireKnownLevel } from '../model/command-level.ts';
 import type { Command, CommandBody } from '../model/command.ts';
 import { bodyCodec, levelOfCommand, registerItems, specOf } from './command-table.ts';

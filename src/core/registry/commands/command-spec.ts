@@ -5,7 +5,7 @@ import {
   JOURNAL_LEVEL,
 } from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
-import type { Variant } from '../../../shared/lib/codec.ts';
+import type { Variant } from '../../../shared/msgpack/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import type { Grant } from '../model/grant.ts';
 import { updateFlags } from '../agents/agent-flags.ts';

@@ -5,7 +5,7 @@ import {
   GRANTS_LEVEL,
   JOURNAL_LEVEL,
 } from '../../../shared/model/command-levels.ts';
-import { union } from '../../../shared/lib/codec.ts';
+import { union } from '../../../shared/msgpack/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { effectiveGrant } from '../access/authorize.ts';
 import type {

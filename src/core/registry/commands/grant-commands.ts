@@ -23,8 +23,8 @@ import {
   struct,
   text,
   uint,
-} from '../../../shared/lib/codec.ts';
-import { asList } from '../../../shared/lib/positional.ts';
+} from '../../../shared/msgpack/codec.ts';
+import { asList } from '../../../shared/msgpack/positional.ts';
 import { isDelegateRule, isDnsRule, type Rule } from '../model/access-rule.ts';
 import { effectiveGrant } from '../access/authorize.ts';
 import {

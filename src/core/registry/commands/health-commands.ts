@@ -24,7 +24,7 @@ import {
   struct,
   text,
   uint,
-} from '../../../shared/lib/codec.ts';
+} from '../../../shared/msgpack/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { deniedResult, denyChange, isHidden } from '../access/authorize.ts';
 import { allowsAllOf } from '../model/grant.ts';

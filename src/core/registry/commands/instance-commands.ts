@@ -14,7 +14,7 @@ import {
   optional,
   struct,
   text,
-} from '../../../shared/lib/codec.ts';
+} from '../../../shared/msgpack/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import type { Permission } from '../model/access-rule.ts';
 import { denyChange, firstDefined, isHidden } from '../access/authorize.ts';

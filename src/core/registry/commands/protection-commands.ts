@@ -1,6 +1,6 @@
 // The commands that change the protection of all services, or end the last resort of one.
 import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import { flag, indexed, maybe, text, uint } from '../../../shared/lib/codec.ts';
+import { flag, indexed, maybe, text, uint } from '../../../shared/msgpack/codec.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { denyDefinition, deniedResult } from '../access/authorize.ts';
 import { allowsAllOf } from '../model/grant.ts';

@@ -1,8 +1,8 @@
 // The commands that register instances.
 import { hasAddress } from '../state/virtual-addresses.ts';
 import { reservesShares } from '../model/shares.ts';
-import { addCount } from '../../../shared/lib/owner-counts.ts';
-import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
+import { addCount } from '../../../shared/scheduling/owner-counts.ts';
+import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
 import {
   CHECK_OPTIONS_LEVEL,
   CHECK_RESULTS_LEVEL,
@@ -14,7 +14,13 @@ import {
   REPORT_REPLACED_LEVEL,
 } from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
-import { type Codec, list, literal, optional, revisionField } from '../../../shared/lib/codec.ts';
+import {
+  type Codec,
+  list,
+  literal,
+  optional,
+  revisionField,
+} from '../../../shared/msgpack/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import {
   asBytes,
@@ -23,7 +29,7 @@ import {
   asText,
   asUint,
   MalformedArrayError,
-} from '../../../shared/lib/positional.ts';
+} from '../../../shared/msgpack/positional.ts';
 import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/stored-node.ts';
 import { resourceOf } from '../model/access-rule.ts';
 import { deniedResult, firstDefined } from '../access/authorize.ts';

@@ -1,7 +1,7 @@
 // Retried writes (guarantee G4). A write with a request_id is applied once, regardless of which
 // client retries it or with which token. A result never reveals a change that the client may not
 // see.
-import { teamOf } from '../../../shared/lib/fair-limit.ts';
+import { teamOf } from '../../../shared/scheduling/fair-limit.ts';
 import {
   EARLIER_RESULT_LEVEL,
   SHARES_LEVEL,

@@ -20,7 +20,7 @@ import {
   revisionField,
   text,
   uint,
-} from '../../../shared/lib/codec.ts';
+} from '../../../shared/msgpack/codec.ts';
 import { revision } from '../../../shared/lib/ids.ts';
 import { hasAddress } from '../state/virtual-addresses.ts';
 import { denyDefinition } from '../access/authorize.ts';

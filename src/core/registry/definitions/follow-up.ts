@@ -1,6 +1,6 @@
 // Follow-up entries, with which the leader continues the work that earlier entries have deferred.
 import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { ResolveDefinitions } from '../model/command.ts';
 import { dueMs } from '../protection/last-resort.ts';
 import { findLastResort, resolvable } from '../state/protection-state.ts';

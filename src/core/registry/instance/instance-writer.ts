@@ -2,7 +2,7 @@
 // runs for every registration on every node. The output is identical to that of protobufjs followed
 // by msgpackr, which copy and allocate several times as much.
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { packView } from '../../../shared/lib/positional.ts';
+import { packView } from '../../../shared/msgpack/positional.ts';
 import { LIFECYCLE_NUMBER } from './lifecycle.ts';
 import { LENGTH_DELIMITED, tag, VARINT } from './protobuf-fields.ts';
 import { allocateRecord } from './record-memory.ts';

@@ -1,5 +1,5 @@
 // Numeric lifecycle values, shared by rollcall.v1.Instance.Lifecycle, commands and stored records.
-import { enumeration } from '../../../shared/lib/codec.ts';
+import { enumeration } from '../../../shared/msgpack/codec.ts';
 import type { Lifecycle } from './types.ts';
 
 export const LIFECYCLE_NUMBER = {

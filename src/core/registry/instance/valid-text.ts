@@ -1,7 +1,7 @@
 // Releases up to 0.3.0 stored lone surrogates in instances. The state hash covers those bytes, so
 // they stay as they are, and are repaired when they are read.
 import protobuf from 'protobufjs/minimal.js';
-import { indexOfSurrogate, replaceSurrogates } from '../../../shared/lib/surrogates.ts';
+import { indexOfSurrogate, replaceSurrogates } from '../../../shared/text/surrogates.ts';
 import { LENGTH_DELIMITED } from './protobuf-fields.ts';
 
 /** The nested messages of a message, by field number. */

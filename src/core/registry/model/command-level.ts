@@ -12,7 +12,7 @@ import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import type { RegisterItem } from './command.ts';
 import type { InstanceBody } from '../instance/types.ts';
-import { camelCase } from '../../../shared/lib/camel-case.ts';
+import { camelCase } from '../../../shared/text/camel-case.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 import { levelOfCheck } from '../../../shared/model/instance/stored-check.ts';
 

@@ -1,7 +1,7 @@
 // The commands in the Raft log, and their results. Commands carry the time, because the state
 // machine has no clock. commands/ defines the format and the behaviour of each.
 import type { Revision } from '../../../shared/lib/ids.ts';
-import type { Ipv4Range } from '../../../shared/lib/ipv4.ts';
+import type { Ipv4Range } from '../../../shared/net/address/ipv4.ts';
 import type { Permission } from './access-rule.ts';
 import type { ChangeGrant, GrantRejection, MakeGrant, RevokeGrant } from './grant-command.ts';
 import type { Scan, Definition, DefinitionStatus } from './definition.ts';

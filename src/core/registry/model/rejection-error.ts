@@ -1,5 +1,5 @@
 // The errors for rejected instance writes, which nodes and the test registry both return.
-import { formatAddress } from '../../../shared/lib/address.ts';
+import { formatAddress } from '../../../shared/net/address/address.ts';
 import { invalidArgument, RegistryError } from '../../../shared/model/registry-error.ts';
 import { emptiedText } from '../../../shared/model/protection.ts';
 import { canSee, type View } from './view.ts';

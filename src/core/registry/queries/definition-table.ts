@@ -2,7 +2,7 @@
 import type { VersionShare } from '../../../shared/model/split-traffic.ts';
 import { FOLLOW_UP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { mayDefine } from '../access/authorize.ts';
 import { copiesOf, findInstance, findService, recordCost } from '../catalog/catalog.ts';
 import type { DefinitionChange } from '../codec/definition-codec.ts';

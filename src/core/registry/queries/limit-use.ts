@@ -1,7 +1,7 @@
 // Finds the cluster-wide limits that are nearly used up, and the owner that uses the most of each.
-import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
-import { teamOf } from '../../../shared/lib/fair-limit.ts';
-import { addCount } from '../../../shared/lib/owner-counts.ts';
+import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
+import { teamOf } from '../../../shared/scheduling/fair-limit.ts';
+import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { capacityOf } from '../state/virtual-range.ts';
 import { MAX_FLAGS } from '../agents/agents.ts';
 import type { RegistryLimits } from '../model/command.ts';

@@ -1,5 +1,5 @@
 // Read access to protected services, for the node and the APIs.
-import { instanceAddress } from '../../../shared/lib/address.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { compareBytewise } from '../instance/byte-order.ts';
 import { copiesOf, findService, isLastResort } from '../catalog/catalog.ts';
 import { definedServices } from '../state/defined-services.ts';

@@ -3,7 +3,7 @@
 // and remembers a key, never a cursor, because the catalogue may change between steps.
 import { addTags } from '../instance/tag-counts.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { UndoOverlay, PinnedRevision } from '../catalog/pinned-revision.ts';
 import { sortBytewise } from '../instance/byte-order.ts';
 import { countByStatus } from '../catalog/catalog.ts';

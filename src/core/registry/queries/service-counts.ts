@@ -1,6 +1,6 @@
 // Instance counts by service and status, for monitoring. The number of services is limited, so the
 // ones without a healthy instance are selected first.
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { vacantAllocations } from '../state/virtual-addresses.ts';
 import { countByStatus, findService } from '../catalog/catalog.ts';
 import { addressKey, type LastInstance, parseKey } from '../codec/record-codec.ts';

@@ -1,5 +1,5 @@
 // Lookup of virtual addresses, by service and by address.
-import { ipv4Number, ipv4Text } from '../../../shared/lib/ipv4.ts';
+import { ipv4Number, ipv4Text } from '../../../shared/net/address/ipv4.ts';
 import type { RegistryLimits } from '../model/command.ts';
 import type { VirtualAddressTable, VirtualAddress } from '../catalog/contract.ts';
 import { addressKey, parseKey } from '../codec/record-codec.ts';

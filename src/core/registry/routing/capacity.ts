@@ -6,7 +6,7 @@ import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import type { InstanceRecord } from '../instance/types.ts';
 import type { Definition } from '../model/definition.ts';
-import { thresholdOf } from '../../../shared/lib/dynamic-threshold.ts';
+import { thresholdOf } from '../../../shared/scheduling/dynamic-threshold.ts';
 
 type State = Pick<RegistryState, 'catalog' | 'definitions' | 'level'>;
 

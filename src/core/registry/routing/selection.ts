@@ -1,7 +1,7 @@
 // Finds the instances that a selector matches. A node searches the namespace in time slices before
 // it proposes a command, so that `apply` examines only the result and the records written since.
 import { roundRobin } from '../state/round-robin.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { copyId } from '../../../shared/model/copy-id.ts';
 import {
   type Catalog,

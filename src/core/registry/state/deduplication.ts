@@ -1,7 +1,7 @@
 // Deduplication table (guarantee G4). A retried request_id gets the first result, within a window
 // bounded by registry time and entry count. Entries are evicted while commands are applied, so the
 // table is identical on all nodes. A full table evicts from the team that has the most.
-import { largestGroup } from '../../../shared/lib/owner-counts.ts';
+import { largestGroup } from '../../../shared/scheduling/owner-counts.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import type { RegistryLimits } from '../model/command.ts';
 import {

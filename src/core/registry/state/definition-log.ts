@@ -1,7 +1,7 @@
 // The audit log of service definitions. It is separate from the instance audit log (the journal),
 // because writing a definition may change no instance.
 import { defined } from '../../../shared/lib/assert.ts';
-import { addCount } from '../../../shared/lib/owner-counts.ts';
+import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { SHARES_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import {
   type DefinitionChange,

@@ -13,7 +13,7 @@ import {
   type RecordTracker,
   replaceRecord,
 } from '../catalog/record-tracker.ts';
-import { thresholdOf } from '../../../shared/lib/dynamic-threshold.ts';
+import { thresholdOf } from '../../../shared/scheduling/dynamic-threshold.ts';
 
 /** All nodes must apply the same limit, so changing it requires a new command level. */
 const MAX_NAMES = 10_000;

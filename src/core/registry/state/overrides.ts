@@ -3,7 +3,7 @@
 // rotation by itself. Overrides are evicted after a day of registry time, or oldest first beyond a
 // size limit. Eviction runs while commands are applied, so it is identical on all nodes. Requires
 // command level 2.
-import { largestGroup } from '../../../shared/lib/owner-counts.ts';
+import { largestGroup } from '../../../shared/scheduling/owner-counts.ts';
 import { SHARES_LEVEL } from '../../../shared/model/command-levels.ts';
 import {
   instanceKey,

@@ -1,11 +1,11 @@
 // Allocates a stable virtual address to each service (docs/adr/0024). The address is assigned on
 // the first registration and freed after a day of registry time without instances. Allocation runs
 // while commands are applied, so it is identical on all nodes. Requires command level 4.
-import { shareOf } from '../../../shared/lib/dynamic-threshold.ts';
-import { addCount } from '../../../shared/lib/owner-counts.ts';
+import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
+import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { RETIREMENT_LEVEL, VIRTUAL_IP_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
-import { type Ipv4Range, isWithin } from '../../../shared/lib/ipv4.ts';
+import { type Ipv4Range, isWithin } from '../../../shared/net/address/ipv4.ts';
 import { hasNamedPorts, type Ports, portsOf } from '../instance/body-scan.ts';
 import { type Catalog, findService } from '../catalog/catalog.ts';
 import {

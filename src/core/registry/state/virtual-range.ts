@@ -1,6 +1,6 @@
 // Maps indexes to the usable addresses of a range. Network and broadcast addresses are excluded:
 // those ending in .0 or .255, and the first and last of the range.
-import { type Ipv4Range, rangeSize } from '../../../shared/lib/ipv4.ts';
+import { type Ipv4Range, rangeSize } from '../../../shared/net/address/ipv4.ts';
 
 /** A /24 block without its first and last address. */
 const USABLE_PER_BLOCK = 254;

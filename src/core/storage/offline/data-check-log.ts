@@ -2,7 +2,7 @@
 // cluster in the identity file.
 import { readdir } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
 import { decodeClusterRecord } from '../../ports/cluster-record.ts';
 import { type AddFinding, findingAdder, advice, type Finding } from './data-finding.ts';

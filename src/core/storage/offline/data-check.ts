@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { readdir, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { logIndex } from '../../../shared/lib/ids.ts';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';

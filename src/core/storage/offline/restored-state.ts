@@ -3,7 +3,7 @@
 import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import { logIndex } from '../../../shared/lib/ids.ts';
-import { runSteps } from '../../../shared/lib/time-slicing.ts';
+import { runSteps } from '../../../shared/scheduling/time-slicing.ts';
 import {
   type CommandBody,
   createRegistry,

@@ -12,7 +12,7 @@ import {
   SERVICE_MAINTENANCE_PREFIX,
   serviceLabel,
 } from '../../../shared/model/consul/names.ts';
-import { singleStep, type Steps } from '../../../shared/lib/time-slicing.ts';
+import { singleStep, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import {
   canSee,

@@ -5,7 +5,7 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import { parseGoDuration } from '../format/go-duration.ts';
 import { FILTERED_HEADER } from '../format/mirror-headers.ts';
 import { revision as toRevision } from '../../../shared/lib/ids.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { canSee, canSeeAllIn, isInScope, type View } from '../../../core/registry/index.ts';
 import { isExpected } from '../../../api/handlers/failure.ts';
 import { requireKnownServices } from '../../../api/handlers/known-services.ts';

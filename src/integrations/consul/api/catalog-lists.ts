@@ -4,7 +4,7 @@ import type { ConsulCheck, ConsulNode, HealthEntry } from '../format/entry-types
 import type { ItemTest } from '../format/filter/filter.ts';
 import { serviceLabel } from '../../../shared/model/consul/names.ts';
 import { defined } from '../../../shared/lib/assert.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { CatalogSource } from './catalog-reader.ts';
 import { type EntrySource, jsonOf } from './entry-cache.ts';
 import { type JsonBody, memberRow, Rows, textBody } from './json-body.ts';

@@ -2,7 +2,7 @@
 import { canonicalIp } from '../../../shared/model/endpoint.ts';
 import type { IncomingMessage } from 'node:http';
 import type { ConsulSettings } from '../../../shared/config/consul-settings.ts';
-import { rangeMatcher } from '../../../shared/lib/address-range.ts';
+import { rangeMatcher } from '../../../shared/net/address/address-range.ts';
 import { headerOf } from '../../../api/http/call.ts';
 import { badRequest } from './errors.ts';
 

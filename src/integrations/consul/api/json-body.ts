@@ -2,7 +2,7 @@
 // list are only weakly held, and are encoded again from its records if a client is slow to read.
 import type { ServerResponse } from 'node:http';
 import { defined } from '../../../shared/lib/assert.ts';
-import { mapInSteps, type Steps } from '../../../shared/lib/time-slicing.ts';
+import { mapInSteps, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 
 export interface JsonBody {
   readonly chunks: readonly (Buffer | (() => Steps<Buffer>))[];

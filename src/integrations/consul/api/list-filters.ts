@@ -3,7 +3,7 @@ import type { ConsulNode, ConsulService } from '../format/entry-types.ts';
 import { compileFilter, type Filter, type ItemTest } from '../format/filter/filter.ts';
 import type { Shape } from '../format/filter/shapes.ts';
 import { FilterError } from '../format/filter/syntax.ts';
-import { singleStep, type Slicer } from '../../../shared/lib/time-slicing.ts';
+import { singleStep, type Slicer } from '../../../shared/scheduling/time-slicing.ts';
 import { badRequest } from './errors.ts';
 import type { Query } from './query.ts';
 

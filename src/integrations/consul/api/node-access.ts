@@ -10,7 +10,7 @@ import { canonicalIp } from '../../../shared/model/endpoint.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
 import { coversName } from '../../../shared/model/name-pattern.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import type { RegistryNode } from '../../../core/ports/registry-node.ts';
 import {

@@ -1,6 +1,6 @@
 // `?near`: starts a list at one node and wraps around. Clients that take the first entries then spread
 // over the hosts, and all of them still share one encoded list.
-import { hashText } from '../../../shared/lib/text-hash.ts';
+import { hashText } from '../../../shared/text/text-hash.ts';
 import type { JsonBody } from './json-body.ts';
 
 const [OPEN, COMMA, CLOSE] = [Buffer.from('['), Buffer.from(','), Buffer.from(']')];

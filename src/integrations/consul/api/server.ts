@@ -3,7 +3,7 @@ import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { LISTENER_HEADER, MIRROR_HEADER } from '../format/mirror-headers.ts';
-import { singleStep } from '../../../shared/lib/time-slicing.ts';
+import { singleStep } from '../../../shared/scheduling/time-slicing.ts';
 import { httpProtocol } from '../../../api/listener/http-protocol.ts';
 import { createListener, type Listener } from '../../../api/listener/listener.ts';
 import { OpenStreams } from '../../../api/handlers/open-streams.ts';

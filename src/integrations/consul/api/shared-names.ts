@@ -10,7 +10,7 @@ import { isClientAgent, SHARED_AGENT } from '../../../shared/model/consul/names.
 import { parseCopyId } from '../../../shared/model/copy-id.ts';
 import { DEFAULT_NAMESPACE, LABEL } from '../../../shared/model/label.ts';
 import { LEASE_PREFIX, MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
-import type { Steps } from '../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { NODE_ID_PREFIX, NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import type { RegistryNode } from '../../../core/ports/registry-node.ts';
 import {

@@ -12,7 +12,7 @@ import {
 import { request as httpsRequest } from 'node:https';
 import { unescape } from 'node:querystring';
 import { pipeline } from 'node:stream';
-import { hostContext } from '../../../shared/lib/trust.ts';
+import { hostContext } from '../../../shared/net/tls/trust.ts';
 import { TOKEN_PREFIX } from '../../../api/auth/credentials.ts';
 import type { OpenStreams } from '../../../api/handlers/open-streams.ts';
 import { PLAIN_TEXT } from './errors.ts';

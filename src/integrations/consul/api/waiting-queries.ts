@@ -1,7 +1,7 @@
 // Blocked queries. Identical queries form a group with one subscription, so an idle query costs
 // only its timer. Woken queries are resumed in time slices.
 import type { ServerResponse } from 'node:http';
-import type { SlicedTask } from '../../../shared/lib/time-slicing.ts';
+import type { SlicedTask } from '../../../shared/scheduling/time-slicing.ts';
 import type { ServiceScope, Subscription } from '../../../core/ports/watch-hub.ts';
 import type { Change } from '../../../core/registry/index.ts';
 import { ownerOf } from '../../../api/auth/principal.ts';

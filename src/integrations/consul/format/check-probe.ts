@@ -1,7 +1,7 @@
 // Parses what an active Consul check probes: the URL of an HTTP check, or the address of a TCP or
 // gRPC check. Errors do not quote a URL, which may contain a password.
 import { unescape } from 'node:querystring';
-import { isWildcard } from '../../../shared/lib/address.ts';
+import { isWildcard } from '../../../shared/net/address/address.ts';
 import { FRAMING_HEADERS } from '../../../shared/model/instance/check-rules.ts';
 import { hostProblem } from '../../../shared/model/values/host.ts';
 import type { RawValue } from '../../../shared/input/raw-value.ts';

@@ -2,8 +2,8 @@
 // an error only if it has a value, because clients send every field of their own version.
 import { InputError } from '../../../shared/model/values/input-error.ts';
 import { isRawMap, type RawValue } from '../../../shared/input/raw-value.ts';
-import { nearestWord } from '../../../shared/lib/nearest-word.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { nearestWord } from '../../../shared/text/nearest-word.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { parseGoDuration } from './go-duration.ts';
 
 export const normalize = (key: string): string => key.toLowerCase().replaceAll('_', '');

@@ -3,7 +3,7 @@
 import { hostProblem } from '../../../shared/model/values/host.ts';
 import { InputError } from '../../../shared/model/values/input-error.ts';
 import type { RawValue } from '../../../shared/input/raw-value.ts';
-import { isWildcard } from '../../../shared/lib/address.ts';
+import { isWildcard } from '../../../shared/net/address/address.ts';
 import { type CheckDefinition, checkFields, readAgentCheck } from './check-definition.ts';
 import { plainHost } from './check-probe.ts';
 import type { TaggedAddresses } from '../../../shared/model/consul/details.ts';

@@ -1,5 +1,5 @@
 // A Consul datacenter as the source of a mirror, and with `--both-ways` also as its target.
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import { isProgress } from '../../../shared/model/watch-reducer.ts';
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
 import { deferred } from '../../../shared/lib/deferred.ts';

@@ -7,7 +7,7 @@ import {
   SERF_CHECK_ID,
   serviceLabel,
 } from '../../../shared/model/consul/names.ts';
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import { hostProblem } from '../../../shared/model/values/host.ts';
 import { type Catalog, FILTERED } from './catalog.ts';
 import { isFromRollcall, MAX_CHECKS } from './copy.ts';

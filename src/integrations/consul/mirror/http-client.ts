@@ -1,7 +1,7 @@
 // A client of Consul's HTTP API. It follows no redirects, so the token goes to one address only.
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
-import { withTrust } from '../../../shared/lib/trust.ts';
+import { withTrust } from '../../../shared/net/tls/trust.ts';
 import { ClientError } from '../../../client/index.ts';
 import { FILTERED_HEADER, LISTENER_HEADER, MIRROR_HEADER } from '../format/mirror-headers.ts';
 import { errorCode, messageOf } from '../../../shared/lib/errors.ts';

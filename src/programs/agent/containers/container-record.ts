@@ -20,8 +20,8 @@ import {
   valueWarnings,
   withLabelName,
 } from '../../../integrations/docker/labels.ts';
-import { formatAddress } from '../../../shared/lib/address.ts';
-import { isLoopback, rangeMatcher } from '../../../shared/lib/address-range.ts';
+import { formatAddress } from '../../../shared/net/address/address.ts';
+import { isLoopback, rangeMatcher } from '../../../shared/net/address/address-range.ts';
 import { ADDRESS_OWNER_KEY } from '../../../shared/model/address-owner.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { RegistryError } from '../../../shared/model/registry-error.ts';

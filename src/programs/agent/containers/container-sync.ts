@@ -5,7 +5,7 @@ import type { Container } from '../../../integrations/docker/container.ts';
 import type { Kills } from '../../../integrations/docker/container-watch.ts';
 import type { Engine } from '../../../integrations/docker/engine.ts';
 import { withLabelName } from '../../../integrations/docker/labels.ts';
-import { formatAddress } from '../../../shared/lib/address.ts';
+import { formatAddress } from '../../../shared/net/address/address.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { blockersText } from '../../../shared/model/blockers-text.ts';
 import { describeResult, type RunCheck } from '../check-runner.ts';

@@ -1,9 +1,9 @@
 // `rollcall active`: shows the active instance of a service and its standbys, or hands the role over.
 import type { Command } from 'commander';
 import { ElectionView, isConflict, type RegistryClient, watch } from '../../../client/index.ts';
-import { instanceAddress } from '../../../shared/lib/address.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
 import {
   isActiveLease,

@@ -32,8 +32,8 @@ import {
   createLeafFiles,
   nodeHosts,
 } from '../make-certificates.ts';
-import { printable } from '../../../shared/lib/printable.ts';
-import { cleanPath } from '../../../shared/lib/unquote.ts';
+import { printable } from '../../../shared/text/printable.ts';
+import { cleanPath } from '../../../shared/text/unquote.ts';
 import { copyCertificates, hostDirectoryOf } from '../init/cluster-directory.ts';
 import { CERTS_DIRECTORY, CLUSTER_DIRECTORY } from '../init/host-files.ts';
 

@@ -5,7 +5,7 @@ import type { Finding } from '../../../core/storage/offline/data-finding.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { runOffline } from '../offline.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 interface Flags {
   readonly dataDir: string;

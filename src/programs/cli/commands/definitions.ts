@@ -9,7 +9,7 @@ import {
   type UpdateResult,
 } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import type { Definition__Output } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
 import type { CliContext } from '../context.ts';
 import { timeText } from '../history-pages.ts';

@@ -16,7 +16,7 @@ import { FORCE_HELP, warnOfLastDrain } from '../options/force-option.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { explainAbsence } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 export function addDeregister(program: Command, context: CliContext): void {
   const command = program

@@ -7,7 +7,7 @@ import { ID_HELP } from '../options/qualified-id.ts';
 import type { CliContext } from '../context.ts';
 import { warnIfHidden } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import {
   consistencyOption,
   type ReadFlags,

@@ -13,7 +13,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 interface HeartbeatFlags extends ClientFlags {
   readonly generation?: string;

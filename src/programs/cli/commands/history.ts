@@ -3,7 +3,7 @@ import { namesService } from '../names-service.ts';
 import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import type { RegistryClient } from '../../../client/index.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import type { DefinitionChange__Output } from '../../../shared/schema/gen/rollcall/v1/DefinitionChange.ts';
 import type { HistoryEntry__Output } from '../../../shared/schema/gen/rollcall/v1/HistoryEntry.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';

@@ -4,8 +4,8 @@ import { type Command, Option } from 'commander';
 import { DEFAULT_CLUSTER } from '../../../shared/config/address-lists.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { expandPath } from '../../../shared/config/path-settings.ts';
-import { isWildcard } from '../../../shared/lib/address.ts';
-import { printable, shellWord } from '../../../shared/lib/printable.ts';
+import { isWildcard } from '../../../shared/net/address/address.ts';
+import { printable, shellWord } from '../../../shared/text/printable.ts';
 import type { CliContext } from '../context.ts';
 import {
   BALANCER_FILE,

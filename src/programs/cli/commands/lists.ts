@@ -1,6 +1,6 @@
 // `rollcall services`, `instances` and `get`. The list commands fetch all pages at a single
 // revision.
-import { instanceAddress } from '../../../shared/lib/address.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
 import { type LastInstance, lastInstanceText, outageRank } from '../../../shared/model/outage.ts';
 import { type Command, Option } from 'commander';
@@ -30,7 +30,7 @@ import { explainNotFound, warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { checkRevision, revisionOption } from '../options/revision-option.ts';
 import { formatColumns } from '../output/table.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import {
   consistencyOption,
   type ReadFlags,

@@ -24,7 +24,7 @@ import {
   queryOtherMembers,
 } from '../node-responses.ts';
 import { formatTable } from '../output/table.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 interface PromoteFlags extends ClientFlags {
   readonly wait?: number;

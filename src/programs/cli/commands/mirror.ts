@@ -2,10 +2,10 @@
 import type { Command } from 'commander';
 import { watchGrantExpiry } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { jsonText } from '../../../shared/lib/json-text.ts';
+import { jsonText } from '../../../shared/text/json-text.ts';
 import { lagText, type MirrorStatus } from '../../../shared/model/mirror-status.ts';
-import { plural } from '../../../shared/lib/plural.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { plural } from '../../../shared/text/plural.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { listMirrors, purgeMirror } from '../../../integrations/mirror/administration.ts';
 import { planSync } from '../../../integrations/mirror/dry-run.ts';
 import { runMirror } from '../../../integrations/mirror/mirror.ts';

@@ -1,7 +1,7 @@
 // `rollcall protect`: shows and changes the protection of services.
 import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { LAST_RESORT_LIMITS } from '../../../shared/model/protection.ts';
 import type { CliContext } from '../context.ts';
 import {

@@ -15,8 +15,8 @@ import {
 } from '../../../client/index.ts';
 import { addressProblem, parseAddress } from '../../../shared/config/address.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import type { Address } from '../../../shared/lib/address.ts';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import type { Address } from '../../../shared/net/address/address.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import { type Affinity, parseAffinity } from '../../proxy/affinity.ts';
 import { type Reuse, REUSE_MODES } from '../../proxy/http-pool.ts';
 import { Proxy, type ProxyOptions } from '../../proxy/proxy.ts';

@@ -1,6 +1,6 @@
 // `rollcall recover`: restarts a cluster from one surviving node after permanent quorum loss.
 import { type Command, InvalidArgumentError } from 'commander';
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import type { RecoverResult, Survivor } from '../../../core/storage/offline/recover.ts';
 import { accessJson, accessReport } from '../output/access-report.ts';
 import { parseEndpoint } from '../options/client-options.ts';
@@ -8,7 +8,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { runOffline } from '../offline.ts';
 import { aboveRevisionOption } from '../options/node-options.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 interface Flags {
   readonly dataDir: string;

@@ -8,7 +8,7 @@ import {
   type RegisterResult,
   type InstanceSpec,
 } from '../../../client/index.ts';
-import { formatAddress } from '../../../shared/lib/address.ts';
+import { formatAddress } from '../../../shared/net/address/address.ts';
 import {
   addClientOptions,
   type ClientFlags,
@@ -25,7 +25,7 @@ import {
 import { jsonLine } from '../output/json-output.ts';
 import { keepRegistered } from '../keep-registered.ts';
 import { untilReachable } from '../until-reachable.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 interface RegisterFlags extends ClientFlags, InstanceSourceFlags {
   readonly keep?: true;

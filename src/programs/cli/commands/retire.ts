@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { ClientError, findDefinition } from '../../../client/index.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import {
   addClientOptions,

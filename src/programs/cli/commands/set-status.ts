@@ -33,7 +33,7 @@ import { explainNotFound } from '../output/empty-list-hint.ts';
 import { checkRemoval, warnOfLastDrain } from '../options/force-option.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 interface StatusFlags extends ClientFlags, DrainFlags {
   readonly generation?: string;

@@ -6,9 +6,9 @@ import type { Command } from 'commander';
 import { type RegistryClient, takeBackup } from '../../../client/index.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { inputName } from '../../../shared/lib/input-name.ts';
-import { fileErrorText } from '../../../shared/lib/unquote.ts';
-import { plural } from '../../../shared/lib/plural.ts';
+import { inputName } from '../options/input-name.ts';
+import { fileErrorText } from '../../../shared/text/unquote.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import type { BackupSummary, ExistingFile } from '../../../core/storage/offline/backup-file.ts';
 import { accessJson, accessReport } from '../output/access-report.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';
@@ -17,7 +17,7 @@ import { runOffline } from '../offline.ts';
 import { aboveRevisionOption, addNodeOptions, loadNodeTarget } from '../options/node-options.ts';
 import { withBinaryOutput } from '../options/output-option.ts';
 import { formatBytes } from '../output/table.ts';
-import { shellWord, printable } from '../../../shared/lib/printable.ts';
+import { shellWord, printable } from '../../../shared/text/printable.ts';
 
 interface SaveFlags extends ClientFlags {
   readonly stale?: true;

@@ -1,7 +1,7 @@
 // `rollcall split`: divides the traffic of a service by version, and rolls a version back.
 import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import type { CliContext } from '../context.ts';
 import { collect, normalizeName } from '../options/client-options.ts';
 import { flagUpdate, subsetsOf } from '../options/definition-input.ts';

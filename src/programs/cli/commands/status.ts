@@ -18,7 +18,7 @@ import {
   tokenOption,
   withClient,
 } from '../options/client-options.ts';
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { jsonLine } from '../output/json-output.ts';
@@ -35,7 +35,7 @@ import {
   type NodeResponse,
 } from '../node-responses.ts';
 import { formatBytes, formatTable } from '../output/table.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { waitUntilWritable } from '../writable.ts';
 import { utcMinute } from '../../../shared/model/grant-expiry.ts';
 

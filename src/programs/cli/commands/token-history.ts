@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { allGrants, type RegistryClient } from '../../../client/index.ts';
-import { nearestWord } from '../../../shared/lib/nearest-word.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { nearestWord } from '../../../shared/text/nearest-word.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import {
   addClientOptions,
   type ClientFlags,

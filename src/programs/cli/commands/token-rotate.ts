@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { requireLevel } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import { parseDuration } from '../../../shared/model/values/duration.ts';
 import { GRANT_AUTHORS_LEVEL, ROTATION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Timestamp, unixTimeOf } from '../../../shared/input/timestamp.ts';

@@ -9,8 +9,8 @@ import {
   requireLevel,
 } from '../../../client/index.ts';
 import { withSecretFile } from '../../../core/storage/data-dir/access-proof.ts';
-import { parseAddressRange } from '../../../shared/lib/address-range.ts';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import { parseAddressRange } from '../../../shared/net/address/address-range.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import {
   addClientOptions,
   type ClientFlags,
@@ -35,7 +35,7 @@ import { shellGlobError } from '../options/shell-glob.ts';
 import { impactLines, isUnused } from '../output/grant-impact.ts';
 import { grantTable } from '../output/grant-table.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import {
   createAndPrint,
   describeGrant,

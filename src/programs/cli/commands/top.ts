@@ -15,7 +15,7 @@ import {
 import { STALE_AFTER_MS } from '../../../shared/model/freshness.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { lastInstanceText } from '../../../shared/model/outage.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { formatTable } from '../output/table.ts';
 import { InstanceTracker } from '../top/instance-tracker.ts';
 import { pageSize, renderFrame, applyKey, INITIAL_STATE, type TopState } from '../top/render.ts';

@@ -1,7 +1,7 @@
 // `rollcall version`: the version of this program, and of each node that responds.
 import type { Command } from 'commander';
 import { mergeErrors } from '../../../client/index.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import type { CliContext } from '../context.ts';
 import { type NodeResponse, queryCluster } from '../node-responses.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';

@@ -1,5 +1,5 @@
 // `rollcall watch`: streams committed changes until interrupted, failing over between nodes.
-import { instanceAddress } from '../../../shared/lib/address.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { reachesRevision, startsSnapshot } from '../../../shared/model/watch-reducer.ts';
 import { type Command, Option } from 'commander';
 import { Outage, watch } from '../../../client/index.ts';
@@ -17,8 +17,8 @@ import type { CliContext } from '../context.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { STALE_AFTER_MS } from '../../../shared/model/freshness.ts';
-import { plural } from '../../../shared/lib/plural.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { plural } from '../../../shared/text/plural.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { commandWords } from '../watch/command-words.ts';
 import { ListDelivery } from '../watch/list-delivery.ts';
 import { statusText } from './lists.ts';

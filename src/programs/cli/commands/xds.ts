@@ -4,13 +4,13 @@ import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseAddress } from '../../../shared/config/address.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { type Address, formatAddress } from '../../../shared/lib/address.ts';
+import { type Address, formatAddress } from '../../../shared/net/address/address.ts';
 import { defined } from '../../../shared/lib/assert.ts';
-import { cleanPath, unquote } from '../../../shared/lib/unquote.ts';
+import { cleanPath, unquote } from '../../../shared/text/unquote.ts';
 import { parseXdsDnsName, parseXdsName } from '../../../shared/model/xds-name.ts';
 import type { TlsFile } from '../../../shared/net/tls/tls-files.ts';
 import { openTls } from '../../../shared/config/open-tls.ts';
-import { isInlinePem } from '../../../shared/lib/pem.ts';
+import { isInlinePem } from '../../../shared/text/pem.ts';
 import type { CliContext } from '../context.ts';
 import {
   addClientOptions,

@@ -11,7 +11,7 @@ import { messageOf } from '../../../shared/lib/errors.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { checkListen } from '../../server/listen-check.ts';
-import { bundleDirectory } from '../../../shared/lib/bundle-directory.ts';
+import { bundleDirectory } from '../../../shared/package/bundle-directory.ts';
 import { waitUntilWritable } from '../writable.ts';
 import { openTls } from '../../../shared/config/open-tls.ts';
 import {

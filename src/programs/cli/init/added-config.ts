@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Document } from 'yaml';
 import { parseAddress } from '../../../shared/config/address.ts';
 import { yamlLibrary } from '../../../shared/input/yaml-library.ts';
-import { formatAddress, isWildcard } from '../../../shared/lib/address.ts';
+import { formatAddress, isWildcard } from '../../../shared/net/address/address.ts';
 import { joinOf, listenHost, type PlannedNode, tlsSettings } from './host-files.ts';
 
 export interface ExistingNode extends PlannedNode {

@@ -15,7 +15,7 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import { parseFile } from '../../../shared/config/config-file.ts';
 import { readTextFile } from '../../../shared/input/text-file.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { clusterOf } from '../../../shared/net/tls/subject.ts';
 import { CA_NAME, certificatePaths, readCa } from '../certificate-files.ts';
 import { type CliContext, CommandFailed } from '../context.ts';

@@ -2,8 +2,8 @@
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { yamlLibrary } from '../../../shared/input/yaml-library.ts';
-import { formatAddress } from '../../../shared/lib/address.ts';
-import { shellWord } from '../../../shared/lib/printable.ts';
+import { formatAddress } from '../../../shared/net/address/address.ts';
+import { shellWord } from '../../../shared/text/printable.ts';
 import { CA_NAME, certificatePaths } from '../certificate-files.ts';
 import { haproxyConfig } from '../xds/haproxy-config.ts';
 

@@ -1,6 +1,6 @@
 // Lists and ends the maintenance mode of agents, which clients of the Consul API start.
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import type { AgentMaintenance__Output } from '../../../shared/schema/gen/rollcall/v1/AgentMaintenance.ts';
 import { changeAll, type Outcome, outcomeOf } from '../batch.ts';
 import type { CliContext } from '../context.ts';

@@ -5,8 +5,8 @@ import { isIP } from 'node:net';
 import { parseCopyId } from '../../../shared/model/copy-id.ts';
 import { type Location, namesOf } from '../../../shared/model/host-maintenance.ts';
 import { errorCode } from '../../../shared/lib/errors.ts';
-import { nearestWord } from '../../../shared/lib/nearest-word.ts';
-import { plural } from '../../../shared/lib/plural.ts';
+import { nearestWord } from '../../../shared/text/nearest-word.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { CliContext } from '../context.ts';
 

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { openTls } from '../../../shared/config/open-tls.ts';
 import { readTextFile } from '../../../shared/input/text-file.ts';
-import { cleanPath, fileErrorText, unquote } from '../../../shared/lib/unquote.ts';
+import { cleanPath, fileErrorText, unquote } from '../../../shared/text/unquote.ts';
 import type { ConsulAccess } from '../../../integrations/consul/mirror/http-client.ts';
 import { tlsPaths } from '../../../shared/net/tls/tls-paths.ts';
 import type { CliContext } from '../context.ts';

@@ -5,7 +5,7 @@ import { basename, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { ClientError } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import type { CredentialPlugin, Credentials } from '../../../integrations/kubernetes/api-client.ts';
 import type { CliContext } from '../context.ts';
 import { isMapping, type KubeconfigEntry, textField } from './kubeconfig.ts';

@@ -1,9 +1,9 @@
 // Runs `rollcall mirror kubernetes`, or its dry run.
 import type { RegistryClient } from '../../../client/index.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { jsonText } from '../../../shared/lib/json-text.ts';
-import { plural } from '../../../shared/lib/plural.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { jsonText } from '../../../shared/text/json-text.ts';
+import { plural } from '../../../shared/text/plural.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { planSync } from '../../../integrations/mirror/dry-run.ts';
 import { KubernetesClient } from '../../../integrations/kubernetes/api-client.ts';
 import { planImport } from '../../../integrations/kubernetes/import-dry-run.ts';

@@ -1,8 +1,8 @@
 // What the commands for all mirror sources have in common.
 import { hostname } from 'node:os';
-import { jsonText } from '../../../shared/lib/json-text.ts';
-import { plural } from '../../../shared/lib/plural.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { jsonText } from '../../../shared/text/json-text.ts';
+import { plural } from '../../../shared/text/plural.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import type { Plan } from '../../../integrations/mirror/dry-run.ts';
 import type { CliContext } from '../context.ts';
 import { formatTable } from '../output/table.ts';

@@ -7,7 +7,7 @@ import { readCheckText } from '../../../shared/input/check-definition.ts';
 import type { CheckedAddress } from '../../../shared/model/instance/check-text.ts';
 import { collect, durationArg, integerArg } from './client-options.ts';
 import type { CliContext } from '../context.ts';
-import { camelCase } from '../../../shared/lib/camel-case.ts';
+import { camelCase } from '../../../shared/text/camel-case.ts';
 import {
   appliesTo,
   CHECK_FIELDS,

@@ -13,10 +13,10 @@ import {
 } from '../../../client/index.ts';
 import { addressProblem, parseAddress } from '../../../shared/config/address.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { formatAddress } from '../../../shared/lib/address.ts';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import { formatAddress } from '../../../shared/net/address/address.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { clientEvents } from '../../../shared/net/tls/client-events.ts';
 import type { TlsEvents, TlsFiles, TlsPaths } from '../../../shared/net/tls/tls-files.ts';
 import { tlsPaths } from '../../../shared/net/tls/tls-paths.ts';

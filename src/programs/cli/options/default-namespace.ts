@@ -4,10 +4,10 @@ import { validNamespace } from '../../../client/core/names.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { Command } from 'commander';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { printable } from '../../../shared/lib/printable.ts';
-import { inputName } from '../../../shared/lib/input-name.ts';
+import { printable } from '../../../shared/text/printable.ts';
+import { inputName } from './input-name.ts';
 import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { CliContext } from '../context.ts';
 

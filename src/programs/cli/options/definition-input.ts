@@ -7,10 +7,10 @@ import { type FileEntry, readDefinitionFile } from '../../../shared/input/defini
 import { integerReader } from '../../../shared/model/values/fields.ts';
 import { readPercent } from '../../../shared/input/service-definition.ts';
 import { readTarget } from '../../../shared/input/service-manifest.ts';
-import { inputName } from '../../../shared/lib/input-name.ts';
+import { inputName } from './input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { printable } from '../../../shared/lib/printable.ts';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import { printable } from '../../../shared/text/printable.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import type { Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
 import type { PortMap } from '../../../shared/schema/gen/rollcall/v1/PortMap.ts';
 import type { Selector } from '../../../shared/schema/gen/rollcall/v1/Selector.ts';

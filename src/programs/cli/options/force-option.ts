@@ -1,7 +1,7 @@
 // `--force`, and the check that tells a command whether it would leave a service without traffic.
 import type { RegistryClient } from '../../../client/index.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { emptiedText } from '../../../shared/model/protection.ts';
 import type { Target } from '../batch.ts';
 import { bestEffort } from '../best-effort.ts';

@@ -1,6 +1,6 @@
 // --generation, shared by the commands that support fencing.
 import { InvalidArgumentError, Option } from 'commander';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import { digitSeparatorHint } from './client-options.ts';
 
 /** The value stays a string, because a generation is a 64-bit integer. */

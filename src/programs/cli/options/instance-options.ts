@@ -19,7 +19,7 @@ import {
   instanceFromFlags,
   instancesFromFile,
 } from './instance-input.ts';
-import { camelCase } from '../../../shared/lib/camel-case.ts';
+import { camelCase } from '../../../shared/text/camel-case.ts';
 import { CHECK_FIELDS } from '../../../shared/model/instance/check-fields.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 

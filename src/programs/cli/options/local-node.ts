@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { parseFile } from '../../../shared/config/config-file.ts';
 import { expandPath } from '../../../shared/config/path-settings.ts';
-import { isWildcard, splitAddress } from '../../../shared/lib/address.ts';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import { isWildcard, splitAddress } from '../../../shared/net/address/address.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import type { CliContext } from '../context.ts';
 
 export const DEFAULT_ENDPOINTS = '127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420';

@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { loadConfig } from '../../../shared/config/load-config.ts';
 import { fields } from '../../../shared/config/fields.ts';
-import { type Address, formatAddress } from '../../../shared/lib/address.ts';
+import { type Address, formatAddress } from '../../../shared/net/address/address.ts';
 import type { CliContext } from '../context.ts';
 
 export interface NodeTarget {

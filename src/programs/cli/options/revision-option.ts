@@ -1,6 +1,6 @@
 // --at-revision, shared by the commands that support historical reads.
 import { InvalidArgumentError, Option } from 'commander';
-import { unquote } from '../../../shared/lib/unquote.ts';
+import { unquote } from '../../../shared/text/unquote.ts';
 import { digitSeparatorHint } from './client-options.ts';
 import { CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';

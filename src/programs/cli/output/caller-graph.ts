@@ -1,5 +1,5 @@
 // The graph of lookups in Graphviz's DOT language.
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import type { Caller__Output as Caller } from '../../../shared/schema/gen/rollcall/v1/Caller.ts';
 
 /** Graphviz interprets backslashes and HTML entities in a label. */

@@ -1,7 +1,7 @@
 // Formats service definitions for display.
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { plural } from '../../../shared/lib/plural.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { plural } from '../../../shared/text/plural.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import {
   policyText,
   portText,

@@ -1,6 +1,6 @@
 // Finds the parts of a service definition that have no effect yet, or that overload instances.
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
-import { nearestWord } from '../../../shared/lib/nearest-word.ts';
+import { nearestWord } from '../../../shared/text/nearest-word.ts';
 import { DATACENTER_KEY } from '../../../shared/model/mirror-status.ts';
 import { selectorText } from '../../../shared/model/rule-text.ts';
 import {

@@ -10,13 +10,13 @@ import {
 import { suggestLabel } from '../../../shared/model/label.ts';
 import type { ReadOptions } from '../../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { ServiceSummary__Output } from '../../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
-import { nearestWord } from '../../../shared/lib/nearest-word.ts';
+import { nearestWord } from '../../../shared/text/nearest-word.ts';
 import type { Target } from '../batch.ts';
 import { bestEffort } from '../best-effort.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { listAllInstances } from '../list-instances.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 interface ListQuery {
   /** '' means the default namespace, and `*` all namespaces. */

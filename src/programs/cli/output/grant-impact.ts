@@ -1,6 +1,6 @@
 // Formats what `token change` and `token revoke` have taken from a grant's clients.
-import { joinNames, plural } from '../../../shared/lib/plural.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { joinNames, plural } from '../../../shared/text/plural.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import type { GrantImpact__Output } from '../../../shared/schema/gen/rollcall/v1/GrantImpact.ts';
 import type { GrantUse__Output } from '../../../shared/schema/gen/rollcall/v1/GrantUse.ts';
 

@@ -2,7 +2,7 @@
 import type { Grant__Output } from '../../../shared/schema/gen/rollcall/v1/Grant.ts';
 import { expiresSoon, utcMinute } from '../../../shared/model/grant-expiry.ts';
 import { formatTable } from './table.ts';
-import { durationText } from '../../../shared/lib/time-text.ts';
+import { durationText } from '../../../shared/text/time-text.ts';
 
 export const timeText = (unixMs: string): string =>
   unixMs === '0' ? '-' : utcMinute(Number(unixMs));

@@ -1,6 +1,6 @@
 // Formats responses in the API's JSON conventions: snake_case, 64-bit integers as strings,
 // lower-case enums, no omitted fields. Decoded gRPC messages already follow them, except for enums.
-import { jsonText } from '../../../shared/lib/json-text.ts';
+import { jsonText } from '../../../shared/text/json-text.ts';
 
 const ENUM_FIELDS = new Set(['status', 'initial_status', 'lifecycle', 'role', 'kind']);
 /** Maps with client-defined keys, which must not be treated as message fields. */

@@ -1,7 +1,7 @@
 // Describes the protection of services, for `rollcall protect` and `rollcall status`.
-import { plural } from '../../../shared/lib/plural.ts';
-import { printable } from '../../../shared/lib/printable.ts';
-import { durationText } from '../../../shared/lib/time-text.ts';
+import { plural } from '../../../shared/text/plural.ts';
+import { printable } from '../../../shared/text/printable.ts';
+import { durationText } from '../../../shared/text/time-text.ts';
 import type { GetProtectionResponse__Output as Protection } from '../../../shared/schema/gen/rollcall/v1/GetProtectionResponse.ts';
 import { qualifiedName } from './definition-text.ts';
 

@@ -1,8 +1,8 @@
 // The shell command that gives a service a certain split.
 import type { Command } from 'commander';
 import { isLiteralToken } from '../../../client/index.ts';
-import { isInlinePem } from '../../../shared/lib/pem.ts';
-import { shellWord } from '../../../shared/lib/printable.ts';
+import { isInlinePem } from '../../../shared/text/pem.ts';
+import { shellWord } from '../../../shared/text/printable.ts';
 import type { Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
 import type { Subset } from '../../../shared/schema/gen/rollcall/v1/Subset.ts';
 import type { CliContext } from '../context.ts';

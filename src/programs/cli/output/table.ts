@@ -1,6 +1,6 @@
 // Plain-text tables without borders, so that they work with cut and grep.
 import { createRequire } from 'node:module';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 const GAP = '  ';
 

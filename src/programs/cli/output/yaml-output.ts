@@ -1,6 +1,6 @@
 // Formats a JSON value as YAML that parsers of both YAML 1.1 and 1.2 read back unchanged.
 import { yamlLibrary } from '../../../shared/input/yaml-library.ts';
-import { jsonText } from '../../../shared/lib/json-text.ts';
+import { jsonText } from '../../../shared/text/json-text.ts';
 
 /** Text that no YAML version reads as a number, a date or syntax. */
 const PLAIN = /^[a-z][\w./@-]*(?: [\w./@-]+)*$/i;

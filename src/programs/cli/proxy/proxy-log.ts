@@ -1,11 +1,11 @@
 // Logs proxy events as text or JSON lines.
-import { formatAddress } from '../../../shared/lib/address.ts';
+import { formatAddress } from '../../../shared/net/address/address.ts';
 import { errorCode, messageOf } from '../../../shared/lib/errors.ts';
-import { jsonText } from '../../../shared/lib/json-text.ts';
+import { jsonText } from '../../../shared/text/json-text.ts';
 import type { ProxyEvent, RouteName } from '../../proxy/events.ts';
 import type { CliContext } from '../context.ts';
 import { listenProblem } from '../../server/listen-check.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 
 export interface ProxyLog {
   readonly report: (event: ProxyEvent) => void;

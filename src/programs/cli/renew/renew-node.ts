@@ -1,7 +1,7 @@
 // Brings one node to the certificate in the CA's directory, and verifies that it is served.
 import type { X509Certificate } from 'node:crypto';
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
-import { splitAddress } from '../../../shared/lib/address.ts';
+import { splitAddress } from '../../../shared/net/address/address.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { connectSecurely } from '../../../shared/net/tls/dial.ts';
 import { explainTlsError } from '../../../shared/net/tls/failure.ts';

@@ -2,8 +2,8 @@
 // certificates, a quorum or a running node (ADR 0097).
 import { execFile } from 'node:child_process';
 import type { X509Certificate } from 'node:crypto';
-import { certificatesIn } from '../../../shared/lib/pem.ts';
-import { shellWord } from '../../../shared/lib/printable.ts';
+import { certificatesIn } from '../../../shared/text/pem.ts';
+import { shellWord } from '../../../shared/text/printable.ts';
 import { expiryOf, leafOf, renewalProblem } from '../../../shared/net/tls/renewal.ts';
 import type { CliContext } from '../context.ts';
 import { INSTALLED } from '../init/host-files.ts';

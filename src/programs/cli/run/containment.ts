@@ -1,6 +1,6 @@
 // Ensures that no descendant of the program of `run --single` outlives the lease: tracks them,
 // keeps the watchdog informed, and reports those that this process may not kill.
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { containmentGaps } from './containment-gaps.ts';
 import { Descendants, SCAN_EVERY_MS } from './descendants.ts';
 import { hostClockMs, LeaseWatchdog } from './lease-watchdog.ts';

@@ -1,7 +1,7 @@
 // Warns if an ordinary `run` has registered an instance of a service with one active instance.
 import type { InstanceSpec, RegistryClient } from '../../../client/index.ts';
-import { instanceAddress } from '../../../shared/lib/address.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { activeId, isActiveLease } from '../../../shared/model/election.ts';
 import { bestEffort } from '../best-effort.ts';
 

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { bundleDirectory } from '../../../shared/lib/bundle-directory.ts';
+import { bundleDirectory } from '../../../shared/package/bundle-directory.ts';
 import type { Lineage } from './descendants.ts';
 import type { Markers } from './markers.ts';
 

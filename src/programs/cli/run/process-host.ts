@@ -11,7 +11,7 @@ import {
 import { connect } from 'node:net';
 import { constants } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { isSelfConnection } from '../../../shared/lib/self-connection.ts';
+import { isSelfConnection } from '../../../shared/net/sockets/self-connection.ts';
 import { CommandFailed } from '../context.ts';
 import { isInForeground } from './process-table.ts';
 import { ProcessTree } from './process-tree.ts';

@@ -1,6 +1,6 @@
 // Manages the registration of a running program: registers it once it accepts connections, and
 // deregisters it before it stops.
-import { instanceAddress } from '../../../shared/lib/address.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
 import {
   ClientError,
   Registrar,
@@ -13,7 +13,7 @@ import { untilReachable } from '../until-reachable.ts';
 import type { CliContext } from '../context.ts';
 import { pendingText } from '../options/drain-option.ts';
 import { servedOnlyBy } from '../options/force-option.ts';
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { CLOSED_PORT_KEY } from './closed-port.ts';
 import { warnOfElection } from './election-warning.ts';
 import type { PortState } from './program-host.ts';

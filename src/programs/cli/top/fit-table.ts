@@ -1,5 +1,5 @@
 // Fits a table of `top` into a narrow terminal by shortening its names.
-import { sharedPrefixes } from '../../../shared/lib/shared-prefix.ts';
+import { sharedPrefixes } from '../../../shared/text/shared-prefix.ts';
 import { formatTable, truncateLine } from '../output/table.ts';
 
 export type Cells = readonly (string | number)[];

@@ -1,10 +1,10 @@
 // Rendering and key handling for `top`, independent of the terminal.
-import { instanceAddress } from '../../../shared/lib/address.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { CATEGORIES, categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
 import { removalText, wasStopped } from '../../../shared/model/outage.ts';
 import { styleText } from 'node:util';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import { truncateLine } from '../output/table.ts';
 import { type Cells, fitTable } from './fit-table.ts';
 import { countStates, type InstanceTracker, type ServiceRow } from './instance-tracker.ts';

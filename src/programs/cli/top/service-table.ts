@@ -1,5 +1,5 @@
 // The table of services in `top`.
-import { printable } from '../../../shared/lib/printable.ts';
+import { printable } from '../../../shared/text/printable.ts';
 import { CATEGORIES } from '../../../shared/model/condition.ts';
 import { outageRank } from '../../../shared/model/outage.ts';
 import { type Cells, fitTable } from './fit-table.ts';

@@ -9,9 +9,9 @@ import {
   type NodeConfig,
   requireInitialMembers,
 } from '../../../shared/config/load-config.ts';
-import { isWildcard } from '../../../shared/lib/address.ts';
+import { isWildcard } from '../../../shared/net/address/address.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
-import { plural } from '../../../shared/lib/plural.ts';
+import { plural } from '../../../shared/text/plural.ts';
 import { clientConstructors } from '../../../shared/schema/clients.ts';
 import { validateRequest } from '../../server/offline-validation.ts';
 import type { CliContext } from '../context.ts';
@@ -19,7 +19,7 @@ import { updatesFromFile, withUserPath } from '../options/definition-input.ts';
 import { instancesFromFile, stableIds } from '../options/instance-input.ts';
 import { withFlagName } from '../output/field-names.ts';
 import { nodeTlsRules, openTls } from '../../../shared/config/open-tls.ts';
-import { isInlinePem } from '../../../shared/lib/pem.ts';
+import { isInlinePem } from '../../../shared/text/pem.ts';
 
 // Each function throws an error with the first problem, and warns through the context.
 

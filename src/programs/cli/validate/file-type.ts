@@ -4,7 +4,7 @@ import { countFirstInstances, MAX_FILE_INSTANCES } from '../../../shared/input/i
 import { INSTANCE_READERS } from '../../../shared/input/instance-definition.ts';
 import { protoName } from '../../../shared/input/named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawValue } from '../../../shared/input/raw-value.ts';
-import { nearestWord } from '../../../shared/lib/nearest-word.ts';
+import { nearestWord } from '../../../shared/text/nearest-word.ts';
 
 export const FILE_TYPES = ['instances', 'definitions', 'config'] as const;
 export type FileType = (typeof FILE_TYPES)[number];

@@ -1,6 +1,6 @@
 // Envoy's bootstrap configuration: the cluster as its ADS server, and optional HTTP listeners.
 import { isIP } from 'node:net';
-import type { Address } from '../../../shared/lib/address.ts';
+import type { Address } from '../../../shared/net/address/address.ts';
 import type { XdsConnection } from './grpc-bootstrap.ts';
 import {
   circuitBreakers,

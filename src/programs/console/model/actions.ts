@@ -1,5 +1,5 @@
 // Operator actions on an instance, with their required permission, effect and API request.
-import { instanceAddress } from '../../../shared/lib/address.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
 import type { Call } from '../api-client/request.ts';
 import { type Service } from './catalogue.ts';
 import type { Instance } from './messages.ts';

@@ -1,7 +1,7 @@
 // The console's copy of the registry, updated from the watch stream. A removed instance stays for a
 // while, marked as gone with its reason, so that rows do not vanish while being read.
 import type { LastInstance } from '../../../shared/model/outage.ts';
-import { instanceAddress } from '../../../shared/lib/address.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
 import { displayStatus } from './display-status.ts';
 import { type Counts, type Entry, type Group, isExpiry, zeroCounts } from './group.ts';

@@ -1,5 +1,5 @@
 // The instance view: address, status with its explanation, metadata and permitted actions.
-import { instanceAddress } from '../../../shared/lib/address.ts';
+import { instanceAddress } from '../../../shared/net/address/address.ts';
 import type { ComponentChildren, VNode } from 'preact';
 import type { Session } from '../api-client/session.ts';
 import type { Entry } from '../model/group.ts';

@@ -9,7 +9,7 @@ import { pluralize } from '../model/format.ts';
 import { sortByText } from '../model/natural-order.ts';
 import type { ListRoute } from '../model/route.ts';
 import { findRows } from '../model/search.ts';
-import { sharedPrefixes } from '../../../shared/lib/shared-prefix.ts';
+import { sharedPrefixes } from '../../../shared/text/shared-prefix.ts';
 import { GROUP_COLUMNS, parseOrder } from '../model/sorting.ts';
 import {
   BreakdownCell,

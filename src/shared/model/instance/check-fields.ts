@@ -6,7 +6,7 @@ import {
   REPORTED_CHECKS_LEVEL,
 } from '../command-levels.ts';
 import type { Protos } from '../../schema/messages.ts';
-import { camelCase } from '../../lib/camel-case.ts';
+import { camelCase } from '../../text/camel-case.ts';
 
 /** The messages that a check consists of: HealthCheck itself, and one target of some kind. */
 export interface CheckParts {

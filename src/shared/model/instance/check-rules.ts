@@ -1,8 +1,8 @@
 // Validation of health checks (registry.proto, HealthCheck). Fills in defaults and names, and
 // prevents injection into probe requests.
 import { type RegistryError, invalidArgument } from '../registry-error.ts';
-import { normalizeStatuses } from '../../lib/status-ranges.ts';
-import { certificatesIn, normalizePem } from '../../lib/pem.ts';
+import { normalizeStatuses } from '../../text/status-ranges.ts';
+import { certificatesIn, normalizePem } from '../../text/pem.ts';
 import { invalidCharacter } from '../values/invalid-character.ts';
 import {
   checkCount,

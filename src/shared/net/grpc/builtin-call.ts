@@ -1,5 +1,5 @@
 // A gRPC call on a stream of the built-in HTTP/2 stack.
-import type { FairQueue } from '../../lib/fair-queue.ts';
+import type { FairQueue } from '../../scheduling/fair-queue.ts';
 import { ERROR_CODE } from '../http2/codes.ts';
 import type { HeaderField } from '../http2/header-field.ts';
 import type { Stream, StreamEvents } from '../http2/stream.ts';

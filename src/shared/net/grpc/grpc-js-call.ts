@@ -1,6 +1,6 @@
 // A gRPC call on grpc-js, driven through the call interface that server interceptors receive.
 import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
-import type { FairQueue } from '../../lib/fair-queue.ts';
+import type { FairQueue } from '../../scheduling/fair-queue.ts';
 import { type CallFailure, wrongRequestCount } from './response-headers.ts';
 import type { Call, Clock, Method } from './call.ts';
 import { UNREAD_GRACE_MS, UNREAD_RESPONSE_TIMEOUT_MS } from './deadline.ts';

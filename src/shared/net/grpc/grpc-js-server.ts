@@ -2,7 +2,7 @@
 // grpc-js`.
 import type { Socket } from 'node:net';
 import { Server, ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
-import type { FairQueue } from '../../lib/fair-queue.ts';
+import type { FairQueue } from '../../scheduling/fair-queue.ts';
 import { type Call, type Method, peerAddressOf } from './call.ts';
 import { ConnectionMonitor } from './connection-monitor.ts';
 import { GrpcJsCall } from './grpc-js-call.ts';

@@ -1,6 +1,6 @@
 // The built-in gRPC server (docs/adr/0034).
 import type { Socket } from 'node:net';
-import type { FairQueue } from '../../lib/fair-queue.ts';
+import type { FairQueue } from '../../scheduling/fair-queue.ts';
 import type { HeaderField } from '../http2/header-field.ts';
 import { ReadSlice } from '../http2/read-slice.ts';
 import { ServerConnection } from '../http2/server-connection.ts';

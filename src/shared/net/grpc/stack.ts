@@ -4,7 +4,7 @@ import type { ServerLimits } from '../http2/server-connection.ts';
 import type { CallFailure } from './response-headers.ts';
 import type { CallLimits, Method } from './call.ts';
 import type { MonitorOptions } from './connection-monitor.ts';
-import type { Slicer } from '../../lib/time-slicing.ts';
+import type { Slicer } from '../../scheduling/time-slicing.ts';
 
 interface GrpcServerLimits extends CallLimits, ServerLimits {
   /** Limit on the bytes of incomplete or unread requests, summed over all calls. */

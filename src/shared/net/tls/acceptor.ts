@@ -2,7 +2,7 @@
 // was rejected, so that the node can log it. The client only sees its connection close.
 import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { Slicer } from '../../lib/time-slicing.ts';
+import type { Slicer } from '../../scheduling/time-slicing.ts';
 import { ExpiryWatch } from './expiry.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 import { rejectionReason, verificationError } from './rejection.ts';

@@ -1,6 +1,6 @@
 // Checks that the local certificate chains to the configured CA through its intermediates.
 import type { X509Certificate } from 'node:crypto';
-import { certificatesIn } from '../../lib/pem.ts';
+import { certificatesIn } from '../../text/pem.ts';
 
 /** The CA and the local certificate, in PEM format. */
 interface ChainPem {

@@ -1,6 +1,6 @@
 // Warnings to a client about its own certificate, issued while its calls still succeed.
 import { expiryText } from '../../model/grant-expiry.ts';
-import { timeAgo } from '../../lib/time-text.ts';
+import { timeAgo } from '../../text/time-text.ts';
 import type { TlsEvents } from './tls-files.ts';
 
 /** Each message is one sentence without a final period. */

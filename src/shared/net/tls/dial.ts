@@ -1,7 +1,7 @@
 // Outgoing mTLS connections, with verification of the server's identity.
 import { isIP } from 'node:net';
 import { checkServerIdentity, connect, type PeerCertificate, type TLSSocket } from 'node:tls';
-import { anchorsOf } from '../../lib/trust.ts';
+import { anchorsOf } from './trust.ts';
 import { ExpiryWatch } from './expiry.ts';
 import { subjectProblem } from './subject.ts';
 import type { TlsFiles } from './tls-files.ts';

@@ -1,7 +1,7 @@
 // Adapts TlsFiles to a grpc-js certificate provider, so that new connections use the current files.
 import { isIP } from 'node:net';
 import { type ChannelCredentials, type ChannelOptions, experimental } from '@grpc/grpc-js';
-import { anchorsOf } from '../../lib/trust.ts';
+import { anchorsOf } from './trust.ts';
 import { type ExpectedSubject, identityCheck } from './dial.ts';
 import type { TlsContent, TlsFiles } from './tls-files.ts';
 

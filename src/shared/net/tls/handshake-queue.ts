@@ -2,8 +2,8 @@
 // and delays nothing else (ADR 0072).
 import type { Socket } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
-import type { SlicedTask, Slicer } from '../../lib/time-slicing.ts';
-import { WORK_CLASSES } from '../../lib/work-classes.ts';
+import type { SlicedTask, Slicer } from '../../scheduling/time-slicing.ts';
+import { WORK_CLASSES } from '../../scheduling/work-classes.ts';
 
 /** The newest goes first: in a long queue, the oldest clients time out before their handshakes end. */
 export class HandshakeQueue {

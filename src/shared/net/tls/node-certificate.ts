@@ -3,7 +3,7 @@
 import { checkServerIdentity } from 'node:tls';
 import { chainProblem } from './chain.ts';
 import { subjectProblem, subjectOf } from './subject.ts';
-import { certificatesIn } from '../../lib/pem.ts';
+import { certificatesIn } from '../../text/pem.ts';
 import type { TlsContent } from './tls-files.ts';
 
 export interface NodeIdentity {

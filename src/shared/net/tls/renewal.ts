@@ -4,7 +4,7 @@ import { open, readFile, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { defined } from '../../lib/assert.ts';
-import { certificatesIn, decodePem } from '../../lib/pem.ts';
+import { certificatesIn, decodePem } from '../../text/pem.ts';
 import { validityProblem } from './tls-files.ts';
 
 export const expiryOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);

@@ -1,6 +1,6 @@
 // An mTLS server that accepts certificates issued by the CA, and rotates its own without a restart.
 import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
-import { anchorsOf } from '../../lib/trust.ts';
+import { anchorsOf } from './trust.ts';
 import type { TlsFiles } from './tls-files.ts';
 
 export function createTlsServer(

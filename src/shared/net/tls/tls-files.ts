@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { cleanPath, unquote, fileErrorText } from '../../lib/unquote.ts';
+import { cleanPath, unquote, fileErrorText } from '../../text/unquote.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { warnAtMs } from '../../model/grant-expiry.ts';
 import { chainProblem } from './chain.ts';
@@ -14,7 +14,7 @@ import {
   parsePrivateKey,
   decodePem,
   normalizePem,
-} from '../../lib/pem.ts';
+} from '../../text/pem.ts';
 
 /** One of the files, with the flag, variable or option that names it. */
 export interface TlsFile {

@@ -1,5 +1,5 @@
 // Validates the three TLS settings: either the CA alone, or CA, certificate and key.
-import { unquote } from '../../lib/unquote.ts';
+import { unquote } from '../../text/unquote.ts';
 import type { TlsFile, TlsPaths } from './tls-files.ts';
 
 /** One setting and its value, if set. */

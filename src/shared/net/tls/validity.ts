@@ -1,7 +1,7 @@
 // The validity periods of a node's certificate and of its CA.
 import type { X509Certificate } from 'node:crypto';
 import type { Validity } from '../../model/grant-expiry.ts';
-import { certificatesIn } from '../../lib/pem.ts';
+import { certificatesIn } from '../../text/pem.ts';
 import type { TlsContent } from './tls-files.ts';
 
 export interface CertificateValidity {

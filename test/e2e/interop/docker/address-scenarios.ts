@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { expect } from 'vitest';
-import { splitAddress } from '../../../../src/shared/lib/address.ts';
+import { splitAddress } from '../../../../src/shared/net/address/address.ts';
 import type { Catalogue } from '../../../support/docker/catalogue.ts';
 import { IMAGE } from '../../../support/docker/image.ts';
 import { run } from '../../../support/harness/environments/command.ts';

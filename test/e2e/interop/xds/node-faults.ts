@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rollcall } from '../../../../src/client/sdk.ts';
 import { haproxyConfig } from '../../../../src/programs/cli/xds/haproxy-config.ts';
-import { splitAddress } from '../../../../src/shared/lib/address.ts';
+import { splitAddress } from '../../../../src/shared/net/address/address.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { run } from '../../../support/harness/environments/command.ts';
 import type { ProcessNode } from '../../../support/process-cluster.ts';

@@ -6,7 +6,7 @@ import { defaultLimits } from '../../../support/default-limits.ts';
 import { forAll } from '../../../support/properties.ts';
 import { decode } from '../../../support/request-decoders.ts';
 import type { ApiLimits } from '../../../../src/api/listener/limits.ts';
-import { runSteps } from '../../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../../src/shared/scheduling/time-slicing.ts';
 import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { defaultLimits } from '../../../support/default-limits.ts';
 import { decode } from '../../../support/request-decoders.ts';
-import { runSteps } from '../../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../../src/shared/scheduling/time-slicing.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 
 const { service } = clientConstructors().Registry;

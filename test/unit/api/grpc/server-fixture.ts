@@ -15,7 +15,7 @@ import { createGrpcServer, loadGrpcStack } from '../../../../src/api/grpc/server
 import type { Listener } from '../../../../src/api/listener/listener.ts';
 import { systemClock } from '../../../../src/programs/server/system-clock.ts';
 import type { Limits } from '../../../../src/shared/config/limits.ts';
-import type { Slicer } from '../../../../src/shared/lib/time-slicing.ts';
+import type { Slicer } from '../../../../src/shared/scheduling/time-slicing.ts';
 import { nodeId } from '../../../../src/shared/lib/ids.ts';
 import { createNode } from '../../../../src/core/node/node.ts';
 import type { Clock } from '../../../../src/core/ports/ports.ts';

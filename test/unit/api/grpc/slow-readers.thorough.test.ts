@@ -15,7 +15,7 @@ import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { until } from '../../../support/poll.ts';
 import { instance, startFixture } from './server-fixture.ts';
-import { Slicer } from '../../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../../src/shared/scheduling/time-slicing.ts';
 
 const { Watch } = clientConstructors().Registry.service;
 

@@ -1,7 +1,7 @@
 // Which rendering of the metrics a request gets, and how many requests get it in one time slice.
 import { expect, test } from 'vitest';
 import { shareRendering } from '../../../../src/api/http/shared-rendering.ts';
-import { Slicer } from '../../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../../src/shared/scheduling/time-slicing.ts';
 
 const WAITING = { hasGivenUp: (): boolean => false };
 

@@ -1,7 +1,7 @@
 // Fixture: a node with the teams `shop`, which has issued several tokens, and `bank`.
 import { expect } from 'vitest';
 import { credentials } from '@grpc/grpc-js';
-import { teamOf } from '../../../../src/shared/lib/fair-limit.ts';
+import { teamOf } from '../../../../src/shared/scheduling/fair-limit.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { closing } from '../../../support/disposable.ts';
 import { rpc } from '../../../support/grpc-client.ts';

@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createSecureServer } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { parseCidrs } from '../../../../src/shared/lib/address-range.ts';
+import { parseCidrs } from '../../../../src/shared/net/address/address-range.ts';
 import { createProber, type ProberOptions } from '../../../../src/core/probes/prober.ts';
 import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../../../src/core/registry/index.ts';
 import { systemClock } from '../../../../src/programs/server/system-clock.ts';

@@ -1,7 +1,7 @@
 // The target rules for checks. They are a pure function: no test connects to these addresses.
 import { describe, expect, test } from 'vitest';
 import { createTargetRules } from '../../../../src/core/probes/target-rules.ts';
-import { parseAddressRange, parseCidrs } from '../../../../src/shared/lib/address-range.ts';
+import { parseAddressRange, parseCidrs } from '../../../../src/shared/net/address/address-range.ts';
 
 const rulesOf = (...texts: string[]) => createTargetRules(parseCidrs(texts));
 

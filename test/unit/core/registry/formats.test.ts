@@ -1,7 +1,7 @@
 // Golden vectors: the current storage and wire formats must stay readable and be written unchanged.
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { pack, unpack } from '../../../../src/shared/lib/positional.ts';
+import { pack, unpack } from '../../../../src/shared/msgpack/positional.ts';
 import {
   EMPTY_GRPC_TARGET,
   EMPTY_HTTP_TARGET,

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
-import { pack } from '../../../../src/shared/lib/positional.ts';
+import { pack } from '../../../../src/shared/msgpack/positional.ts';
 import { stateHasher, type StoredRecord } from '../../../../src/core/registry/index.ts';
 import { inspectBackup } from '../../../../src/core/storage/offline/backup-contents.ts';
 import { verifyBackup, writeBackup } from '../../../../src/core/storage/offline/backup-file.ts';

@@ -14,7 +14,7 @@ import { collectGarbage } from '../../../support/collect-garbage.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { deregister, itemOf, setStatus } from '../../core/registry/fixtures.ts';
 import { startFixture } from '../../api/grpc/server-fixture.ts';
-import { Slicer } from '../../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../../src/shared/scheduling/time-slicing.ts';
 
 const LARGE = 9000;
 const RING_CHANGES = 2000;

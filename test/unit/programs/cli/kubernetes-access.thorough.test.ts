@@ -9,7 +9,7 @@ import {
 import { KubernetesClient } from '../../../../src/integrations/kubernetes/api-client.ts';
 import { SERVICES } from '../../../../src/integrations/kubernetes/objects.ts';
 import { systemRuntime } from '../../../../src/programs/server/system-clock.ts';
-import { anchorsOf } from '../../../../src/shared/lib/trust.ts';
+import { anchorsOf } from '../../../../src/shared/net/tls/trust.ts';
 import { Certificates } from '../../../support/certificates.ts';
 import { run } from '../../../support/cli-run.ts';
 import {

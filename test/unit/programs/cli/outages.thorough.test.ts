@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { causeOfOutage, findOutages, NO_OUTAGE } from '../../../../src/api/handlers/outages.ts';
 import { viewOfScopes } from '../../../../src/core/registry/index.ts';
-import { runSteps } from '../../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../../src/shared/scheduling/time-slicing.ts';
 import { until } from '../../../support/poll.ts';
 import { record, startMirror, startSite } from '../../integrations/mirror/mirror-fixture.ts';
 import { runAt } from './live-cli.ts';

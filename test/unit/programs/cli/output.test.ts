@@ -4,7 +4,7 @@ import { describeMessage } from '../../../../src/programs/cli/commands/watch.ts'
 import { toApiJson, jsonLine } from '../../../../src/programs/cli/output/json-output.ts';
 import { checkRevision } from '../../../../src/programs/cli/options/revision-option.ts';
 import { formatBytes, formatTable } from '../../../../src/programs/cli/output/table.ts';
-import { printable } from '../../../../src/shared/lib/printable.ts';
+import { printable } from '../../../../src/shared/text/printable.ts';
 import { instanceMessage } from '../../../support/instance-message.ts';
 
 const instance = instanceMessage({

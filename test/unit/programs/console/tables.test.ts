@@ -4,7 +4,7 @@ import { Catalogue, sumCounts } from '../../../../src/programs/console/model/cat
 import type { Instance } from '../../../../src/programs/console/model/messages.ts';
 import { readRoute } from '../../../../src/programs/console/model/route.ts';
 import { findRows } from '../../../../src/programs/console/model/search.ts';
-import { sharedPrefixes } from '../../../../src/shared/lib/shared-prefix.ts';
+import { sharedPrefixes } from '../../../../src/shared/text/shared-prefix.ts';
 import {
   GROUP_COLUMNS,
   INSTANCE_COLUMNS,

@@ -1,7 +1,11 @@
 // Parsing of addresses in flags and files.
 import { describe, expect, test } from 'vitest';
 import { addressProblem, parseAddress } from '../../../../src/shared/config/address.ts';
-import { formatAddress, isWildcard, splitAddress } from '../../../../src/shared/lib/address.ts';
+import {
+  formatAddress,
+  isWildcard,
+  splitAddress,
+} from '../../../../src/shared/net/address/address.ts';
 
 describe('an address', () => {
   test.for([

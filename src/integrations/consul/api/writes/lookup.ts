@@ -11,7 +11,7 @@ import {
   SHARED_AGENT,
 } from '../../../../shared/model/consul/names.ts';
 import { type Registration, storedRegistration } from '../../format/registration.ts';
-import type { Steps } from '../../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../../shared/scheduling/time-slicing.ts';
 import {
   canSeeInstance,
   decodeEndpoint,

@@ -2,7 +2,7 @@
 // under its former name are removed.
 import { CONSUL_SOURCE, isClientAgent } from '../../../../shared/model/consul/names.ts';
 import type { InstanceRecord } from '../../../../core/registry/index.ts';
-import type { Steps } from '../../../../shared/lib/time-slicing.ts';
+import type { Steps } from '../../../../shared/scheduling/time-slicing.ts';
 import { definitionOf } from '../../format/registration.ts';
 import type { NodeDefinition } from '../../format/requests.ts';
 import { candidatesOf } from '../entry-index.ts';

@@ -1,5 +1,5 @@
 // Type-checks a filter against the shape of a response's items, and evaluates it in time slices.
-import type { Slicer, Steps } from '../../../../shared/lib/time-slicing.ts';
+import type { Slicer, Steps } from '../../../../shared/scheduling/time-slicing.ts';
 import { compilePattern, MAX_PATTERNS, type Pattern } from './pattern.ts';
 import type { Shape } from './shapes.ts';
 import { type Comparison, type Expression, FilterError, parseFilter } from './syntax.ts';

@@ -1,7 +1,7 @@
 // The regular expressions of `matches`. RE2 matches in time proportional to the size of the pattern
 // times the length of the text. Neither compiling nor matching can be suspended, so both are bounded.
 import { messageOf } from '../../../../shared/lib/errors.ts';
-import type { Slicer } from '../../../../shared/lib/time-slicing.ts';
+import type { Slicer } from '../../../../shared/scheduling/time-slicing.ts';
 import { FilterError } from './syntax.ts';
 
 export const MAX_PATTERNS = 4;

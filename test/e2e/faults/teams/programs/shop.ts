@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { TokenSource } from '../../../../../src/client/index.ts';
-import { splitAddress } from '../../../../../src/shared/lib/address.ts';
+import { splitAddress } from '../../../../../src/shared/net/address/address.ts';
 import type { Instance } from '../../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { clientFor } from '../../../../support/client-for.ts';
 import { freePorts } from '../../../../support/free-ports.ts';

@@ -1,7 +1,7 @@
 // G27 on full nodes: a container is in use only while its agent or its engine confirms its address.
 import { expect, onTestFinished, test } from 'vitest';
 import { requireKnownServices } from '../../../../../src/api/handlers/known-services.ts';
-import type { EngineAnswer } from '../../../../../src/shared/lib/engine-dns.ts';
+import type { EngineAnswer } from '../../../../../src/shared/net/sockets/engine-dns.ts';
 import { type CommandBody, isLastResort } from '../../../../../src/core/registry/index.ts';
 import { ServiceFeed } from '../../../../../src/integrations/dns/service-feed.ts';
 import { ServiceCache } from '../../../../../src/integrations/dns/service-cache.ts';

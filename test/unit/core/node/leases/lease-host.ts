@@ -1,5 +1,5 @@
 // A fake node for the leases. Its rounds and proposals stay pending until a test resolves them.
-import { Slicer } from '../../../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import { pino } from 'pino';
 import { Leases } from '../../../../../src/core/node/leases/lease-table.ts';
 import type { LeaseLimits } from '../../../../../src/core/node/leases/heartbeat-rounds.ts';

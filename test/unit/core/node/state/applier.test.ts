@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { InvariantError } from '../../../../../src/shared/lib/assert.ts';
 import { logIndex, nodeId, term } from '../../../../../src/shared/lib/ids.ts';
-import { OverloadMeter } from '../../../../../src/shared/lib/overload-meter.ts';
+import { OverloadMeter } from '../../../../../src/shared/scheduling/overload-meter.ts';
 import { GrantEvents } from '../../../../../src/core/node/runtime/grant-events.ts';
 import {
   Applier,

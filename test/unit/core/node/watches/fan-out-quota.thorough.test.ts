@@ -1,6 +1,6 @@
 // Watchers on a node that is starved of CPU, where one message uses up the time of a slice.
 import { expect, test } from 'vitest';
-import { SLICE_MS } from '../../../../../src/shared/lib/time-slicing.ts';
+import { SLICE_MS } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import { Watcher, WatchFixture } from './watch-fixture.ts';
 
 function starvedWatch(env: WatchFixture, resumeToken = ''): Watcher {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { seededRandom } from '../../../../../src/shared/lib/random.ts';
-import { runSteps, type Steps } from '../../../../../src/shared/lib/time-slicing.ts';
+import { runSteps, type Steps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import type { Selector } from '../../../../../src/core/registry/index.ts';
 import { itemOf } from '../../registry/fixtures.ts';
 import { selector } from '../catalogue.ts';

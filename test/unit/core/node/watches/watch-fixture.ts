@@ -14,7 +14,7 @@ import type {
   WatchSink,
 } from '../../../../../src/core/ports/watch-hub.ts';
 import { StateHolders } from '../../../../../src/core/node/watches/holders.ts';
-import { Slicer } from '../../../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import {
   NodeWatchHub,
   type WatchLimits,

@@ -2,13 +2,13 @@
 // round-trips. The golden file may only grow: stored bytes feed the state hash.
 import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
-import type { ArrayCodec } from '../../../../../src/shared/lib/codec.ts';
+import type { ArrayCodec } from '../../../../../src/shared/msgpack/codec.ts';
 import {
   type Fields,
   MalformedArrayError,
   pack,
   unpack,
-} from '../../../../../src/shared/lib/positional.ts';
+} from '../../../../../src/shared/msgpack/positional.ts';
 import * as definitions from '../../../../../src/core/registry/codec/definition-codec.ts';
 import * as changes from '../../../../../src/core/registry/codec/grant-change-codec.ts';
 import { healthCodec } from '../../../../../src/core/registry/codec/health-codec.ts';

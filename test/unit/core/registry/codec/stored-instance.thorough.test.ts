@@ -1,7 +1,7 @@
 // The in-place decoder of stored instances must agree with msgpackr on any input.
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { pack, unpack } from '../../../../../src/shared/lib/positional.ts';
+import { pack, unpack } from '../../../../../src/shared/msgpack/positional.ts';
 import { readStoredInstance } from '../../../../../src/core/registry/codec/stored-instance.ts';
 import { forAll } from '../../../../support/properties.ts';
 

@@ -10,7 +10,7 @@ import {
   MalformedArrayError,
   pack,
   unpack,
-} from '../../../../../src/shared/lib/positional.ts';
+} from '../../../../../src/shared/msgpack/positional.ts';
 import {
   type ApplyResult,
   resultCodec,

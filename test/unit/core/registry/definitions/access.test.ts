@@ -1,6 +1,6 @@
 // A definition never exposes an instance that its author may not read.
 import { expect, test } from 'vitest';
-import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import type { Definition } from '../../../../../src/core/registry/index.ts';
 import { fixtureOf } from '../access-fixture.ts';
 import { register, selectorOf } from '../fixtures.ts';

@@ -1,6 +1,6 @@
 // Builds definition commands, and reads a service as its clients see it.
 import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
-import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import {
   type CommandBody,
   type DecodedInstance,

@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { expect, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
-import { pack } from '../../../../../src/shared/lib/positional.ts';
+import { pack } from '../../../../../src/shared/msgpack/positional.ts';
 import {
   encodeInstance,
   writeStoredInstance,

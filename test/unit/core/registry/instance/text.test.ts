@@ -1,6 +1,6 @@
 // Byte order marks and lone surrogates in data that is shared with release 0.3.0.
 import { expect, test } from 'vitest';
-import { pack, unpack } from '../../../../../src/shared/lib/positional.ts';
+import { pack, unpack } from '../../../../../src/shared/msgpack/positional.ts';
 import {
   decodeCommand,
   decodeInstance,

@@ -1,5 +1,5 @@
 // A registry with protected services and a clock, which applies follow-up entries as a leader would.
-import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import {
   type ApplyResult,
   CANDIDATE_PROBE,

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../../src/shared/lib/random.ts';
-import { singleStep } from '../../../../../src/shared/lib/time-slicing.ts';
+import { singleStep } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import {
   type RevisionChanges,
   decodeInstance,

@@ -1,7 +1,7 @@
 // Virtual addresses are unique and stay stable while the service exists, across changes of
 // instances, range and level, and across restarts.
 import { describe, expect, test } from 'vitest';
-import type { Ipv4Range } from '../../../../../src/shared/lib/ipv4.ts';
+import type { Ipv4Range } from '../../../../../src/shared/net/address/ipv4.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
 import { deregister, register, registerBatch, sessionOf } from '../fixtures.ts';
 import { DAY_MS } from '../naive-registry.ts';

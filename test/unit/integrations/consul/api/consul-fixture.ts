@@ -1,7 +1,7 @@
 // Test fixture: a real node with the Consul-compatible API, and gRPC (`env`) for the native view.
 import { createConsulServer } from '../../../../../src/integrations/consul/api/server.ts';
 import type { ConsulSettings } from '../../../../../src/shared/config/consul-settings.ts';
-import { parseCidrs } from '../../../../../src/shared/lib/address-range.ts';
+import { parseCidrs } from '../../../../../src/shared/net/address/address-range.ts';
 import {
   type HttpFixture,
   type HttpFixtureOptions,

@@ -1,7 +1,7 @@
 // Lists around the length at which rows are no longer sorted but encoded as they arrive.
 import { expect, test } from 'vitest';
 import { type JsonBody, Rows } from '../../../../../src/integrations/consul/api/json-body.ts';
-import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import { collectGarbage } from '../../../../support/collect-garbage.ts';
 
 const bytesOf = (chunks: JsonBody['chunks']): Buffer =>

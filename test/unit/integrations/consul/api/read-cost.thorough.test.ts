@@ -4,7 +4,7 @@ import { EntryIndex } from '../../../../../src/integrations/consul/api/entry-ind
 import { joinedEntry } from '../../../../../src/integrations/consul/api/joined-entry.ts';
 import { scanAgent } from '../../../../../src/integrations/consul/api/writes/lookup.ts';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
-import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import { selectAll } from '../../../../../src/core/registry/index.ts';
 import { disposeAfterAll } from '../../../../support/hooks.ts';
 import { newestLevel } from '../../../api/grpc/server-fixture.ts';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { compileFilter } from '../../../../../src/integrations/consul/format/filter/filter.ts';
 import { HEALTH_ENTRY_SHAPE } from '../../../../../src/integrations/consul/format/filter/shapes.ts';
-import { runSteps } from '../../../../../src/shared/lib/time-slicing.ts';
+import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 
 const serf = { Status: 'passing', ServiceTags: [] };
 const ENTRIES = [

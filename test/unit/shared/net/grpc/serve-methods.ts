@@ -4,7 +4,7 @@ import type { Method } from '../../../../../src/shared/net/grpc/call.ts';
 import { type GrpcStackName, loadGrpcStack } from '../../../../../src/api/grpc/server.ts';
 import type { GrpcServerOptions, SocketServer } from '../../../../../src/shared/net/grpc/stack.ts';
 import { systemClock } from '../../../../../src/programs/server/system-clock.ts';
-import { Slicer } from '../../../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../../../src/shared/scheduling/time-slicing.ts';
 
 export interface Served {
   readonly port: number;

@@ -6,7 +6,7 @@ import { Duplex } from 'node:stream';
 import { connect, createServer, type Server } from 'node:tls';
 import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
-import { Slicer } from '../../../../../src/shared/lib/time-slicing.ts';
+import { Slicer } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import { type AcceptorRules, createAcceptor } from '../../../../../src/shared/net/tls/acceptor.ts';
 import { createTlsServer } from '../../../../../src/shared/net/tls/secure-server.ts';
 import { Certificates } from '../../../../support/certificates.ts';

@@ -6,7 +6,7 @@ import { get } from 'node:https';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { encode, type OptAnswer } from 'dns-packet';
-import type { Address } from '../../../../../../src/shared/lib/address.ts';
+import type { Address } from '../../../../../../src/shared/net/address/address.ts';
 import { defined } from '../../../../../../src/shared/lib/assert.ts';
 import { messageOf } from '../../../../../../src/shared/lib/errors.ts';
 import { callService } from '../../../../../support/deployment/calls.ts';

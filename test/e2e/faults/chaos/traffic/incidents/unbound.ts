@@ -2,7 +2,7 @@
 // configuration of the DNS guide.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Address } from '../../../../../../src/shared/lib/address.ts';
+import type { Address } from '../../../../../../src/shared/net/address/address.ts';
 import { defined } from '../../../../../../src/shared/lib/assert.ts';
 import { queryOverUdp } from '../../../../../support/dns-client.ts';
 import { repositoryRoot } from '../../../../../support/repository-root.ts';

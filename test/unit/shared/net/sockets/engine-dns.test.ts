@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { type Answer, decode, encode } from 'dns-packet';
 import { expect, onTestFinished, test } from 'vitest';
-import { createEngineDns } from '../../../../src/shared/lib/engine-dns.ts';
+import { createEngineDns } from '../../../../../src/shared/net/sockets/engine-dns.ts';
 
 const ADDRESS = '127.0.0.5';
 const [NOERROR, SERVFAIL, NXDOMAIN, REFUSED] = [0, 2, 3, 5];

@@ -1,6 +1,6 @@
 // "Did you mean" suggestions.
 import { expect, test } from 'vitest';
-import { nearestWord } from '../../../../src/shared/lib/nearest-word.ts';
+import { nearestWord } from '../../../../src/shared/text/nearest-word.ts';
 
 const KNOWN = ['payment', 'payment-7', 'orders', 'A1', 'web'];
 

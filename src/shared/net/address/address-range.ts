@@ -1,6 +1,6 @@
 // CIDR ranges, such as 10.0.0.0/8 or 2001:db8::/32. A bare address is a single-address range.
 import { BlockList, isIP, SocketAddress } from 'node:net';
-import { defined } from './assert.ts';
+import { defined } from '../../lib/assert.ts';
 
 export interface AddressRange {
   readonly address: string;

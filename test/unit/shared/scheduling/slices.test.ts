@@ -5,7 +5,7 @@ import {
   mapInSteps,
   Slicer,
   type Steps,
-} from '../../../../src/shared/lib/time-slicing.ts';
+} from '../../../../src/shared/scheduling/time-slicing.ts';
 
 /** A clock whose loop iterations the test runs explicitly. */
 function manualLoop() {

@@ -1,7 +1,7 @@
 // How the classes of work divide a time slice, and the backlog that they report.
 import { expect, test } from 'vitest';
-import { Slicer } from '../../../../src/shared/lib/time-slicing.ts';
-import { type ClassName, WORK_CLASSES } from '../../../../src/shared/lib/work-classes.ts';
+import { Slicer } from '../../../../src/shared/scheduling/time-slicing.ts';
+import { type ClassName, WORK_CLASSES } from '../../../../src/shared/scheduling/work-classes.ts';
 
 const CLASSES = Object.keys(WORK_CLASSES) as readonly ClassName[];
 const OTHERS = CLASSES.filter((name) => name !== 'fan_out');

@@ -1,6 +1,6 @@
 // Max-min fairness of a shared limit.
 import { expect, test } from 'vitest';
-import { FairLimit } from '../../../../src/shared/lib/fair-limit.ts';
+import { FairLimit } from '../../../../src/shared/scheduling/fair-limit.ts';
 
 test('owners that keep retrying settle at equal shares, and anonymous ones get the rest', () => {
   const limit = new FairLimit(10);

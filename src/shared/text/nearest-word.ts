@@ -1,6 +1,6 @@
 // "Did you mean" suggestions for misspelled words and names.
 import { distance } from 'fastest-levenshtein';
-import { runSteps, type Steps } from './time-slicing.ts';
+import { runSteps, type Steps } from '../scheduling/time-slicing.ts';
 
 const MAX_EDITS = 2;
 /** Maximum number of words compared. */

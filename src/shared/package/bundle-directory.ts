@@ -1,7 +1,7 @@
 // Locates the built program, from which child processes and threads are started. The build bundles
 // modules, so this code may run in any output file.
 import { findUp } from './find-up.ts';
-import { defined } from './assert.ts';
+import { defined } from '../lib/assert.ts';
 
 /** The directory that contains main.js. */
 export const bundleDirectory = (): string =>

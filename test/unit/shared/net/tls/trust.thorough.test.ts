@@ -6,10 +6,10 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { Certificates } from '../../../support/certificates.ts';
-import { repositoryRoot } from '../../../support/repository-root.ts';
-import { callGrpc } from '../../../support/secure-calls.ts';
-import { startHttpFixture } from '../../api/http/http-fixture.ts';
+import { Certificates } from '../../../../support/certificates.ts';
+import { repositoryRoot } from '../../../../support/repository-root.ts';
+import { callGrpc } from '../../../../support/secure-calls.ts';
+import { startHttpFixture } from '../../../api/http/http-fixture.ts';
 
 test('a node and its client accept an intermediate CA without its root, and no other CA', async () => {
   using certs = new Certificates();

@@ -1,7 +1,7 @@
 // Stripping of values from environment files, and expansion of paths that no shell has processed.
 import { homedir } from 'node:os';
 import { expect, test } from 'vitest';
-import { cleanPath, unquote } from '../../../../src/shared/lib/unquote.ts';
+import { cleanPath, unquote } from '../../../../src/shared/text/unquote.ts';
 
 test.for([
   ['payment', 'payment'],

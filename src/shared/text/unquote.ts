@@ -2,7 +2,7 @@
 // services leave around values.
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { errorCode } from './errors.ts';
+import { errorCode } from '../lib/errors.ts';
 
 /** Removes surrounding whitespace and quotes. */
 export function unquote(text: string): string {

@@ -3,7 +3,7 @@
 import { getServers } from 'node:dns/promises';
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { rangeMatcher } from './address-range.ts';
+import { rangeMatcher } from '../address/address-range.ts';
 import { uncachedResolver } from './uncached-resolver.ts';
 
 /**

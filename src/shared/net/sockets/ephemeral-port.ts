@@ -1,6 +1,6 @@
 // Binds the same ephemeral port on several sockets. The kernel picks a port that is free for the
 // first socket only, so it may be in use on another address or protocol.
-import { errorCode } from './errors.ts';
+import { errorCode } from '../../lib/errors.ts';
 
 const MAX_ATTEMPTS = 20;
 
