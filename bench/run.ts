@@ -8,101 +8,54 @@ import { warmUp } from './load/warm-up.ts';
 import { report, type WorkloadReport } from './report.ts';
 import { buildBaseline } from './targets/baseline.ts';
 import { startConsulTarget } from './targets/consul.ts';
-import { startCoreDns } from './targets/coredns.ts';
 import { startEtcd } from './targets/etcd.ts';
 import { type RollcallOptions, startRollcall } from './targets/rollcall.ts';
 import type { Peer, Security, Target } from './targets/target.ts';
 import { judge } from './verdict.ts';
-import { agent } from './workloads/agent.ts';
-import { docker } from './workloads/docker.ts';
 import { bulk } from './workloads/bulk.ts';
-import { busy } from './workloads/busy.ts';
-import { checks, grpcChecks, tcpChecks } from './workloads/checks.ts';
 import { client } from './workloads/client.ts';
-import { cold } from './workloads/cold.ts';
 import { consul, consulGo, consulWaiting } from './workloads/consul.ts';
-import { definitions, definitionStalls } from './workloads/definitions.ts';
 import { fleet, fleetStarts, smallServices } from './workloads/fleet.ts';
 import { overload, overloadHttp } from './workloads/overload.ts';
-import { massFailover, rollingSplit } from './workloads/routing.ts';
-import { dns, flood } from './workloads/dns.ts';
 import { election } from './workloads/election.ts';
 import { failover, handover, pausing } from './workloads/failover.ts';
-import { growth } from './workloads/growth.ts';
-import { heartbeat } from './workloads/heartbeat.ts';
 import { hidden } from './workloads/hidden.ts';
-import { http } from './workloads/http.ts';
-import { idle, idleCycle } from './workloads/idle.ts';
-import { joining } from './workloads/joining.ts';
-import { kubernetes } from './workloads/kubernetes.ts';
 import { massExpiry } from './workloads/mass-expiry.ts';
-import { mirror } from './workloads/mirror.ts';
-import { mixed } from './workloads/mixed.ts';
 import { proxy } from './workloads/proxy.ts';
 import { read } from './workloads/read.ts';
 import { register } from './workloads/register.ts';
-import { replicas } from './workloads/replicas.ts';
-import { stack } from './workloads/stack.ts';
 import { stalls } from './workloads/stalls.ts';
 import { startup } from './workloads/startup.ts';
 import { survival } from './workloads/survival.ts';
 import { crowded, watch, watchWithGo } from './workloads/watch.ts';
-import { watchTrace } from './workloads/watch-trace.ts';
 import type { Round, Workload } from './workloads/workload.ts';
-import { xds } from './workloads/xds.ts';
 
 const workloads: readonly Workload[] = [
   register,
   watch,
   watchWithGo,
-  watchTrace,
   crowded,
-  replicas,
   failover,
   handover,
   pausing,
   survival,
   election,
-  heartbeat,
-  mixed,
   bulk,
-  growth,
-  idle,
-  idleCycle,
-  agent,
-  docker,
-  stack,
-  checks,
-  tcpChecks,
-  grpcChecks,
   read,
-  cold,
   startup,
-  joining,
-  mirror,
-  kubernetes,
-  busy,
   client,
   proxy,
-  http,
   consul,
   consulGo,
   consulWaiting,
-  xds,
   hidden,
   stalls,
-  definitions,
-  definitionStalls,
   fleet,
   smallServices,
   ...fleetStarts,
   overload,
   overloadHttp,
   massExpiry,
-  massFailover,
-  rollingSplit,
-  dns,
-  flood,
 ];
 
 /** How the name of the target of `--against` begins. */
@@ -142,17 +95,12 @@ async function measure(
   for (let round = 0; round < options.rounds; round++) {
     for (const inFlight of options.inFlight) {
       await options.restart?.();
-      const groups = workload.concurrent === true ? [targets] : targets.map((target) => [target]);
-      for (const group of groups) {
-        const names = group.map(({ name }) => name).join(' and ');
+      for (const target of targets) {
         process.stderr.write(
-          `${workload.name} ${inFlight}: round ${round + 1}/${options.rounds} on ${names}\n`,
+          `${workload.name} ${inFlight}: round ${round + 1}/${options.rounds} on ${target.name}\n`,
         );
         const run = { seconds: options.seconds, inFlight, round: Date.now() % 1e9 };
-        const rounds = group.map(async (target) => {
-          results.get(target.name)?.push(await workload.run(target, run));
-        });
-        await Promise.all(rounds);
+        results.get(target.name)?.push(await workload.run(target, run));
       }
     }
   }
@@ -199,7 +147,6 @@ async function startTargets(
     await start({ name: 'with TLS and tokens', security: 'mtls', tokens: true });
   }
   if (peer === 'etcd') targets.push(await startEtcd(security));
-  if (peer === 'coredns') targets.push(await startCoreDns());
   if (peer === 'consul') targets.push(await startConsulTarget());
   for (const startPeer of against === undefined ? ownPeers : []) targets.push(await startPeer());
 }
@@ -279,7 +226,6 @@ await new Command('npm run bench --')
   .addOption(
     new Option('--peer <system>', 'also run the workload on this system').choices([
       'etcd',
-      'coredns',
       'consul',
     ]),
   )

@@ -77,24 +77,6 @@ function responseReader(): (chunk: Buffer) => string | undefined {
   };
 }
 
-/** Streams server-sent events in raw chunks. Resolves with the connection after the first chunk. */
-export async function openEvents(
-  address: string,
-  path: string,
-  onText: (text: string) => void,
-): Promise<Pick<HttpConnection, 'close'>> {
-  const socket = dial(address);
-  socket.setEncoding('latin1').write(`GET ${path} HTTP/1.1\r\nhost: a\r\n\r\n`);
-  await new Promise<void>((resolve, reject) => {
-    socket.once('error', reject);
-    socket.on('data', (text: string) => {
-      if (text.includes('event: reset')) resolve();
-      onText(text);
-    });
-  });
-  return { close: () => socket.destroy() };
-}
-
 function dial(address: string): Socket {
   return connect({ ...splitAddress(address), noDelay: true });
 }

@@ -1,5 +1,5 @@
 // CPU time of running processes, from /proc. It is the most comparable figure across machines.
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 
 /** Linux reports clock ticks; USER_HZ is 100 on every platform we run on. */
 const ticksPerSecond = 100;
@@ -7,10 +7,6 @@ const ticksPerSecond = 100;
 /** Total user and system seconds of these processes. An exited process counts as 0. */
 export const cpuSeconds = (pids: readonly number[]): number =>
   pids.reduce((sum, pid) => sum + secondsOf(String(pid)), 0);
-
-/** CPU seconds by thread id. The main thread's id is the pid. */
-export const threadSeconds = (pid: number): ReadonlyMap<string, number> =>
-  new Map(readdirSync(`/proc/${pid}/task`).map((id) => [id, secondsOf(`${pid}/task/${id}`)]));
 
 /** The positions of user time in /proc/PID/stat, after the command name. System time follows. */
 const OWN_TIME = 11;

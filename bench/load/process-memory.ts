@@ -7,7 +7,3 @@ export const residentMegabytes = (pids: readonly number[]): number =>
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
     return sum + Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]) / 1024;
   }, 0);
-
-/** The highest resident memory that the process has had, in megabytes. */
-export const peakMegabytes = (pid: number): number =>
-  Number(/^VmHWM:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024;

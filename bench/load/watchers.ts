@@ -19,7 +19,7 @@ export const connectionsFor = (watchers: number): number =>
  * Opens one watcher per listed service. Resolves once all are established, with a way to close
  * them.
  */
-export async function watchAll(
+async function watchAll(
   target: Target,
   services: readonly string[],
   onChange: (id: string) => void = () => undefined,

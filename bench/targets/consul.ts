@@ -29,7 +29,6 @@ export async function startConsulTarget(): Promise<Target> {
     register: unsupported,
     list: unsupported,
     watch: unsupported,
-    leases: unsupported,
     kill: unsupported,
     restart: unsupported,
     stop: async () => cluster[Symbol.asyncDispose](),

@@ -14,8 +14,8 @@ import { etcdCodec } from './etcd-messages.ts';
 import { EtcdSecurity } from './etcd-security.ts';
 import { prefixEnd, watchPrefix } from './etcd-watch.ts';
 import { buildGo, ETCD_VERSION } from './go-program.ts';
-import { batchesOf, instanceValue, leaseTtlMs, ttlMs } from './payload.ts';
-import type { HeartbeatStream, Security, Target } from './target.ts';
+import { batchesOf, instanceValue, ttlMs } from './payload.ts';
+import type { Security, Target } from './target.ts';
 
 const grantRequest = etcdCodec('LeaseGrantRequest');
 const grantResponse = etcdCodec('LeaseGrantResponse');
@@ -149,32 +149,6 @@ async function grant(connection: GrpcConnection, ttlSeconds: number): Promise<un
   return grantResponse.decode(response)['ID'];
 }
 
-/**
- * One keep-alive stream for several leases. A beat sends all of them and waits for every response.
- */
-function keepAliveStream(connection: GrpcConnection, ids: readonly unknown[]): HeartbeatStream {
-  let missing = 0;
-  let settle: (() => void) | undefined;
-  const messages = ids.map((ID) => keepAliveRequest.encode({ ID }));
-  const stream = connection.stream(
-    paths.keepAlive,
-    () => {
-      missing--;
-      if (missing === 0) settle?.();
-    },
-    () => settle?.(),
-  );
-  return {
-    beat: () =>
-      new Promise((resolve) => {
-        settle = resolve;
-        missing += messages.length;
-        for (const message of messages) stream.write(message);
-      }),
-    close: () => stream.close(),
-  };
-}
-
 const expiring: NonNullable<Target['expiring']> = async (connection, service, count, leaseMs) => {
   const requests = await Promise.all(
     Array.from({ length: count }, async (_, n) => {
@@ -200,26 +174,6 @@ const expiring: NonNullable<Target['expiring']> = async (connection, service, co
       for (const request of requests) stream.write(request);
     });
 };
-
-async function grantMany(
-  connections: readonly GrpcConnection[],
-  count: number,
-): Promise<readonly unknown[]> {
-  const ids: unknown[] = [];
-  let started = 0;
-  const worker = async (connection: GrpcConnection): Promise<void> => {
-    while (started < count) {
-      started++;
-      ids.push(await grant(connection, leaseTtlMs / 1000));
-    }
-  };
-  await Promise.all(
-    Array.from({ length: 128 }, (_, n) =>
-      worker(defined(connections[n % connections.length], 'a connection')),
-    ),
-  );
-  return ids;
-}
 
 /** The default of --max-txn-ops. */
 const operationsPerTransaction = 128;
@@ -256,7 +210,6 @@ export async function startEtcd(
   });
   const addresses = members.map((member) => member.address);
   await tls?.enableTokens(addresses);
-  const control: GrpcConnection[] = [];
   /** The leases of the instances that have a version, and so may be updated. */
   const leases = new Map<string, unknown>();
   return {
@@ -286,20 +239,6 @@ export async function startEtcd(
       return countField(await connection.unary(paths.range, request), rangedPairs);
     },
     watch: watchPrefix,
-    leases: async (count, perMessage) => {
-      // Use the leader: a follower forwards each keep-alive separately, which costs ten times as
-      // much.
-      const { address } = defined(members[(await leader()) ?? 0], 'three members');
-      const connections = Array.from({ length: 4 }, () => openConnection(address));
-      control.push(...connections);
-      const ids = await grantMany(connections, count);
-      const streams: HeartbeatStream[] = [];
-      for (let from = 0; from < ids.length; from += perMessage) {
-        const connection = defined(connections[streams.length % 4], 'four connections');
-        streams.push(keepAliveStream(connection, ids.slice(from, from + perMessage)));
-      }
-      return streams;
-    },
     expiring,
     signal: (position, signal) => void members[position]?.child?.kill(signal),
     instances: async (count) => {
@@ -343,7 +282,6 @@ export async function startEtcd(
     },
     restart: async (position) => startMember(program, defined(members[position], 'a member')),
     stop: async () => {
-      for (const connection of control) connection.close();
       for (const member of members) member.child?.kill('SIGTERM');
       await pollUntil(() => !members.some(alive), { what: 'etcd to end', timeoutMs: 15_000 });
       rmSync(directory, { recursive: true, force: true });

@@ -27,10 +27,6 @@ const metadata: readonly (readonly [string, string])[] = [
 export const batchSize = 1000;
 /** Longer than any run, so that expiry is not measured. */
 export const ttlMs = 3_600_000;
-/**
- * TTL in heartbeat workloads: long enough that no lease expires during the other system's round.
- */
-export const leaseTtlMs = 600_000;
 
 /** Wraps the shared payload in RegisterRequest{instance = 1} without re-encoding it. */
 export function registerRequest(service: string, id: string, version?: string): Uint8Array {

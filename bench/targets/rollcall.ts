@@ -6,12 +6,7 @@ import { defined } from '../../src/shared/lib/assert.ts';
 import { Certificates } from '../../test/support/certificates.ts';
 import { listenerAddress } from '../../test/support/listener-address.ts';
 import { pollUntil } from '../../test/support/poll.ts';
-import {
-  allocateAddresses,
-  ProcessCluster,
-  ProcessNode,
-  serverCommand,
-} from '../../test/support/process-cluster.ts';
+import { ProcessCluster } from '../../test/support/process-cluster.ts';
 import { repositoryRoot } from '../../test/support/repository-root.ts';
 import { type GrpcConnection, openConnection } from '../load/grpc-connection.ts';
 import { countField, textsAt, varintAt } from '../load/message-fields.ts';
@@ -20,21 +15,18 @@ import {
   batchesOf,
   batchSize,
   instanceValue,
-  leaseTtlMs,
   dnsService,
   registerBatchRequest as batchRequest,
   registerRequest,
   ttlMs,
 } from './payload.ts';
-import type { HeartbeatStream, JoiningNode, Replica, Security, Target } from './target.ts';
+import type { Security, Target } from './target.ts';
 
 const root = new protobuf.Root();
 root.resolvePath = (_origin, target) => join(repositoryRoot(), 'proto', target);
 root.loadSync(['rollcall/v1/registry.proto'], { keepCase: true });
 const message = (name: string): protobuf.Type => root.lookupType(`rollcall.v1.${name}`);
 const listRequest = message('ListInstancesRequest');
-const listServicesRequest = message('ListServicesRequest');
-const listServicesResponse = message('ListServicesResponse');
 const watchRequest = message('WatchRequest');
 const watchResponse = message('WatchResponse');
 const registerBatchRequest = message('RegisterBatchRequest');
@@ -95,52 +87,6 @@ async function sendBatches(
   connection.close();
 }
 
-/** Waits until `count` of the instances registered by `registerChecked` are healthy. */
-async function allHealthy(address: string, count: number): Promise<void> {
-  const connection = openConnection(address);
-  const healthy = async (): Promise<number> => {
-    const response = await connection.unary(path('ListServices'), encode(listServicesRequest, {}));
-    const { services } = listServicesResponse.decode(response) as unknown as {
-      services: readonly { service_name: string; healthy: number }[];
-    };
-    return services
-      .filter(({ service_name: name }) => name.startsWith('checkeds-'))
-      .reduce((sum, service) => sum + service.healthy, 0);
-  };
-  const what = `${count} instances to be healthy`;
-  await pollUntil(async () => (await healthy()) === count, {
-    what,
-    timeoutMs: 120_000,
-    everyMs: 500,
-  });
-  connection.close();
-}
-
-/** One HeartbeatStream for all ids. A beat is one message and one response. */
-function heartbeatStream(connection: GrpcConnection, ids: readonly string[]): HeartbeatStream {
-  const request = encode(heartbeatRequest, { beats: ids.map((instance_id) => ({ instance_id })) });
-  const waiting: (() => void)[] = [];
-  const stream = connection.stream(
-    path('HeartbeatStream'),
-    (response) => {
-      const { failures } = heartbeatResponse.decode(response) as unknown as { failures: unknown[] };
-      if (failures.length > 0) throw new Error(`${failures.length} heartbeats failed`);
-      waiting.shift()?.();
-    },
-    () => {
-      for (const resolve of waiting.splice(0)) resolve();
-    },
-  );
-  return {
-    beat: () =>
-      new Promise((resolve) => {
-        waiting.push(resolve);
-        stream.write(request);
-      }),
-    close: () => stream.close(),
-  };
-}
-
 const expiring: NonNullable<Target['expiring']> = async (connection, service, count, ttl_ms) => {
   const ids = Array.from({ length: count }, (_, n) => `${service}-${n}`);
   const instances = ids.map((id) => ({
@@ -198,65 +144,6 @@ export interface RollcallOptions {
   readonly tokens?: true | undefined;
 }
 
-/** Starts another server that joins the cluster. */
-function joinLearner(
-  cluster: ProcessCluster,
-  main: string,
-  id: string,
-  committed: () => Promise<number>,
-): JoiningNode {
-  const logFile = join(cluster.directory, `${id}.log`);
-  let node: ProcessNode | undefined;
-  const started = allocateAddresses(cluster.directory, id).then((addresses) => {
-    const command = [...serverCommand(addresses, main), '--join', cluster.endpoints.join(',')];
-    node = new ProcessNode(addresses, { command });
-    node.start();
-  });
-  const snapshotMs = (): number | undefined => {
-    const took = /"event":"snapshot_installed".*?"took_ms":(\d+)/.exec(
-      readFileSync(logFile, 'utf8'),
-    );
-    return took === null ? undefined : Number(took[1]);
-  };
-  return {
-    caughtUp: async () => {
-      await started;
-      // Each poll opens a connection to every node and would disturb the writers, so wait until the
-      // snapshot is installed.
-      if (snapshotMs() === undefined) return false;
-      // If a busy machine times out, assume that the node has not caught up.
-      const target = await committed().catch(() => Number.POSITIVE_INFINITY);
-      const status = await node?.status(500).catch(() => undefined);
-      return Number(status?.applied_index ?? 0) >= target;
-    },
-    snapshotMs,
-    stop: async () => {
-      await started;
-      await node?.kill('SIGKILL');
-    },
-  };
-}
-
-async function addReplica(
-  cluster: ProcessCluster,
-  main: string,
-  all: ProcessNode[],
-): Promise<Replica> {
-  const addresses = await allocateAddresses(cluster.directory, `replica-${all.length}`);
-  const flags = ['--replica', '--join', cluster.endpoints.join(',')];
-  const node = new ProcessNode(addresses, {
-    command: [...serverCommand(addresses, main), ...flags],
-  });
-  all.push(node);
-  node.start();
-  const isReady = async (): Promise<boolean> => {
-    const { problems, leader_id: leader } = await node.status();
-    return leader !== '' && problems.length === 0;
-  };
-  await pollUntil(isReady, { what: 'a replica to catch up', timeoutMs: 60_000, everyMs: 200 });
-  return { address: node.clientAddress, pid: node.pid };
-}
-
 /** Starts the nodes (three by default) and waits for a leader. */
 export async function startRollcall(options: RollcallOptions = {}): Promise<Target> {
   const { name = 'rollcall', checkout = repositoryRoot(), nodes = 3, flags = [] } = options;
@@ -272,9 +159,6 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
   });
   if (options.tokens === true || security === 'init') await enableAccessControl(cluster);
   const manifest = readFileSync(join(checkout, 'package.json'), 'utf8');
-  const control: GrpcConnection[] = [];
-  const replicas: ProcessNode[] = [];
-  let joined = 0;
   const node = (position: number) => defined(cluster.nodes[position], 'a node');
   const leader = async (): Promise<number | undefined> => {
     const found = await cluster.leader();
@@ -299,18 +183,6 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
       return countField(response, listedInstances);
     },
     watch: watchService,
-    leases: async (count, perMessage) => {
-      const address = node((await leader()) ?? 0).clientAddress;
-      const ids = await registerMany(address, count, { ttl_ms: leaseTtlMs });
-      const connections = Array.from({ length: 4 }, () => openConnection(address));
-      control.push(...connections);
-      const streams: HeartbeatStream[] = [];
-      for (let from = 0; from < count; from += perMessage) {
-        const connection = defined(connections[streams.length % 4], 'four connections');
-        streams.push(heartbeatStream(connection, ids.slice(from, from + perMessage)));
-      }
-      return streams;
-    },
     expiring,
     instances: async (count) => {
       await registerMany(node((await leader()) ?? 0).clientAddress, count, { ttl_ms: ttlMs });
@@ -322,13 +194,6 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
       const requestOf = (batch: number): Uint8Array => defined(requests[batch], 'a batch');
       return async () =>
         sendBatches(node((await leader()) ?? 0).clientAddress, requests.length, requestOf);
-    },
-    registerChecked: async (count, port, kind) => {
-      const address = node((await leader()) ?? 0).clientAddress;
-      const checks = kind === undefined ? [] : [{ [kind]: {} }];
-      const fields = { host: '127.0.0.1', port, checks, ttl_ms: kind === undefined ? ttlMs : 0 };
-      await registerMany(address, count, fields, 'checked');
-      await allHealthy(address, count);
     },
     dnsServer: async () => {
       // Use a follower, since most nodes are followers.
@@ -346,24 +211,15 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
       return { address: await listenerAddress(logFile, 'dns'), pid };
     },
     consulAddress: (position) => listenerAddress(node(position).logFile, 'consul'),
-    startAnother: () => startRollcall(options),
     signal: (position, signal) => node(position).signal(signal),
     kill: (position, signal = 'SIGKILL') => node(position).kill(signal),
     restart: async (position) => node(position).start(),
     logFile: (position) => node(position).logFile,
-    joinLearner: () =>
-      joinLearner(cluster, main, `joining-${++joined}`, async () => {
-        const status = await node((await leader()) ?? 0).status();
-        return Number(status.commit_index);
-      }),
-    addReplica: () => addReplica(cluster, main, replicas),
     terms: async () => {
       const statuses = await Promise.all(cluster.nodes.map((one) => one.status(5000)));
       return statuses.map(({ term }) => Number(term));
     },
     stop: async () => {
-      for (const connection of control) connection.close();
-      await Promise.all(replicas.map((replica) => replica.kill()));
       await cluster.stop();
       certificates?.[Symbol.dispose]();
     },

@@ -3,37 +3,14 @@
 // delivered once the watcher has the new content.
 import type { GrpcConnection, MessageStream } from '../load/grpc-connection.ts';
 
-export interface HeartbeatStream {
-  /** Renews these leases; resolves when the system acknowledged them. */
-  beat(): Promise<void>;
-  close(): void;
-}
-
 /** Renews a service's leases, and resolves with the number that no longer exist. */
 export type Renewal = (connection: GrpcConnection, timeoutMs: number) => Promise<number>;
 
-/** An empty node that is joining the cluster. */
-export interface JoiningNode {
-  /** Whether the node has applied everything that was committed at the time of this call. */
-  caughtUp(): Promise<boolean>;
-  /**
-   * Milliseconds from the first snapshot request until installation; undefined if no snapshot was
-   * needed.
-   */
-  snapshotMs(): number | undefined;
-  stop(): Promise<void>;
-}
-
-export interface Replica {
-  readonly address: string;
-  readonly pid: number;
-}
-
 /** The systems that `--peer` accepts. */
-export type Peer = 'etcd' | 'coredns' | 'consul';
+export type Peer = 'etcd' | 'consul';
 
 /** A DNS server for the service in payload.ts. */
-export interface DnsServer {
+interface DnsServer {
   readonly address: string;
   readonly pid: number;
 }
@@ -79,11 +56,6 @@ export interface Target {
     onChange: (id: string) => void,
     acknowledges?: boolean,
   ): Promise<MessageStream>;
-  /**
-   * Creates `count` leases at the leader as fast as possible, with TTLs that outlast the rounds.
-   * Returns streams that cover all of them.
-   */
-  leases(count: number, perMessage: number): Promise<readonly HeartbeatStream[]>;
   /** Registers a service whose instances each have this TTL. */
   expiring?(
     connection: GrpcConnection,
@@ -98,30 +70,15 @@ export interface Target {
    * fastest way available.
    */
   bulk?(count: number, name: string): () => Promise<void>;
-  /**
-   * Registers or re-registers `count` instances at this loopback port, with the given kind of check
-   * or none. Resolves when all are healthy.
-   */
-  registerChecked?(
-    count: number,
-    port: number,
-    kind: 'http' | 'tcp' | 'grpc' | undefined,
-  ): Promise<void>;
   /** Publishes the service in DNS. Only for systems that serve DNS. */
   dnsServer?(): Promise<DnsServer>;
   /** The address of a node's Consul HTTP API. Only for systems that serve it. */
   consulAddress?(position: number): Promise<string>;
-  /** Starts a second cluster of the same build. */
-  startAnother?(): Promise<Target>;
   signal?(position: number, signal: NodeJS.Signals): void;
   /** SIGKILL by default; resolves when the process is gone. */
   kill(position: number, signal?: NodeJS.Signals): Promise<void>;
   restart(position: number): Promise<void>;
   logFile?(position: number): string;
-  /** Starts an empty node that joins as a learner. */
-  joinLearner?(): JoiningNode;
-  /** Adds a read replica, and resolves once it has caught up. */
-  addReplica?(): Promise<Replica>;
   /** The current term of each node. */
   terms?(): Promise<readonly number[]>;
   stop(): Promise<void>;

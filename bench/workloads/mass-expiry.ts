@@ -6,10 +6,16 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { defined } from '../../src/shared/lib/assert.ts';
-import { definitionsClient, registryClient, rpc } from '../../test/support/grpc-client.ts';
+import { NEWEST_LEVEL } from '../../src/shared/model/command-levels.ts';
+import {
+  clusterClient,
+  definitionsClient,
+  registryClient,
+  rpc,
+} from '../../test/support/grpc-client.ts';
 import { pollUntil } from '../../test/support/poll.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
-import { leaderOf, range } from './definitions.ts';
+import type { Target } from '../targets/target.ts';
 import { figure, type Workload } from './workload.ts';
 
 const PER_SERVICE = 25;
@@ -19,6 +25,18 @@ const TTL_MS = 30_000;
 const CHECKS = 100;
 const INTERVAL_MS = 1000;
 const TIMEOUT_MS = 60_000;
+
+const range = (count: number): readonly number[] => Array.from({ length: count }, (_, at) => at);
+
+/** The leader's address, once the cluster is at the newest command level. */
+async function leaderOf(target: Target): Promise<string> {
+  const address = defined(target.addresses[(await target.leader()) ?? 0], 'a leader');
+  using cluster = clusterClient(address);
+  const isReady = async (): Promise<boolean> =>
+    (await rpc(cluster, 'Status', {})).command_level === NEWEST_LEVEL;
+  await pollUntil(isReady, { what: 'the newest command level', timeoutMs: 30_000 });
+  return address;
+}
 
 async function listen(server: Server, host: string): Promise<number> {
   await once(server.listen({ host, port: 0, backlog: 4096 }), 'listening');

@@ -27,13 +27,10 @@ const SETTLE_MS = 15;
 const TAKEOVER_MS = 3000;
 
 /** Makes a node log its stalls. */
-export const probeFlags = [
-  '--import',
-  new URL('../stalls/programs/probe.js', import.meta.url).href,
-];
+const probeFlags = ['--import', new URL('../stalls/programs/probe.js', import.meta.url).href];
 
 /** Each call returns the longest stall that the probe has logged since the previous call. */
-export function followStalls(logFile: string): () => number {
+function followStalls(logFile: string): () => number {
   const file = openSync(logFile, 'r');
   const buffer = Buffer.alloc(64 << 20);
   return () => {

@@ -7,10 +7,10 @@ import { type GrpcConnection, openConnection } from '../load/grpc-connection.ts'
 import { cpuSeconds } from '../load/process-cpu.ts';
 import type { Renewal, Target } from '../targets/target.ts';
 import { awaitRecovery, failOverOnce, kill, pause } from './failover.ts';
-import { intervalSeconds, perMessage } from './heartbeat.ts';
 import { type Figure, figure, type Workload } from './workload.ts';
 
-const INTERVAL_MS = 1000 * intervalSeconds;
+const PER_MESSAGE = 100;
+const INTERVAL_MS = 10_000;
 const TTL_MS = 3 * INTERVAL_MS;
 const TIMEOUT_MS = 3000;
 const RETRY_MS = 500;
@@ -38,7 +38,7 @@ class Heartbeats implements Disposable {
 
   async keepRenewing(renew: Renewal): Promise<void> {
     // Until its first response, a service counts as lost.
-    const at = this.lost.push(perMessage) - 1;
+    const at = this.lost.push(PER_MESSAGE) - 1;
     let waitMs = Math.random() * INTERVAL_MS;
     for (; await delay(waitMs, true, { ref: false }); ) {
       if (this.#isStopped) return;
@@ -47,7 +47,7 @@ class Heartbeats implements Disposable {
         this.lost[at] = await renew(connection, TIMEOUT_MS);
         waitMs = INTERVAL_MS;
       } catch {
-        this.lost[at] = perMessage;
+        this.lost[at] = PER_MESSAGE;
         if (connection === this.connection && !this.#isStopped) this.moveTo(this.#position + 1);
         waitMs = RETRY_MS * (0.5 + Math.random());
       }
@@ -68,7 +68,7 @@ async function steadyCpu(target: Target): Promise<Figure> {
   await delay(TTL_MS);
   const before = cpuSeconds(target.pids());
   await delay(2 * INTERVAL_MS);
-  const share = (cpuSeconds(target.pids()) - before) / (2 * intervalSeconds);
+  const share = (cpuSeconds(target.pids()) - before) / ((2 * INTERVAL_MS) / 1000);
   return figure('steady CPU of all servers', 100 * share, '% of a core', 'lower');
 }
 
@@ -92,8 +92,8 @@ export const survival: Workload = {
   async run(target, { inFlight: instances, round }) {
     using heartbeats = new Heartbeats(target.addresses, await leaderOf(target));
     const registrar = openConnection(target.addresses[await leaderOf(target)] ?? '');
-    for (let service = 0; service < instances / perMessage; service++) {
-      const renew = await target.expiring?.(registrar, `survival-${service}`, perMessage, TTL_MS);
+    for (let service = 0; service < instances / PER_MESSAGE; service++) {
+      const renew = await target.expiring?.(registrar, `survival-${service}`, PER_MESSAGE, TTL_MS);
       void heartbeats.keepRenewing(defined(renew, 'the system has leases'));
     }
     registrar.close();

@@ -21,7 +21,7 @@ const INSTANCES = 50;
 type Load = Omit<Changes, 'change'>;
 
 /** Registers a service, and returns the changes that update its instances in turn. */
-export async function updatesOf(target: Target, service: string): Promise<Changes['change']> {
+async function updatesOf(target: Target, service: string): Promise<Changes['change']> {
   const connection = openConnection(defined(target.addresses[0], 'a node'));
   const idOf = (n: number): string => `${service}-${n % INSTANCES}`;
   for (let n = 0; n < INSTANCES; n++)

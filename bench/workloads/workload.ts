@@ -6,8 +6,6 @@ export interface Figure {
   readonly value: number;
   readonly unit: string;
   readonly better: 'higher' | 'lower';
-  /** The figure's position in a series, for `--json`: its line, x value and x unit. */
-  readonly point?: { readonly line: string; readonly at: number; readonly of: string };
 }
 
 /** One measured round. `void` gives the reason if its figures are invalid. */
@@ -57,11 +55,6 @@ export interface Workload {
   readonly warm?: true;
   /** Each round needs new clusters, as with `--cold`. */
   readonly cold?: true;
-  /**
-   * The workload is light enough to run on all systems concurrently, so that host noise affects
-   * them equally.
-   */
-  readonly concurrent?: true;
   /** The run fails if it exceeds one of these. */
   readonly bounds?: readonly Bound[];
   run(target: Target, options: WorkloadOptions): Promise<Round>;
