@@ -34,6 +34,7 @@ public final class Call {
   private final long deadlineMs;
   private final Set<String> tried = new HashSet<>();
   private int attempts;
+  private boolean staysWithChoice;
   private boolean wasSent;
   private boolean hasFailedProbe;
   private boolean hasNoAlternative;
@@ -60,6 +61,14 @@ public final class Call {
   /** Returns whether an HTTP request may be processed twice. The header's value may be null. */
   public static boolean isIdempotent(String method, String idempotencyKey) {
     return IDEMPOTENT.contains(method) || idempotencyKey != null;
+  }
+
+  /** Turns off retries on other instances, probes and the circuit breakers for this call. */
+  public Call withoutResilience() {
+    synchronized (service) {
+      staysWithChoice = true;
+      return this;
+    }
   }
 
   /** Returns what is left of the call policy's timeout, at least 1 ms; empty without one. */
@@ -149,7 +158,7 @@ public final class Call {
     synchronized (service) {
       Endpoint own = table.endpoint(chosen);
       boolean isUntried = !tried.contains(chosen.address());
-      if (isUntried && own.breaker.allows()) {
+      if (staysWithChoice || (isUntried && own.breaker.allows())) {
         return List.of();
       }
       List<Instance> allowed = allowed().toList();
@@ -283,6 +292,7 @@ public final class Call {
   private boolean canMove(int made, boolean resends) {
     int limit = policy.getMaxAttempts() > 0 ? policy.getMaxAttempts() : ATTEMPTS;
     return made < (resends ? limit : Math.max(limit, ATTEMPTS))
+        && !staysWithChoice
         && !hasNoAlternative
         && Tasks.nowMs() < deadlineMs
         && untried().findAny().isPresent();

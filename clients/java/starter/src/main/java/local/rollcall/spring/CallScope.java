@@ -162,9 +162,9 @@ final class CallScope {
     return choices.stream().allMatch(one -> one.service == service && !one.isInFlight());
   }
 
-  Call callOf(Service service, boolean followsPolicy) {
+  Call callOf(Service service, Function<Service, Call> newCall) {
     if (!call.isDone()) {
-      call.complete(followsPolicy ? service.call() : service.callWithoutPolicy());
+      call.complete(newCall.apply(service));
     }
     return call.join();
   }

@@ -50,8 +50,7 @@ final class LoadBalancerPostProcessor implements BeanPostProcessor {
       return new LoadBalancerPostProcessor(
           suppliers,
           own ->
-              new ReservingLoadBalancer(
-                  own, service, name, properties.getObject().followsPolicy(name)));
+              new ReservingLoadBalancer(own, service, name, properties.getObject().callsTo(name)));
     }
   }
 }

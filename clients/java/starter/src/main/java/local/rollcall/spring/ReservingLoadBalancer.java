@@ -3,6 +3,7 @@ package local.rollcall.spring;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import local.rollcall.Call;
 import local.rollcall.Service;
@@ -30,18 +31,18 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
   private final ReactorServiceInstanceLoadBalancer delegate;
   private final Supplier<Service> watched;
   private final String name;
-  private final boolean followsPolicy;
+  private final Function<Service, Call> newCall;
   private final AtomicLong nextWarningNs = new AtomicLong(System.nanoTime());
 
   ReservingLoadBalancer(
       ReactorServiceInstanceLoadBalancer delegate,
       Supplier<Service> watched,
       String name,
-      boolean followsPolicy) {
+      Function<Service, Call> newCall) {
     this.delegate = delegate;
     this.watched = watched;
     this.name = name;
-    this.followsPolicy = followsPolicy;
+    this.newCall = newCall;
   }
 
   @Override
@@ -67,7 +68,7 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
                 return Mono.just(response);
               }
               var scope = outer != null && outer.owns(first.service) ? outer : new CallScope();
-              Call call = scope.callOf(first.service, followsPolicy);
+              Call call = scope.callOf(first.service, newCall);
               return Flux.fromIterable(call.alternatives(first.instance))
                   .concatMap(group -> chooseAmong(request, Candidates.of(first.service, group)))
                   .next()
@@ -92,7 +93,7 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
   private Mono<Boolean> awaitSuccessor(CallScope scope) {
     Service service = watched.get();
     return service != null && service.peek().isPresent() && scope.owns(service)
-        ? scope.awaitSuccessor(scope.callOf(service, followsPolicy))
+        ? scope.awaitSuccessor(scope.callOf(service, newCall))
         : Mono.just(false);
   }
 
@@ -111,7 +112,7 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
 
   private Mono<Response<ServiceInstance>> reserve(
       Request request, CallScope scope, RollcallServiceInstance chosen, int round) {
-    Call call = scope.callOf(chosen.service, followsPolicy);
+    Call call = scope.callOf(chosen.service, newCall);
     CompletableFuture<Boolean> selected = call.select(chosen.instance);
     // Suppliers and later filters may read the state of the caller's thread.
     boolean blocks = !Schedulers.isInNonBlockingThread();
