@@ -10,11 +10,12 @@ import { SpawnedProgram } from '../spawned-program.ts';
 let count = 0;
 
 export class Catalogue {
-  readonly namespace = `test-${++count}`;
+  readonly namespace: string;
   readonly client: RegistryClient;
   readonly #programs: SpawnedProgram[] = [];
 
-  constructor(endpoints: readonly string[]) {
+  constructor(endpoints: readonly string[], namespace = `test-${++count}`) {
+    this.namespace = namespace;
     this.client = clientFor(endpoints);
   }
 

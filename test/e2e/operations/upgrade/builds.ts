@@ -28,17 +28,24 @@ export class Builds {
 
   #build(commit: string): string {
     const root = repositoryRoot();
-    if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0) {
-      throw new Error(`this clone lacks the commit ${commit}: run git fetch --unshallow`);
-    }
     this.#scratch ??= mkdtempSync(join(tmpdir(), 'rollcall-builds-'));
     const directory = mkdtempSync(join(this.#scratch, `${commit}-`));
-    run('git', ['archive', '-o', `${directory}.tar`, commit], root);
-    run('tar', ['-xf', `${directory}.tar`], directory);
+    extractCommit(commit, directory);
     installAt(directory, root);
     compile(directory);
     return join(directory, 'dist/cli/main.js');
   }
+}
+
+/** Writes the files of the commit into an existing directory. */
+export function extractCommit(commit: string, directory: string): void {
+  const root = repositoryRoot();
+  if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0) {
+    throw new Error(`this clone lacks the commit ${commit}: run git fetch --unshallow`);
+  }
+  run('git', ['archive', '-o', `${directory}.tar`, commit], root);
+  run('tar', ['-xf', `${directory}.tar`], directory);
+  rmSync(`${directory}.tar`);
 }
 
 /**
