@@ -25,6 +25,8 @@ export type Profile =
   | 'callers'
   | 'factories'
   | 'gateway'
+  | 'storefront'
+  | 'apache'
   | 'retry'
   | 'config';
 
@@ -44,6 +46,8 @@ const OPTIONAL_SOURCES: Readonly<Record<string, readonly Profile[]>> = {
   RequestFactories: ['factories'],
   ServiceTls: ['callers', 'gateway'],
   GatewayTls: ['gateway'],
+  StorefrontGateway: ['storefront'],
+  StorefrontService: ['apache'],
   HeldRequests: ['rollcall'],
 };
 

@@ -20,6 +20,7 @@ import * as failures from './failures.ts';
 import * as providers from './providers.ts';
 import * as factories from './request-factories.ts';
 import * as restarts from './restarts.ts';
+import { storefront } from './storefront.ts';
 import * as traffic from './traffic.ts';
 
 const RELEASES = [
@@ -154,3 +155,8 @@ for (const release of RELEASES) {
     add('requests fail during an outage, and succeed after it', traffic.recipeOutage);
   });
 }
+
+describe(`Boot ${NEWEST.boot}, storefront`, FULL, () => {
+  const add = group(NEWEST, () => Promise.resolve());
+  add('requests keep their user and trace through changes and a freeze', storefront);
+});
