@@ -1,5 +1,5 @@
 // A whole application, set up by the guide: a gateway calls orders, which calls stock. Each has
-// Actuator, Spring Security and Micrometer Tracing. Only readiness tells a deployment to go on.
+// Actuator, Spring Security and Micrometer Tracing. Deployments wait only for readiness.
 import assert from 'node:assert/strict';
 import { generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
