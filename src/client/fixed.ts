@@ -16,6 +16,7 @@ import { warnUnknownOptions } from './core/option-names.ts';
 import { processRuntime } from './core/process.ts';
 import { Rollcall } from './rollcall.ts';
 import { DEFAULT_WEIGHT } from '../shared/model/instance/defaults.ts';
+import { emptyInstance } from '../shared/model/instance/empty-instance.ts';
 
 /** A `host:port` address, or an object with the address and further attributes. */
 export type FixedInstance = string | ({ readonly address: string } & FixedDetails);
@@ -53,6 +54,7 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
   const [endpoint = ''] = parseEndpoints(name, [address]);
   const { host, port } = splitAddress(endpoint);
   return {
+    ...emptyInstance(),
     namespace: 'default',
     service_name: name,
     instance_id: `${name}-${endpoint}`,
@@ -60,27 +62,12 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
     port,
     status: 'HEALTHY',
     lifecycle: 'SERVING',
-    maintenance: false,
     tags: [...tags],
     metadata: { ...metadata },
-    version: '',
-    region: '',
     zone,
     weight,
-    registered_weight: 0,
-    copy_of: '',
-    condition: '',
-    subset: '',
-    permanent: false,
-    origin: null,
-    ports: {},
-    checks: [],
-    ttl_ms: 0,
-    deregister_after_ms: 0,
     generation: '1',
     revision: '1',
-    registered_at_ms: '0',
-    last_heartbeat_ms: '0',
   };
 }
 

@@ -60,7 +60,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = Object.fromE
     'shared/package': 'lib',
     'shared/net/address': 'lib',
     'shared/net/sockets': 'lib',
-    'shared/schema': 'package lib',
+    'shared/schema': 'package text lib',
     'shared/model': 'schema text lib',
     'shared/input': 'schema lib',
     'shared/config': 'input net/tls lib',

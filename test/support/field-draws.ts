@@ -2,10 +2,8 @@
 import { defined } from '../../src/shared/lib/assert.ts';
 import { camelCase } from '../../src/shared/text/camel-case.ts';
 import { FIELDS_OF, KIND_NAMES } from '../../src/shared/model/instance/check-fields.ts';
-import {
-  INSTANCE_FIELDS,
-  type InstanceBody,
-} from '../../src/shared/model/instance/instance-fields.ts';
+import type { InstanceBody } from '../../src/shared/model/instance/instance-body.ts';
+import { INSTANCE_FIELDS } from '../../src/shared/model/instance/instance-fields.ts';
 import { type DrawRules, pick } from './type-draws.ts';
 
 type Field = { readonly name: string; readonly type: string };

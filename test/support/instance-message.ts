@@ -1,31 +1,18 @@
-// A complete gRPC Instance message with defaults. Add new proto fields here.
+// A complete gRPC Instance message with defaults.
 import type { Instance__Output } from '../../src/shared/schema/gen/rollcall/v1/Instance.ts';
+import { emptyInstance } from '../../src/shared/model/instance/empty-instance.ts';
 
 export const instanceMessage = (fields: Partial<Instance__Output> = {}): Instance__Output => ({
+  ...emptyInstance(),
   namespace: 'default',
   service_name: 'payment',
   instance_id: 'p1',
   host: '10.0.0.1',
   port: 8080,
-  metadata: {},
-  tags: [],
-  version: '',
-  copy_of: '',
-  condition: '',
-  subset: '',
-  permanent: false,
-  origin: null,
-  registered_weight: 0,
-  region: '',
-  zone: '',
   weight: 100,
-  ports: {},
-  checks: [],
   ttl_ms: 30_000,
-  deregister_after_ms: 0,
   status: 'HEALTHY',
   lifecycle: 'SERVING',
-  maintenance: false,
   generation: '1',
   revision: '1',
   registered_at_ms: '1',

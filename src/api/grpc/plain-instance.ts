@@ -9,6 +9,7 @@ import { hostProblem } from '../../shared/model/values/host.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { defaultTtlMs, defaultWeight } from '../../shared/model/instance/defaults.ts';
 import { MAX_PORT } from '../../shared/model/values/text.ts';
+import { INSTANCE_FIELD as FIELD } from '../../shared/model/instance/instance-fields.ts';
 import {
   compareTexts,
   copy,
@@ -31,7 +32,7 @@ const DOT = 0x2e;
 const ZERO = 0x30;
 
 const DEFAULT_NAMESPACE_FIELD = Buffer.from([
-  bytesTag(1),
+  bytesTag(FIELD.namespace),
   DEFAULT_NAMESPACE.length,
   ...Buffer.from(DEFAULT_NAMESPACE),
 ]);
@@ -70,21 +71,29 @@ function scanInstance(
   end: number,
   limits: ApiLimits,
 ): RegisterItem | undefined {
-  const serviceName = skipLabel(source, from, end, 1, limits.labelBytes);
-  const instanceId = skipLabel(source, serviceName, end, 2, limits.labelBytes);
-  const host = skipText(source, instanceId, end, 3, limits.instanceIdBytes, ID_CHAR);
-  const port = skipText(source, host, end, 4, limits.hostBytes);
-  const metadata = skipNumber(source, port, end, 5, 1, MAX_PORT);
+  const serviceName = skipLabel(source, from, end, FIELD.namespace, limits.labelBytes);
+  const instanceId = skipLabel(source, serviceName, end, FIELD.service_name, limits.labelBytes);
+  const host = skipText(
+    source,
+    instanceId,
+    end,
+    FIELD.instance_id,
+    limits.instanceIdBytes,
+    ID_CHAR,
+  );
+  const port = skipText(source, host, end, FIELD.host, limits.hostBytes);
+  const metadata = skipNumber(source, port, end, FIELD.port, 1, MAX_PORT);
   if (instanceId === serviceName || host === instanceId || port === host || metadata === port) {
     return undefined;
   }
   const tags = skipPairs(source, metadata, end, limits);
   const version = skipTags(source, tags, end, limits);
-  const region = skipText(source, version, end, 9, limits.versionBytes);
-  const zone = skipText(source, region, end, 10, limits.regionBytes);
-  const weight = skipText(source, zone, end, 11, limits.zoneBytes);
-  const ttl = skipNumber(source, weight, end, 12, 1, limits.weight);
-  if (skipNumber(source, ttl, end, 15, limits.ttlMinMs, limits.ttlMaxMs) !== end) return undefined;
+  const region = skipText(source, version, end, FIELD.version, limits.versionBytes);
+  const zone = skipText(source, region, end, FIELD.region, limits.regionBytes);
+  const weight = skipText(source, zone, end, FIELD.zone, limits.zoneBytes);
+  const ttl = skipNumber(source, weight, end, FIELD.weight, 1, limits.weight);
+  if (skipNumber(source, ttl, end, FIELD.ttl_ms, limits.ttlMinMs, limits.ttlMaxMs) !== end)
+    return undefined;
   const offsets = { from, serviceName, instanceId, host, port, metadata, tags, weight, ttl, end };
   return itemAt(source, offsets, limits);
 }
@@ -182,7 +191,7 @@ const tagOffsets: number[] = [];
 function skipPairs(source: Buffer, from: number, end: number, limits: ApiLimits): number {
   pairs.length = 0;
   let at = from;
-  while (at >= 0 && at < end && source[at] === bytesTag(7)) {
+  while (at >= 0 && at < end && source[at] === bytesTag(FIELD.metadata)) {
     const key = at + 2;
     const value =
       source[key] === bytesTag(1) ? endOfText(source, key + 1, limits.metadataKeyBytes) : FALLBACK;
@@ -199,8 +208,8 @@ function skipPairs(source: Buffer, from: number, end: number, limits: ApiLimits)
 function skipTags(source: Buffer, from: number, end: number, limits: ApiLimits): number {
   tagOffsets.length = 0;
   let at = from;
-  while (at >= 0 && at < end && source[at] === bytesTag(8)) {
-    const next = skipText(source, at, end, 8, limits.tagBytes);
+  while (at >= 0 && at < end && source[at] === bytesTag(FIELD.tags)) {
+    const next = skipText(source, at, end, FIELD.tags, limits.tagBytes);
     for (const other of tagOffsets) {
       if (compareTexts(source, other + 1, at + 1) === 0) return FALLBACK;
     }
@@ -242,9 +251,9 @@ function bodyOf(source: Buffer, offsets: FieldOffsets, limits: ApiLimits): Uint8
   at = copy(source, from, metadata, body, at);
   for (const pair of pairs) at = copy(source, pair, pair + 2 + (source[pair + 1] ?? 0), body, at);
   at = copy(source, tags, ttl, body, at);
-  at = writeNumber(body, at, 12, addedWeight);
+  at = writeNumber(body, at, FIELD.weight, addedWeight);
   at = copy(source, ttl, end, body, at);
-  writeNumber(body, at, 15, addedTtlMs);
+  writeNumber(body, at, FIELD.ttl_ms, addedTtlMs);
   return body;
 }
 

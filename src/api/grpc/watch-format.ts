@@ -3,6 +3,7 @@
 import protobuf from 'protobufjs/minimal.js';
 import type { ProjectedChange, WatchFormat, WatchMessage } from '../../core/ports/watch-hub.ts';
 import { frameParts } from '../../shared/net/grpc/message-reader.ts';
+import { INSTANCE_FIELD as FIELD } from '../../shared/model/instance/instance-fields.ts';
 import { withValidText } from '../../core/registry/index.ts';
 import { putVarint, varintSize } from './encode.ts';
 import { bytesTag, varintTag } from '../validation/wire-reader.ts';
@@ -40,9 +41,9 @@ function writeIdentity(
   change: Extract<ProjectedChange, { kind: 'remove' }>,
 ): void {
   const instance = content.fork();
-  instance.uint32(bytesTag(1)).string(change.namespace);
-  instance.uint32(bytesTag(2)).string(change.serviceName);
-  instance.uint32(bytesTag(3)).string(change.instanceId);
+  instance.uint32(bytesTag(FIELD.namespace)).string(change.namespace);
+  instance.uint32(bytesTag(FIELD.service_name)).string(change.serviceName);
+  instance.uint32(bytesTag(FIELD.instance_id)).string(change.instanceId);
   instance.ldelim();
 }
 

@@ -2,7 +2,8 @@
 // other modules in this folder turn them into commands and selectors.
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import type { RegisterItem } from '../../core/registry/index.ts';
-import type { CamelCase, Protos } from '../../shared/schema/messages.ts';
+import type { Protos } from '../../shared/schema/messages.ts';
+import type { CamelCase } from '../../shared/text/camel-case.ts';
 import type { InstanceInput } from '../../shared/model/instance/instance-rules.ts';
 
 /**

@@ -15,7 +15,7 @@ import {
   type CheckKind,
   KIND_NAMES,
 } from '../../shared/model/instance/check-fields.ts';
-import type { CamelCase } from '../../shared/schema/messages.ts';
+import type { CamelCase } from '../../shared/text/camel-case.ts';
 import { parseLeniently } from '../../shared/model/instance/check-text.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 

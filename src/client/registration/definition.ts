@@ -14,6 +14,7 @@ import {
   defaultInstanceId,
   MAX_WEIGHT,
 } from '../../shared/model/instance/defaults.ts';
+import { TEXT_FIELDS } from '../../shared/model/instance/instance-fields.ts';
 
 export type { Check };
 
@@ -92,8 +93,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
   const { host = bound.host } = definition;
   const port = parsePort('port', definition.port ?? bound.port);
   const address = { service_name: validService(service), host, port };
-  const { check = [], status, metadata = {}, tags = [], version = '' } = definition;
-  const { region = '', zone = '', weight = 0, ports = {} } = definition;
+  const { check = [], status, metadata = {}, tags = [], weight = 0, ports = {} } = definition;
   if (definition.weight === 0) {
     process.emitWarning(`rollcall: weight: ${ZERO_WEIGHT_WARNING}`, {
       code: 'ROLLCALL_ZERO_WEIGHT',
@@ -108,9 +108,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
     instance_id: definition.id ?? defaultInstanceId(address, random),
     host,
     port,
-    version,
-    region,
-    zone,
+    ...Object.fromEntries(TEXT_FIELDS.map(({ name, key }) => [name, definition[key] ?? ''])),
     weight: parseInteger('weight', weight, 0, MAX_WEIGHT),
     metadata: { ...metadata },
     tags: [...tags],

@@ -1,6 +1,7 @@
 // The registration half of a client: registers the application's servers and keeps them registered.
 import type { Server } from 'node:net';
 import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
+import { TEXT_FIELDS } from '../../shared/model/instance/instance-fields.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
@@ -35,6 +36,10 @@ export interface ProviderParts {
 const RETRY_MS = 1000;
 /** How long `close` waits for the work of `runActive`, which may itself be waiting for `close`. */
 const CLOSE_WAIT_MS = 25_000;
+const TEXT_OPTIONS = Object.fromEntries(TEXT_FIELDS.map(({ key }) => [key, true])) as Record<
+  (typeof TEXT_FIELDS)[number]['key'],
+  true
+>;
 const INSTANCE_OPTIONS = {
   id: true,
   host: true,
@@ -42,9 +47,7 @@ const INSTANCE_OPTIONS = {
   check: true,
   metadata: true,
   tags: true,
-  version: true,
-  region: true,
-  zone: true,
+  ...TEXT_OPTIONS,
   weight: true,
   ports: true,
   ttlMs: true,

@@ -2,6 +2,7 @@
 import { instanceAddress } from '../../shared/net/address/address.ts';
 import { AGENT_MAINTENANCE } from '../../shared/model/condition.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
+import { INSTANCE_FIELDS } from '../../shared/model/instance/instance-fields.ts';
 import {
   decodeInstance,
   type DecodedInstance,
@@ -74,18 +75,11 @@ function stateChanges(before: InstanceRecord, after: InstanceRecord): readonly s
   return parts;
 }
 
-const SCALAR_FIELDS = [
-  'version',
-  'region',
-  'zone',
-  'weight',
-  'ttlMs',
-  'deregisterAfterMs',
-] as const;
-const API_FIELD_NAMES: Readonly<Record<string, string>> = {
-  ttlMs: 'ttl_ms',
-  deregisterAfterMs: 'deregister_after_ms',
-};
+const SCALAR_FIELDS = INSTANCE_FIELDS.flatMap((row) =>
+  !row.isState && (row.type === 'text' || row.type === 'count' || row.type === 'milliseconds')
+    ? [row]
+    : [],
+);
 
 function fieldChanges(before: DecodedInstance, after: DecodedInstance): readonly string[] {
   const parts: string[] = [];
@@ -93,8 +87,8 @@ function fieldChanges(before: DecodedInstance, after: DecodedInstance): readonly
     if (oldValue !== newValue) parts.push(`${what} ${display(newValue)}, was ${display(oldValue)}`);
   };
   compare('address', `${before.host}:${before.port}`, `${after.host}:${after.port}`);
-  for (const field of SCALAR_FIELDS) {
-    compare(API_FIELD_NAMES[field] ?? field, String(before[field]), String(after[field]));
+  for (const { name, key } of SCALAR_FIELDS) {
+    compare(name, String(before[key] ?? ''), String(after[key] ?? ''));
   }
   if (Boolean(before.permanent) !== Boolean(after.permanent)) {
     parts.push(after.permanent === true ? 'made permanent' : 'no longer permanent');

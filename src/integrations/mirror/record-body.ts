@@ -4,28 +4,13 @@
 import { MIRROR_KEY } from '../../shared/model/mirror-status.ts';
 import { clientConstructors } from '../../shared/schema/clients.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
+import {
+  INSTANCE_FIELD as FIELD,
+  MIRRORED_FIELDS,
+  ORIGIN_FIELD,
+} from '../../shared/model/instance/instance-fields.ts';
 import type { Lifecycle, RecordFields } from './source.ts';
 
-/** The field numbers of Instance. */
-const FIELD = {
-  namespace: 1,
-  service: 2,
-  id: 3,
-  host: 4,
-  port: 5,
-  metadata: 7,
-  tags: 8,
-  version: 9,
-  region: 10,
-  zone: 11,
-  weight: 12,
-  ports: 13,
-  checks: 14,
-  ttlMs: 15,
-  lifecycle: 22,
-  permanent: 25,
-  origin: 26,
-} as const;
 /** The field numbers of HealthCheck. */
 const CHECK = { name: 1, reported: 9, initialStatus: 10 } as const;
 const CHECK_STATUSES = ['CHECK_STATUS_UNSPECIFIED', 'PASSING', 'WARNING', 'CRITICAL'];
@@ -41,32 +26,44 @@ const bytes = (field: number, value: string): string =>
   varint((field << 3) | 2) + varint(value.length) + value;
 const text = (field: number, value: string): string =>
   bytes(field, NON_ASCII.test(value) ? Buffer.from(value).toString('latin1') : value);
-const pair = (key: string, value: string): string =>
-  bytes(FIELD.metadata, text(1, key) + text(2, value));
+const pair = (field: number, key: string, value: string): string =>
+  bytes(field, text(1, key) + text(2, value));
+
+/** The encoder for each type in the field table that a mirrored field may have. */
+const ENCODERS = {
+  text,
+  name: text,
+  host: text,
+  port: uint,
+  count: uint,
+  milliseconds: uint,
+  boolean: (field: number) => uint(field, 1),
+  textList: (field: number, values: readonly string[]) =>
+    values.map((value) => text(field, value)).join(''),
+  textMap: (field: number, map: Readonly<Record<string, string>>) =>
+    Object.keys(map)
+      .toSorted()
+      .map((key) => (key === MIRROR_KEY ? '' : pair(field, key, map[key] ?? '')))
+      .join(''),
+  portMap: (field: number, map: Readonly<Record<string, number>>) =>
+    Object.keys(map)
+      .toSorted()
+      .map((key) => bytes(field, text(1, key) + uint(2, map[key] ?? 0)))
+      .join(''),
+};
+
+/** The namespace is part of a record's key instead. */
+const MIRRORED = MIRRORED_FIELDS.flatMap((row) =>
+  row.name === 'namespace' ? [] : [{ ...row, encode: ENCODERS[row.type] }],
+);
 
 /** Omits the ownership key, which `encodeBatch` adds. A TTL of 0 makes the record permanent. */
 export function encodeBody(fields: RecordFields, ttlMs: number): string {
-  const { metadata, ports } = fields;
-  const parts = [
-    fields.service_name,
-    ' ',
-    text(FIELD.host, fields.host),
-    uint(FIELD.port, fields.port),
-  ];
-  for (const key of Object.keys(metadata).toSorted()) {
-    if (key !== MIRROR_KEY) parts.push(pair(key, metadata[key] ?? ''));
+  const parts = [fields.service_name, ' '];
+  for (const { name, number, encode } of MIRRORED) {
+    if (fields[name]) parts.push(encode(number, fields[name] as never));
   }
-  for (const tag of fields.tags) parts.push(text(FIELD.tags, tag));
-  for (const name of Object.keys(ports).toSorted()) {
-    parts.push(bytes(FIELD.ports, text(1, name) + uint(2, ports[name] ?? 0)));
-  }
-  parts.push(
-    text(FIELD.version, fields.version),
-    text(FIELD.region, fields.region),
-    text(FIELD.zone, fields.zone),
-    uint(FIELD.weight, fields.weight),
-    ttlMs === 0 ? permanentFields(fields) : uint(FIELD.ttlMs, ttlMs),
-  );
+  parts.push(ttlMs === 0 ? permanentFields(fields) : uint(FIELD.ttl_ms, ttlMs));
   return parts.join('');
 }
 
@@ -77,7 +74,8 @@ function permanentFields({ checks = [], origin }: RecordFields): string {
   });
   if (origin) {
     const { source, agent, details } = origin;
-    parts.push(bytes(FIELD.origin, text(1, source) + text(2, agent) + text(3, details)));
+    const names = text(ORIGIN_FIELD.source, source) + text(ORIGIN_FIELD.agent, agent);
+    parts.push(bytes(FIELD.origin, names + text(ORIGIN_FIELD.details, details)));
   }
   return parts.join('') + uint(FIELD.permanent, 1);
 }
@@ -101,13 +99,13 @@ export function encodeBatch(
   batch: readonly Registration[],
   requestId: string,
 ): Buffer {
-  const owner = pair(MIRROR_KEY, name);
+  const owner = pair(FIELD.metadata, MIRROR_KEY, name);
   const instances = batch.map(({ entry, desired: { body, lifecycle } }) => {
     const service = serviceOf(body);
     const names =
       text(FIELD.namespace, entry.namespace) +
-      text(FIELD.service, service) +
-      text(FIELD.id, entry.id);
+      text(FIELD.service_name, service) +
+      text(FIELD.instance_id, entry.id);
     const state = uint(FIELD.lifecycle, LIFECYCLES[lifecycle]);
     return bytes(1, names + body.slice(service.length + 1) + owner + state);
   });

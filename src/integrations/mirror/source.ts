@@ -1,23 +1,26 @@
 // The interface between the mirror engine and a source of instances. A source delivers a full
 // snapshot, incremental changes and proof of freshness.
 import { ClientError, type InstancesInUse } from '../../client/index.ts';
+import type { FieldName } from '../../shared/model/instance/instance-fields.ts';
+import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 
 export type Lifecycle = 'SERVING' | 'STARTING' | 'DRAINING';
 
-/** The fields of an instance that are mirrored, with their effective values. */
-export interface RecordFields {
+type Mirrored = {
+  readonly [Name in Exclude<FieldName<{ isMirrored: true }>, 'namespace'>]: Readonly<
+    Instance__Output[Name]
+  >;
+};
+
+/** The effective values of the mirrored fields. A source may omit those that have a level. */
+export type RecordFields = Omit<Mirrored, FieldName<{ level: number }>> &
+  Partial<Mirrored> &
+  OwnFields;
+
+interface OwnFields {
   /** The local name of the service. */
   readonly service_name: string;
-  readonly host: string;
-  readonly port: number;
-  readonly metadata: Readonly<Record<string, string>>;
-  readonly tags: readonly string[];
-  readonly version: string;
-  readonly region: string;
-  readonly zone: string;
-  readonly weight: number;
-  readonly ports: Readonly<Record<string, number>>;
   /** Only permanent records keep this field and `checks`. */
   readonly origin?: RecordOrigin | null;
   /** Registered as reported checks without a TTL. */

@@ -1,6 +1,7 @@
 // Types that look up messages and RPCs by name in the generated code, and `Message`, the
 // representation of a response inside the server.
 import type { MessageTypeDefinition, MethodDefinition } from '@grpc/proto-loader';
+import type { CamelCase } from '../text/camel-case.ts';
 import type { ProtoGrpcType as AccessPackage } from './gen/access.ts';
 import type { ProtoGrpcType as ClusterPackage } from './gen/cluster.ts';
 import type { ProtoGrpcType as HealthPackage } from './gen/health.ts';
@@ -35,10 +36,6 @@ export type Rpcs = {
     ? { request: Request; response: Response }
     : never;
 };
-
-export type CamelCase<Name> = Name extends `${infer Head}_${infer Tail}`
-  ? `${Head}${Capitalize<CamelCase<Tail>>}`
-  : Name;
 
 /**
  * A response as a handler returns it: camelCase names, 64-bit integers as numbers, enums as

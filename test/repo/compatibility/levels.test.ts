@@ -6,11 +6,16 @@ import * as levels from '../../../src/shared/model/command-levels.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 
 const page = readFileSync(join(repositoryRoot(), 'docs/reference/compatibility.md'), 'utf8');
-const rows = [
-  ...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \| [\da-f]{7} \| ([\da-f]{7,}) \|/gm),
-].map(([, level, release, final]) => ({ level: Number(level), release, final }));
+const rows = [...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \| (\w+) \| (\w+) \|/gm)].map(
+  ([, level, release, first, final]) => ({ level: Number(level), release, first, final }),
+);
 
-test('every command level is documented with its release and commit', () => {
+test('every command level is documented with its release and commits', () => {
+  // A commit cannot name itself, so the one that adds or changes a level may leave them open.
+  for (const { level, first, final } of rows) {
+    const commit = level === levels.NEWEST_LEVEL ? /^([\da-f]{7,}|pending)$/ : /^[\da-f]{7,}$/;
+    expect([first, final]).toEqual([expect.stringMatching(commit), expect.stringMatching(commit)]);
+  }
   expect(new Set(rows.map(({ level }) => level))).toEqual(new Set(Object.values(levels)));
   expect(rows).toHaveLength(levels.NEWEST_LEVEL);
 });
@@ -19,6 +24,7 @@ test("a released level is final in its release's commit", () => {
   const releases = [...page.matchAll(/^\| (0\.[1-9][\d.]+) \| ([\da-f]{7,}) \|$/gm)];
   const commits = new Map(releases.map(([, release, commit]) => [release, commit]));
   const released = rows.filter(({ release }) => commits.has(release));
+  expect(released.map(({ first }) => first)).not.toContain('pending');
   expect(released.map(({ final }) => final)).toEqual(
     released.map(({ release }) => commits.get(release)),
   );

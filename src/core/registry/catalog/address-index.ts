@@ -1,5 +1,6 @@
 // Finds the registered instances at a host and port. The keys are hashes, which need no memory of
 // their own, so callers must compare the addresses.
+import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { allPortsOf, type Body, hasNamedPorts } from '../instance/body-scan.ts';
 
 type Table<Entry> = Map<number, Entry | Set<Entry>>;
@@ -10,9 +11,6 @@ export interface AddressIndex<Entry> {
   readonly named: Table<Entry>;
 }
 
-/** Field numbers in rollcall.v1.Instance. */
-const HOST = 4;
-const PORT = 5;
 const FNV_PRIME = 0x01_00_01_93;
 
 /**
@@ -23,15 +21,15 @@ function addressHash({ encoded, bodyLength }: Body, port?: number): number {
   let hash = 0;
   for (let at = 0; at < bodyLength; ) {
     const key = encoded[at++] ?? 0;
-    if (key >>> 3 > PORT) break;
+    if (key >>> 3 > FIELD.port) break;
     let content = 0;
     for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
       byte = encoded[at++] ?? 0;
       content |= (byte & 0x7f) << shift;
     }
-    if (key >>> 3 === PORT) return Math.imul(hash ^ (port ?? content), FNV_PRIME) >> 1;
+    if (key >>> 3 === FIELD.port) return Math.imul(hash ^ (port ?? content), FNV_PRIME) >> 1;
     const end = Math.min(bodyLength, at + Math.max(0, content));
-    if (key >>> 3 === HOST)
+    if (key >>> 3 === FIELD.host)
       while (at < end) hash = Math.imul(hash ^ (encoded[at++] ?? 0), FNV_PRIME);
     at = end;
   }

@@ -5,7 +5,7 @@ import {
   parseDetails,
   repeatedTagBytes,
 } from '../../../shared/model/consul/details.ts';
-import type { InstanceBody } from '../../../shared/model/instance/instance-fields.ts';
+import type { InstanceBody } from '../../../shared/model/instance/instance-body.ts';
 import { type InstanceInput, parseBody } from '../../../shared/model/instance/instance-rules.ts';
 import type { RecordLimits } from '../../../shared/model/instance/record-limits.ts';
 import { invalidArgument } from '../../../shared/model/registry-error.ts';
@@ -42,10 +42,8 @@ export function parseInstance(
   const encoded = encodeBody(body);
   checkCount(path, encoded.length, 'bytes', limits.recordBytes);
   const { namespace, serviceName, instanceId, ttlMs } = body;
-  // Hot path: most instances have a TTL and nothing else to summarize.
   checkRepeatedTags(`${path}.tags`, body, limits.recordBytes - encoded.length, limits);
-  const isPlain = ttlMs > 0 && body.checks.length === 0 && body.origin === undefined;
-  const summary = isPlain ? undefined : summarizeBody(body);
+  const summary = summarizeBody(body);
   return { namespace, serviceName, instanceId, lifecycle, ttlMs, body: encoded, ...summary };
 }
 

@@ -6,6 +6,7 @@ import { isCopyId } from '../../../shared/model/copy-id.ts';
 import { activeId, CAMPAIGN_KEY, STANDBY_KEY } from '../../../shared/model/election.ts';
 import { RESTART_TIMEOUT_KEY, restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
 import { SUBSET_KEY } from '../../../shared/model/mirror-status.ts';
+import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { readMapEntry } from './protobuf-fields.ts';
 import type { InstanceRecord } from './types.ts';
 
@@ -81,16 +82,12 @@ export function scanBody(record: Body, visit: Visit, firstField = 0): void {
   }
 }
 
-/** METADATA, TAGS, PORT and PORTS are field numbers in rollcall.v1.Instance. */
-const METADATA = 7;
-const TAGS = 8;
-
 export function tagsOf(record: InstanceRecord): readonly string[] {
   const tags: string[] = [];
   scanBody(record, (field, start, end) => {
-    if (field === TAGS)
+    if (field === FIELD.tags)
       tags.push(protobuf.util.utf8.read(record.encoded, start, end).toWellFormed());
-    return field <= TAGS;
+    return field <= FIELD.tags;
   });
   return tags;
 }
@@ -105,14 +102,14 @@ function findMetadata(record: Body, key: string): Uint8Array | undefined {
   const { encoded } = record;
   let found: Uint8Array | undefined;
   const visit: Visit = (field, start, end) => {
-    if (field === METADATA && encoded[start + 1] === key.length) {
+    if (field === FIELD.metadata && encoded[start + 1] === key.length) {
       let at = 0;
       while (at < key.length && encoded[start + 2 + at] === key.charCodeAt(at)) at++;
       if (at === key.length) found = encoded.subarray(start + 2 + at, end);
     }
-    return found === undefined && field <= METADATA;
+    return found === undefined && field <= FIELD.metadata;
   };
-  scanBody(record, visit, METADATA);
+  scanBody(record, visit, FIELD.metadata);
   return found;
 }
 
@@ -154,9 +151,6 @@ export const isOutsiderRecord = (record: InstanceRecord): boolean =>
   !isElectionLease(record) &&
   metadataValueOf(record, STANDBY_KEY) !== record.instanceId;
 
-const VERSION = 9;
-const ZONE = 11;
-
 function textOf(record: InstanceRecord, wanted: number): string {
   let text = '';
   const visit: Visit = (field, start, end) => {
@@ -167,18 +161,14 @@ function textOf(record: InstanceRecord, wanted: number): string {
   return text;
 }
 
-export const versionOf = (record: InstanceRecord): string => textOf(record, VERSION);
-export const zoneOf = (record: InstanceRecord): string => textOf(record, ZONE);
+export const versionOf = (record: InstanceRecord): string => textOf(record, FIELD.version);
+export const zoneOf = (record: InstanceRecord): string => textOf(record, FIELD.zone);
 
 export interface Ports {
   readonly port: number;
   /** Additional named ports. */
   readonly ports: ReadonlyMap<string, number>;
 }
-
-const PORT = 5;
-const WEIGHT = 12;
-const PORTS = 13;
 
 /** The value of a varint field, or the length of another one; undefined if it is absent. */
 function peekField(body: Body, field: number): number | undefined {
@@ -189,12 +179,13 @@ function peekField(body: Body, field: number): number | undefined {
     : undefined;
 }
 
-export const hasNamedPorts = (record: Body): boolean => peekField(record, PORTS) !== undefined;
+export const hasNamedPorts = (record: Body): boolean =>
+  peekField(record, FIELD.ports) !== undefined;
 
-export const mainPortOf = (record: Body): number => peekField(record, PORT) ?? 0;
+export const mainPortOf = (record: Body): number => peekField(record, FIELD.port) ?? 0;
 
 /** The weight in the client's body, regardless of any split. */
-export const registeredWeightOf = (record: Body): number => peekField(record, WEIGHT) ?? 0;
+export const registeredWeightOf = (record: Body): number => peekField(record, FIELD.weight) ?? 0;
 
 export function portsOf({ encoded, bodyLength }: Body): Ports {
   const reader = protobuf.Reader.create(encoded.subarray(0, bodyLength));
@@ -202,9 +193,9 @@ export function portsOf({ encoded, bodyLength }: Body): Ports {
   let port = 0;
   while (reader.pos < reader.len) {
     const key = reader.uint32();
-    if (key >>> 3 > PORTS) break;
-    if (key >>> 3 === PORT) port = reader.uint32();
-    else if (key >>> 3 === PORTS) readMapEntry(ports, reader, 0, () => reader.uint32());
+    if (key >>> 3 > FIELD.ports) break;
+    if (key >>> 3 === FIELD.port) port = reader.uint32();
+    else if (key >>> 3 === FIELD.ports) readMapEntry(ports, reader, 0, () => reader.uint32());
     else reader.skipType(key & 7);
   }
   return { port, ports };

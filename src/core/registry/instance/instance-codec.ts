@@ -4,12 +4,13 @@
 import protobuf from 'protobufjs/minimal.js';
 import { revision } from '../../../shared/lib/ids.ts';
 import type { Writable } from '../../../shared/lib/writable.ts';
+import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { remoteSubsetOf } from './body-scan.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { readCheck, writeCheck } from './check-codec.ts';
 import { encodeInstance, type RegistryFields } from './instance-writer.ts';
 import { lifecycleFromNumber } from './lifecycle.ts';
-import { ORIGIN, readOrigin, writeOrigin } from './origin-codec.ts';
+import { readOrigin, writeOrigin } from './origin-codec.ts';
 import {
   LENGTH_DELIMITED,
   readMapEntry,
@@ -37,9 +38,6 @@ export interface DecodedInstance extends InstanceBody, RegistryFields, RoutingFi
 
 type Reader = protobuf.Reader;
 
-/** Field number in rollcall.v1.Instance. */
-const CHECKS = 14;
-
 /** One writer serves all calls, because encoding is synchronous and never reentrant. */
 const writer = new ByteWriter();
 
@@ -56,26 +54,26 @@ export function metadataPair(key: string, value: string): Uint8Array {
  */
 export function encodeBody(body: InstanceBody): Uint8Array {
   writer.begin();
-  writeText(writer, 1, body.namespace);
-  writeText(writer, 2, body.serviceName);
-  writeText(writer, 3, body.instanceId);
-  writeText(writer, 4, body.host);
-  writeNumber(writer, 5, body.port);
-  writeMap(writer, 7, body.metadata, writeTextValue);
-  for (const label of body.tags) writer.uint32(tag(8, LENGTH_DELIMITED)).string(label);
-  writeText(writer, 9, body.version);
-  writeText(writer, 10, body.region);
-  writeText(writer, 11, body.zone);
-  writeNumber(writer, 12, body.weight);
-  writeMap(writer, 13, body.ports, writeNumberValue);
+  writeText(writer, FIELD.namespace, body.namespace);
+  writeText(writer, FIELD.service_name, body.serviceName);
+  writeText(writer, FIELD.instance_id, body.instanceId);
+  writeText(writer, FIELD.host, body.host);
+  writeNumber(writer, FIELD.port, body.port);
+  writeMap(writer, FIELD.metadata, body.metadata, writeTextValue);
+  for (const label of body.tags) writer.uint32(tag(FIELD.tags, LENGTH_DELIMITED)).string(label);
+  writeText(writer, FIELD.version, body.version);
+  writeText(writer, FIELD.region, body.region);
+  writeText(writer, FIELD.zone, body.zone);
+  writeNumber(writer, FIELD.weight, body.weight);
+  writeMap(writer, FIELD.ports, body.ports, writeNumberValue);
   for (const check of body.checks) {
-    const content = writer.uint32(tag(CHECKS, LENGTH_DELIMITED)).fork();
+    const content = writer.uint32(tag(FIELD.checks, LENGTH_DELIMITED)).fork();
     writeCheck(content, check);
     content.ldelim();
   }
-  writeNumber(writer, 15, body.ttlMs);
-  writeNumber(writer, 20, body.deregisterAfterMs);
-  writeNumber(writer, 25, body.permanent === true ? 1 : 0);
+  writeNumber(writer, FIELD.ttl_ms, body.ttlMs);
+  writeNumber(writer, FIELD.deregister_after_ms, body.deregisterAfterMs);
+  writeNumber(writer, FIELD.permanent, body.permanent === true ? 1 : 0);
   if (body.origin !== undefined) writeOrigin(writer, body.origin);
   return writer.finish(allocateTransient);
 }
@@ -111,7 +109,8 @@ export function decodeOrigin(encoded: Uint8Array): InstanceBody['origin'] {
     const start = reader.pos;
     const key = reader.uint32();
     reader.skipType(key & 7);
-    if (key >>> 3 === ORIGIN) return decode(encoded.subarray(start, reader.pos), false).origin;
+    if (key >>> 3 === FIELD.origin)
+      return decode(encoded.subarray(start, reader.pos), false).origin;
   }
   return undefined;
 }
@@ -150,7 +149,7 @@ function decode(encoded: Uint8Array, hasMetadata: boolean): DecodedInstance {
     const key = reader.uint32();
     const field = key >>> 3;
     const isRead =
-      (hasMetadata || field !== 7) &&
+      (hasMetadata || field !== FIELD.metadata) &&
       (readBodyField(draft, reader, field) || readRegistryField(draft, reader, field));
     if (!isRead) reader.skipType(key & 7);
   }
@@ -185,15 +184,17 @@ export function decodeEndpoint(encoded: Uint8Array): EndpointFields {
   while (reader.pos < reader.len) {
     const key = reader.uint32();
     const field = key >>> 3;
-    if (field === 3) fields.instanceId = reader.string();
-    else if (field === 4) fields.host = reader.string();
-    else if (field === 5) fields.port = reader.uint32();
-    else if (field === 6) fields.healthy = STATUS_BY_NUMBER[reader.uint32()] === 'healthy';
-    else if (field === 12) fields.weight = reader.uint32();
-    else if (field === 24) isSplit = reader.uint32() > 0;
-    else if (field === 28) fields.subset = reader.string();
-    else if (field === 7) metadataEnd = reader.skipType(key & 7).pos;
-    else if (field === 13) readMapEntry((ports ??= new Map()), reader, 0, () => reader.uint32());
+    if (field === FIELD.instance_id) fields.instanceId = reader.string();
+    else if (field === FIELD.host) fields.host = reader.string();
+    else if (field === FIELD.port) fields.port = reader.uint32();
+    else if (field === FIELD.status)
+      fields.healthy = STATUS_BY_NUMBER[reader.uint32()] === 'healthy';
+    else if (field === FIELD.weight) fields.weight = reader.uint32();
+    else if (field === FIELD.registered_weight) isSplit = reader.uint32() > 0;
+    else if (field === FIELD.subset) fields.subset = reader.string();
+    else if (field === FIELD.metadata) metadataEnd = reader.skipType(key & 7).pos;
+    else if (field === FIELD.ports)
+      readMapEntry((ports ??= new Map()), reader, 0, () => reader.uint32());
     else reader.skipType(key & 7);
   }
   // Before command level 16, subsets have no name and differ only in their weights.
@@ -220,9 +221,9 @@ export function decodeChecks(body: Uint8Array): {
   while (reader.pos < reader.len) {
     const start = reader.pos;
     const key = reader.uint32();
-    if (key >>> 3 === 4) fields.host = reader.string();
-    else if (key >>> 3 === 5) fields.port = reader.uint32();
-    else if (key >>> 3 !== CHECKS) reader.skipType(key & 7);
+    if (key >>> 3 === FIELD.host) fields.host = reader.string();
+    else if (key >>> 3 === FIELD.port) fields.port = reader.uint32();
+    else if (key >>> 3 !== FIELD.checks) reader.skipType(key & 7);
     else fields.checks.push({ check: readCheck(reader), bytes: body.subarray(start, reader.pos) });
   }
   return fields;
@@ -230,40 +231,41 @@ export function decodeChecks(body: Uint8Array): {
 
 /** Returns whether `field` is a client-supplied field and was read. */
 function readBodyField(draft: Draft, reader: Reader, field: number): boolean {
-  if (field === 1) draft.namespace = reader.string();
-  else if (field === 2) draft.serviceName = reader.string();
-  else if (field === 3) draft.instanceId = reader.string();
-  else if (field === 4) draft.host = reader.string();
-  else if (field === 5) draft.port = reader.uint32();
-  else if (field === 7) readMapEntry(draft.metadata, reader, '', () => reader.string());
-  else if (field === 8) draft.tags.push(reader.string());
-  else if (field === 9) draft.version = reader.string();
-  else if (field === 10) draft.region = reader.string();
-  else if (field === 11) draft.zone = reader.string();
-  else if (field === 12) draft.weight = reader.uint32();
-  else if (field === 13) readMapEntry(draft.ports, reader, 0, () => reader.uint32());
-  else if (field === CHECKS) draft.checks.push(readCheck(reader));
-  else if (field === 15) draft.ttlMs = reader.uint32();
-  else if (field === 20) draft.deregisterAfterMs = reader.uint32();
-  else if (field === 25) draft.permanent = reader.bool();
-  else if (field === ORIGIN) draft.origin = readOrigin(reader);
+  if (field === FIELD.namespace) draft.namespace = reader.string();
+  else if (field === FIELD.service_name) draft.serviceName = reader.string();
+  else if (field === FIELD.instance_id) draft.instanceId = reader.string();
+  else if (field === FIELD.host) draft.host = reader.string();
+  else if (field === FIELD.port) draft.port = reader.uint32();
+  else if (field === FIELD.metadata)
+    readMapEntry(draft.metadata, reader, '', () => reader.string());
+  else if (field === FIELD.tags) draft.tags.push(reader.string());
+  else if (field === FIELD.version) draft.version = reader.string();
+  else if (field === FIELD.region) draft.region = reader.string();
+  else if (field === FIELD.zone) draft.zone = reader.string();
+  else if (field === FIELD.weight) draft.weight = reader.uint32();
+  else if (field === FIELD.ports) readMapEntry(draft.ports, reader, 0, () => reader.uint32());
+  else if (field === FIELD.checks) draft.checks.push(readCheck(reader));
+  else if (field === FIELD.ttl_ms) draft.ttlMs = reader.uint32();
+  else if (field === FIELD.deregister_after_ms) draft.deregisterAfterMs = reader.uint32();
+  else if (field === FIELD.permanent) draft.permanent = reader.bool();
+  else if (field === FIELD.origin) draft.origin = readOrigin(reader);
   else return false;
   return true;
 }
 
 /** Returns whether `field` is a registry field and was read. */
 function readRegistryField(draft: Draft, reader: Reader, field: number): boolean {
-  if (field === 6) draft.status = STATUS_BY_NUMBER[reader.uint32()] ?? draft.status;
-  else if (field === 16) draft.generation = revision(readLong(reader.uint64()));
-  else if (field === 17) draft.revision = revision(readLong(reader.uint64()));
-  else if (field === 18) draft.registeredAtMs = readLong(reader.int64());
-  else if (field === 19) draft.lastHeartbeatMs = readLong(reader.int64());
-  else if (field === 21) draft.maintenance = reader.bool();
-  else if (field === 22) draft.lifecycle = lifecycleFromNumber(reader.uint32());
-  else if (field === 23) draft.copyOf = reader.string();
-  else if (field === 24) draft.registeredWeight = reader.uint32();
-  else if (field === 27) draft.condition = reader.string();
-  else if (field === 28) draft.subset = reader.string();
+  if (field === FIELD.status) draft.status = STATUS_BY_NUMBER[reader.uint32()] ?? draft.status;
+  else if (field === FIELD.generation) draft.generation = revision(readLong(reader.uint64()));
+  else if (field === FIELD.revision) draft.revision = revision(readLong(reader.uint64()));
+  else if (field === FIELD.registered_at_ms) draft.registeredAtMs = readLong(reader.int64());
+  else if (field === FIELD.last_heartbeat_ms) draft.lastHeartbeatMs = readLong(reader.int64());
+  else if (field === FIELD.maintenance) draft.maintenance = reader.bool();
+  else if (field === FIELD.lifecycle) draft.lifecycle = lifecycleFromNumber(reader.uint32());
+  else if (field === FIELD.copy_of) draft.copyOf = reader.string();
+  else if (field === FIELD.registered_weight) draft.registeredWeight = reader.uint32();
+  else if (field === FIELD.condition) draft.condition = reader.string();
+  else if (field === FIELD.subset) draft.subset = reader.string();
   else return false;
   return true;
 }

@@ -3,6 +3,7 @@
 // by msgpackr, which copy and allocate several times as much.
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { packView } from '../../../shared/msgpack/positional.ts';
+import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { LIFECYCLE_NUMBER } from './lifecycle.ts';
 import { LENGTH_DELIMITED, tag, VARINT } from './protobuf-fields.ts';
 import { allocateRecord } from './record-memory.ts';
@@ -91,16 +92,16 @@ export function writeStoredInstance(
 
 /** Writes the registry's fields into `trailer` and returns their length. */
 function buildTrailer(fields: RegistryFields, condition: string): number {
-  trailer[0] = tag(6, VARINT);
+  trailer[0] = tag(FIELD.status, VARINT);
   trailer[1] = STATUS_NUMBER[fields.status];
-  let at = trailerField(2, 16, fields.generation);
-  at = trailerField(at, 17, fields.revision);
-  at = trailerField(at, 18, fields.registeredAtMs);
-  at = trailerField(at, 19, fields.lastHeartbeatMs);
-  if (fields.maintenance) at = trailerField(at, 21, 1);
-  at = trailerField(at, 22, LIFECYCLE_NUMBER[fields.lifecycle]);
+  let at = trailerField(2, FIELD.generation, fields.generation);
+  at = trailerField(at, FIELD.revision, fields.revision);
+  at = trailerField(at, FIELD.registered_at_ms, fields.registeredAtMs);
+  at = trailerField(at, FIELD.last_heartbeat_ms, fields.lastHeartbeatMs);
+  if (fields.maintenance) at = trailerField(at, FIELD.maintenance, 1);
+  at = trailerField(at, FIELD.lifecycle, LIFECYCLE_NUMBER[fields.lifecycle]);
   if (condition === '') return at;
-  at = trailerField(at, 27, condition.length, LENGTH_DELIMITED);
+  at = trailerField(at, FIELD.condition, condition.length, LENGTH_DELIMITED);
   for (let index = 0; index < condition.length; index++)
     trailer[at++] = condition.charCodeAt(index);
   return at;

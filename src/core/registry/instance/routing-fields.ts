@@ -2,17 +2,10 @@
 // body and the registry's fields, so the body stays as registered. The last occurrence of a
 // protobuf field wins, so a weight here replaces the registered one for every reader.
 import protobuf from 'protobufjs/minimal.js';
+import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import type { InstanceRecord, Status } from './types.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { tag, VARINT, writeNumber, writeText } from './protobuf-fields.ts';
-
-/** Field numbers in rollcall.v1.Instance. The registry's fields start with the status. */
-const STATUS = 6;
-const WEIGHT = 12;
-const COPY_OF = 23;
-const REGISTERED_WEIGHT = 24;
-const CONDITION = 27;
-const SUBSET = 28;
 
 /** Indexed by the enum values in rollcall/v1/registry.proto. */
 export const STATUS_BY_NUMBER: readonly (Status | undefined)[] = [
@@ -42,16 +35,19 @@ const writer = new ByteWriter();
 /** Returns the body followed by the fields, as a view that the next call overwrites. */
 export function withRouting(body: Uint8Array, fields: RoutingFields): Uint8Array {
   writer.begin().raw(body);
-  writeNumber(writer, WEIGHT, fields.weight);
-  writeText(writer, COPY_OF, fields.copyOf);
-  writeNumber(writer, REGISTERED_WEIGHT, fields.registeredWeight);
-  writeText(writer, SUBSET, fields.subset);
+  writeNumber(writer, FIELD.weight, fields.weight);
+  writeText(writer, FIELD.copy_of, fields.copyOf);
+  writeNumber(writer, FIELD.registered_weight, fields.registeredWeight);
+  writeText(writer, FIELD.subset, fields.subset);
   return writer.view();
 }
 
-/** Whether the record is a copy, or has its weight set by a split. */
+/**
+ * Whether the record is a copy, or has its weight set by a split. The registry's fields start with
+ * the status.
+ */
 export const hasRouting = ({ encoded, bodyLength }: Encoded): boolean =>
-  encoded[bodyLength] !== tag(STATUS, VARINT);
+  encoded[bodyLength] !== tag(FIELD.status, VARINT);
 
 /**
  * Returns the weight that a split has set (0 if none), the status that clients see, and the offset
@@ -69,10 +65,10 @@ export function readRouting({ encoded, bodyLength }: Encoded): {
   for (;;) {
     const end = reader.pos;
     const key = reader.uint32();
-    if (key >>> 3 === STATUS)
+    if (key >>> 3 === FIELD.status)
       return { weight, subset, status: STATUS_BY_NUMBER[reader.uint32()], end };
-    if (key >>> 3 === WEIGHT) weight = reader.uint32();
-    else if (key >>> 3 === SUBSET) subset = reader.string();
+    if (key >>> 3 === FIELD.weight) weight = reader.uint32();
+    else if (key >>> 3 === FIELD.subset) subset = reader.string();
     else reader.skipType(key & 7);
   }
 }
@@ -82,7 +78,7 @@ export function readCondition({ encoded, bodyLength }: Encoded): string {
   const reader = new protobuf.Reader(encoded).skip(bodyLength);
   while (reader.pos < reader.len) {
     const key = reader.uint32();
-    if (key >>> 3 === CONDITION) return reader.string();
+    if (key >>> 3 === FIELD.condition) return reader.string();
     reader.skipType(key & 7);
   }
   return '';

@@ -3,7 +3,7 @@
 import type { Revision } from '../../../shared/lib/ids.ts';
 import type { CheckStatus } from '../../../shared/model/instance/stored-check.ts';
 
-export type { InstanceBody, Origin } from '../../../shared/model/instance/instance-fields.ts';
+export type { InstanceBody, Origin } from '../../../shared/model/instance/instance-body.ts';
 export type {
   CheckStatus,
   CheckTarget,

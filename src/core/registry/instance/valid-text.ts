@@ -2,6 +2,7 @@
 // they stay as they are, and are repaired when they are read.
 import protobuf from 'protobufjs/minimal.js';
 import { indexOfSurrogate, replaceSurrogates } from '../../../shared/text/surrogates.ts';
+import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { LENGTH_DELIMITED } from './protobuf-fields.ts';
 
 /** The nested messages of a message, by field number. */
@@ -9,8 +10,14 @@ interface Nested {
   readonly [field: number]: Nested;
 }
 
-/** In rollcall.v1.Instance: metadata, ports, checks with their targets and headers, and origin. */
-const INSTANCE: Nested = { 7: {}, 13: {}, 14: { 2: { 4: {} }, 3: {}, 4: {}, 9: {} }, 26: {} };
+/** A check has its target, and that of an HTTP check has headers. */
+const CHECK: Nested = { 2: { 4: {} }, 3: {}, 4: {}, 9: {} };
+const INSTANCE: Nested = {
+  [FIELD.metadata]: {},
+  [FIELD.ports]: {},
+  [FIELD.checks]: CHECK,
+  [FIELD.origin]: {},
+};
 
 /** Returns the encoded instance with U+FFFD for each lone surrogate. Never modifies its input. */
 export function withValidText(encoded: Uint8Array): Uint8Array {

@@ -12,7 +12,6 @@ import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import type { RegisterItem } from './command.ts';
 import type { InstanceBody } from '../instance/types.ts';
-import { camelCase } from '../../../shared/text/camel-case.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 import { levelOfCheck } from '../../../shared/model/instance/stored-check.ts';
 
@@ -28,8 +27,8 @@ export function summarizeBody(body: InstanceBody): Pick<RegisterItem, 'checks' |
   return level === 0 ? names : { level, ...names };
 }
 
-const NEWER_FIELDS = INSTANCE_FIELDS.flatMap(({ name, level }) =>
-  level ? [{ key: camelCase(name) as keyof InstanceBody, level }] : [],
+const NEWER_FIELDS = INSTANCE_FIELDS.flatMap(({ key, level }) =>
+  level ? [{ key: key as keyof InstanceBody, level }] : [],
 );
 
 /**

@@ -2,11 +2,9 @@
 // (`Holder`) in conflicts and replacements, and to track maintenance mode by address.
 import protobuf from 'protobufjs/minimal.js';
 import { isCopyId } from '../../../shared/model/copy-id.ts';
+import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import type { Holder } from './command.ts';
 import type { Change, InstanceRecord } from '../instance/types.ts';
-
-const HOST_FIELD = 4;
-const PORT_FIELD = 5;
 
 /** Decodes only the leading fields of the body, up to host and port. */
 export function holderOf(record: InstanceRecord): Holder {
@@ -21,9 +19,9 @@ export function hostAndPort(encoded: Uint8Array): Pick<Holder, 'host' | 'port'> 
   let port = 0;
   while (reader.pos < reader.len) {
     const key = reader.uint32();
-    if (key >>> 3 > PORT_FIELD) break;
-    if (key >>> 3 === HOST_FIELD) host = reader.string();
-    else if (key >>> 3 === PORT_FIELD) port = reader.uint32();
+    if (key >>> 3 > FIELD.port) break;
+    if (key >>> 3 === FIELD.host) host = reader.string();
+    else if (key >>> 3 === FIELD.port) port = reader.uint32();
     else reader.skipType(key & 7);
   }
   return { host, port };

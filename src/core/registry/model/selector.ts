@@ -1,5 +1,6 @@
 // Selectors filter instances for lists and watches. They test an instance's record, never the kind
 // of change that produced it.
+import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { sameBytes, scanBody, utf8, type Visit } from '../instance/body-scan.ts';
 import { compareBytewise } from '../instance/byte-order.ts';
 import { metadataPair } from '../instance/instance-codec.ts';
@@ -30,11 +31,6 @@ interface RequiredField {
   readonly content: Uint8Array;
 }
 
-const METADATA_FIELD = 7;
-const TAGS_FIELD = 8;
-const VERSION_FIELD = 9;
-const REGION_FIELD = 10;
-const ZONE_FIELD = 11;
 export const STATUSES: readonly Status[] = ['starting', 'healthy', 'unhealthy', 'draining'];
 
 /** Selects everything in a namespace, or in all namespaces with `*`. */
@@ -78,7 +74,7 @@ export function matchesAttributes(selector: Selector, record: InstanceRecord): b
   const last = wanted.at(-1);
   if (last === undefined) return true;
   // Only metadata and tags repeat.
-  const endField = last.field + Number(last.field <= TAGS_FIELD);
+  const endField = last.field + Number(last.field <= FIELD.tags);
   let found = 0;
   // A body never repeats a field with the same content, so counting matches is enough.
   const visit: Visit = (field, start, end) => {
@@ -99,14 +95,14 @@ export function compileSelector(selector: Selector): readonly RequiredField[] {
   if (known !== undefined) return known;
   const wanted: RequiredField[] = [];
   for (const [key, value] of selector.metadata) {
-    wanted.push({ field: METADATA_FIELD, content: metadataPair(key, value) });
+    wanted.push({ field: FIELD.metadata, content: metadataPair(key, value) });
   }
   for (const label of new Set(selector.tags))
-    wanted.push({ field: TAGS_FIELD, content: utf8(label) });
+    wanted.push({ field: FIELD.tags, content: utf8(label) });
   if (selector.version !== '')
-    wanted.push({ field: VERSION_FIELD, content: utf8(selector.version) });
-  if (selector.region !== '') wanted.push({ field: REGION_FIELD, content: utf8(selector.region) });
-  if (selector.zone !== '') wanted.push({ field: ZONE_FIELD, content: utf8(selector.zone) });
+    wanted.push({ field: FIELD.version, content: utf8(selector.version) });
+  if (selector.region !== '') wanted.push({ field: FIELD.region, content: utf8(selector.region) });
+  if (selector.zone !== '') wanted.push({ field: FIELD.zone, content: utf8(selector.zone) });
   // Sort in encoding order, so that a scan can stop early.
   wanted.sort((left, right) => left.field - right.field);
   wantedFields.set(selector, wanted);

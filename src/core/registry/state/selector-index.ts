@@ -2,15 +2,12 @@
 // is filed under its rarest condition. The order of the results depends only on the definitions and
 // the record, because it decides which definition gets the last free capacity.
 import { DATACENTER_KEY } from '../../../shared/model/mirror-status.ts';
+import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { hasMetadataKey, scanBody, utf8 } from '../instance/body-scan.ts';
 import { compileSelector } from '../model/selector.ts';
 import type { InstanceRecord } from '../instance/types.ts';
 import { type Definition, skipsRemote } from '../model/definition.ts';
 
-/** Field numbers in rollcall.v1.Instance. */
-const SERVICE_NAME = 2;
-const METADATA = 7;
-const PORTS = 13;
 /** The hash of the condition that an instance is not from another data centre. */
 const LOCAL = -1;
 
@@ -31,9 +28,12 @@ export function conditionsOf({ selector, ports }: Definition): Conditions | unde
   if (selector === undefined) return undefined;
   const allOf = compileSelector(selector).map(({ field, content }) => hashField(field, content));
   const targetName = ports[0]?.targetName ?? '';
-  if (targetName !== '') allOf.push(hashField(PORTS, utf8(targetName)));
+  if (targetName !== '') allOf.push(hashField(FIELD.ports, utf8(targetName)));
   if (skipsRemote(selector)) allOf.push(LOCAL);
-  return { anyOf: selector.services.map((name) => hashField(SERVICE_NAME, utf8(name))), allOf };
+  return {
+    anyOf: selector.services.map((name) => hashField(FIELD.service_name, utf8(name))),
+    allOf,
+  };
 }
 
 /** The hashes of the conditions that a record meets. */
@@ -42,12 +42,12 @@ function hashesOf(record: InstanceRecord): ReadonlySet<number> {
   const hashes = new Set<number>();
   scanBody(record, (field, start, end) => {
     // A named port is a map entry: one byte of tag, one of length, the name, and the number.
-    if (field === PORTS) {
+    if (field === FIELD.ports) {
       hashes.add(hashField(field, encoded, start + 2, start + 2 + (encoded[start + 1] ?? 0)));
-    } else if (field === SERVICE_NAME || (field >= METADATA && field < PORTS)) {
+    } else if (field === FIELD.service_name || (field >= FIELD.metadata && field < FIELD.ports)) {
       hashes.add(hashField(field, encoded, start, end));
     }
-    return field <= PORTS;
+    return field <= FIELD.ports;
   });
   if (!hasMetadataKey(record, DATACENTER_KEY)) hashes.add(LOCAL);
   return hashes;

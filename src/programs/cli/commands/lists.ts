@@ -31,6 +31,7 @@ import { jsonLine } from '../output/json-output.ts';
 import { checkRevision, revisionOption } from '../options/revision-option.ts';
 import { formatColumns } from '../output/table.ts';
 import { printable } from '../../../shared/text/printable.ts';
+import { TEXT_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 import {
   consistencyOption,
   type ReadFlags,
@@ -334,9 +335,7 @@ function instanceDetails(
     ['ports', formatPairs(instance.ports)],
     ['status', statusText(instance)],
     ['lifecycle', instance.lifecycle.toLowerCase()],
-    ['version', instance.version],
-    ['zone', instance.zone],
-    ['region', instance.region],
+    ...TEXT_FIELDS.map(({ name }) => [name.replaceAll('_', ' '), instance[name]] as const),
     ['weight', weightText(instance)],
     ['tags', instance.tags.join(',')],
     ['metadata', formatPairs(instance.metadata)],

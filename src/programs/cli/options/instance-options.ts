@@ -21,7 +21,7 @@ import {
 } from './instance-input.ts';
 import { camelCase } from '../../../shared/text/camel-case.ts';
 import { CHECK_FIELDS } from '../../../shared/model/instance/check-fields.ts';
-import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
+import { INSTANCE_FIELDS, TEXT_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 
 /** Instances are described either by flags or by --file. */
 export interface InstanceSourceFlags extends InstanceFlags {
@@ -56,10 +56,9 @@ export function addInstanceOptions(command: Command, hostHelp: string): Command 
       '--named-port <name=port>',
       'additional named port, such as admin=9000; may be repeated',
       collect,
-    )
-    .option('--zone <zone>', 'availability zone of the instance')
-    .option('--region <region>', 'region of the instance')
-    .option('--service-version <version>', 'version of the service; also --version')
+    );
+  for (const { name, flag, help } of TEXT_FIELDS) command.option(`${flag} <${name}>`, help);
+  command
     .option('--weight <n>', 'load balancing weight (default: 100)', parseWeight)
     .option(
       '--ttl-ms <n>',

@@ -1,4 +1,5 @@
 // The /v1 responses that the console reads, derived from the generated types.
+import type { FieldName } from '../../../shared/model/instance/instance-fields.ts';
 import type { Definition__Output } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
 import type { ExplainResponse__Output } from '../../../shared/schema/gen/rollcall/v1/ExplainResponse.ts';
 import type { GetInstanceResponse__Output } from '../../../shared/schema/gen/rollcall/v1/GetInstanceResponse.ts';
@@ -43,8 +44,7 @@ type AddedToInstance =
   | 'subset'
   | 'copy_of'
   | 'registered_weight'
-  | 'permanent'
-  | 'origin';
+  | FieldName<{ level: number }>;
 
 export type Instance = Json<Instance__Output>;
 export type Status = Instance['status'];

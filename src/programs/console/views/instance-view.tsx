@@ -1,5 +1,6 @@
 // The instance view: address, status with its explanation, metadata and permitted actions.
 import { instanceAddress } from '../../../shared/net/address/address.ts';
+import { TEXT_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 import type { ComponentChildren, VNode } from 'preact';
 import type { Session } from '../api-client/session.ts';
 import type { Entry } from '../model/group.ts';
@@ -125,8 +126,11 @@ const Facts = ({ entry: { instance }, fetched }: FactsProps): VNode => (
       <Fact name="Registered">
         <Timestamp ms={instance.registered_at_ms} />
       </Fact>
-      <Fact name="Version">{instance.version || '—'}</Fact>
-      <Fact name="Zone">{[instance.region, instance.zone].filter(Boolean).join(' / ') || '—'}</Fact>
+      {TEXT_FIELDS.map(({ name }) => (
+        <Fact key={name} name={name.charAt(0).toUpperCase() + name.slice(1).replaceAll('_', ' ')}>
+          {instance[name] || '—'}
+        </Fact>
+      ))}
       <Fact name="Weight">
         {instance.weight}
         {instance.registered_weight ? ` (registered ${instance.registered_weight})` : ''}

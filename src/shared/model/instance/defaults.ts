@@ -2,7 +2,7 @@
 import type { Writable } from '../../lib/writable.ts';
 import { DEFAULT_NAMESPACE } from '../label.ts';
 import type { Protos } from '../../schema/messages.ts';
-import type { InstanceBody } from './instance-fields.ts';
+import type { InstanceBody } from './instance-body.ts';
 import type { RecordLimits } from './record-limits.ts';
 import type { HealthCheck } from './stored-check.ts';
 

@@ -16,7 +16,8 @@ import {
 } from '../values/text.ts';
 import { checkMax, checkTtl, type HealthCheckInput, parseChecks } from './check-rules.ts';
 import { type RequestedBody, withDefaults } from './defaults.ts';
-import type { InstanceBody, Origin } from './instance-fields.ts';
+import type { InstanceBody, Origin } from './instance-body.ts';
+import { TEXT_FIELDS } from './instance-fields.ts';
 import type { RecordLimits } from './record-limits.ts';
 import type { HealthCheck } from './stored-check.ts';
 import { problemOf } from '../error-catalogue.ts';
@@ -42,9 +43,10 @@ export function parseBody(path: string, input: BodyInput, limits: RecordLimits):
     keyBytes: limits.metadataKeyBytes,
     valueBytes: limits.metadataValueBytes,
   });
-  checkText(`${path}.version`, input.version, limits.versionBytes);
-  checkText(`${path}.region`, input.region, limits.regionBytes);
-  checkText(`${path}.zone`, input.zone, limits.zoneBytes);
+  for (const { name, key, maxBytes } of TEXT_FIELDS) {
+    const limit = typeof maxBytes === 'number' ? maxBytes : limits[maxBytes];
+    checkText(`${path}.${name}`, input[key] ?? '', limit);
+  }
   checkNamedPorts(`${path}.ports`, input.ports, limits);
   const checks = parseChecks(`${path}.checks`, input.checks, limits);
   checkCombination(path, input, checks);

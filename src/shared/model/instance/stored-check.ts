@@ -1,5 +1,6 @@
 // A health check as nodes hold it: camelCase names, and the oneof as `target`.
-import type { CamelCase, Protos } from '../../schema/messages.ts';
+import type { Protos } from '../../schema/messages.ts';
+import type { CamelCase } from '../../text/camel-case.ts';
 import {
   byPart,
   CHECK_KINDS,

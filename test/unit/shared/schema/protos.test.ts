@@ -5,6 +5,10 @@ import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { protoDirectory } from '../../../../src/shared/schema/protos.ts';
 import { publicProtos } from '../../../support/public-protos.ts';
 import { serviceNames } from '../../../../src/shared/schema/service-names.ts';
+import {
+  INSTANCE_FIELD,
+  ORIGIN_FIELD,
+} from '../../../../src/shared/model/instance/instance-fields.ts';
 import { rawService } from '../../../support/raw-service.ts';
 
 interface Descriptor {
@@ -53,37 +57,12 @@ describe('the proto folder', () => {
     expect(Object.keys(rawService(serviceNames.health))).toEqual(['Check', 'List', 'Watch']);
   });
 
+  test('agrees with the field table about the numbers of an instance', () => {
+    expect(INSTANCE_FIELD).toEqual(numbersOf('Instance'));
+    expect(ORIGIN_FIELD).toEqual(numbersOf('Origin'));
+  });
+
   test('keeps the field numbers that external clients depend on', () => {
-    expect(numbersOf('Instance')).toEqual({
-      namespace: 1,
-      service_name: 2,
-      instance_id: 3,
-      host: 4,
-      port: 5,
-      status: 6,
-      metadata: 7,
-      tags: 8,
-      version: 9,
-      region: 10,
-      zone: 11,
-      weight: 12,
-      ports: 13,
-      checks: 14,
-      ttl_ms: 15,
-      generation: 16,
-      revision: 17,
-      registered_at_ms: 18,
-      last_heartbeat_ms: 19,
-      deregister_after_ms: 20,
-      maintenance: 21,
-      lifecycle: 22,
-      copy_of: 23,
-      condition: 27,
-      subset: 28,
-      registered_weight: 24,
-      permanent: 25,
-      origin: 26,
-    });
     expect(numbersOf('WatchResponse')).toEqual({
       revision: 1,
       resume_token: 2,
