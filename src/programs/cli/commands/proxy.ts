@@ -33,6 +33,7 @@ import {
   spreadOf,
   withClient,
 } from '../options/client-options.ts';
+import { groupOptions, PROXY_GROUPS } from '../options/help-groups.ts';
 import type { CliContext } from '../context.ts';
 import { explainNoPort, explainEmptyList } from '../output/empty-list-hint.ts';
 import { checkListeners } from '../../server/listen-check.ts';
@@ -124,6 +125,7 @@ export function addProxy(program: Command, context: CliContext): void {
     )
     .option('--zone <name>', 'prefer instances in this zone');
   addConnectionOptions(command);
+  groupOptions(command, PROXY_GROUPS);
   command.option(
     '--metrics <address>',
     'host:port on which to serve Prometheus metrics at /metrics',

@@ -17,6 +17,7 @@ import {
   withClient,
 } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
+import { groupOptions, RUN_GROUPS } from '../options/help-groups.ts';
 import { withDefaultTtl } from '../options/instance-input.ts';
 import {
   addInstanceOptions,
@@ -68,6 +69,7 @@ export function addRun(rootCommand: Command, context: CliContext): void {
     'IP address or host name (default: the local address used to reach the registry)',
   );
   addLifecycleOptions(command);
+  groupOptions(command, RUN_GROUPS);
   addClientOptions(command, { namespace: true }).action(
     (args: readonly string[], flags: RunFlags) => run(args, flags, context),
   );
@@ -79,12 +81,12 @@ function addLifecycleOptions(command: Command): void {
     .addOption(
       new Option(
         '--single',
-        'run the program on one host at a time, with ROLLCALL_FENCING_TOKEN, and stand by on the others, also after it exits; --port is optional, and the default TTL is 10s',
+        'keep one instance of the service active: start this command on several hosts, and one runs the program while the others stand by. The program gets ROLLCALL_FENCING_TOKEN. If it exits, this process becomes a standby. --port is optional, and the default TTL is 10s',
       ).conflicts(['ifAbsent', 'waitForSuccessor']),
     )
     .option(
       '--no-restart',
-      "with --single, exit instead of standing by: with the program's exit code when it ends by itself, or with 1 when its check fails",
+      "with --single, exit instead of becoming a standby. The exit code is the program's, or 1 if its check has failed",
     )
     .option('--if-absent', 'exit if the id is already in use, instead of taking it over')
     .addOption(

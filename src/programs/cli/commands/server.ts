@@ -4,6 +4,7 @@ import { loadConfig, type LoadedConfig } from '../../../shared/config/load-confi
 import { type Field, fields } from '../../../shared/config/fields.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { explicitFlags } from '../options/explicit-flags.ts';
+import { groupOptions, SERVER_GROUPS } from '../options/help-groups.ts';
 
 /**
  * For a setting with one of these units, --help shows the unit and the allowed range, because the
@@ -28,13 +29,12 @@ export function addServer(program: Command, context: CliContext): void {
     )
     .option('--config <file>', 'configuration file, YAML or JSON');
   for (const field of fields) {
-    command.optionsGroup(field.key.startsWith('limits.') ? 'Limits:' : 'Options:');
     const placeholder = field.notes.placeholder.toLowerCase();
     // The value of a boolean flag is optional and defaults to true.
     const value = placeholder === 'bool' ? ' [bool]' : ` <${placeholder}>`;
     command.option(`${field.flag}${value}`, describeField(field));
   }
-  command.action(async () => {
+  groupOptions(command, SERVER_GROUPS).action(async () => {
     const flags = explicitFlags(command);
     const load = (): LoadedConfig =>
       loadConfig({

@@ -5,7 +5,7 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 
 export const ALIAS_HELP =
   'Every command that takes a service accepts --service, and NAMESPACE/SERVICE. -f means --file.\n' +
-  'A duration with a unit needs no -ms in its flag, as in --ttl 30s.';
+  'Flags that end in -ms also take a unit: --ttl-ms 30000 is the same as --ttl 30s.';
 
 const ALIASES: ReadonlyMap<string, string> = new Map([
   ['-f', '--file'],
