@@ -99,6 +99,10 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     about: 'one active instance under faults, with PostgreSQL checking its token; needs root',
     isolation: async () => (await import('./e2e/faults/election/isolation.ts')).isolation(),
   },
+  eureka: {
+    scenarios: 'interop/spring/eureka.e2e.ts',
+    about: 'migration of Spring applications from Eureka and back, without a failed request',
+  },
   examples: {
     scenarios: 'interop/examples/examples.e2e.ts',
     about: 'the Node examples, with their dependencies',

@@ -19,8 +19,8 @@ jobs:
         stage: [
           seeds, definitions, tests, chaos, damage, traffic, election, upgrade, upgrade-releases, upgrade-early,
           mutants-raft, mutants-storage, mutants-reads, mutants-state, mutants-api,
-          deploy, matrix, operations, consul, clients, spring, proxies, containers, package, bench, soak,
-          overload]
+          deploy, matrix, operations, consul, clients, spring, eureka, proxies, containers, package, bench,
+          soak, overload]
     steps:
       - uses: actions/checkout@v7
         with:

@@ -21,6 +21,8 @@ export interface Release {
 export type Profile =
   | 'rollcall'
   | 'consul'
+  | 'eureka'
+  | 'eureka-server'
   | 'web'
   | 'callers'
   | 'factories'
@@ -49,6 +51,8 @@ const OPTIONAL_SOURCES: Readonly<Record<string, readonly Profile[]>> = {
   StorefrontGateway: ['storefront'],
   StorefrontService: ['apache'],
   HeldRequests: ['rollcall'],
+  EurekaServer: ['eureka-server'],
+  EurekaTransport: ['eureka', 'eureka-server'],
 };
 
 /** Builds those applications, or finds them in the cache. */
@@ -76,6 +80,8 @@ export async function buildApplication(
     writeFileSync(source('ServiceTls'), `package interop;\n${ofGuide}`);
     for (const [type, users] of Object.entries(OPTIONAL_SOURCES))
       if (!users.some((profile) => profiles.includes(profile))) rmSync(source(type));
+    for (const type of profiles.includes('rollcall') ? [] : ['ServiceTls', 'OtherExchanges'])
+      rmSync(source(type), { force: true });
     const pom = readFileSync(join(cwd, 'pom.xml'), 'utf8')
       .replace('BOOT_VERSION', boot)
       .replace('CLOUD_VERSION', cloud)

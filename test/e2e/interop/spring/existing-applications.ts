@@ -17,7 +17,7 @@ async function instancesOf({ admin }: Deployment) {
 }
 
 /** Responds to every request with this JSON. */
-async function serveJson(body: unknown): Promise<{ port: number } & Disposable> {
+export async function serveJson(body: unknown): Promise<{ port: number } & Disposable> {
   const server = createServer((_request, response) => {
     response.writeHead(200, { 'content-type': 'application/json', connection: 'close' });
     response.end(JSON.stringify(body));

@@ -13,17 +13,19 @@ import type { Deployment, Scenario } from './deployment.ts';
 /** Limits the rate of each loop. */
 const PACE_MS = 100;
 
+type Callers = Pick<Deployment, 'routes' | 'callers'>;
+
 export class Traffic implements AsyncDisposable {
   readonly failures: string[] = [];
   sent = 0;
   inFlight = 0;
-  readonly #deployment: Deployment;
+  readonly #deployment: Callers;
   readonly #served = new Set<string>();
   readonly #loops: readonly Promise<void>[];
   #isStopped = false;
 
   /** Runs one loop for each type of client and each duration of a request. */
-  constructor(deployment: Deployment, ...durationsMs: readonly number[]) {
+  constructor(deployment: Callers, ...durationsMs: readonly number[]) {
     this.#deployment = deployment;
     this.#loops = [...deployment.routes].flatMap(([type, url]) =>
       durationsMs.map((ms) => this.#loop(type, `${url}/work-${ms}`)),

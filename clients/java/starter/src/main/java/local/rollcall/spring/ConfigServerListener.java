@@ -1,11 +1,14 @@
 package local.rollcall.spring;
 
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.boot.context.event.ApplicationStartingEvent;
 import org.springframework.boot.context.event.SpringApplicationEvent;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 
 /** Offers the registry to Spring Cloud Config's client, which runs before any bean exists. */
 final class ConfigServerListener implements ApplicationListener<SpringApplicationEvent> {
@@ -34,12 +37,24 @@ final class ConfigServerListener implements ApplicationListener<SpringApplicatio
     Class<?> registry = getter.getReturnType();
     String name = registry.getPackageName() + ".BootstrapRegistry$InstanceSupplier";
     Class<?> supplier = Class.forName(name, true, registry.getClassLoader());
-    Object lookup = new ConfigServerLookup(() -> context);
-    registry
-        .getMethod("registerIfAbsent", Class.class, supplier)
-        .invoke(
-            getter.invoke(event),
-            Class.forName(LOOKUP),
-            supplier.getMethod("of", Object.class).invoke(null, lookup));
+    Object target = getter.invoke(event);
+    Class<?> type = Class.forName(LOOKUP);
+    var lookup = new ConfigServerLookup(() -> context);
+    // Another starter has registered its lookup before this event.
+    Object earlier =
+        registry.getMethod("getRegisteredInstanceSupplier", Class.class).invoke(target, type);
+    InvocationHandler combining =
+        (proxy, method, arguments) -> {
+          Object result = ReflectionUtils.invokeMethod(method, earlier, arguments);
+          return type.isInstance(result) ? lookup.before(result) : result;
+        };
+    Object own =
+        earlier == null
+            ? supplier.getMethod("of", Object.class).invoke(null, lookup)
+            : Proxy.newProxyInstance(
+                supplier.getClassLoader(), new Class<?>[] {supplier}, combining);
+    if (earlier == null || ClassUtils.isPresent(OtherProperties.EUREKA_STARTER, null)) {
+      registry.getMethod("register", Class.class, supplier).invoke(target, type, own);
+    }
   }
 }

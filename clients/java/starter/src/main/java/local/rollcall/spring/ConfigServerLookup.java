@@ -3,6 +3,7 @@ package local.rollcall.spring;
 import java.util.List;
 import java.util.function.Supplier;
 import local.rollcall.Rollcall;
+import local.rollcall.RollcallException;
 import org.apache.commons.logging.Log;
 import org.springframework.boot.context.properties.bind.AbstractBindHandler;
 import org.springframework.boot.context.properties.bind.BindContext;
@@ -48,6 +49,44 @@ record ConfigServerLookup(Supplier<ApplicationContext> context)
     return service.instances().stream()
         .<ServiceInstance>map(one -> new RollcallServiceInstance(serviceId, service, one))
         .toList();
+  }
+
+  /** Combines this with Eureka's lookup, whose type the caller must not load. */
+  Object before(Object eureka) {
+    return new WithEureka(this, (ConfigServerInstanceProvider.Function) eureka);
+  }
+
+  /** Prefers Rollcall during a migration. Without that property, it uses only Eureka. */
+  private record WithEureka(ConfigServerLookup own, ConfigServerInstanceProvider.Function eureka)
+      implements ConfigServerInstanceProvider.Function {
+    @Override
+    public List<ServiceInstance> apply(String serviceId) {
+      List<ServiceInstance> found = inRollcall(serviceId, null, null, null);
+      return found.isEmpty() ? eureka.apply(serviceId) : found;
+    }
+
+    @Override
+    public List<ServiceInstance> apply(
+        String serviceId, Binder binder, BindHandler handler, Log log) {
+      List<ServiceInstance> found = inRollcall(serviceId, binder, handler, log);
+      return found.isEmpty() ? eureka.apply(serviceId, binder, handler, log) : found;
+    }
+
+    private List<ServiceInstance> inRollcall(
+        String serviceId, Binder binder, BindHandler handler, Log log) {
+      ApplicationContext started = own.context.get();
+      Binder current = started == null ? binder : Binder.get(started.getEnvironment());
+      try {
+        return current != null && EurekaProperties.isEnabled(current)
+            ? own.apply(serviceId, binder, handler, log)
+            : List.of();
+      } catch (RollcallException e) {
+        if (log != null) {
+          log.warn("looking for the config server in Eureka: " + e.getMessage());
+        }
+        return List.of();
+      }
+    }
   }
 
   /** Skips the instance's properties, which may refer to values that only the config server has. */

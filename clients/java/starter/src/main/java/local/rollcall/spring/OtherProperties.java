@@ -5,6 +5,7 @@ import static java.util.Map.entry;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import org.apache.commons.logging.LogFactory;
@@ -17,6 +18,9 @@ import org.springframework.util.ClassUtils;
 
 /** Finds the properties of other libraries, and warns about those of a replaced starter. */
 final class OtherProperties {
+  static final String EUREKA_STARTER =
+      "org.springframework.cloud.netflix.eureka.EurekaClientAutoConfiguration";
+
   private static final List<String> REPLACED =
       List.of("spring.cloud.consul.discovery", "eureka.instance", "eureka.client");
 
@@ -24,7 +28,7 @@ final class OtherProperties {
   private static final Map<String, String> SWITCHES =
       Map.of(
           "eureka.client.enabled",
-          "org.springframework.cloud.netflix.eureka.EurekaClientAutoConfiguration",
+          EUREKA_STARTER,
           "spring.cloud.consul.enabled",
           "org.springframework.cloud.consul.ConsulAutoConfiguration",
           "spring.cloud.consul.discovery.enabled",
@@ -66,29 +70,56 @@ final class OtherProperties {
   }
 
   static void warn(Environment environment) {
+    boolean wantsEureka = EurekaProperties.isEnabled(environment);
+    boolean hasEureka = wantsEureka && ClassUtils.isPresent(EUREKA_STARTER, null);
+    if (wantsEureka && !hasEureka) {
+      warn(
+          EurekaProperties.ENABLED
+              + " is ignored: remove it, or add spring-cloud-starter-netflix-eureka-client");
+    }
     SWITCHES.forEach(
         (name, starter) -> {
-          String value = Binder.get(environment).bind(name, String.class).orElse("");
-          if (value.equalsIgnoreCase("false") && !ClassUtils.isPresent(starter, null)) {
-            LogFactory.getLog(OtherProperties.class)
-                .warn(name + "=false is ignored: use rollcall.enabled=false");
+          if (!Binder.get(environment).bind(name, String.class).orElse("").matches("(?i)false")) {
+            return;
+          }
+          if (!ClassUtils.isPresent(starter, null)) {
+            warn(name + "=false is ignored: use rollcall.enabled=false");
+          } else if (hasEureka && starter.equals(EUREKA_STARTER)) {
+            warn(name + "=false applies only to Eureka: also set rollcall.enabled=false");
           }
         });
+    Set<String> own = below(environment, "rollcall");
     for (String prefix : REPLACED) {
       Set<String> names = below(environment, prefix);
       // This one is among the switches.
       names.remove("enabled");
       for (String name : names) {
-        String bare = name.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]", "");
-        String remedy =
-            REPLACEMENTS.entrySet().stream()
-                .filter(row -> bare.matches(row.getKey()))
-                .map(row -> "use rollcall." + row.getValue())
-                .findAny()
-                .orElse("Rollcall has no such property");
-        LogFactory.getLog(OtherProperties.class)
-            .warn(prefix + "." + name + " is ignored: " + remedy);
+        Optional<String> replacement = replacementOf(name);
+        String subject = prefix + "." + name;
+        if (hasEureka && prefix.startsWith("eureka.")) {
+          replacement
+              .filter(one -> own.stream().noneMatch(set -> bare(set).startsWith(bare(one))))
+              .ifPresent(one -> warn(subject + " applies only to Eureka: see rollcall." + one));
+        } else {
+          Optional<String> remedy = replacement.map(one -> "use rollcall." + one);
+          warn(subject + " is ignored: " + remedy.orElse("Rollcall has no such property"));
+        }
       }
     }
+  }
+
+  private static void warn(String message) {
+    LogFactory.getLog(OtherProperties.class).warn(message);
+  }
+
+  private static Optional<String> replacementOf(String name) {
+    return REPLACEMENTS.entrySet().stream()
+        .filter(row -> bare(name).matches(row.getKey()))
+        .map(Map.Entry::getValue)
+        .findAny();
+  }
+
+  private static String bare(String name) {
+    return name.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]", "");
   }
 }

@@ -27,6 +27,9 @@ import reactor.core.scheduler.Schedulers;
  */
 final class RegistrationLifecycle
     implements SmartLifecycle, ApplicationListener<AvailabilityChangeEvent<ReadinessState>> {
+  /** Higher phases stop first. The web server's graceful shutdown has DEFAULT_PHASE - 1024. */
+  static final int PHASE = DEFAULT_PHASE - 512;
+
   private static final Log LOG = LogFactory.getLog(RegistrationLifecycle.class);
   private static final String PHASE_TIMEOUT = "spring.lifecycle.timeout-per-shutdown-phase";
 
@@ -58,10 +61,9 @@ final class RegistrationLifecycle
     return Optional.ofNullable(registration).filter(one -> one.generation() != 0);
   }
 
-  /** Higher phases stop first. The web server's graceful shutdown has DEFAULT_PHASE - 1024. */
   @Override
   public int getPhase() {
-    return DEFAULT_PHASE - 512;
+    return PHASE;
   }
 
   @Override

@@ -1,6 +1,7 @@
 package local.rollcall.spring;
 
 import local.rollcall.Rollcall;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.availability.ApplicationAvailabilityAutoConfiguration;
@@ -20,10 +21,13 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.core.env.Environment;
 
 /** Connects the registration, discovery and load balancing of Spring Cloud to Rollcall. */
 @AutoConfiguration(
+    // An application with both starters keeps Eureka's Registration bean as its only one.
+    afterName = OtherProperties.EUREKA_STARTER,
     before = {
       ApplicationAvailabilityAutoConfiguration.class,
       CommonsClientAutoConfiguration.class,
@@ -32,6 +36,7 @@ import org.springframework.core.env.Environment;
 @ConditionalOnDiscoveryEnabled
 @ConditionalOnProperty(name = "rollcall.enabled", matchIfMissing = true)
 @EnableConfigurationProperties({RollcallProperties.class, CallerProperties.class})
+@Import(EurekaConfiguration.class)
 @LoadBalancerClients(
     defaultConfiguration = {LoadBalancerPostProcessor.Registrar.class, UsableInstances.class})
 public class RollcallAutoConfiguration {
@@ -41,7 +46,7 @@ public class RollcallAutoConfiguration {
   @Bean
   static StarterConflictCheck rollcallStarterConflictCheck(Environment environment) {
     OtherProperties.warn(environment);
-    return new StarterConflictCheck();
+    return new StarterConflictCheck(EurekaProperties.isEnabled(environment));
   }
 
   @Bean
@@ -68,8 +73,12 @@ public class RollcallAutoConfiguration {
 
   @Bean
   RollcallDiscoveryClient rollcallDiscoveryClient(
-      Rollcall client, ApplicationEventPublisher events, RollcallProperties properties) {
-    return new RollcallDiscoveryClient(client, events, properties.includeUnhealthy());
+      Rollcall client,
+      ApplicationEventPublisher events,
+      RollcallProperties properties,
+      ObjectProvider<OtherRegistry> other) {
+    return new RollcallDiscoveryClient(
+        client, events, properties.includeUnhealthy(), other.getIfAvailable());
   }
 
   @Bean

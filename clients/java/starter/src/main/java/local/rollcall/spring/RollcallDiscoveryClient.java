@@ -1,8 +1,10 @@
 package local.rollcall.spring;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -31,9 +33,15 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
   private static final Duration REFRESH = Duration.ofSeconds(5);
   private static final int MAX_SKIPPED = 12;
 
+  /** A watch that moves to another node confirms its list again within this time. */
+  private static final Duration OUTDATED = Duration.ofSeconds(10);
+
   private final Rollcall client;
   private final ApplicationEventPublisher events;
   private final boolean includeUnhealthy;
+
+  /** Is null except during a migration. */
+  private final OtherRegistry other;
 
   /** Omits names that are not registered, of which there may be any number. */
   private final Map<String, Service> watched = new ConcurrentHashMap<>();
@@ -44,7 +52,11 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
   private int skipped;
 
   RollcallDiscoveryClient(
-      Rollcall client, ApplicationEventPublisher events, boolean includeUnhealthy) {
+      Rollcall client,
+      ApplicationEventPublisher events,
+      boolean includeUnhealthy,
+      OtherRegistry other) {
+    this.other = other;
     this.client = client;
     this.events = events;
     this.includeUnhealthy = includeUnhealthy;
@@ -72,24 +84,72 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
   public List<ServiceInstance> getInstances(String serviceId) {
     String name = toLabel(serviceId);
     Service service = client.watch(name);
-    List<ServiceInstance> instances = new ArrayList<>();
-    if (includeUnhealthy) {
-      service
-          .registered()
-          .forEach(
-              (one, isListed) ->
-                  instances.add(
-                      isListed
-                          ? new RollcallServiceInstance(serviceId, service, one)
-                          : new RollcallServiceInstance.Unlisted(serviceId, service, one)));
-    } else {
-      service
-          .instances()
-          .forEach(one -> instances.add(new RollcallServiceInstance(serviceId, service, one)));
+    if (other != null) {
+      return union(serviceId, name, service);
     }
+    if (includeUnhealthy) {
+      return offer(name, service, wrap(serviceId, service, service.registered()));
+    }
+    List<ServiceInstance> instances = new ArrayList<>();
+    service
+        .instances()
+        .forEach(one -> instances.add(new RollcallServiceInstance(serviceId, service, one)));
+    return offer(name, service, instances);
+  }
+
+  private List<ServiceInstance> union(String serviceId, String name, Service service) {
+    // A known outage does not delay a request that the other registry can serve.
+    if (client.isUnavailable() && service.peek().isEmpty()) {
+      List<ServiceInstance> others = other.compare(serviceId, List.of(), true).added();
+      if (!others.isEmpty()) {
+        return others;
+      }
+    }
+    Map<Instance, Boolean> registered;
+    try {
+      registered = service.registered();
+    } catch (RollcallException e) {
+      List<ServiceInstance> others = other.compare(serviceId, List.of(), true).added();
+      if (others.isEmpty()) {
+        throw e;
+      }
+      return others;
+    }
+    Instant oldest = Instant.now().minus(OUTDATED);
+    boolean isOutdated = service.confirmed().map(oldest::isAfter).orElse(true);
+    var difference = other.compare(serviceId, registered.keySet(), isOutdated);
+    Map<Instance, Boolean> remaining = new LinkedHashMap<>(registered);
+    difference.departed().forEach(remaining::remove);
+    // A registry that has restarted lists nothing for a while.
+    boolean hasAny = remaining.containsValue(true) || !difference.added().isEmpty();
+    String reported = other.reportedName(serviceId);
+    List<ServiceInstance> all =
+        offer(name, service, wrap(reported, service, hasAny ? remaining : registered));
+    // A restricted choice looks for an alternative among Rollcall's instances.
+    if (!Candidates.areRestricted()) {
+      all.addAll(difference.added());
+    }
+    return all;
+  }
+
+  private List<ServiceInstance> wrap(
+      String serviceId, Service service, Map<Instance, Boolean> registered) {
+    List<ServiceInstance> instances = new ArrayList<>();
+    registered.forEach(
+        (one, isListed) -> {
+          if (isListed) {
+            instances.add(new RollcallServiceInstance(serviceId, service, one));
+          } else if (includeUnhealthy) {
+            instances.add(new RollcallServiceInstance.Unlisted(serviceId, service, one));
+          }
+        });
+    return instances;
+  }
+
+  private List<ServiceInstance> offer(String name, Service service, List<ServiceInstance> all) {
     watched.compute(
-        name, (key, before) -> !instances.isEmpty() || exists(name, service) ? service : null);
-    return Candidates.among(instances);
+        name, (key, before) -> !all.isEmpty() || exists(name, service) ? service : null);
+    return Candidates.among(all);
   }
 
   /** A restart that ends between the two reads has left an instance. */

@@ -136,6 +136,9 @@ record RollcallProperties(
     if (managementPort != null) {
       metadata.put("management.port", managementPort.toString());
     }
+    if (EurekaProperties.isEnabled(environment)) {
+      metadata.put(EurekaProperties.PROCESS_KEY, EurekaProperties.PROCESS);
+    }
     metadata.putAll(instance.metadata);
     return metadata;
   }

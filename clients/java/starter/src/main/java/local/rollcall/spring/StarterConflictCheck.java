@@ -8,11 +8,11 @@ import org.springframework.cloud.client.discovery.DiscoveryClient;
 import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
 
 /** Fails the startup if another discovery starter is active, before it can register anything. */
-final class StarterConflictCheck implements BeanFactoryPostProcessor {
+record StarterConflictCheck(boolean allowsEureka) implements BeanFactoryPostProcessor {
+  private static final String EUREKA = "org.springframework.cloud.netflix.eureka.";
   private static final Map<String, String> STARTERS =
       Map.of(
           "org.springframework.cloud.consul.", "spring-cloud-starter-consul-discovery",
-          "org.springframework.cloud.netflix.eureka.", "spring-cloud-starter-netflix-eureka-client",
           "org.springframework.cloud.zookeeper.", "spring-cloud-starter-zookeeper-discovery",
           "org.springframework.cloud.kubernetes.", "spring-cloud-starter-kubernetes",
           "com.alibaba.cloud.nacos.", "spring-cloud-starter-alibaba-nacos-discovery");
@@ -28,7 +28,12 @@ final class StarterConflictCheck implements BeanFactoryPostProcessor {
     }
   }
 
-  private static void check(String configurationClass) {
+  private void check(String configurationClass) {
+    if (configurationClass.startsWith(EUREKA) && !allowsEureka) {
+      throw new IllegalStateException(
+          "spring-cloud-starter-netflix-eureka-client also provides service discovery: remove it,"
+              + " or set rollcall.enabled=false, or set rollcall.eureka.enabled=true to use both");
+    }
     STARTERS.forEach(
         (prefix, starter) -> {
           if (configurationClass.startsWith(prefix)) {
