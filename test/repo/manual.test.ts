@@ -145,6 +145,7 @@ const pages = [
   { name: 'operations/monitoring.md', blocks: 1, commands: 1 },
   { name: 'operations/recovery.md', blocks: 11, commands: 2 },
   { name: 'operations/containers.md', blocks: 14, commands: 1 },
+  { name: 'operations/container-hosts.md', blocks: 4, commands: 0 },
   { name: 'operations/kubernetes.md', blocks: 14, commands: 1 },
   { name: 'reference/configuration.md', blocks: 1, commands: 3 },
   { name: 'reference/http.md', blocks: 5, commands: 1 },

@@ -28,6 +28,7 @@ import { runStackDemo } from './stack-demo.ts';
 import { keepProjectsApart, switchVariants, waitForNames } from './stack-recipes.ts';
 import { includeStack, joinSecuredStack, joinStack } from './stack.ts';
 import { whyNoStack } from './stock-images.ts';
+import { runOnThreeHosts } from './three-hosts.ts';
 import type { Trial } from './trial.ts';
 import { buildBefore, buildNext, type Order, releases, rollUpgrade } from './upgrade.ts';
 
@@ -73,14 +74,17 @@ const onStack = (run: (trial: Trial) => Promise<void>) => (context: TestContext)
   return onCluster(run)(context);
 };
 
-const onPrivateHost = (run: (trial: Trial) => Promise<void>) => (context: TestContext) => {
-  if (engine.kind === 'none') return context.skip(engine.reason);
-  const reason = whyNoNamespaces() ?? whyNoProgram('dockerd') ?? whyNoStack(engine);
-  if (reason !== undefined) return context.skip(reason);
-  // The cleanup of another run kills the commands of `project`.
-  const cluster = new ComposeCluster({ engine, project: `${project}-host`, image: images.local });
-  return run({ cluster, print, metrics, seed: TEST_SEED });
-};
+const onPrivateHost =
+  (run: (trial: Trial) => Promise<void>, { hasStack = true } = {}) =>
+  (context: TestContext) => {
+    if (engine.kind === 'none') return context.skip(engine.reason);
+    const reason =
+      whyNoNamespaces() ?? whyNoProgram('dockerd') ?? (hasStack ? whyNoStack(engine) : undefined);
+    if (reason !== undefined) return context.skip(reason);
+    // The cleanup of another run kills the commands of `project`.
+    const cluster = new ComposeCluster({ engine, project: `${project}-host`, image: images.local });
+    return run({ cluster, print, metrics, seed: TEST_SEED });
+  };
 
 async function lifecycle(trial: Trial): Promise<void> {
   await buildImage(trial);
@@ -123,6 +127,7 @@ test('private host: deploy script', FULL, onPrivateHost(checkDeployScript));
 test('private host: projects', FULL, onPrivateHost(keepProjectsApart));
 test('private host: gateway', FULL, onPrivateHost(waitForNames));
 test('private host: variants', FULL, onPrivateHost(switchVariants));
+test('three hosts', FULL, onPrivateHost(runOnThreeHosts, { hasStack: false }));
 test('init', onCluster(checkInit));
 test('lifecycle', onCluster(lifecycle));
 test('secure', onCluster(withTls));
