@@ -163,7 +163,7 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
   },
   readme: {
     scenarios: 'package/readme/readme.e2e.ts',
-    about: "the README's quick start and examples, each twice",
+    about: "the README's quick start and examples",
   },
   recovery: {
     scenarios: 'operations/recovery/recovery.e2e.ts',

@@ -26,3 +26,5 @@ export function condaInstall(...packages: readonly string[]): string {
   }
   return join(prefix, 'bin');
 }
+
+export const installGrpcurl = (): string => condaInstall('grpcurl=1.9.3');

@@ -2,6 +2,7 @@
 // .ci/run downloads it while other steps run.
 import { join } from 'node:path';
 import { defined } from '../../../src/shared/lib/assert.ts';
+import { installGrpcurl } from '../../support/conda.ts';
 import { installConsul } from '../../support/consul-agent.ts';
 import { installKubernetes } from '../../support/kubernetes.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
@@ -11,6 +12,7 @@ import { installApplications } from '../interop/spring/application.ts';
 
 const INSTALLERS: Readonly<Record<string, () => unknown>> = {
   traffic: () => installCallers(join(repositoryRoot(), 'dist/cli/main.js')),
+  readme: installGrpcurl,
   clients: installClientTools,
   spring: installApplications,
   'consul-clients': installConsul,

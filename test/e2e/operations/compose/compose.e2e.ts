@@ -13,7 +13,7 @@ import { whyNoNamespaces } from '../../interop/tools/namespaces.ts';
 import { reuseAddresses } from './address-reuse.ts';
 import { ComposeCluster, addressesInUse } from './compose-cluster.ts';
 import { failOverConsole } from './console-failover.ts';
-import { runDemo } from './demo-profile.ts';
+import { runDemo, runReadmeCluster } from './demo-profile.ts';
 import { checkDeployScript } from './deploy-script.ts';
 import { findEngine } from './engine.ts';
 import { buildImage, firstStart } from './first-start.ts';
@@ -128,6 +128,11 @@ test('private host: projects', FULL, onPrivateHost(keepProjectsApart));
 test('private host: gateway', FULL, onPrivateHost(waitForNames));
 test('private host: variants', FULL, onPrivateHost(switchVariants));
 test('three hosts', FULL, onPrivateHost(runOnThreeHosts, { hasStack: false }));
+test('README cluster', (context) => {
+  if (engine.kind === 'engine' && engine.compose[0] !== 'docker')
+    return context.skip('--wait needs Compose v2');
+  return onCluster(runReadmeCluster)(context);
+});
 test('init', onCluster(checkInit));
 test('lifecycle', onCluster(lifecycle));
 test('secure', onCluster(withTls));

@@ -1,7 +1,9 @@
-// npm run suite -- readme: the README's examples, and client.mjs of the SDK reference. Each runs
-// twice in a row on one cluster, as written except for its ports.
+// npm run suite -- readme: the README's examples, and client.mjs of the SDK reference. They run as
+// written except for their ports, and those that register run twice in a row on one cluster.
 import assert from 'node:assert/strict';
 import { aroundAll } from 'vitest';
+import { defined } from '../../../../src/shared/lib/assert.ts';
+import { installGrpcurl } from '../../../support/conda.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
@@ -9,8 +11,11 @@ import { scenario } from '../../../support/scenario.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { codeBlock } from '../../interop/clients/installation.ts';
 import { withCluster } from '../install/dev-cluster.ts';
+import { assertResembles, stepsOf } from './transcript.ts';
 
 const README = '../README.md';
+/** The chaos suite's exit code if the host was too busy for a verdict. */
+const INCONCLUSIVE = 3;
 const TWICE = [1, 2];
 const cwd = repositoryRoot();
 
@@ -23,7 +28,15 @@ aroundAll(async (runScenarios) => {
   const [proxy, files, hello] = await freePorts(3);
   const use = (endpoint: string): Promise<void> => {
     const base = Number(endpoint.split(':')[1]);
-    ports = { 7402: base + 2, 7410: base + 10, 8000: proxy, 8081: files, 8082: hello };
+    ports = {
+      7400: base,
+      7402: base + 2,
+      7410: base + 10,
+      7420: base + 20,
+      8000: proxy,
+      8081: files,
+      8082: hello,
+    };
     env = { ROLLCALL_ENDPOINTS: endpoint };
     return runScenarios();
   };
@@ -54,13 +67,39 @@ async function assertDeregistered(service: string): Promise<void> {
 }
 
 scenario('first steps', async () => {
-  const steps = codeBlock(README, '$ npx').split(/^\$ /m).slice(1);
-  for (const step of steps) {
-    const [command = '', ...output] = step.split('\n');
-    assert.equal(await outputOf(command), output.join('\n'));
-  }
+  const steps = stepsOf('$ npx rollcall register');
+  for (const { command, output } of steps) assert.equal(await outputOf(command), output);
   await outputOf('npx rollcall deregister payment-1');
   return `${steps.length} commands print what the README shows`;
+});
+
+// The compose suite starts the cluster of this section in containers.
+scenario('status and a raw gRPC watch', async () => {
+  const status = defined(stepsOf('rollcall status').at(-1), 'a command');
+  const endpoints = [7400, 7410, 7420].map((port) => `127.0.0.1:${ports[port]}`).join();
+  assertResembles(await outputOf(`${status.command} --wait 60 --endpoints ${endpoints}`), status);
+  const [register, watch] = ['$ npx rollcall register', '$ grpcurl'].map(
+    (text) => stepsOf(text)[0],
+  );
+  assert(register !== undefined && watch !== undefined);
+  await outputOf(register.command);
+  const command = watch.command.replace('7400', String(ports[7400]));
+  using watcher = terminal(`${installGrpcurl()}/${command}`);
+  await watcher.prints('membershipIndex');
+  assertResembles(watcher.output, watch);
+  await outputOf('npx rollcall deregister payment-1');
+  await watcher.prints('REMOVE');
+  return 'grpcurl gets the state and then a change, with the files in proto';
+});
+
+scenario('chaos run', async (context) => {
+  const step = defined(stepsOf('npm run chaos')[0], 'a command');
+  using program = new SpawnedProgram(['bash', '-c', step.command], { cwd });
+  const status = await program.exited(240_000);
+  if (status === INCONCLUSIVE) return context.skip(`inconclusive: ${program.output.slice(-500)}`);
+  assert.equal(status, 0, program.output);
+  assertResembles(program.output, step);
+  return /^fail-over.*/m.exec(program.output)?.[0] ?? '';
 });
 
 scenario('register and watch', async () => {
