@@ -184,7 +184,16 @@ function explainFixed(
   records: ReadonlyMap<string, readonly Instance__Output[]>,
   { instance_id: id = '', service_name: service = '' }: ExplainRequest,
 ): ExplainResponse__Output {
-  const common = { revision: '1', outage_cause: '', outage_example_id: '', election_problems: [] };
+  const common = {
+    revision: '1',
+    outage_cause: '',
+    outage_example_id: '',
+    state: '',
+    cause: '',
+    remedy: '',
+    example_id: '',
+    election_problems: [],
+  };
   if (id === '') {
     const registered = records.get(service)?.length ?? 0;
     const input = { service, namespace: 'default', registered, counts: new Map(), remarks: [] };

@@ -153,5 +153,5 @@ test('the documented commands register an instance with a check, show its result
   const why = commandsOf('checks', 'explain a failure');
   const [ofOne, ofAll] = (await runCommands(why, cluster.endpoints)).split('\n');
   expect(ofOne).toMatch(/^payment-1 gets traffic: it is healthy\. Its check \/healthz has passed/);
-  expect(ofAll).toMatch(/^\d+ registered/);
+  expect(ofAll).toMatch(/^payment is (?:healthy|degraded)/);
 });

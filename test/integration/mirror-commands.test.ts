@@ -73,8 +73,10 @@ test('history, status and explain follow a mirror that becomes stale and then st
   await east.put(record('c', { service_name: 'cart' }));
   await cli('failover cart payment-west');
   const explain = async (service: string) => (await cli(`explain --service ${service}`)).out;
-  expect(await explain('payment')).toMatch(/^0 registered and 1 copy\. /);
-  expect(await explain('cart')).toMatch(/^1 registered\. .* when no instance is healthy\.$/);
+  expect(await explain('payment')).toMatch(/^payment is healthy\n0 registered and 1 copy\. /);
+  expect(await explain('cart')).toMatch(
+    /^cart is healthy\n1 registered\. .* when no instance is healthy\.$/,
+  );
 
   await west[Symbol.asyncDispose]();
   await until('the stale state', async () => (await east.mirror())?.state === 'stale');

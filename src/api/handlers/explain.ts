@@ -14,7 +14,6 @@ import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { electionProblemsOf } from './elections.ts';
 import { readOptions } from './lists.ts';
-import { causeOfOutage, NO_OUTAGE } from './outages.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseCurrentRead } from '../validation/request.ts';
 import { checkText, parseNamespace } from '../../shared/model/values/text.ts';
@@ -66,14 +65,13 @@ export async function explain(
   };
   if (instanceId !== '') {
     const explanation = await explainInstance(sources, namespace, instanceId);
-    return { ...NO_OUTAGE, ...explanation, electionProblems: [] };
+    return { ...explanation, electionProblems: [] };
   }
-  const outage = causeOfOutage(node.registry, view, namespace, serviceName);
   const electionProblems = electionProblemsOf(node, view, namespace, serviceName);
   const explanation = await explainService(sources, namespace, serviceName);
   const summary = electionProblems.reduce(
     (text, { sentence }) => `${text}${/[.?]$/.test(text) ? '' : '.'} ${sentence}.`,
     explanation.summary,
   );
-  return { ...outage, ...explanation, summary, electionProblems };
+  return { ...explanation, summary, electionProblems };
 }

@@ -27,7 +27,7 @@ export async function getProtection(
   const { registry } = context.node;
   const outages = input.diagnose
     ? await runQuery(context, caller, findOutages(registry, view, context.clock.unixNow()))
-    : { outages: [], moreOutages: 0 };
+    : { outages: [], moreOutages: 0, diagnoses: [] };
   const elections = input.diagnose
     ? await runQuery(context, caller, findElectionProblems(context.node, view))
     : { electionProblems: [], moreElectionProblems: 0 };

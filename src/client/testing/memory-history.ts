@@ -91,14 +91,18 @@ export async function explain(
     heartbeatMs: () => Promise.resolve(memory.lastHeartbeat(namespace, id)),
     checkOverdueMs: () => Promise.resolve(0),
   };
-  const { revision, summary, reasons } = await (id === ''
+  const { revision, summary, reasons, ...found } = await (id === ''
     ? explainService(sources, namespace, service)
     : explainInstance(sources, namespace, id));
   return {
     revision: String(revision),
     summary,
-    outage_cause: '',
-    outage_example_id: '',
+    outage_cause: found.outageCause,
+    outage_example_id: found.outageExampleId,
+    state: found.state,
+    cause: found.cause,
+    remedy: found.remedy,
+    example_id: found.exampleId,
     election_problems: [],
     reasons: reasons.map(({ instanceId, status, sentence }) => ({
       instance_id: instanceId,

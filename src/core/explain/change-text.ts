@@ -1,5 +1,6 @@
 // Describes journal entries: the actor, time, source address and reason of a status change or
 // removal.
+import { checkTitle } from '../../shared/model/condition.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
 import { printable } from '../../shared/text/printable.ts';
 import type { InstanceRecord, PastChange } from '../registry/index.ts';
@@ -83,5 +84,5 @@ function failureText(record: InstanceRecord): string {
   const failing = all.find(({ removal }) => removal !== undefined) ?? all[0];
   if (failing?.result === undefined) return 'its checks failed';
   const { name, result } = failing;
-  return `its check ${quotedLabel(checkLabels(record).get(name) ?? name)} failed${outputText(result)}`;
+  return `its check ${quotedLabel(checkLabels(record).get(name) ?? checkTitle(name))} failed${outputText(result)}`;
 }

@@ -1,6 +1,6 @@
 // Summarizes the difference between two versions of an instance record in readable text.
 import { instanceAddress } from '../../shared/net/address/address.ts';
-import { AGENT_MAINTENANCE } from '../../shared/model/condition.ts';
+import { AGENT_MAINTENANCE, checkTitle } from '../../shared/model/condition.ts';
 import { isCopyId } from '../../shared/model/copy-id.ts';
 import { INSTANCE_FIELDS } from '../../shared/model/instance/instance-fields.ts';
 import {
@@ -141,9 +141,9 @@ function checkChanges(before: InstanceRecord, after: InstanceRecord): readonly s
     if (oldValue?.status === result.status && oldValue.output === result.output)
       return oldValue.body === result.body
         ? []
-        : `check ${quotedLabel(labels.get(name) ?? name)} fails with another response`;
+        : `check ${quotedLabel(labels.get(name) ?? checkTitle(name))} fails with another response`;
     if (name === AGENT_MAINTENANCE) return `agent in maintenance${outputText(result)}`;
-    return `check ${quotedLabel(labels.get(name) ?? name)} ${resultText(result, ttlMs !== undefined)}`;
+    return `check ${quotedLabel(labels.get(name) ?? checkTitle(name))} ${resultText(result, ttlMs !== undefined)}`;
   });
   const hasEnded = oldResults.has(AGENT_MAINTENANCE) && checks.at(-1)?.name !== AGENT_MAINTENANCE;
   return hasEnded ? [...changes, 'agent maintenance ended'] : changes;

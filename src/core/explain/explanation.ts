@@ -2,12 +2,13 @@
 // registry share this text.
 import { portOf } from '../../shared/model/endpoint.ts';
 import { countEach, trafficSummary } from '../../shared/model/no-traffic-reason.ts';
-import { parseCopyId } from '../../shared/model/copy-id.ts';
+import { isCopyId, parseCopyId } from '../../shared/model/copy-id.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import {
   canSee,
   decodeEndpoint,
+  hasLostAddress,
   type InstanceRecord,
   isLastResort,
   selectAll,
@@ -18,7 +19,14 @@ import {
   type Status,
   type View,
 } from '../registry/index.ts';
-import { describeInstance, type ExplainContext, shortReason } from './instance-sentence.ts';
+import { emptyServiceState, type ServiceState } from '../../shared/model/service-state.ts';
+import { diagnose } from './diagnosis.ts';
+import {
+  describeInstance,
+  type ExplainContext,
+  remedyOf,
+  shortReason,
+} from './instance-sentence.ts';
 import { definitionText, membershipText, protectionNote } from './definition-text.ts';
 import { removalText } from './change-text.ts';
 import {
@@ -31,7 +39,26 @@ import { overdueNote } from './overdue-note.ts';
 import { unknownIdHint, unknownServiceHint } from './unknown-names.ts';
 import { instanceClientNote, clientNotes } from './client-notes.ts';
 
-export interface Explanation {
+/** The fields of ExplainResponse that only a service has. */
+interface Headline {
+  readonly state: ServiceState | '';
+  readonly cause: string;
+  readonly remedy: string;
+  readonly exampleId: string;
+  readonly outageCause: string;
+  readonly outageExampleId: string;
+}
+
+export const NO_HEADLINE: Headline = {
+  state: '',
+  cause: '',
+  remedy: '',
+  exampleId: '',
+  outageCause: '',
+  outageExampleId: '',
+};
+
+export interface Explanation extends Headline {
   readonly revision: Revision;
   readonly summary: string;
   readonly reasons: readonly Reason[];
@@ -91,7 +118,7 @@ export async function explainInstance(
     const removal = removalText(last, nowMs) ?? (await removalOfLowerCaseId(sources, query));
     const summary =
       removal === undefined ? notFoundText : `${removal}.${removedMirrorNote(last, sources)}`;
-    return { revision, summary, reasons: [] };
+    return { ...NO_HEADLINE, revision, summary, reasons: [] };
   }
   // Read before the first await, while the original and the definition still match the record.
   const describe = prepareDescription(registry, record);
@@ -104,7 +131,12 @@ export async function explainInstance(
     instanceClientNote(record) +
     (overdue && ` ${overdue}`);
   const { status } = record;
-  return { revision, summary: sentence, reasons: [{ instanceId, status, sentence }] };
+  return {
+    ...NO_HEADLINE,
+    revision,
+    summary: sentence,
+    reasons: [{ instanceId, status, sentence }],
+  };
 }
 
 /** Reads what the registry has on the instance now, and returns a function that formats it. */
@@ -114,7 +146,9 @@ function prepareDescription(
 ): (context: ExplainContext) => string {
   const original = originalOf(registry, record);
   const membership = membershipText(registry.definitions, record);
-  return (context) => `${describeInstance(record, context, original)} ${membership}`.trimEnd();
+  const isCandidate = registry.protection.isCandidate(record) && !hasLostAddress(record);
+  return (context) =>
+    `${describeInstance(record, { ...context, isCandidate }, original)} ${membership}`.trimEnd();
 }
 
 /** For a copy, the registered instance. Otherwise the record itself. */
@@ -139,13 +173,38 @@ async function removalOfLowerCaseId(
   return removal && `${instanceId} is not registered in namespace ${namespace}, and ${removal}`;
 }
 
+function headlineOf(
+  { registry, view, nowMs }: ExplainSources,
+  namespace: string,
+  serviceName: string,
+): Headline {
+  const found = diagnose(registry, view, namespace, serviceName);
+  if (found === undefined) return NO_HEADLINE;
+  const { state, cause } = found;
+  const example = state === 'healthy' ? undefined : found.example;
+  const exampleId = example?.instanceId ?? '';
+  return {
+    ...NO_HEADLINE,
+    ...(state === 'down' && { outageCause: cause, outageExampleId: exampleId }),
+    state,
+    cause,
+    exampleId,
+    // The checks of a copy are those of its original, which is hidden.
+    remedy: example && !isCopyId(exampleId) ? remedyOf(example, nowMs) : '',
+  };
+}
+
+/** `removal` is that of the service's last instance. */
+const stateAfter = ({ instanceId, atMs, reason }: PastChange): ServiceState =>
+  emptyServiceState({ instance_id: instanceId, removed_at_ms: String(atMs), reason });
+
 export async function explainService(
   sources: ExplainSources,
   namespace: string,
   serviceName: string,
 ): Promise<Explanation> {
   const { registry, view, nowMs } = sources;
-  const { revision } = registry;
+  const head = { revision: registry.revision, ...headlineOf(sources, namespace, serviceName) };
   const scope = visibleRegistry(registry, view);
   const isVisible = canSee(view, namespace, serviceName);
   const total = scope.countOf(namespace, serviceName);
@@ -162,15 +221,13 @@ export async function explainService(
     ({ status, encoded }) => status === 'healthy' && portOf(decodeEndpoint(encoded)) === undefined,
   );
   const records = [...new Set([...unhealthy, ...portless, ...sample.filter(isLastResort)])];
-  const counts = countEach(records.map((one) => shortReason(one, originalOf(registry, one))));
-  const remarks = more ? ['more not counted'] : [];
   const summary = trafficSummary({
     service: serviceName,
     namespace,
     registered: total - copies,
     copies,
-    counts,
-    remarks,
+    counts: countEach(records.map((one) => shortReason(one, originalOf(registry, one)))),
+    remarks: more ? ['more not counted'] : [],
   });
   const explained = records
     .slice(0, MAX_REASONS)
@@ -197,17 +254,18 @@ export async function explainService(
       describe({ nowMs, heartbeatMs: undefined, changes }) + mirrorNote(record, sources);
     return { instanceId, status, sentence };
   });
-  if (total > 0) return { revision, summary: notes ? `${summary}. ${notes}` : summary, reasons };
+  if (total > 0) return { ...head, summary: notes ? `${summary}. ${notes}` : summary, reasons };
   const [last] = await sources.changes(query, 1);
   const removal = removalText(last, nowMs);
-  if (removal === undefined) {
+  if (last === undefined || removal === undefined) {
     const suffix = notes
       ? `. ${notes}`
       : await sources.run(unknownServiceHint(scope, namespace, serviceName));
-    return { revision, summary: summary + suffix, reasons };
+    return { ...head, summary: summary + suffix, reasons };
   }
   const details = removedMirrorNote(last, sources) + (notes && ` ${notes}`);
-  return { revision, summary: `${summary}: ${removal}${details && `.${details}`}`, reasons };
+  const text = `${summary}: ${removal}${details && `.${details}`}`;
+  return { ...head, state: stateAfter(last), summary: text, reasons };
 }
 
 /** Sentences about the inactive failover services whose mirror is not synced. */

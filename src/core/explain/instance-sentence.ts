@@ -8,6 +8,7 @@ import {
   serviceMaintenanceOf,
   withPort,
   LIVENESS_CHECK,
+  TTL_EXPIRED,
 } from '../../shared/model/condition.ts';
 import { noTrafficReason } from '../../shared/model/no-traffic-reason.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
@@ -32,7 +33,10 @@ import { attributionText } from './change-text.ts';
 import { stateNote } from './state-note.ts';
 import { durationText, timeAgo } from '../../shared/text/time-text.ts';
 
-function conditionOf({ status, encoded }: InstanceRecord, original: InstanceRecord): Condition {
+export function conditionOf(
+  { status, encoded }: InstanceRecord,
+  original: InstanceRecord,
+): Condition {
   const condition = recordCondition(original, original.encoded, status);
   if (condition === 'starting' && isStandbyRecord(original)) return 'standby';
   return withPort(condition, decodeEndpoint(encoded).port);
@@ -64,6 +68,8 @@ interface Cause {
   readonly why: string;
   /** A sentence that describes the remedy. */
   readonly remedy: string;
+  /** What to do, if `remedy` only says when traffic resumes. */
+  readonly action?: string;
 }
 
 /** The time and history that an explanation refers to. Times are Unix milliseconds. */
@@ -73,6 +79,8 @@ export interface ExplainContext {
   readonly heartbeatMs: number | undefined;
   /** The journal entries that were fetched, newest first. */
   readonly changes: readonly PastChange[];
+  /** Whether the instance can be a last resort. */
+  readonly isCandidate?: boolean;
 }
 
 /** For a copy, `original` is the registered instance. */
@@ -98,7 +106,13 @@ export function describeInstance(
   if (first === undefined)
     return `${instanceId} ${effect}: ${healthyText(record, context)}${originText(record)}`;
   const more = others.map(({ why, remedy }) => ` Also, ${why}. ${remedy}`);
-  return `${instanceId} ${isLastResort ? effect : 'gets no traffic'}: ${first.why}. ${first.remedy}${more.join('')}${stateNote(record)}${originText(record)}`;
+  return `${instanceId} ${isLastResort ? effect : 'gets no traffic'}: ${first.why}. ${first.remedy}${more.join('')}${stateNote(record, context.isCandidate === true)}${originText(record)}`;
+}
+
+/** What to do about the instance's first cause, or ''. */
+export function remedyOf(record: InstanceRecord, nowMs: number): string {
+  const [first] = causesOf(record, { nowMs, heartbeatMs: undefined, changes: [] });
+  return first?.action ?? first?.remedy ?? '';
 }
 
 /**
@@ -139,7 +153,8 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
         ? 'it was restored from a backup, and has sent no heartbeat since'
         : `it sent no heartbeat within its TTL of ${durationText(ttlMs)}${last}`;
     const effect = record.status === 'healthy' ? 'makes it healthy again' : 'restores traffic';
-    causes.push({ why, remedy: `A heartbeat ${effect}.` });
+    const action = 'Check that its process runs, and can reach the registry.';
+    causes.push({ why, remedy: `A heartbeat ${effect}.`, action });
   }
   if (isFailingAtSource(record)) {
     const why = 'it has failed in its source cluster, which uses it as a last resort';
@@ -196,14 +211,22 @@ function nodeCauses(record: InstanceRecord): readonly Cause[] {
 
 function addressCauses(record: InstanceRecord): readonly Cause[] {
   const result = resultOf(record, ADDRESS_CHECK);
-  if (result?.status !== 'unhealthy') return [];
+  if (result?.status !== 'unhealthy' || isAgentSilent(record)) return [];
   const why = `another container may have its address${outputText(result)}`;
   return [{ why, remedy: 'Check that the container and rollcall agent run.' }];
 }
 
+const isAgentSilent = (record: InstanceRecord): boolean =>
+  failureOf(resultOf(record, LIVENESS_CHECK)) === TTL_EXPIRED;
+
+const START_AGENT = 'Start rollcall agent on its host, or restore its connection to the registry.';
+
 function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
   const { checks, deregisterAfterMs } = decodeInstance(record.encoded);
-  return checks.flatMap((check): readonly Cause[] => {
+  const isAgents = ({ name }: HealthCheck): boolean =>
+    name === LIVENESS_CHECK && isAgentSilent(record);
+  const agentFirst = checks.toSorted((a, b) => Number(isAgents(b)) - Number(isAgents(a)));
+  return agentFirst.flatMap((check): readonly Cause[] => {
     const result = resultOf(record, check.name);
     const recovery = recoveryText(record, check);
     if (result === undefined) {
@@ -211,15 +234,20 @@ function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
       return [{ why, remedy: `It gets traffic after ${recovery}.` }];
     }
     if (result.status !== 'unhealthy') return [];
-    const why = `its check ${checkSubject(check)} ${failureText(check, result, nowMs)}`;
     const afterMs = check.deregisterAfterMs ?? deregisterAfterMs;
-    const which = check.deregisterAfterMs === undefined ? 'a' : 'this';
+    const own = isAgents(check) ? `the check ${LIVENESS_CHECK}` : 'this check';
+    const which = check.deregisterAfterMs === undefined ? 'a check' : own;
     const removal =
-      afterMs === 0
-        ? ''
-        : ` It is removed once ${which} check has failed for ${durationText(afterMs)}.`;
+      afterMs === 0 ? '' : ` It is removed once ${which} has failed for ${durationText(afterMs)}.`;
+    if (isAgents(check)) {
+      const address = failureOf(resultOf(record, ADDRESS_CHECK));
+      const why = `the reports of rollcall agent have been overdue for ${durationText(nowMs - result.sinceMs)}${address ? `, and ${printable(address)}` : ''}`;
+      return [{ why, remedy: START_AGENT + removal, action: START_AGENT }];
+    }
+    const why = `its check ${checkSubject(check)} ${failureText(check, result, nowMs)}`;
     const effect = record.status === 'healthy' ? 'It is healthy again' : 'Traffic resumes';
-    return [{ why, remedy: `${effect} after ${recovery}.${removal}` }];
+    const action = `Repair the instance, or correct its check ${checkSubject(check)}.`;
+    return [{ why, remedy: `${effect} after ${recovery}.${removal}`, action }];
   });
 }
 

@@ -1,15 +1,13 @@
 // Describes an instance's state: why it is still registered, and the evidence for or against its use
 // as a last resort.
+import { EXTENDED_CANDIDATE, FINDINGS } from '../../shared/model/explanation-text.ts';
 import { type Failure, failureOf, type InstanceRecord, stateOf } from '../registry/index.ts';
 
-const FINDINGS = {
-  accepts: 'accepts connections',
-  refuses: 'refuses connections',
-  unknown: 'cannot be reached by the nodes',
-} as const;
-
-/** Sentences to append to the causes of a failure, each with a leading space. */
-export function stateNote(record: InstanceRecord): string {
+/**
+ * Sentences to append to the causes of a failure, each with a leading space. Unless the instance can
+ * still be a last resort, its finding is out of date or concerns another container.
+ */
+export function stateNote(record: InstanceRecord, isCandidate: boolean): string {
   const state = stateOf(record);
   switch (state.kind) {
     case 'live':
@@ -24,9 +22,10 @@ export function stateNote(record: InstanceRecord): string {
     case 'demoted':
       return ' A standby has long given the same response, so the check selects a role, and this instance cannot be a last resort.';
     case 'mirrored':
-      return evidenceNote(state);
+      return isCandidate ? evidenceNote(state) : '';
     case 'failed':
     case 'restored':
+      if (!isCandidate) return '';
       return ` Its service is protected, so it stays registered while it can be a last resort.${evidenceNote(state)}`;
   }
 }
@@ -49,7 +48,7 @@ function evidenceOf(failure: Failure | undefined): readonly string[] {
   const { kind, finding, extendedMs, isContested } = failure;
   return [
     finding && FINDINGS[finding],
-    kind === 'failed' && extendedMs !== undefined && 'a candidate until the time limit',
+    kind === 'failed' && extendedMs !== undefined && EXTENDED_CANDIDATE,
     kind === 'stopped' && 'counts as stopped after a refused connection',
     kind === 'demoted' && 'responds like a standby',
     kind === 'superseded' && 'address reused',

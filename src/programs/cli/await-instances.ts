@@ -10,6 +10,7 @@ import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOption
 import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
 import { bestEffort } from './best-effort.ts';
 import { type CliContext, CommandFailed } from './context.ts';
+import { serviceLines } from './output/explanation-lines.ts';
 import { CLOSED_PORT_KEY } from './run/closed-port.ts';
 
 interface Query {
@@ -107,5 +108,5 @@ async function explanationOf(
 ): Promise<readonly string[]> {
   if (service_name === undefined || namespace === '*') return [];
   const response = await bestEffort(() => client.explain({ namespace, service_name, read }));
-  return response ? [response.summary, ...response.reasons.map(({ sentence }) => sentence)] : [];
+  return response ? serviceLines(client, { namespace, read }, service_name, response) : [];
 }

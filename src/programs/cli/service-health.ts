@@ -10,11 +10,13 @@ import type { CliContext } from './context.ts';
 export interface ServiceHealth extends ServiceSummary__Output {
   /** The failed instances that are in use. `healthy` does not count them. */
   readonly lastResorts: number;
-  /** Why a protected service has no healthy instance, or ''. */
+  /** Includes the last resorts. Undefined if the node has not diagnosed the service. */
+  readonly failing: number | undefined;
+  /** Why some instances are not healthy, or ''. */
   readonly cause: string;
 }
 
-type Failure = Pick<ServiceHealth, 'lastResorts' | 'cause'>;
+type Failure = Pick<ServiceHealth, 'lastResorts' | 'failing' | 'cause'>;
 
 /** By NAMESPACE/NAME. Finds none at an earlier revision, or on a node that lacks protection. */
 async function fetchFailures(
@@ -25,9 +27,13 @@ async function fetchFailures(
   const found = await bestEffort(() => client.definitions.getProtection({ read, diagnose: true }));
   const failures = new Map<string, Failure>();
   for (const { namespace, name, instances } of found?.last_resorts ?? [])
-    failures.set(`${namespace}/${name}`, { lastResorts: instances, cause: '' });
+    failures.set(`${namespace}/${name}`, { lastResorts: instances, failing: undefined, cause: '' });
   for (const { namespace, name, last_resorts: lastResorts, cause } of found?.outages ?? [])
-    failures.set(`${namespace}/${name}`, { lastResorts, cause });
+    failures.set(`${namespace}/${name}`, { lastResorts, failing: undefined, cause });
+  for (const { namespace, name, failing, cause } of found?.diagnoses ?? []) {
+    const key = `${namespace}/${name}`;
+    failures.set(key, { lastResorts: failures.get(key)?.lastResorts ?? 0, failing, cause });
+  }
   if (found?.more_last_resorts)
     context.warn(
       `${found.more_last_resorts} more services use a last resort, and are counted as healthy.`,
@@ -59,8 +65,11 @@ export async function withHealth(
 ): Promise<readonly ServiceHealth[]> {
   const failures = await fetchFailures(client, read, context);
   return services.map((one) => {
-    const { lastResorts = 0, cause = '' } =
-      failures.get(`${one.namespace}/${one.service_name}`) ?? {};
-    return { ...one, healthy: Math.max(0, one.healthy - lastResorts), lastResorts, cause };
+    const {
+      lastResorts = 0,
+      failing,
+      cause = '',
+    } = failures.get(`${one.namespace}/${one.service_name}`) ?? {};
+    return { ...one, healthy: Math.max(0, one.healthy - lastResorts), lastResorts, failing, cause };
   });
 }

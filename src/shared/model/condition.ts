@@ -1,9 +1,17 @@
 // Decides whether an instance gets traffic, and why not. Every view shows this decision. Nodes
 // store it in each record, so a change to `deriveCondition` requires a new command level.
 import { STANDBY_KEY } from './election.ts';
+import { NODE_CHECK } from './stored-node.ts';
 
 /** The categories that `top` and the console count, from best to worst. */
-export const CATEGORIES = ['healthy', 'starting', 'draining', 'maintenance', 'failing'] as const;
+export const CATEGORIES = [
+  'healthy',
+  'standby',
+  'starting',
+  'draining',
+  'maintenance',
+  'failing',
+] as const;
 export type Category = (typeof CATEGORIES)[number];
 
 /** `label` stands alone. `exclusion` follows a count, and is absent if the instance gets traffic. */
@@ -12,7 +20,7 @@ export const CONDITIONS = {
   warning: { category: 'healthy', label: 'warning', exclusion: undefined },
   no_port: { category: 'healthy', label: 'no port', exclusion: 'without a port' },
   zero_share: { category: 'starting', label: '0% of split', exclusion: 'at 0% of the split' },
-  standby: { category: 'starting', label: 'standby', exclusion: 'on standby' },
+  standby: { category: 'standby', label: 'standby', exclusion: 'on standby' },
   starting: { category: 'starting', label: 'starting', exclusion: 'starting' },
   draining: { category: 'draining', label: 'draining', exclusion: 'draining' },
   maintenance: { category: 'maintenance', label: 'maintenance', exclusion: 'in maintenance' },
@@ -137,6 +145,15 @@ export const LIVENESS_CHECK = 'rollcall-agent';
 
 /** The check that the registry adds to a container whose address an engine has assigned. */
 export const ADDRESS_CHECK = '_address';
+
+const CHECK_TITLES = new Map([
+  [ADDRESS_CHECK, 'container address'],
+  [AGENT_MAINTENANCE, 'agent maintenance'],
+  [NODE_CHECK, 'Consul node'],
+]);
+
+/** The name to display. The checks that the registry adds have internal names. */
+export const checkTitle = (name: string): string => CHECK_TITLES.get(name) ?? name;
 
 /** The output of a reported check whose TTL has passed without a report. */
 export const TTL_EXPIRED = 'TTL expired';

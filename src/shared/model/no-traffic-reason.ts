@@ -1,6 +1,13 @@
 // Short explanations of why instances get no traffic, shared by the node and by clients that watch
 // a service.
-import { type Condition, CONDITIONS } from './condition.ts';
+import {
+  ADDRESS_CHECK,
+  checkTitle,
+  type Condition,
+  CONDITIONS,
+  LIVENESS_CHECK,
+  TTL_EXPIRED,
+} from './condition.ts';
 import { plural } from '../text/plural.ts';
 
 interface CheckSummary {
@@ -18,7 +25,11 @@ export function noTrafficReason(
   if (condition !== 'failing' || checks.length === 0) return CONDITIONS[condition].exclusion;
   const failing = checks.filter(({ failure }) => failure !== undefined);
   if (failing.length === 0) return `failing ${checks.map(({ label }) => label).join(' or ')}`;
-  return `failing ${failing.map(({ label, failure }) => (failure === '' ? label : `${label} (${failure})`)).join(' and ')}`;
+  // Without the agent, the other results are consequences or out of date.
+  if (failing.some(({ label, failure }) => label === LIVENESS_CHECK && failure === TTL_EXPIRED))
+    return 'without reports from rollcall agent';
+  if (failing.some(({ label }) => label === ADDRESS_CHECK)) return 'without a confirmed address';
+  return `failing ${failing.map(({ label, failure }) => checkTitle(label) + (failure && ` (${failure})`)).join(' and ')}`;
 }
 
 interface ServiceCounts {

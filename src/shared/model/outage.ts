@@ -1,6 +1,7 @@
-// The order in which the console and the CLI list services, and why an empty one has no instance.
+// Why an empty service has no instance.
 import { durationText } from '../text/time-text.ts';
 import type { LastInstance__Output } from '../schema/gen/rollcall/v1/LastInstance.ts';
+import { isCopyId } from './copy-id.ts';
 import { releaseCodeOf } from './election.ts';
 
 /** Absent if the service has instances, or if the removal is not known. */
@@ -24,9 +25,13 @@ export function failureOfRemoval(reason: string): string | undefined {
   return code === 'lease_released' ? undefined : reason.slice(code.length + 1).trim();
 }
 
-/** Whether the last instance was removed on purpose. */
+/**
+ * Whether the last instance was removed on purpose. The removal of a copy proves no such intent: the
+ * successor of its original may not match the selector.
+ */
 export function wasStopped(last: LastInstance): boolean {
-  if (!last || failureOfRemoval(last.reason) !== undefined) return false;
+  if (!last || isCopyId(last.instance_id) || failureOfRemoval(last.reason) !== undefined)
+    return false;
   return releaseCodeOf(last.reason) !== undefined || !CRASH.test(last.reason);
 }
 
@@ -43,13 +48,3 @@ export function removalText(
 /** For example `payment-1 missed heartbeats 3 min ago`, or ''. */
 export const lastInstanceText = (last: LastInstance, nowMs: number): string =>
   last ? `${last.instance_id} ${removalText(last, nowMs)}` : '';
-
-/**
- * 0: an outage. 1: empty for an unknown reason. 2: stopped. 3: has a healthy instance, which a last
- * resort is not.
- */
-export function outageRank(healthy: number, total: number, last: LastInstance): number {
-  if (total > 0) return healthy > 0 ? 3 : 0;
-  if (!last) return 1;
-  return wasStopped(last) ? 2 : 0;
-}

@@ -1,6 +1,6 @@
 // The call table covers the schema, and its types and derived codecs follow the .proto files.
 import { expect, expectTypeOf, test } from 'vitest';
-import { NO_OUTAGE } from '../../../src/api/handlers/outages.ts';
+import { NO_HEADLINE } from '../../../src/core/explain/explanation.ts';
 import { unaryCalls } from '../../../src/api/call-table.ts';
 import { decoderOf } from '../../../src/api/grpc/request-decoder.ts';
 import { encoderOf } from '../../../src/api/grpc/response-encoder.ts';
@@ -38,11 +38,11 @@ test('one value is encoded for both protocols, without properties that the messa
     revision: 2 ** 40,
     summary: '',
     reasons: [reason],
-    ...NO_OUTAGE,
+    ...NO_HEADLINE,
     electionProblems: [],
   };
   expect(runSteps(jsonEncoderOf('ExplainResponse')(message))).toBe(
-    '{"revision":"1099511627776","summary":"","reasons":[{"instance_id":"a","status":"draining","sentence":"\\u2028"}],"outage_cause":"","outage_example_id":"","election_problems":[]}',
+    '{"revision":"1099511627776","summary":"","reasons":[{"instance_id":"a","status":"draining","sentence":"\\u2028"}],"outage_cause":"","outage_example_id":"","election_problems":[],"state":"","cause":"","remedy":"","example_id":""}',
   );
   const bytes = encoderOf('ExplainResponse')(message);
   expect(Registry.service.Explain.responseDeserialize(bytes)).toEqual({
@@ -51,6 +51,10 @@ test('one value is encoded for both protocols, without properties that the messa
     reasons: [{ instance_id: 'a', status: 'DRAINING', sentence: '\u2028' }],
     outage_cause: '',
     outage_example_id: '',
+    state: '',
+    cause: '',
+    remedy: '',
+    example_id: '',
     election_problems: [],
   });
 });
@@ -61,7 +65,7 @@ test('a long list is encoded as JSON in several steps', () => {
     revision: 1,
     summary: '',
     reasons: Array.from({ length: 100 }, () => reason),
-    ...NO_OUTAGE,
+    ...NO_HEADLINE,
     electionProblems: [],
   };
   expect([...jsonEncoderOf('ExplainResponse')(message)].length).toBeGreaterThan(10);

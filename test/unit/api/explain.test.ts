@@ -41,6 +41,10 @@ describe('Explain', () => {
       revision: '4',
       outage_cause: '',
       outage_example_id: '',
+      state: '',
+      cause: '',
+      remedy: '',
+      example_id: '',
       election_problems: [],
       summary: sentence,
       reasons: [reason],
@@ -56,6 +60,10 @@ describe('Explain', () => {
       reasons: [plain],
       outage_cause: '',
       outage_example_id: '',
+      state: 'healthy',
+      cause: '1 draining',
+      remedy: '',
+      example_id: '',
       election_problems: [],
     });
     expect((await http.fetch('/v1/services/payment/explain')).json).toEqual(toApiJson(ofService));

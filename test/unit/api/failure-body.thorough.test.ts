@@ -39,6 +39,10 @@ test('only a principal that may register or operate the service reads the body',
   await cli('token bootstrap');
   for (const token of owners) expect(await cli('get db-1', token)).toContain('503 pool exhausted');
   expect(await cli('get db-1', reader)).toContain('503 [redacted]');
+  for (const line of ['explain db', 'explain db-1']) {
+    expect(await cli(line, owners[0])).toContain('db-1 responded: pool exhausted');
+    expect(await cli(line, reader)).toContain('The response of db-1 is hidden');
+  }
   for (const line of ['get db-1@alias', 'instances', 'history', 'explain db-1']) {
     const text = await cli(`${line} --json`, reader);
     expect([line, text.includes('db-1'), text.includes('pool')]).toEqual([line, true, false]);

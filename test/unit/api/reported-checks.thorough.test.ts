@@ -102,7 +102,7 @@ describe('an instance with an origin and no port', () => {
     );
     expect(await rollcall('explain --service batch')).toContain('1 in maintenance');
     for (const line of ['get c', 'instances batch']) {
-      expect(await rollcall(line)).toMatch(/_agent_maintenance: unhealthy since \S+Z: kernel/);
+      expect(await rollcall(line)).toMatch(/ agent maintenance: unhealthy since \S+Z: kernel/);
     }
     await setMaintenance(undefined);
     expect(await rollcall('history c')).toMatch(

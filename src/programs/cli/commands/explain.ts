@@ -6,6 +6,7 @@ import { addClientOptions, normalizeName } from '../options/client-options.ts';
 import { ID_HELP } from '../options/qualified-id.ts';
 import type { CliContext } from '../context.ts';
 import { warnIfHidden } from '../output/empty-list-hint.ts';
+import { responseLines, serviceLines } from '../output/explanation-lines.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import {
@@ -55,12 +56,15 @@ export function addExplain(program: Command, context: CliContext): void {
           (await namesService(client, { ...query, name: idArg }));
         if (isService) response = await client.explain({ ...query, service_name: idArg });
         if (flags.json === true) return context.print(jsonLine(response));
-        context.print(printable(response.summary));
         const name = service ?? idArg;
+        const instanceId = response.reasons[0]?.instance_id ?? '';
+        const lines =
+          name !== undefined && (service !== undefined || isService)
+            ? await serviceLines(client, query, name, response)
+            : [response.summary, ...(await responseLines(client, query, instanceId))];
+        for (const line of lines) context.print(printable(line));
         if (name !== undefined && response.reasons.length === 0)
           await warnIfHidden(client, { ...query, name }, context);
-        if (service === undefined && !isService) return;
-        for (const { sentence } of response.reasons) context.print(printable(sentence));
       });
     },
   );

@@ -2,7 +2,12 @@
 // revision.
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
-import { type LastInstance, lastInstanceText, outageRank } from '../../../shared/model/outage.ts';
+import { type LastInstance, lastInstanceText } from '../../../shared/model/outage.ts';
+import {
+  type ServiceCounts,
+  serviceRank,
+  serviceState,
+} from '../../../shared/model/service-state.ts';
 import { type Command, Option } from 'commander';
 import { fetchAllPages } from '../../../client/index.ts';
 import type { CheckResult__Output } from '../../../shared/schema/gen/rollcall/v1/CheckResult.ts';
@@ -101,6 +106,7 @@ const NO_INSTANCES = {
   healthy: 0,
   total: 0,
   lastResorts: 0,
+  failing: 0,
   cause: '',
   tags: [],
   revision: '',
@@ -113,15 +119,21 @@ interface ServiceRow extends ServiceHealth {
   readonly last_instance?: LastInstance;
 }
 
-const rankOf = (one: ServiceRow): number => outageRank(one.healthy, one.total, one.last_instance);
+const countsOf = (one: ServiceRow): ServiceCounts => ({
+  ...one,
+  failing: one.failing ?? one.lastResorts,
+  last: one.last_instance,
+});
 
-function stateOf({ healthy, lastResorts }: ServiceRow): string {
-  if (lastResorts === 0) return healthy === 0 ? 'down' : '';
-  return healthy === 0 ? 'down, last resort' : 'recovering';
+function stateText(one: ServiceRow): string {
+  const state = serviceState(countsOf(one));
+  // Without a diagnosis, the other instances may be failing or not.
+  if (state === 'healthy' && one.failing === undefined && one.healthy < one.total) return '';
+  return state === 'down' && one.lastResorts > 0 ? `${state}, last resort` : state;
 }
 
 function serviceTable(rows: readonly ServiceRow[], flags: ReadFlags, nowMs: number): string {
-  const services = rows.toSorted((a, b) => rankOf(a) - rankOf(b));
+  const services = rows.toSorted((a, b) => serviceRank(countsOf(a)) - serviceRank(countsOf(b)));
   return formatColumns(services, [
     ['namespace', (one) => one.namespace, flags.namespace === '*'],
     ['service', (one) => one.service_name],
@@ -131,7 +143,11 @@ function serviceTable(rows: readonly ServiceRow[], flags: ReadFlags, nowMs: numb
     ['tags', (one) => one.tags.join(',')],
     ['revision', (one) => one.revision],
     ['named ports', (one) => formatPairs(one.virtual_ports, ','), flags.wide === true],
-    ['state', stateOf, services.some(stateOf)],
+    [
+      'state',
+      stateText,
+      services.some((one) => one.cause || !['', 'healthy'].includes(stateText(one))),
+    ],
     ['cause', (one) => one.cause, services.some((one) => one.cause)],
     [
       'last instance',
@@ -281,7 +297,7 @@ function instanceTable(
 export function statusText(instance: Instance__Output): string {
   const status = instance.status.toLowerCase();
   const label = conditionLabel(instance);
-  return label === status || label === 'failing' ? status : `${status} (${label})`;
+  return label === status || label === 'standby' ? label : `${status} (${label})`;
 }
 
 const weightText = ({ weight, registered_weight: registered }: Instance__Output): string =>

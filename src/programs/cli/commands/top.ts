@@ -17,9 +17,10 @@ import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { lastInstanceText } from '../../../shared/model/outage.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { formatTable } from '../output/table.ts';
-import { InstanceTracker } from '../top/instance-tracker.ts';
+import { serviceState } from '../../../shared/model/service-state.ts';
+import { countsOf, InstanceTracker, type ServiceRow } from '../top/instance-tracker.ts';
 import { pageSize, renderFrame, applyKey, INITIAL_STATE, type TopState } from '../top/render.ts';
-import { outagesFirst, SERVICE_HEADINGS, serviceCells } from '../top/service-table.ts';
+import { outagesFirst, serviceCells, serviceHeadings, categoriesOf } from '../top/service-table.ts';
 import type { Screen } from '../top/screen.ts';
 
 /** Minimum interval between redraws. */
@@ -138,22 +139,34 @@ const displayOptions = ({ namespace }: ReadFlags, { environment, runtime }: CliC
   hasColour: (environment['NO_COLOR'] ?? '') === '',
 });
 
+/** In JSON, `states.starting` includes the standbys. */
+function serviceJson(one: ServiceRow): object {
+  const { standby, ...states } = one.states;
+  return {
+    ...one,
+    states: { ...states, starting: states.starting + standby },
+    standby,
+    state: serviceState(countsOf(one)),
+  };
+}
+
 function printOnce(tracker: InstanceTracker, flags: ReadFlags, context: CliContext): void {
   const services = tracker.services(tracker.instances.values());
   const down = tracker.emptyServices();
+  const categories = categoriesOf(services);
   context.print(
     flags.json === true
       ? jsonLine({
           revision: tracker.revision,
-          services,
-          ...(down.length > 0 && { empty_services: down }),
+          services: services.map(serviceJson),
+          ...(down.length > 0 && { empty_services: down.map(serviceJson) }),
         })
       : formatTable(
-          [...SERVICE_HEADINGS, ...(down.length > 0 ? ['last instance'] : [])],
+          [...serviceHeadings(categories), ...(down.length > 0 ? ['last instance'] : [])],
           [...services, ...down]
             .toSorted(outagesFirst)
             .map((one) =>
-              serviceCells(one).concat(
+              serviceCells(one, categories).concat(
                 lastInstanceText(one.last_instance, context.runtime.unixNow()) || [],
               ),
             ),

@@ -1,12 +1,14 @@
 // Formats health check results for display.
 import { type RegistryClient, runBounded } from '../../../client/index.ts';
+import { checkTitle } from '../../../shared/model/condition.ts';
 import type { CheckResult__Output } from '../../../shared/schema/gen/rollcall/v1/CheckResult.ts';
 import type { HealthCheck__Output } from '../../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 
 /** Formats a result: status, time of the last change, checking node and output. */
 export function checkText(result: CheckResult__Output): string {
-  const { name, status, output, since_ms: since, node_id: nodeId } = result;
+  const { status, output, since_ms: since, node_id: nodeId } = result;
+  const name = checkTitle(result.name);
   if (status === 'STARTING') return `${name}: no result yet`;
   const why = output === '' ? '' : `: ${output}`;
   const time = new Date(Number(since)).toISOString();

@@ -1,4 +1,5 @@
 // Hints that explain an empty result. The usual cause is a mistyped name.
+import { emptyServiceState } from '../../../shared/model/service-state.ts';
 import { fetchEmptyServices } from '../empty-services.ts';
 import { coversName } from '../../../shared/model/name-pattern.ts';
 import {
@@ -107,7 +108,7 @@ async function explainDown(
   const { services } = await fetchEmptyServices(client, namespace, read);
   const down = services.find(({ service_name: name }) => name === service);
   if (down === undefined) return '';
-  return `${service} is down: it has no instance. See rollcall explain --service ${down.namespace}/${service}.`;
+  return `${service} is ${emptyServiceState(down.last_instance)}: it has no instance. See rollcall explain --service ${down.namespace}/${service}.`;
 }
 
 /**

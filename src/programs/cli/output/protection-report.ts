@@ -29,7 +29,7 @@ function outageLines(protection: Protection, command: string): readonly string[]
   const others = protection.last_resorts
     .filter((one) => !down.has(qualifiedName(one)))
     .map((one) => ({ ...one, cause: '', total: one.instances, last_resorts: one.instances }));
-  const lineOf = (one: Protection['outages'][number]): string => {
+  const lineOf = (one: Omit<Protection['outages'][number], 'state'>): string => {
     const lastResort = lastResorts.get(qualifiedName(one));
     const state = lastResort?.recovering && one.cause === '' ? 'is recovering' : 'is down';
     const lead = `${qualifiedName(one)} ${state}${one.cause && `: ${one.cause}`}`;
@@ -43,7 +43,8 @@ function outageLines(protection: Protection, command: string): readonly string[]
     return `${lead}. ${traffic}: see ${command} explain --service ${argumentsOf(one)}`;
   };
   const omitted = Math.max(protection.more_outages, protection.more_last_resorts);
-  return limited([...protection.outages, ...others].map(lineOf), omitted, 'down or recovering');
+  const outages = protection.outages.filter(({ state }) => state !== 'stopped');
+  return limited([...outages, ...others].map(lineOf), omitted, 'down or recovering');
 }
 
 /** One line for each problem of a protected service or an election, the worst first. */
@@ -53,9 +54,10 @@ export function protectionReport(protection: Protection, command: string): reado
     (one) =>
       `${qualifiedName(one)} uses ${one.instance_id} as a last resort, but another client has registered its address ${one.address}: if the instance has stopped, run ${command} deregister ${argumentsOf({ ...one, name: one.instance_id })}`,
   );
+  const causes = new Map(protection.diagnoses.map((one) => [qualifiedName(one), one.cause]));
   const degraded = protection.degraded.map(
     (one) =>
-      `${qualifiedName(one)} has lost most of its instances: ${one.failed} failed, ${one.healthy} healthy: see ${command} explain --service ${argumentsOf(one)}`,
+      `${qualifiedName(one)} is degraded: ${causes.get(qualifiedName(one)) ?? `${one.failed} failing`}. It has lost most of its instances, and has ${one.healthy} healthy: see ${command} explain --service ${argumentsOf(one)}`,
   );
   const elections = protection.election_problems.map(({ sentence }) => sentence);
   return [

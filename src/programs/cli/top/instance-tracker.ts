@@ -1,6 +1,7 @@
 // The model behind `top`: instances and recent events, built from a watch stream.
 import { type Category, categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
 import type { LastInstance } from '../../../shared/model/outage.ts';
+import type { ServiceCounts } from '../../../shared/model/service-state.ts';
 import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
@@ -20,6 +21,18 @@ export interface ServiceRow {
   readonly last_instance?: LastInstance;
 }
 
+export const totalCount = (one: ServiceRow): number =>
+  one.healthy + one.starting + one.draining + one.unhealthy;
+
+export const countsOf = (one: ServiceRow): ServiceCounts => ({
+  total: totalCount(one),
+  healthy: one.states.healthy,
+  failing: one.states.failing,
+  // A last resort is the only failing instance with the status healthy.
+  lastResorts: one.healthy - one.states.healthy,
+  last: one.last_instance,
+});
+
 type Service = Pick<ServiceRow, 'namespace' | 'service_name' | 'last_instance'>;
 
 /** A change after the initial state. */
@@ -36,7 +49,7 @@ const keyOf = ({ namespace, instance_id }: Instance__Output): string =>
   `${namespace}/${instance_id}`;
 
 export function countStates(instances: readonly Instance__Output[]): Record<Category, number> {
-  const counts = { healthy: 0, starting: 0, draining: 0, maintenance: 0, failing: 0 };
+  const counts = { healthy: 0, standby: 0, starting: 0, draining: 0, maintenance: 0, failing: 0 };
   for (const instance of instances) counts[categoryOf(instance)]++;
   return counts;
 }

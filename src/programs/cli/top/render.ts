@@ -1,19 +1,26 @@
 // Rendering and key handling for `top`, independent of the terminal.
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { CATEGORIES, categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
-import { removalText, wasStopped } from '../../../shared/model/outage.ts';
+import { removalText } from '../../../shared/model/outage.ts';
+import { serviceState } from '../../../shared/model/service-state.ts';
 import { styleText } from 'node:util';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { plural } from '../../../shared/text/plural.ts';
 import { truncateLine } from '../output/table.ts';
 import { type Cells, fitTable } from './fit-table.ts';
-import { countStates, type InstanceTracker, type ServiceRow } from './instance-tracker.ts';
 import {
+  countsOf,
+  countStates,
+  type InstanceTracker,
+  type ServiceRow,
+  totalCount,
+} from './instance-tracker.ts';
+import {
+  categoriesOf,
   fitServices,
   outagesFirst,
-  SERVICE_HEADINGS,
   serviceCells,
-  totalCount,
+  serviceHeadings,
   withCause,
 } from './service-table.ts';
 
@@ -172,18 +179,20 @@ function buildTable(
   // The first column is the namespace. A single namespace is named in the title instead.
   const firstColumn = namespace === '*' ? 0 : 1;
   if (mode === 'services') {
-    const down = tracker
+    const empty = tracker
       .emptyServices()
       .filter(({ service_name: name }) => wordsOf(filter).every((word) => name.includes(word)));
-    const services = [...down, ...tracker.services(found)].toSorted(COMPARATORS[sort]);
+    const services = [...empty, ...tracker.services(found)].toSorted(COMPARATORS[sort]);
+    const down = empty.filter((one) => serviceState(countsOf(one)) === 'down');
+    const categories = categoriesOf(services);
     const rows = services.map((one) => ({
-      cells: serviceCells(one).slice(firstColumn),
+      cells: serviceCells(one, categories).slice(firstColumn),
       cause: one.last_instance ? removalText(one.last_instance, nowMs) : '',
-      isOk: one.states.failing === 0 && (one.healthy > 0 || wasStopped(one.last_instance)),
+      isOk: ['healthy', 'stopped'].includes(serviceState(countsOf(one))),
     }));
     return {
       count: plural(services.length, 'service') + (down.length > 0 ? ` (${down.length} down)` : ''),
-      headings: SERVICE_HEADINGS.slice(firstColumn),
+      headings: serviceHeadings(categories).slice(firstColumn),
       rows,
     };
   }
@@ -219,7 +228,7 @@ const { compare } = new Intl.Collator('en', { numeric: true });
 /** Ties stay sorted by name. */
 const COMPARATORS: Readonly<Record<TopState['sort'], (a: ServiceRow, b: ServiceRow) => number>> = {
   name: (a, b) => compare(a.service_name, b.service_name),
-  trouble: (a, b) => outagesFirst(a, b) || b.states.failing - a.states.failing,
+  trouble: outagesFirst,
   size: (a, b) => totalCount(b) - totalCount(a),
 };
 

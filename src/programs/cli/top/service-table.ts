@@ -1,34 +1,40 @@
 // The table of services in `top`.
 import { printable } from '../../../shared/text/printable.ts';
-import { CATEGORIES } from '../../../shared/model/condition.ts';
-import { outageRank } from '../../../shared/model/outage.ts';
+import { CATEGORIES, type Category } from '../../../shared/model/condition.ts';
+import { serviceRank, serviceState } from '../../../shared/model/service-state.ts';
 import { type Cells, fitTable } from './fit-table.ts';
-import type { ServiceRow } from './instance-tracker.ts';
+import { countsOf, type ServiceRow, totalCount } from './instance-tracker.ts';
 
-export const SERVICE_HEADINGS = [
+/** Most clusters have no standby, and so no column for it. */
+export const categoriesOf = (services: readonly ServiceRow[]): readonly Category[] =>
+  CATEGORIES.filter((one) => one !== 'standby' || services.some(({ states }) => states[one] > 0));
+
+export const serviceHeadings = (categories: readonly Category[]): readonly string[] => [
   'namespace',
   'service',
-  ...CATEGORIES,
+  ...categories,
   'versions',
   'zones',
-] as const;
+];
 
 /** Replace the headings of CATEGORIES in a terminal of fewer than 80 columns. */
-const SHORT_CATEGORIES = ['ok', 'start', 'drain', 'maint', 'fail'];
+const SHORT_HEADINGS = new Map([
+  ['healthy', 'ok'],
+  ['standby', 'stby'],
+  ['starting', 'start'],
+  ['draining', 'drain'],
+  ['maintenance', 'maint'],
+  ['failing', 'fail'],
+]);
 
-export const totalCount = (one: ServiceRow): number =>
-  one.healthy + one.starting + one.draining + one.unhealthy;
+export const outagesFirst = (a: ServiceRow, b: ServiceRow): number =>
+  serviceRank(countsOf(a)) - serviceRank(countsOf(b));
 
-const rankOf = (one: ServiceRow): number =>
-  outageRank(one.states.healthy, totalCount(one), one.last_instance);
-
-export const outagesFirst = (a: ServiceRow, b: ServiceRow): number => rankOf(a) - rankOf(b);
-
-export const serviceCells = (one: ServiceRow): Cells => [
+export const serviceCells = (one: ServiceRow, categories: readonly Category[]): Cells => [
   one.namespace,
   one.service_name,
-  ...CATEGORIES.map((state) =>
-    state === 'healthy' && totalCount(one) === 0 ? 'down' : one.states[state],
+  ...categories.map((state) =>
+    state === 'healthy' && totalCount(one) === 0 ? serviceState(countsOf(one)) : one.states[state],
   ),
   one.versions.join(','),
   one.zones.join(','),
@@ -36,7 +42,9 @@ export const serviceCells = (one: ServiceRow): Cells => [
 
 /** Replaces the zero counts of an empty service with the cause, so that it fits any terminal. */
 export const withCause = (line: string, cause = ''): string =>
-  cause === '' ? line : line.replace(/(?<= down)(?: +0)+ *$/, () => `  ${printable(cause)}`);
+  cause === ''
+    ? line
+    : line.replace(/(?<= down| stopped)(?: +0)+ *$/, () => `  ${printable(cause)}`);
 
 /** Formats the services, and shortens the longest names until all counts fit in `columns`. */
 export function fitServices(
@@ -44,8 +52,6 @@ export function fitServices(
   rows: readonly Cells[],
   columns: number,
 ): string {
-  const names = full.indexOf('service') + 1;
-  const headings =
-    columns < 80 ? full.toSpliced(names, CATEGORIES.length, ...SHORT_CATEGORIES) : full;
+  const headings = columns < 80 ? full.map((one) => SHORT_HEADINGS.get(one) ?? one) : full;
   return fitTable(headings, rows, { columns, lastName: 'service', firstOptional: 'versions' });
 }

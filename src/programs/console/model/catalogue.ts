@@ -4,7 +4,7 @@ import type { LastInstance } from '../../../shared/model/outage.ts';
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
 import { displayStatus } from './display-status.ts';
-import { type Counts, type Entry, type Group, isExpiry, zeroCounts } from './group.ts';
+import { type Counts, type Entry, type Group, isExpiry, totalOf, zeroCounts } from './group.ts';
 import { HostIndex } from './hosts.ts';
 import type { HistoryEntry, Instance, WatchMessage } from './messages.ts';
 import { sortByText } from './natural-order.ts';
@@ -36,13 +36,12 @@ const MAX_EXPIRED = 10_000;
 const MAX_EVENTS = 200;
 
 const keyOf = (namespace: string, name: string): string => `${namespace}/${name}`;
-export const totalOf = (counts: Counts): number =>
-  Object.values(counts).reduce((sum, count) => sum + count, 0);
 
 export function sumCounts(groups: readonly Group[]): Counts {
   const sums = zeroCounts();
   for (const { counts } of groups) {
     sums.healthy += counts.healthy;
+    sums.standby += counts.standby;
     sums.starting += counts.starting;
     sums.draining += counts.draining;
     sums.maintenance += counts.maintenance;

@@ -2,10 +2,11 @@
 import { categoryOf, conditionOf } from '../../../shared/model/condition.ts';
 import type { Instance, Status } from './messages.ts';
 
-export type DisplayStatus = Status | 'maintenance';
+export type DisplayStatus = Status | 'standby' | 'maintenance';
 
 export const STATUSES: readonly DisplayStatus[] = [
   'healthy',
+  'standby',
   'starting',
   'draining',
   'maintenance',
@@ -14,6 +15,7 @@ export const STATUSES: readonly DisplayStatus[] = [
 
 export const LABELS: Readonly<Record<DisplayStatus, string>> = {
   healthy: 'healthy',
+  standby: 'standby',
   starting: 'starting',
   draining: 'draining',
   maintenance: 'maintenance',

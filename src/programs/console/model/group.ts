@@ -1,5 +1,6 @@
 // A group of instances with its counts by status: a service or a host.
 import type { LastInstance } from '../../../shared/model/outage.ts';
+import type { ServiceCounts } from '../../../shared/model/service-state.ts';
 import type { DisplayStatus } from './display-status.ts';
 import type { Instance } from './messages.ts';
 
@@ -38,15 +39,27 @@ export type Row<Item extends Group> =
 
 export const zeroCounts = (): Counts => ({
   healthy: 0,
+  standby: 0,
   starting: 0,
   draining: 0,
   maintenance: 0,
   unhealthy: 0,
 });
 
+export const totalOf = (counts: Counts): number =>
+  Object.values(counts).reduce((sum, count) => sum + count, 0);
+
 /** Whether the group is a service without instances. A host without any is merely unused. */
-export const isDown = (group: Group): boolean =>
-  'namespace' in group && Object.values(group.counts).every((count) => count === 0);
+export const isEmptyService = (group: Group): boolean =>
+  'namespace' in group && totalOf(group.counts) === 0;
+
+export const countsOf = (group: Group): ServiceCounts => ({
+  total: totalOf(group.counts),
+  healthy: group.counts.healthy,
+  failing: group.counts.unhealthy,
+  lastResorts: lastResortsIn(group),
+  last: group.lastInstance,
+});
 
 /** Whether the registry removed an instance for this reason, and not a client. */
 export const isExpiry = (reason: string | undefined): boolean =>
@@ -61,7 +74,7 @@ export function expiredIn({ entries, counts }: Group): number {
 }
 
 /** The number of failing instances that still get traffic. */
-export function lastResortsIn({ entries, counts }: Group): number {
+function lastResortsIn({ entries, counts }: Group): number {
   if (counts.unhealthy === 0) return 0;
   let count = 0;
   for (const { instance, gone } of entries.values())

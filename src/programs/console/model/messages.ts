@@ -31,6 +31,8 @@ type Added =
   | 'body'
   | 'outage_cause'
   | 'outage_example_id'
+  | 'example_id'
+  | 'remedy'
   | 'definition_changes'
   | 'age_ms'
   | 'current'

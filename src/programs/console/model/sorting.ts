@@ -1,6 +1,6 @@
 // Sort orders of the console's tables. An order is a column name, with a leading `-` if reversed.
-import { outageRank } from '../../../shared/model/outage.ts';
-import { type Entry, expiredIn, type Group, isExpiry, isDown } from './group.ts';
+import { serviceRank } from '../../../shared/model/service-state.ts';
+import { countsOf, type Entry, expiredIn, type Group, isEmptyService, isExpiry } from './group.ts';
 import { displayStatus, type DisplayStatus } from './display-status.ts';
 import { compareKeys, naturalKey } from './natural-order.ts';
 
@@ -54,6 +54,7 @@ const STATUS_RANKS: Readonly<Record<DisplayStatus, number>> = {
   draining: 2,
   starting: 3,
   healthy: 4,
+  standby: 5,
 };
 
 export const INSTANCE_COLUMNS: SortColumns<Entry> = {
@@ -67,18 +68,18 @@ export const INSTANCE_COLUMNS: SortColumns<Entry> = {
   registered: ({ instance }) => Number(instance.registered_at_ms),
 };
 
-/** Outages first, then by share of failing and expired instances, then any other without traffic. */
+/**
+ * By the state of the service, with recently expired instances as failing. Among equals, a planned
+ * change comes first.
+ */
 function healthRank(group: Group): number {
-  const { healthy, unhealthy, starting, draining, maintenance } = group.counts;
-  const total = healthy + unhealthy + starting + draining + maintenance;
-  if (isDown(group) || (healthy === 0 && total > 0))
-    return (
-      outageRank(healthy, total, group.lastInstance) + (unhealthy === 0 && total > 0 ? 0.5 : 0)
-    );
+  const counts = countsOf(group);
+  if (isEmptyService(group)) return serviceRank(counts);
   const expired = expiredIn(group);
-  if (total === 0 && expired > 0) return 0;
-  if (unhealthy + expired > 0) return 4 - (unhealthy + expired) / (total + expired);
-  return total > healthy ? 5 : 6;
+  const [total, failing] = [counts.total + expired, counts.failing + expired];
+  if (total === 0) return Number.MAX_SAFE_INTEGER;
+  const isChanging = failing === 0 && total > counts.healthy + group.counts.standby;
+  return serviceRank({ ...counts, total, failing }) - (isChanging ? 0.1 : 0);
 }
 
 /** Sorts a group by the lowest value among its registered instances. */

@@ -8,7 +8,7 @@ import type { Preview } from '../changes/preview.ts';
 import { previewRetirement } from '../changes/service.ts';
 import { actionsFor, type InstanceAction } from '../model/actions.ts';
 import type { Service } from '../model/catalogue.ts';
-import { isDown } from '../model/group.ts';
+import { isEmptyService } from '../model/group.ts';
 import type { Instance } from '../model/messages.ts';
 import { can, canOperateAny } from '../model/permissions.ts';
 import { pluralize } from '../model/format.ts';
@@ -93,7 +93,7 @@ export function serviceActions(
     isDestructive: true,
   });
   const canSplit = hasSplit || countBy(service, ({ version }) => [version]).length > 0;
-  return [...(canSplit ? [split] : []), ...(isDown(service) ? [retire] : [])];
+  return [...(canSplit ? [split] : []), ...(isEmptyService(service) ? [retire] : [])];
 }
 
 /** A host can be returned while it has no instances, as after a reboot. */

@@ -1,8 +1,9 @@
 // Small shared components: status badges, timestamps and counts.
-import { removalText, wasStopped } from '../../../shared/model/outage.ts';
+import { removalText } from '../../../shared/model/outage.ts';
+import { emptyServiceState, serviceState } from '../../../shared/model/service-state.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
 import type { VNode } from 'preact';
-import { type Entry, expiredIn, type Group, isExpiry, lastResortsIn } from '../model/group.ts';
+import { countsOf, type Entry, expiredIn, type Group, isExpiry } from '../model/group.ts';
 import { type DisplayStatus, STATUSES, badgeVariant, LABELS } from '../model/display-status.ts';
 import type { Instance } from '../model/messages.ts';
 import { formatExactTime, formatDuration, formatTime } from '../model/format.ts';
@@ -50,13 +51,10 @@ export function Ago({ ms }: { readonly ms: number | string }): VNode {
 /** When and why a service lost its last instance. */
 export function EmptyBadge({ group: { lastInstance: last } }: { readonly group: Group }): VNode {
   if (!last) return <Badge variant="unhealthy">down, no instances</Badge>;
+  const state = emptyServiceState(last);
   return (
     <span title={formatExactTime(Number(last.removed_at_ms))}>
-      {wasStopped(last) ? (
-        <Badge variant="gone">stopped</Badge>
-      ) : (
-        <Badge variant="unhealthy">down</Badge>
-      )}{' '}
+      <Badge variant={state === 'down' ? 'unhealthy' : 'gone'}>{state}</Badge>{' '}
       <span class="muted cause">
         <span class="wide-only">· last instance {last.instance_id} </span>
         {removalText(last, Date.now())}
@@ -74,11 +72,15 @@ export function HealthBar({
   readonly note?: string;
 }): VNode {
   const { counts } = group;
-  const lastResorts = lastResortsIn(group);
+  const totals = countsOf(group);
+  const { lastResorts } = totals;
+  const isService = 'namespace' in group;
+  const state = isService ? serviceState(totals) : 'healthy';
+  const hasStandby = isService && counts.standby > 0;
   const present = [
     ...STATUSES.map((status) => ({
       status,
-      name: LABELS[status],
+      name: status === 'healthy' && hasStandby ? 'active' : LABELS[status],
       count: counts[status] - (status === 'unhealthy' ? lastResorts : 0),
     })),
     { status: 'unhealthy', name: 'expired', count: expiredIn(group) },
@@ -87,8 +89,12 @@ export function HealthBar({
     .filter(({ count }) => count > 0)
     .map((part) => ({ ...part, label: `${part.count.toLocaleString('en')} ${part.name}` }));
   // Failures come first, so that a narrow column does not cut them off.
-  const worstFirst = present.toReversed();
-  const hasFailed = 'namespace' in group && counts.healthy === 0 && counts.unhealthy > 0;
+  const isFine = ({ status }: (typeof present)[number]): boolean =>
+    status === 'healthy' || status === 'standby';
+  const worstFirst = [
+    ...present.filter((one) => !isFine(one)).toReversed(),
+    ...present.filter(isFine),
+  ];
   return (
     <span class="health two-lines" title={worstFirst.map(({ label }) => label).join(', ')}>
       <span class="bar" aria-hidden="true">
@@ -97,7 +103,9 @@ export function HealthBar({
         ))}
       </span>
       {present.length === 0 ? <span class="muted">gone</span> : undefined}
-      {hasFailed ? <b class="count unhealthy">down</b> : undefined}
+      {state === 'healthy' ? undefined : (
+        <b class={`count ${state === 'down' ? 'unhealthy' : 'warning'}`}>{state}</b>
+      )}
       {worstFirst.map(({ status, name, label }) => (
         <span key={name} class={`count ${status}`}>
           {label}

@@ -16,10 +16,10 @@ export function ChangeList({ items, emptyText, hideName = false }: ChangeListPro
   if (items.length === 0) return <p class="muted">{emptyText}</p>;
   return (
     <ol class="events">
-      {items.map(({ key, atMs, subject, variant, what, details }) => (
+      {items.map(({ key, atMs, subject, variant, what, details, instanceIds }) => (
         <li key={key}>
           <Timestamp ms={atMs} />
-          {hideName ? undefined : <SubjectLink subject={subject} />}
+          {hideName ? undefined : <SubjectLink subject={subject} ids={instanceIds} />}
           {variant === undefined ? <div>{what}</div> : <Badge variant={variant}>{what}</Badge>}
           <span class="muted">
             {details.map((part, at) => [at === 0 ? '' : ', ', <span key={part}>{part}</span>])}
@@ -30,7 +30,11 @@ export function ChangeList({ items, emptyText, hideName = false }: ChangeListPro
   );
 }
 
-function SubjectLink({ subject }: Pick<ChangeItem, 'subject'>): VNode {
+interface SubjectProps extends Pick<ChangeItem, 'subject'> {
+  readonly ids: ChangeItem['instanceIds'];
+}
+
+function SubjectLink({ subject, ids }: SubjectProps): VNode {
   const { namespace, service_name: name } = subject;
   const service = (
     <>
@@ -39,6 +43,14 @@ function SubjectLink({ subject }: Pick<ChangeItem, 'subject'>): VNode {
     </>
   );
   if (!('instance_id' in subject)) return <span class="subject">{service}</span>;
+  if (ids !== undefined && ids.length > 1) {
+    return (
+      <span class="subject" title={ids.join('\n')}>
+        {service}
+        <span class="muted">, {ids.length} instances</span>
+      </span>
+    );
+  }
   return (
     <span class="subject">
       <Link to={toInstance(subject)}>{subject.instance_id}</Link>

@@ -8,9 +8,12 @@ interface FilterProps {
   readonly onSelect: (status: DisplayStatus | undefined) => void;
 }
 
+/** Shown only while an instance has the status. */
+const RARE = new Set<DisplayStatus>(['standby', 'maintenance']);
+
 export const Filter = ({ counts, selected, onSelect }: FilterProps): VNode => (
   <div class="filter" role="group" aria-label="Filter instances by status">
-    {STATUSES.filter((one) => one !== 'maintenance' || counts[one] > 0 || one === selected).map(
+    {STATUSES.filter((one) => !RARE.has(one) || counts[one] > 0 || one === selected).map(
       (status) => (
         <button
           key={status}

@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
-import { findChanges, itemOfEntry, itemOfEvent, itemsOfHistory } from '../model/changes.ts';
+import { feedOf, findChanges, itemOfEvent, itemsOfHistory } from '../model/changes.ts';
 import { ChangeList } from './events.tsx';
 import { isUnsupported, useResponse } from './use-response.ts';
 
@@ -99,6 +99,8 @@ export function HistoryList({ session, scope, text = '' }: HistoryProps): VNode 
 }
 
 const RECENT_COUNT = 40;
+/** Several entries may become one item. */
+const RECENT_ENTRIES = 200;
 
 interface RecentProps {
   readonly session: Session;
@@ -112,13 +114,12 @@ export function RecentChanges({ session, namespace }: RecentProps): VNode {
   const events = session.catalogue.events.filter(({ instance }) =>
     ['', instance.namespace].includes(namespace),
   );
-  const query = `history?namespace=${encodeURIComponent(namespace || '*')}&page_size=${RECENT_COUNT}`;
+  const query = `history?namespace=${encodeURIComponent(namespace || '*')}&page_size=${RECENT_ENTRIES}`;
   const { value, problem } = useResponse<History>(session, query, firstRevision);
   const before = value?.entries.filter(({ revision }) => Number(revision) <= firstRevision) ?? [];
-  const items = [...events.slice(0, RECENT_COUNT).map(itemOfEvent), ...before.map(itemOfEntry)];
   return (
     <ChangeList
-      items={items.slice(0, RECENT_COUNT)}
+      items={feedOf(events, before).slice(0, RECENT_COUNT)}
       emptyText={(value ?? problem) ? 'Changes appear here as they happen.' : 'Loading'}
     />
   );

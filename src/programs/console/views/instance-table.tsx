@@ -8,6 +8,7 @@ import { displayStatus } from '../model/display-status.ts';
 import { reasonLabel } from '../model/changes.ts';
 import { type Route, writeRoute } from '../model/route.ts';
 import { findEntries } from '../model/search.ts';
+import { causeKey } from '../../../shared/model/explanation-text.ts';
 import { sharedPrefixes } from '../../../shared/text/shared-prefix.ts';
 import { INSTANCE_COLUMNS, parseOrder, sortRows } from '../model/sorting.ts';
 import { StatusBadge, TextCell, Timestamp } from './badges.tsx';
@@ -92,11 +93,19 @@ function withNotes(
   reasons: InstanceTableProps['reasons'],
 ): readonly InstanceRow[] {
   const rows: InstanceRow[] = [];
+  const firstIds = new Map<string, string>();
+  const once = (id: string, reason: string): string => {
+    const key = causeKey(reason, id);
+    const first = firstIds.get(key);
+    if (first === undefined) firstIds.set(key, id);
+    return first === undefined ? reason : `same cause as ${first}`;
+  };
   for (const entry of entries) {
     const { instance, gone } = entry;
     const reason =
       displayStatus(instance) === 'healthy' ? undefined : reasons?.get(instance.instance_id);
-    const note = gone === undefined ? reason : reasonLabel(gone.reason);
+    const note =
+      gone === undefined ? reason && once(instance.instance_id, reason) : reasonLabel(gone.reason);
     rows.push({ entry });
     if (note) rows.push({ entry, note });
   }

@@ -1,4 +1,5 @@
 // The instance view: address, status with its explanation, metadata and permitted actions.
+import { checkTitle } from '../../../shared/model/condition.ts';
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { TEXT_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 import type { ComponentChildren, VNode } from 'preact';
@@ -189,7 +190,7 @@ function Checks({
         return (
           <div key={result.name}>
             <h2>
-              Check {result.name} <Badge variant={variant}>{label}</Badge>
+              Check {checkTitle(result.name)} <Badge variant={variant}>{label}</Badge>
             </h2>
             <dl class="facts">
               {schedule && <Fact name="Probe">{schedule}</Fact>}

@@ -2,9 +2,9 @@
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import { type Service, sumCounts, totalOf } from '../model/catalogue.ts';
+import { type Service, sumCounts } from '../model/catalogue.ts';
 import { serviceColumnWidths } from '../model/column-widths.ts';
-import { type Entry, type Group, isDown, type Row } from '../model/group.ts';
+import { type Entry, type Group, isEmptyService, type Row, totalOf } from '../model/group.ts';
 import { pluralize } from '../model/format.ts';
 import { sortByText } from '../model/natural-order.ts';
 import type { ListRoute } from '../model/route.ts';
@@ -197,7 +197,7 @@ function groupCells(group: Service | Group, prefixes: ReadonlyMap<string, number
           plural="namespaces"
         />
       )}
-      {isDown(group) ? (
+      {isEmptyService(group) ? (
         <td colSpan={4}>
           <span class="two-lines">
             <EmptyBadge group={group} />

@@ -1,7 +1,9 @@
-// Why a service has no healthy instance, with the response that a failed check has kept.
+// Why a service is down or degraded, with the response that a failed check has kept.
 import type { VNode } from 'preact';
+import { serviceState } from '../../../shared/model/service-state.ts';
 import type { Session } from '../api-client/session.ts';
 import type { Service } from '../model/catalogue.ts';
+import { countsOf } from '../model/group.ts';
 import type { Explanation, InstanceResponse } from '../model/messages.ts';
 import { useResponse } from './use-response.ts';
 
@@ -12,18 +14,24 @@ interface OutageProps {
 }
 
 export function Outage({ session, service, explanation }: OutageProps): VNode {
-  const { outage_cause: cause, outage_example_id: id = '' } = explanation;
+  const state = serviceState(countsOf(service));
+  // Nodes of earlier versions diagnose only an outage.
+  const cause = explanation.outage_cause || explanation.cause;
+  const id = explanation.outage_example_id || (explanation.example_id ?? '');
   const path = `instances/${encodeURIComponent(id)}?namespace=${service.namespace}&consistency=stale`;
   const { value } = useResponse<InstanceResponse>(session, path, explanation);
   const body = value?.checks.find((check) => check.status === 'unhealthy' && check.body)?.body;
   return (
-    <div class="diagnosis" role="status">
-      <b class="unhealthy">Down: {cause}</b>
+    <div class={state === 'down' ? 'diagnosis' : 'diagnosis wide-only'} role="status">
+      <b class={state === 'down' ? 'unhealthy' : 'warning'}>
+        {state.replace(/^./, (first) => first.toUpperCase())}: {cause}
+      </b>
       {body && (
         <span class="response" title={body}>
           {id} responded: <code>{body}</code>
         </span>
       )}
+      {explanation.remedy && <span>{explanation.remedy}</span>}
     </div>
   );
 }

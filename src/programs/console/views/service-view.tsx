@@ -1,12 +1,14 @@
 // The service view: its instances, why some get no traffic, how to call it, and its history.
 import { splitSentence } from '../../../shared/model/rule-text.ts';
+import { activeId, isActiveLease } from '../../../shared/model/election.ts';
+import { serviceState } from '../../../shared/model/service-state.ts';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import { type Service, totalOf } from '../model/catalogue.ts';
+import type { Service } from '../model/catalogue.ts';
 import type { Explanation } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
-import { isDown } from '../model/group.ts';
+import { countsOf, type Entry, isEmptyService, totalOf } from '../model/group.ts';
 import { Actions, serviceActions } from './actions.tsx';
 import { type Breakdown, countBy, EmptyBadge } from './badges.tsx';
 import { DefinitionFacts, useDefinition } from './definition.tsx';
@@ -53,14 +55,17 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
             {name}
             <Namespace name={namespace} />
           </h1>
-          {service && isDown(service) && (
+          {service && isEmptyService(service) && (
             <p>
               <EmptyBadge group={service} />
             </p>
           )}
-          {service && service.counts.healthy === 0 && explanation.value?.outage_cause && (
-            <Outage session={session} service={service} explanation={explanation.value} />
-          )}
+          {service &&
+            hasProblem(service) &&
+            (explanation.value?.outage_example_id || explanation.value?.example_id) && (
+              <Outage session={session} service={service} explanation={explanation.value} />
+            )}
+          <ActiveInstance entry={catalogue.instance(namespace, activeId(name))} />
           <p class="muted">{explanation.value?.summary.replace(split, '')}</p>
           <Actions
             key={target}
@@ -86,6 +91,19 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
         <HistoryList session={session} scope={{ namespace, service_name: name }} />
       </aside>
     </div>
+  );
+}
+
+const hasProblem = (service: Service): boolean =>
+  !isEmptyService(service) && serviceState(countsOf(service)) !== 'healthy';
+
+function ActiveInstance({ entry }: { readonly entry: Entry | undefined }): VNode | undefined {
+  if (entry === undefined || entry.gone || !isActiveLease(entry.instance)) return undefined;
+  const { instance, address } = entry;
+  return (
+    <p>
+      <b>{address}</b> is active, with fencing token <b>{instance.generation}</b>.
+    </p>
   );
 }
 

@@ -12,10 +12,10 @@ test('services, top and instances report a service without instances', async () 
     await cli(`register --service ${name} --id ${name}-1 --host h --port 1 --ttl 1h`);
   await cli('deregister zoo-1');
   expect((await cli('services')).out).toMatch(
-    /\nzoo +0 +0 .*down +zoo-1 deregistered \d+ s ago\napi +1/,
+    /\nzoo +0 +0 .*stopped +zoo-1 deregistered \d+ s ago\napi +1/,
   );
-  expect((await cli('top')).out).toMatch(/\ndefault +zoo .*down.*\ndefault +api/);
-  expect((await cli('instances zoo')).err).toContain('zoo is down');
+  expect((await cli('top')).out).toMatch(/\ndefault +zoo .*stopped.*\ndefault +api/);
+  expect((await cli('instances zoo')).err).toContain('zoo is stopped');
   expect((await cli('services -n other')).out).not.toContain('zoo');
   expect(JSON.parse((await cli('services --json')).out)).toMatchObject({
     services: [{ service_name: 'api' }],

@@ -1,6 +1,7 @@
 // `services`, `namespaces` and `status` agree on which protected services are down, and why.
 import { expect, test } from 'vitest';
-import { causeOfOutage, findOutages, NO_OUTAGE } from '../../../../src/api/handlers/outages.ts';
+import { findOutages } from '../../../../src/api/handlers/outages.ts';
+import { diagnose } from '../../../../src/core/explain/diagnosis.ts';
 import { viewOfScopes } from '../../../../src/core/registry/index.ts';
 import { runSteps } from '../../../../src/shared/scheduling/time-slicing.ts';
 import { until } from '../../../support/poll.ts';
@@ -66,7 +67,7 @@ test('a service without a last resort is down too, and a hidden original reveals
   expect(runSteps(findOutages(registry, view, 0)).outages).toMatchObject([
     { name: 'pay', cause: '1 unhealthy' },
   ]);
-  expect(causeOfOutage(registry, view, 'default', 'payment')).toEqual(NO_OUTAGE);
+  expect(diagnose(registry, view, 'default', 'payment')).toBeUndefined();
 });
 
 test('status lists a protected service that a deployment has emptied', async () => {
@@ -121,7 +122,9 @@ test('status reports the loss of most instances and an address conflict, only to
   await cli('register --service shop --id shop-1 --host 127.0.0.9 --port 8080 --ttl-ms 10m', other);
 
   const status = await cli('status', owner);
-  expect(status).toContain('payment has lost most of its instances: 2 failed, 1 healthy');
+  expect(status).toContain(
+    'payment is degraded: 2 failing reported (TTL expired). It has lost most of its instances, and has 1 healthy',
+  );
   expect(status).toContain(
     'db uses db-1 as a last resort, but another client has registered its address 127.0.0.9:8080',
   );

@@ -1,6 +1,7 @@
 // The wording and search of changes: each fact is stated once.
 import { expect, test } from 'vitest';
 import {
+  feedOf,
   findChanges,
   itemOfEntry,
   itemOfEvent,
@@ -62,4 +63,35 @@ test('a search matches names, summaries, reasons and actors', () => {
   expect(findChanges(items, ' ANN  disk')).toEqual([items[1]]);
   expect(findChanges(items, 'failing 503')).toEqual([items[0]]);
   expect(findChanges(items, 'ann 503')).toEqual([]);
+});
+
+const entryOf = (id: string, what: string, atMs = 20_000): HistoryEntry => ({
+  revision: '2',
+  at_ms: String(atMs),
+  actor: 'node n2',
+  from: '',
+  reason: '',
+  change: put(instanceOf(id, { status: 'unhealthy' })),
+  what,
+});
+
+test('the feed states a change once for all instances of a service, and omits probes', () => {
+  const probe = { id: 1, atMs: 20_000, instance: failing, before: failing, isGone: false };
+  const feed = feedOf(
+    [{ ...probe, reason: '', actor: 'node n2' }],
+    [
+      entryOf('b', 'accepts connections, a candidate until the time limit'),
+      entryOf('a', 'accepts connections, now a last resort'),
+      entryOf('b', 'check /up fails (503), checked by n1, now a last resort'),
+      entryOf('a', FAILS),
+      entryOf('a', FAILS),
+      entryOf('c', FAILS, 1000),
+    ],
+  );
+  expect(feed.map(({ what, instanceIds }) => `${instanceIds?.join()}: ${what}`)).toEqual([
+    'a,b: now a last resort',
+    'b,a: check /up fails (503), now failing',
+    'a: check /up fails (503), now failing',
+    'c: check /up fails (503), now failing',
+  ]);
 });

@@ -22,7 +22,7 @@ const visit = (page: Page, fragment: string): Promise<unknown> =>
 
 async function outages(env: ConsoleFixture): Promise<void> {
   await using page = await env.open('#/services', { viewport: WIDTHS.wide });
-  await reads(names(page), /^fraud \| invoice \| files \| postgres/);
+  await reads(names(page), /^fraud \| invoice \| postgres \| payment \| files/);
   await reads(
     page.locator('td[colspan]'),
     /^down .* invoice-1 missed heartbeats \d+ s ago \| stopped .* files-1 deregistered/,
@@ -37,7 +37,7 @@ async function outages(env: ConsoleFixture): Promise<void> {
   await confirm(page);
   await sees(page, 'The service is retired.');
   await visit(page, '#/services');
-  await reads(names(page), /^fraud \| invoice \| postgres/);
+  await reads(names(page), /^fraud \| invoice \| postgres \| payment \| catalogue/);
   const metrics = await (await fetch(`http://${env.addresses[0]}/metrics`)).text();
   expect(['files', 'invoice'].map((name) => metrics.includes(`service="${name}"`))).toEqual([
     false,

@@ -2,11 +2,13 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../../src/shared/model/election.ts';
 import { until } from '../../../../support/poll.ts';
 import { ConsoleFixture } from '../console-fixture.ts';
 import type { UseCase } from '../use-case.ts';
 
 const BODY = '{"db":"connection pool exhausted"}';
+const BILLING = { service_name: 'billing', host: '127.0.0.4', ttl_ms: 600_000 };
 
 export const outages: UseCase = {
   name: 'a last resort and a dead host',
@@ -32,6 +34,14 @@ export const outages: UseCase = {
       { service_name: 'cart', instance_id: 'cart-1', host: '127.0.0.1', port: 1 },
       { service_name: 'cart', instance_id: 'cart-2', host: '127.0.0.2', port: 1 },
       { service_name: 'cart', instance_id: 'cart-3', host: '127.0.0.3', port: 1, ttl_ms: 2000 },
+      { ...BILLING, instance_id: 'billing:active', port: 2, metadata: { [CAMPAIGN_KEY]: '1' } },
+      {
+        ...BILLING,
+        instance_id: 'b',
+        port: 3,
+        status: 'starting',
+        metadata: { [STANDBY_KEY]: 'b' },
+      },
     ]);
     await reads('/instances/fraud-1', '"status":"healthy"');
     status = 503;
@@ -41,6 +51,9 @@ export const outages: UseCase = {
     await using page = await env.open('');
     await page.getByRole('row', { name: /fraud.*down.*1 as last resort/ }).waitFor();
     await page.getByRole('row', { name: /cart.*1 expired.*2 healthy/ }).waitFor();
+    await page.getByRole('row', { name: /billing.*1 active.*1 standby/ }).waitFor();
+    await using billing = await env.open('#/services/billing');
+    await billing.getByText(/^127\.0\.0\.4:2 is active, with fencing token \d+\.$/).waitFor();
     await using hosts = await env.open('#/hosts');
     await hosts.getByRole('row', { name: /127\.0\.0\.3.*1 expired/ }).waitFor();
     await using fraud = await env.open('#/services/fraud');

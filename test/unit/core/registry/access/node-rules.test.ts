@@ -59,7 +59,7 @@ test.for([
     expect([when, web.serving()]).toEqual([when, serving]);
     const conflict = { namespace: 'default', name: 'web', instanceId: 'a', address: '127.0.0.2:1' };
     expect(web.registry.protection.addressConflicts()).toEqual(serving === '' ? [] : [conflict]);
-    expect(stateNote(defined(web.registry.get('default', 'a'), 'a record'))).toContain(
+    expect(stateNote(defined(web.registry.get('default', 'a'), 'a record'), true)).toContain(
       serving === '' ? 'A later registration has its address' : 'Another tenant has registered',
     );
   }

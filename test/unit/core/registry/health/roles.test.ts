@@ -45,7 +45,7 @@ test('a demotion has its own reason and explanation, and the instance is then a 
   const web = withStandby('503', CYCLE_MS + 1);
   const { group } = web.session.apply(web.responses(['a'], '503'), { registryTimeMs: web.nowMs });
   expect(group?.changes.map(({ reason }) => reason)).toEqual(['demoted']);
-  expect(stateNote(defined(web.registry.get('default', 'a'), 'a record'))).toContain(
+  expect(stateNote(defined(web.registry.get('default', 'a'), 'a record'), true)).toContain(
     'selects a role',
   );
   web.respond('b', '200');

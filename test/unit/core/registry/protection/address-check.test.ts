@@ -1,6 +1,8 @@
 // The check `_address` in the state machine.
 import { expect, test } from 'vitest';
+import { explainService } from '../../../../../src/core/explain/explanation.ts';
 import { shortReason } from '../../../../../src/core/explain/instance-sentence.ts';
+import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import type { CheckStatus } from '../../../../../src/core/registry/index.ts';
 import { PROTECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import {
@@ -29,7 +31,7 @@ test.for([ADDRESS_CHECK, LIVENESS_CHECK])(
       web.add('a', container);
       expect([record(web, check, 'unhealthy'), web.serving()]).toEqual(['address_reused', '']);
       const [failed] = web.registry.records();
-      expect(failed && shortReason(failed)).toMatch(/^failing _address/);
+      expect(failed && shortReason(failed)).toMatch(/^without (?:a confirmed address|reports)/);
     }
   },
 );
@@ -56,4 +58,35 @@ test('entries of the previous level replay as before', () => {
   web.add('a', container);
   record(web, LIVENESS_CHECK, 'unhealthy');
   expect(web.serving()).toBe('a*');
+});
+
+test('explain blames the absent agent, and omits the probe of a lost address', async () => {
+  const web = new Protected();
+  web.add('a', container);
+  const explain = () =>
+    explainService(
+      {
+        registry: web.registry,
+        view: undefined,
+        nowMs: 0,
+        run: async (steps) => runSteps(steps),
+        changes: async () => [],
+        heartbeatMs: async () => undefined,
+        checkOverdueMs: async () => 0,
+      },
+      'default',
+      web.registry.get('default', 'a')?.serviceName ?? '',
+    );
+  record(web, ADDRESS_CHECK, 'healthy');
+  record(web, LIVENESS_CHECK, 'unhealthy');
+  web.apply(web.findings(['a'], 'accepts'));
+  expect((await explain()).reasons[0]?.sentence).toContain('accepts connections');
+  record(web, ADDRESS_CHECK, 'unhealthy');
+  const explanation = await explain();
+  expect(explanation).toMatchObject({
+    state: 'down',
+    cause: '1 without reports from rollcall agent',
+    remedy: expect.stringMatching(/^Start rollcall agent/),
+  });
+  expect(JSON.stringify(explanation)).not.toMatch(/accepts connections|_address/);
 });
