@@ -24,6 +24,9 @@ clusterId: rollcall
 clusterDomain: cluster.local
 # The zone that Rollcall's DNS server is authoritative for. It must differ from clusterDomain.
 dnsZone: rollcall.internal
+# Listens on IPv6 as well as IPv4. Required if the Kubernetes cluster has only IPv6, or prefers it.
+ipv6:
+  enabled: false
 # Serves the Consul-compatible API on port 8500.
 consul:
   enabled: false

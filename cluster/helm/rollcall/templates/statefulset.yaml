@@ -1,6 +1,7 @@
 {{- if include "rollcall.hasServers" . -}}
 {{- $name := include "rollcall.name" . -}}
 {{- $host := printf "$(POD_NAME).%s" (include "rollcall.peerDomain" .) -}}
+{{- $listen := ternary "[::]" "0.0.0.0" (dig "ipv6" "enabled" false .Values.AsMap) -}}
 {{- $delay := int (dig "preStopSeconds" 5 .Values.AsMap) -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -70,13 +71,13 @@ spec:
             - --node-id=$(POD_NAME)
             - --cluster-id={{ .Values.clusterId }}
             - --data-dir=/var/lib/rollcall
-            - --listen-client=0.0.0.0:7400
-            - --listen-peer=0.0.0.0:7401
-            - --listen-http=0.0.0.0:7402
-            - --listen-probes=0.0.0.0:7403
-            - --listen-dns=0.0.0.0:7453
+            - --listen-client={{ $listen }}:7400
+            - --listen-peer={{ $listen }}:7401
+            - --listen-http={{ $listen }}:7402
+            - --listen-probes={{ $listen }}:7403
+            - --listen-dns={{ $listen }}:7453
             {{- if .Values.consul.enabled }}
-            - --listen-consul=0.0.0.0:8500
+            - --listen-consul={{ $listen }}:8500
             {{- end }}
             {{- if .Values.backup.claimName }}
             - --backup-dir=/var/backups/rollcall

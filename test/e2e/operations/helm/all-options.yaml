@@ -5,6 +5,7 @@ replicas: 5
 clusterId: east
 clusterDomain: example.internal
 dnsZone: services.internal
+ipv6: { enabled: true }
 consul: { enabled: true }
 config:
   log_level: debug

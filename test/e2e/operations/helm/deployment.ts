@@ -59,6 +59,15 @@ export async function variants(cluster: KubernetesCluster, directory: string): P
       /GracePeriodSeconds: 70\n[^]*preStop/,
     );
   }
+  const listenHosts = async (flag: string) =>
+    new Set((await render(flag)).match(/(?<=--listen-\w+=).*(?=:\d+$)/gm));
+  // An upgrade with --reuse-values may lack the value.
+  for (const value of ['ipv6.enabled=false', 'ipv6=null'])
+    assert.deepEqual(await listenHosts(`--set=${value},consul.enabled=true`), new Set(['0.0.0.0']));
+  assert.deepEqual(
+    await listenHosts('--set=ipv6.enabled=true,consul.enabled=true'),
+    new Set(['[::]']),
+  );
   assert.doesNotMatch(await render('--api-versions=security.openshift.io/v1'), /: 1000\n/);
   assert.doesNotMatch(await render('--set=podSecurityContext.runAsUser=null'), /runAsUser/);
 
@@ -84,5 +93,5 @@ export async function variants(cluster: KubernetesCluster, directory: string): P
     'ServiceAccount,ClusterRole,ClusterRoleBinding,Deployment',
   );
   assert.match(mirror, /--endpoints=a.test:1,b.test:1/);
-  return 'grace period, OpenShift, subchart, only the mirror';
+  return 'grace period, IPv6, OpenShift, subchart, only the mirror';
 }

@@ -1,4 +1,5 @@
 // npm run suite -- helm: the Helm chart on a real API server, with its pods as local processes.
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { aroundAll, type TestContext } from 'vitest';
 import { messageOf } from '../../../../src/shared/lib/errors.ts';
@@ -13,7 +14,7 @@ import { FULL, scenario } from '../../../support/scenario.ts';
 import { stuckRollout, variants, withoutLookup } from './deployment.ts';
 import { isIsolated } from './isolation.ts';
 import { Kubelet } from './kubelet.ts';
-import { SMOKE_STEPS, stepsOf } from './lifecycle.ts';
+import { IPV6_STEPS, SMOKE_STEPS, stepsOf } from './lifecycle.ts';
 import { Release } from './release.ts';
 import { Sandboxes } from './sandbox.ts';
 import { rejectInvalidValues, validate } from './validation.ts';
@@ -23,12 +24,13 @@ let directory: string;
 let cluster: KubernetesCluster;
 /** Undefined outside the private namespaces. */
 let kubelet: Kubelet | undefined;
+let sandboxes: Sandboxes | undefined;
 
 aroundAll(async (runScenarios) => {
   tools = installKubernetes();
   using temp = tempDir('helm');
   directory = temp.path;
-  const sandboxes = isIsolated() ? new Sandboxes(directory) : undefined;
+  sandboxes = isIsolated() ? new Sandboxes(directory) : undefined;
   await using kubernetes = await KubernetesCluster.start(tools);
   await using pods = sandboxes && new Kubelet(kubernetes, sandboxes, directory);
   [cluster, kubelet] = [kubernetes, pods];
@@ -64,5 +66,14 @@ scenario('chart: without lookup', () => withoutLookup(cluster));
 scenario('chart: stuck rollout', () => stuckRollout(cluster));
 scenario('chart: variants', () => variants(cluster, directory));
 scenario('pods: smoke test', (context) => runRelease(context, false, SMOKE_STEPS), FULL);
+scenario(
+  'pods: IPv6 only',
+  (context) => {
+    context.skip(!existsSync('/proc/net/if_inet6'), 'this host has no IPv6');
+    if (sandboxes !== undefined) context.onTestFinished(sandboxes.useIpv6());
+    return runRelease(context, false, IPV6_STEPS);
+  },
+  FULL,
+);
 scenario('pods: plaintext', (context) => runRelease(context, false), FULL);
 scenario('pods: TLS and tokens', (context) => runRelease(context, true), FULL);

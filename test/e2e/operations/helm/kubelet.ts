@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { messageOf } from '../../../../src/shared/lib/errors.ts';
+import { formatAddress } from '../../../../src/shared/net/address/address.ts';
 import type { KubernetesCluster } from '../../../support/kubernetes.ts';
 import { list, NAMESPACE, type Pod, type Probe } from './objects.ts';
 import { setUpPod } from './pod-setup.ts';
@@ -137,7 +138,8 @@ export class Kubelet implements AsyncDisposable {
       return (endpoints ?? [])
         .filter(({ conditions }) => conditions.ready)
         .map(
-          ({ addresses: [ip], hostname }) => `${ip} ${hostname ? `${hostname}.` : ''}${service}`,
+          ({ addresses: [ip = ''], hostname }) =>
+            `${this.#sandboxes.addressOf(ip)} ${hostname ? `${hostname}.` : ''}${service}`,
         );
     });
     this.#sandboxes.setHosts(lines);
@@ -145,11 +147,15 @@ export class Kubelet implements AsyncDisposable {
 }
 
 /** A probe that the pod does not define passes. */
-export async function passes({ pod, ip }: RunningPod, probe: Probe | undefined): Promise<boolean> {
+export async function passes(
+  { pod, address }: RunningPod,
+  probe: Probe | undefined,
+): Promise<boolean> {
   if (probe === undefined) return true;
   const { path, port } = probe.httpGet;
   const named = pod.spec.containers[0].ports?.find(({ name }) => name === port);
-  const url = `http://${ip}:${defined(named, `the port ${port}`).containerPort}${path}`;
+  const { containerPort } = defined(named, `the port ${port}`);
+  const url = `http://${formatAddress({ host: address, port: containerPort })}${path}`;
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) });
     await response.arrayBuffer();

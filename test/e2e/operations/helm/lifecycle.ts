@@ -1,5 +1,7 @@
 // The life of a release, from installation to removal. Each step builds on the one before.
 import assert from 'node:assert/strict';
+import { Resolver } from 'node:dns/promises';
+import { formatAddress } from '../../../../src/shared/net/address/address.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';
 import { REGISTER_AND_WATCH } from '../../../support/register-and-watch.ts';
@@ -135,6 +137,30 @@ async function registerAndWatch(release: Release): Promise<string> {
 export const SMOKE_STEPS: readonly Step[] = [
   ['install', install],
   ['register and watch', registerAndWatch],
+  ['uninstall', uninstall],
+];
+
+async function installWithIpv6(release: Release): Promise<string> {
+  await release.follow('create the namespace');
+  await release.shell(`${commandsOf('kubernetes', 'install').trimEnd()} --set ipv6.enabled=true`);
+  await release.follow('wait for the pods');
+  return release.verify(3);
+}
+
+async function queryDns(_release: Release, kubelet: Kubelet): Promise<string> {
+  for (const { address } of kubelet.pods) {
+    const resolver = new Resolver();
+    resolver.setServers([formatAddress({ host: address, port: 7453 })]);
+    assert.deepEqual(await resolver.resolve6('ns.rollcall.internal'), [address]);
+  }
+  return 'each pod responds at its IPv6 address';
+}
+
+export const IPV6_STEPS: readonly Step[] = [
+  ['install', installWithIpv6],
+  ['register and watch', registerAndWatch],
+  ['DNS', queryDns],
+  ['rolling restart', upgrade],
   ['uninstall', uninstall],
 ];
 

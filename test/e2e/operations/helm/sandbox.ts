@@ -9,6 +9,8 @@ import type { Mount, PodSetup } from './pod-setup.ts';
 /** A documentation range (RFC 5737), because EndpointSlices reject loopback addresses. */
 const SUBNET = '192.0.2';
 const BRIDGE_IP = `${SUBNET}.1`;
+/** The documentation prefix (RFC 3849). */
+const IPV6_PREFIX = '2001:db8::';
 const LOCALHOST = '127.0.0.1 localhost\n';
 const SYSTEM = ['/usr', '/bin', '/lib', '/lib64', '/dev', '/proc', '/etc/hosts'];
 
@@ -18,6 +20,7 @@ export const quote = (words: readonly string[]): string =>
 export class Sandboxes {
   readonly #hostsFile: string;
   #lastHost = 1;
+  #isIpv6 = false;
 
   /** Creates the bridge and replaces /etc/hosts. Call it only inside the private namespaces. */
   constructor(directory: string) {
@@ -31,6 +34,18 @@ export class Sandboxes {
       quote(['mount', '--bind', this.#hostsFile, '/etc/hosts']),
     ];
     execFileSync('sh', ['-ec', commands.join('\n')]);
+  }
+
+  /** Until the returned function is called, new pods have only an IPv6 address. */
+  useIpv6(): () => void {
+    execFileSync('sh', ['-c', `ip address replace ${IPV6_PREFIX}1/64 dev pods nodad`]);
+    this.#isIpv6 = true;
+    return () => void (this.#isIpv6 = false);
+  }
+
+  /** The real address of a pod, by the IPv4 address under which the API server knows it. */
+  addressOf(ip: string): string {
+    return this.#isIpv6 ? ip.replace(`${SUBNET}.`, IPV6_PREFIX) : ip;
   }
 
   /** Overwrites the shared /etc/hosts without truncating it, so that no reader finds it empty. */
@@ -49,7 +64,7 @@ export class Sandboxes {
     const network = [
       `ip link add name eth0 type veth peer name pod${host} netns ${process.pid}`,
       `nsenter --target ${process.pid} --net ip link set pod${host} master pods up`,
-      `ip address add ${ip}/24 dev eth0`,
+      `ip address add ${this.#isIpv6 ? `${this.addressOf(ip)}/64 nodad` : `${ip}/24`} dev eth0`,
       'ip link set eth0 up',
       'ip link set lo up',
     ];
@@ -62,13 +77,16 @@ export class Sandboxes {
     const namespaces = ownNetwork ? ['--mount', '--net'] : ['--mount'];
     const program = new SpawnedProgram(['unshare', ...namespaces, 'sh', '-ec', script.join('\n')]);
     const enter = ['nsenter', `--target=${program.pid}`, ...namespaces, '--root', '--wd', ...env];
-    return { program, ip: ownNetwork ? ip : BRIDGE_IP, enter };
+    const reported = ownNetwork ? ip : BRIDGE_IP;
+    return { program, ip: reported, address: this.addressOf(reported), enter };
   }
 }
 
 export interface Sandbox {
   readonly program: SpawnedProgram;
+  /** As reported to the API server. */
   readonly ip: string;
+  readonly address: string;
   /** The prefix that runs another command in the sandbox, as `kubectl exec` does. */
   readonly enter: readonly string[];
 }
