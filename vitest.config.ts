@@ -2,8 +2,11 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { moduleLoading } from './test/support/module-loading.ts';
+import { requirePosix } from './test/support/require-posix.ts';
 import { skipReporter } from './test/support/skip-reporter.ts';
 import { slowFileReporter } from './test/support/slow-file-reporter.ts';
+
+requirePosix();
 
 /** Files that take more than 1 s of CPU, or that need a program other than Node. */
 const thorough = ['test/sim/**/*.test.ts', 'test/**/*.thorough.test.ts'];

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type Scenarios, suites, usageMessage } from './suite-list.ts';
 import { parseScenarioOptions } from './suite-options.ts';
 import { repositoryRoot } from './support/repository-root.ts';
+import { requirePosix } from './support/require-posix.ts';
 import { usageOrExit } from './support/usage.ts';
 
 /** Resolves with the exit code. */
@@ -25,6 +26,7 @@ async function runScenarios(name: string, suite: Scenarios): Promise<number> {
   return child.exitCode ?? 130;
 }
 
+requirePosix();
 const [name = '--help', ...args] = process.argv.slice(2);
 const message = usageMessage(name, args);
 const suite = suites[name];

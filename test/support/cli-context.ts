@@ -83,6 +83,7 @@ class FakeHost implements ProgramHost {
 
 export class FakeContext implements CliContext {
   readonly environment: Record<string, string> = {};
+  platform: NodeJS.Platform = 'linux';
   readonly runtime = new FakeRuntime();
   readonly host = new FakeHost();
   isTerminal = false;

@@ -170,3 +170,13 @@ export class DataDirError extends Error {
     this.exitCode = exitCode;
   }
 }
+
+/** The error for a data directory on a file system that cannot perform `action`. */
+export const fileSystemError = (directory: string, action: string, cause: unknown): DataDirError =>
+  new DataDirError(
+    EXIT.dataDirRefused,
+    `The file system of the data-dir ${directory} cannot ${action} (${errorCode(cause)}). Set ` +
+      '--data-dir to a directory on a local Linux file system: in WSL, under your home directory ' +
+      'and not on a Windows drive such as /mnt/c',
+    cause,
+  );

@@ -6,6 +6,7 @@ import type { Screen, ScreenEvents } from './top/screen.ts';
 
 export interface CliContext {
   readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly platform: NodeJS.Platform;
   readonly runtime: ClientRuntime;
   /** True when standard output is a terminal. */
   readonly isTerminal: boolean;

@@ -30,6 +30,7 @@ export function processContext(): CliContext {
   process.stderr.on('error', () => undefined);
   return {
     environment: process.env,
+    platform: process.platform,
     runtime: systemRuntime,
     isTerminal: process.stdout.isTTY,
     isInteractive: isatty(0) && isatty(1) && isatty(2),

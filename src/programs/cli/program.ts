@@ -16,6 +16,7 @@ import { nearestWord } from '../../shared/text/nearest-word.ts';
 import { printable } from '../../shared/text/printable.ts';
 import { maskTokens } from '../../shared/model/token-text.ts';
 import { useLocalNode } from './options/local-node.ts';
+import { rejectOnWindows } from './windows.ts';
 
 function createProgram(context: CliContext, version: string, addCommands: AddCommands): Command {
   const program = new Command('rollcall');
@@ -43,6 +44,7 @@ function createProgram(context: CliContext, version: string, addCommands: AddCom
       // Discard Commander's error output: runProgram reports every error itself, in one line.
       writeErr: () => undefined,
     });
+  program.hook('preAction', (_program, command) => rejectOnWindows(command, context));
   addCommands(program, context);
   // After the hooks of the commands, which may set the namespace.
   program.hook('preAction', (_program, command) => applyDefaultNamespace(command, context));

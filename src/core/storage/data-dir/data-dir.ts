@@ -3,12 +3,13 @@
 import { randomBytes } from 'node:crypto';
 import { readdir, rmdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { errorCode } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
 import type { LostLog } from '../../ports/peer-protocol.ts';
 import { lockDataDir, type DataDirLock } from './lock.ts';
 import { NEW_EPOCH_DIR } from './epoch-directory.ts';
-import { DataDirError, DiskError, replaceAdvice } from '../errors.ts';
+import { DataDirError, DiskError, fileSystemError, replaceAdvice } from '../errors.ts';
 import { IDENTITY_FILE, type Identity, readIdentity, writeIdentity } from './identity.ts';
 import {
   QUARANTINE_DIR,
@@ -79,6 +80,8 @@ export async function openDataDir(path: string, options: DataDirOptions): Promis
     if (created !== undefined) await removeEmpty(directory, created);
     const isKnown = error instanceof DataDirError || error instanceof DiskError;
     if (isKnown || error instanceof UnknownFormatError) throw error;
+    if (errorCode(error) === 'EPERM' && (error as NodeJS.ErrnoException).syscall === 'fsync')
+      throw fileSystemError(directory, 'sync a directory', error);
     throw new DiskError(`Opening the data-dir ${directory}`, error);
   }
 }

@@ -1,13 +1,20 @@
 // The data directory lock: a listening Unix socket in the directory. The kernel closes it no matter
 // how the process dies, containers that share the volume see it, and it does not rely on pids.
-import { readdir, rm } from 'node:fs/promises';
+import { access, constants, readdir, rm } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { messageOf } from '../../../shared/lib/errors.ts';
+import { errorCode, messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { DataDirError, DiskError, resourceErrorOf, isReadOnly, isDiskFault } from '../errors.ts';
+import {
+  DataDirError,
+  DiskError,
+  fileSystemError,
+  resourceErrorOf,
+  isReadOnly,
+  isDiskFault,
+} from '../errors.ts';
 import { openSocketDirectory, type SocketDirectory } from './socket-directory.ts';
 
 export interface DataDirLock {
@@ -42,7 +49,8 @@ const pollMs = 20;
  * not yet listening looks dead and may be removed. That is safe because only the holder removes
  * dead sockets, so the owner of the removed socket finds the lock taken.
  *
- * @throws DataDirError (exit code 14) if another process holds the lock.
+ * @throws DataDirError (exit code 14) if another process holds the lock, or the file system has no
+ * Unix sockets.
  * @throws DiskError (exit code 10) if the socket file cannot be created, for example on a file
  * system remounted read-only after an error.
  */
@@ -60,7 +68,9 @@ export async function lockDataDir(directory: string, uniqueName: string): Promis
     await rm(join(directory, name), { force: true });
   };
   try {
-    await listen(server, sockets.pathOf(name)).catch((error: unknown) => {
+    await listen(server, sockets.pathOf(name)).catch(async (error: unknown) => {
+      if (await lacksSockets(directory, error))
+        throw fileSystemError(directory, 'hold the Unix socket that locks it', error);
       if (isDiskFault(error) || resourceErrorOf(error) !== undefined)
         throw new DiskError(`Locking the data-dir ${directory}`, error);
       const reason = messageOf(error);
@@ -101,6 +111,15 @@ export async function lockToRead(
     await rejectIfInUse(directory);
     return undefined;
   }
+}
+
+/** Some file systems reject a socket with a permission error, even in a writable directory. */
+async function lacksSockets(directory: string, error: unknown): Promise<boolean> {
+  if (!['ENOTSUP', 'EACCES', 'EPERM'].includes(errorCode(error))) return false;
+  return access(directory, constants.W_OK | constants.X_OK).then(
+    () => true,
+    () => false,
+  );
 }
 
 async function rejectIfInUse(directory: string): Promise<void> {

@@ -102,7 +102,8 @@ export async function writeBackup(
     }
     const summary = await verifyBackup(tempPath, signal, 'save');
     await rename(tempPath, target);
-    await diskFiles.syncDirectory(dirname(target));
+    // Windows cannot sync a directory.
+    if (process.platform !== 'win32') await diskFiles.syncDirectory(dirname(target));
     return summary;
   } catch (error) {
     await rm(tempPath, { force: true });

@@ -12,6 +12,8 @@ interface NodeProcessEvents {
   onReady(pid: number): void;
   /** The process exited unexpectedly. `restartMs` is undefined if it will not be restarted. */
   onDied(cause: string, exitCode: number | undefined, restartMs: number | undefined): void;
+  /** The node has logged why it exits. */
+  onFatal?(reason: string): void;
   /** Called for each line of output. */
   onLine?(line: string): void;
 }
@@ -29,6 +31,16 @@ const FIRST_RESTART_MS = 500;
 const MAX_RESTART_MS = 10_000;
 /** Uptime after which the restart backoff is reset. */
 const BACKOFF_RESET_MS = 10_000;
+
+/** The message of a log line in JSON, if its event is `fatal`. */
+function fatalReason(line: string): string | undefined {
+  if (!line.includes('"event":"fatal"')) return undefined;
+  try {
+    return (JSON.parse(line) as { readonly msg?: string }).msg;
+  } catch {
+    return undefined;
+  }
+}
 
 export class NodeProcess {
   readonly plan: PlannedNode;
@@ -78,9 +90,12 @@ export class NodeProcess {
     const outputs: readonly (Readable | null | undefined)[] = [child.stdout, child.stderr];
     for (const output of outputs) {
       output?.pipe(log, { end: false });
-      if (output !== null && output !== undefined && events.onLine !== undefined) {
-        createInterface({ input: output }).on('line', (line) => events.onLine?.(line));
-      }
+      if (output === null || output === undefined) continue;
+      createInterface({ input: output }).on('line', (line) => {
+        events.onLine?.(line);
+        const reason = fatalReason(line);
+        if (reason !== undefined) events.onFatal?.(reason);
+      });
     }
     child.on('message', (message) => {
       if (!isReadyNotice(message)) return;

@@ -290,6 +290,7 @@ class DevCluster {
           );
           this.#markStarted(plan);
         },
+        onFatal: (reason) => context.warn(`${plan.name}: ${reason}`),
         onDied: (exit, exitCode, restartMs) => {
           const next =
             restartMs === undefined

@@ -67,6 +67,8 @@ export async function storeRenewal(path: string, next: X509Certificate): Promise
     await file.close();
     await rm(temporary, { force: true });
   }
+  // Windows cannot sync a directory.
+  if (process.platform === 'win32') return;
   const directory = await open(dirname(target));
   try {
     await directory.sync();
