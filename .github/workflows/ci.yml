@@ -28,3 +28,19 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
       # Fault injection needs root.
       - run: sudo env "PATH=$PATH" CI=true .ci/run ${{ matrix.stage }}
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm test
+      - run: npm run chaos -- --faults killLeader --kills 2
+      - name: npm start, and a write
+        run: |
+          npm start &
+          node dist/cli/main.js register --service payment --host 127.0.0.1 --port 8080 --timeout-ms 60000

@@ -2,7 +2,7 @@
 // before its server starts or while it is down. A process reserves a block of ports by listening on
 // the last one.
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 
 const FIRST_PORT = 10_000;
@@ -53,8 +53,9 @@ export async function freeBasePort(): Promise<number> {
 /** The start of the kernel's ephemeral port range, if enough ports lie below it. */
 function firstEphemeralPort(): number {
   const fallback = 32_768;
-  if (process.platform !== 'linux') return fallback;
-  const range = readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8');
+  const setting = '/proc/sys/net/ipv4/ip_local_port_range';
+  if (!existsSync(setting)) return fallback;
+  const range = readFileSync(setting, 'utf8');
   const lowest = Number.parseInt(range, 10);
   return lowest >= FIRST_PORT + 50 * BLOCK_PORTS ? lowest : fallback;
 }

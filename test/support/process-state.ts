@@ -1,9 +1,17 @@
 // Reads process state from /proc (proc(5)).
-import { readdirSync, readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
+
+/** False on macOS, and under test/e2e/package/node-versions/macos-limits.sh. */
+export const hasProc = existsSync('/proc/self/stat');
 
 /** One letter: T is stopped, Z a zombie. undefined: there is no such process. */
 export function processState(pid: number): string | undefined {
+  if (!hasProc)
+    return spawnSync('ps', ['-o', 'stat=', '-p', String(pid)], {
+      encoding: 'utf8',
+    }).stdout.trim()[0];
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The name in parentheses may contain any character, including parentheses.
@@ -13,10 +21,19 @@ export function processState(pid: number): string | undefined {
   }
 }
 
-/** A zombie counts as gone. */
+/** A zombie counts as gone, unless the host has no /proc. */
 export function isGone(pid: number): boolean {
+  if (!hasProc) return !acceptsSignals(pid);
   const state = processState(pid);
   return state === undefined || state === 'Z' || state === 'X';
+}
+
+function acceptsSignals(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
 }
 
 /** The child pids of a process; none if it is gone or there is no /proc. */

@@ -108,7 +108,11 @@ function bind(address: string, port: number, reuseAddr: boolean): Promise<Socket
       socket.off('error', fail);
       // A response that could not be sent is like one that was lost: the client retries.
       socket.on('error', () => undefined);
-      socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
+      try {
+        socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
+      } catch {
+        // Linux caps the size at its limit. BSD kernels may reject it, which leaves the default.
+      }
       resolve(socket);
     });
   });

@@ -6,9 +6,15 @@ import { expect, test } from 'vitest';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { removedSinceReleases } from './release-records.ts';
 import { publicSurface } from './surface.ts';
+import { hasProc } from '../../support/process-state.ts';
+
+const METRICS_FROM_PROC = ['heap_bytes', 'max_fds', 'open_fds', 'virtual_memory_bytes'].map(
+  (name) => `metric rollcall_process_${name} gauge`,
+);
 
 test('the protos, commands, settings, routes, metrics, chart values, Compose names, labels, Spring properties, election records, release files and exports of every release exist', async () => {
-  expect(removedSinceReleases('rollcall', await publicSurface())).toEqual({
+  const surface = [...(await publicSurface()), ...(hasProc ? [] : METRICS_FROM_PROC)];
+  expect(removedSinceReleases('rollcall', surface)).toEqual({
     '3b0f2b9': [],
     a6967ec: [],
     c66c229: [],

@@ -1,6 +1,14 @@
 // Short paths to the sockets in a directory, because a Unix socket address holds only about 100
 // bytes of path.
-import { closeSync, constants, mkdtempSync, openSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { join, resolve } from 'node:path';
 
 /** sun_path holds 108 bytes on Linux and 104 on macOS, the terminating zero included. */
@@ -16,7 +24,7 @@ export interface SocketDirectory {
 /** Throws if the directory cannot be opened. `hasProc`: whether /proc/self/fd exists. */
 export function openSocketDirectory(
   directory: string,
-  hasProc = process.platform === 'linux',
+  hasProc = existsSync('/proc/self/fd'),
 ): SocketDirectory {
   const fd = openSync(directory, constants.O_RDONLY | constants.O_DIRECTORY);
   let temporary: string | undefined;

@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defined } from '../../../../src/shared/lib/assert.ts';
+import { hasProc, isGone } from '../../process-state.ts';
 
 /**
  * Identifies resources: `owner` appears in device and namespace names, and `token` in the
@@ -34,8 +35,9 @@ const isRoot = (): boolean => process.getuid?.() === 0;
 export const claimDirectory = (): string =>
   isRoot() ? '/run/rollcall-chaos' : join(tmpdir(), `rollcall-chaos-${process.getuid?.() ?? 0}`);
 
-/** A process's start time in ticks since boot; undefined if there is no such process. */
+/** A process's start time in ticks since boot, or 0 without /proc; undefined if it is gone. */
 function startOf(pid: number): string | undefined {
+  if (!hasProc) return isGone(pid) ? undefined : '0';
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The program name may contain spaces. Field 3 is the first after its closing parenthesis.
@@ -50,7 +52,7 @@ const isAlive = ({ owner, token }: Claim): boolean => token === `${owner}-${star
 /** Creates the claim of this process, which may have one testbed at a time. */
 export function makeClaim(directory: string): Claim {
   const owner = process.pid;
-  const token = `${owner}-${defined(startOf(owner), 'this process is listed in /proc')}`;
+  const token = `${owner}-${defined(startOf(owner), 'this process exists')}`;
   mkdirSync(claimDirectory(), { recursive: true, mode: 0o700 });
   const path = join(claimDirectory(), `owner-${token}`);
   if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) {

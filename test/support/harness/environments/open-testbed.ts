@@ -23,11 +23,16 @@ export async function openTestbed(settings: TestbedSettings): Promise<Testbed> {
   const directory = resolve(settings.directory);
   mkdirSync(directory, { recursive: true });
   const claim = makeClaim(directory);
-  const release = onProcessExit(() => sweep(claim));
+  let testbed: HostTestbed | undefined;
+  const release = onProcessExit(() => {
+    // Without /proc, the sweep finds no processes.
+    for (const node of testbed?.nodes ?? []) if (node.running) node.signal('SIGKILL');
+    sweep(claim);
+  });
   try {
     mkdirSync(disksOf(claim));
     const tools = await prepareTools(claim, settings.partitionsOnly);
-    const testbed = new HostTestbed({ ...settings, directory }, claim, tools, release);
+    testbed = new HostTestbed({ ...settings, directory }, claim, tools, release);
     await testbed.bootstrap();
     return testbed;
   } catch (error) {

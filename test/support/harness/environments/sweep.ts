@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Claim, claimVariable, releaseClaim } from './claim.ts';
 import { runSync } from './command.ts';
+import { hasProc } from '../../process-state.ts';
 
 /** Linux limits device names to 15 characters. */
 export const bridgeOf = ({ owner }: Claim): string => `rcz${owner}`;
@@ -26,14 +27,14 @@ export function sweep(claim: Claim): void {
   killProcessesOf(`${claimVariable}=${claim.token}`);
   unmountAll(claim);
   rmSync(disksOf(claim), { recursive: true, force: true });
-  removeNetwork(claim);
+  if (hasProc) removeNetwork(claim);
   // Keep the claim if anything remains, so that the next run retries.
   if (mountsOf(claim).length + namespacesOf(claim).length === 0) releaseClaim(claim);
 }
 
 /** The processes that have `mark` in their environment, regardless of their parent. */
 function processesOf(mark: string): readonly number[] {
-  return readdirSync('/proc')
+  return (hasProc ? readdirSync('/proc') : [])
     .filter((name) => /^\d+$/.test(name))
     .map(Number)
     .filter((pid) => {
@@ -71,7 +72,7 @@ function pause(ms: number): void {
 
 /** The mounts under the claim's disk directory. */
 function mountsOf(claim: Claim): readonly string[] {
-  return readFileSync('/proc/self/mountinfo', 'utf8')
+  return (hasProc ? readFileSync('/proc/self/mountinfo', 'utf8') : '')
     .split('\n')
     .map((line) => unescapePath(line.split(' ')[4] ?? ''))
     .filter((path) => path.startsWith(`${disksOf(claim)}/`));

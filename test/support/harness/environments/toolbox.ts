@@ -7,6 +7,7 @@ import { preparePowerCut } from './node-disk.ts';
 import { onlyInContainers } from './unsupported.ts';
 import { PeerNetwork } from './peer-network.ts';
 import { disksOf } from './sweep.ts';
+import { hasProc } from '../../process-state.ts';
 
 export interface Toolbox {
   readonly missing: ReadonlyMap<Capability, string>;
@@ -24,9 +25,11 @@ export async function prepareTools(claim: Claim, partitionsOnly = false): Promis
     ['cable', onlyInContainers],
     ['release', onlyInContainers],
   ]);
-  const prepare = async <T>(capabilities: readonly Capability[], attempt: Promise<T>) => {
+  const prepare = async <T>(capabilities: readonly Capability[], attempt: () => Promise<T>) => {
     try {
-      return await attempt;
+      // The cleanup finds devices and mounts through /proc.
+      if (!hasProc) throw new Error('it needs Linux with /proc');
+      return await attempt();
     } catch (error) {
       const reason = error instanceof Error ? error.message : 'it failed without a reason';
       for (const capability of capabilities) missing.set(capability, reason);
@@ -34,13 +37,12 @@ export async function prepareTools(claim: Claim, partitionsOnly = false): Promis
     }
   };
   const prepareExtra = <T>(capabilities: readonly Capability[], attempt: () => Promise<T>) =>
-    prepare(
-      capabilities,
+    prepare(capabilities, () =>
       partitionsOnly ? Promise.reject(new Error('it was not requested')) : attempt(),
     );
   const disks = disksOf(claim);
   const findPeers = async (): Promise<PeerNetwork | undefined> => {
-    const peers = await prepare(['network', 'distance'], PeerNetwork.create(claim));
+    const peers = await prepare(['network', 'distance'], () => PeerNetwork.create(claim));
     if (peers !== undefined) await prepareExtra(['distance'], () => peers.prepareDelays(disks));
     return peers;
   };

@@ -7,23 +7,27 @@ import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { openSocketDirectory } from '../../../../src/core/storage/data-dir/socket-directory.ts';
 import { tempDirForEach } from '../../../support/hooks.ts';
+import { hasProc } from '../../../support/process-state.ts';
 
 const parent = tempDirForEach('sockets');
-const variants = process.platform === 'linux' ? [true, false] : [false];
+const variants = hasProc ? [true, false] : [false];
 
-test.for(variants)('a socket is reachable after its alias is gone (/proc: %s)', async (hasProc) => {
-  const directory = relative('.', join(parent, 'Application Support', 'ü'.repeat(100)));
-  mkdirSync(directory, { recursive: true });
-  const first = openSocketDirectory(directory, hasProc);
-  const path = first.pathOf('lock.sock');
-  const server = createServer((socket) => socket.end()).listen(path);
-  await once(server, 'listening');
-  first.close();
-  if (!hasProc) expect(existsSync(dirname(dirname(path)))).toBe(false);
-  expect(readdirSync(directory)).toEqual(['lock.sock']);
+test.for(variants)(
+  'a socket is reachable after its alias is gone (/proc: %s)',
+  async (usesProc) => {
+    const directory = relative('.', join(parent, 'Application Support', 'ü'.repeat(100)));
+    mkdirSync(directory, { recursive: true });
+    const first = openSocketDirectory(directory, usesProc);
+    const path = first.pathOf('lock.sock');
+    const server = createServer((socket) => socket.end()).listen(path);
+    await once(server, 'listening');
+    first.close();
+    if (!usesProc) expect(existsSync(dirname(dirname(path)))).toBe(false);
+    expect(readdirSync(directory)).toEqual(['lock.sock']);
 
-  const second = openSocketDirectory(directory, hasProc);
-  await once(connect(second.pathOf('lock.sock')).resume(), 'end');
-  second.close();
-  await once(server.close(), 'close');
-});
+    const second = openSocketDirectory(directory, usesProc);
+    await once(connect(second.pathOf('lock.sock')).resume(), 'end');
+    second.close();
+    await once(server.close(), 'close');
+  },
+);

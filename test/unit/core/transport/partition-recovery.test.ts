@@ -1,6 +1,6 @@
 // Recovery after a partition heals: unanswered dials, and links stuck in TCP retransmission
 // backoff.
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { nodeId } from '../../../../src/shared/lib/ids.ts';
 import { startFullListener } from '../../../support/full-listener.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
@@ -10,7 +10,11 @@ import { numbered, startEndpoint, until } from './transport-endpoint.ts';
 const slowRedial = { heartbeatMs: 20, minRedialDelayMs: 60_000, maxRedialDelayMs: 60_000 };
 
 // Each unanswered dial reports the peer gone once, which is how dials are counted.
-describe.runIf(process.platform === 'linux')('a dial whose TCP connect gets no response', () => {
+describe('a dial whose TCP connect gets no response', () => {
+  beforeEach(({ skip }) => {
+    skip(process.platform !== 'linux', "this needs Linux's handling of a full accept backlog");
+  });
+
   test('is retried without backoff', async () => {
     await using blackhole = await startFullListener();
     await using n1 = await startEndpoint('n1', { ...slowRedial, dialTimeoutMs: 160 });

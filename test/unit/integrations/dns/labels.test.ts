@@ -1,5 +1,5 @@
 // A label may contain any byte (RFC 2181, section 11). None may act as a separator or a wildcard.
-import { beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { labelBytes, RR_TYPE } from '../../../../src/integrations/dns/wire.ts';
 import type { CommandBody } from '../../../../src/core/registry/index.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
@@ -7,14 +7,12 @@ import { makeGrant } from '../../core/registry/access-fixture.ts';
 import { queryOverUdp } from '../../../support/dns-client.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { newestLevel } from '../../api/grpc/server-fixture.ts';
-import { startDnsFixture } from './dns-fixture.ts';
+import { type DnsFixture, startDnsFixture } from './dns-fixture.ts';
 
-const RESTRICTED = '127.0.1.1';
-const UNRESTRICTED = '127.0.2.1';
 const ZONE = ['cluster', 'local'];
 const SVC = ['svc', ...ZONE];
 
-async function query(labels: readonly string[], from: string) {
+async function query(labels: readonly string[], dns: DnsFixture) {
   const header = Buffer.from([0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0]);
   const message = Buffer.concat([
     header,
@@ -25,13 +23,13 @@ async function query(labels: readonly string[], from: string) {
     { host: '127.0.0.1', port: dns.port },
     [message],
     5000,
-    from,
   );
   return { rcode, records: answers?.length };
 }
 
-const dns = disposeAfterAll(await startDnsFixture());
-beforeAll(async () => {
+/** Starts a server whose only client has the permissions `rules`. */
+async function startWith(rules: string): Promise<DnsFixture> {
+  const dns = await startDnsFixture();
   const { node } = dns.env;
   await newestLevel(node);
   await dns.register('w', { namespace: 'shop', serviceName: 'web' });
@@ -40,25 +38,32 @@ beforeAll(async () => {
     const grant = node.registry.grants.byName('bootstrap')?.number;
     return node.writes.execute(body, { requestId: '', actor: '', from: '', grant });
   };
-  const allow = (name: string, rules: string, address: string) =>
-    write(makeGrant(name, rules, { credential: { kind: 'network', ranges: [`${address}/32`] } }));
+  const responds = (rcode: string) =>
+    pollUntil(async () => (await query(['web', 'shop', ...SVC], dns)).rcode === rcode, {
+      what: 'the grant to take effect',
+    });
   await write(makeGrant('bootstrap', 'all:*', { purpose: 'bootstrap' }));
-  await allow('restricted', 'read:*/web', RESTRICTED);
-  await allow('unrestricted', 'read:*', UNRESTRICTED);
-  await pollUntil(
-    async () => (await query(['ledger', 'bank', ...SVC], UNRESTRICTED)).records === 1,
-    { what: 'the grants to take effect' },
-  );
-});
+  const network = (name: string, range: string) =>
+    write(makeGrant(name, rules, { credential: { kind: 'network', ranges: [range] } }));
+  await network('other', '10.0.0.0/8');
+  await responds('REFUSED');
+  await network('client', '127.0.0.1/32');
+  await responds('NOERROR');
+  return dns;
+}
+
+const restricted = disposeAfterAll(await startWith('read:*/web'));
+const unrestricted = disposeAfterAll(await startWith('read:*'));
 
 test('a restricted network resolves only its services, in any letter case', async () => {
-  expect(await query(['WEB', 'Shop', ...SVC], RESTRICTED)).toMatchObject({ records: 1 });
-  expect(await query(['LEDGER', 'bank', ...SVC], RESTRICTED)).toMatchObject({ rcode: 'NXDOMAIN' });
+  expect(await query(['WEB', 'Shop', ...SVC], restricted)).toMatchObject({ records: 1 });
+  expect(await query(['LEDGER', 'bank', ...SVC], restricted)).toMatchObject({ rcode: 'NXDOMAIN' });
+  expect(await query(['LEDGER', 'bank', ...SVC], unrestricted)).toMatchObject({ records: 1 });
 });
 
 test('the names above a visible virtual address exist (RFC 8020)', async () => {
   for (const labels of [['virtual', 'shop'], ['shop']]) {
-    expect(await query([...labels, ...SVC], RESTRICTED)).toEqual({ rcode: 'NOERROR', records: 0 });
+    expect(await query([...labels, ...SVC], restricted)).toEqual({ rcode: 'NOERROR', records: 0 });
   }
 });
 
@@ -77,7 +82,7 @@ test.for<[string, string[], string]>([
   ['a dot in the reverse domain', ['1', '0', '64', '127', 'in-addr.arpa'], 'REFUSED'],
   ['a slash in a reverse name', ['1', '0', '64', '127.64.0.1/', 'in-addr', 'arpa'], 'REFUSED'],
 ])('%s does not resolve', async ([, labels, rcode]) => {
-  for (const from of [RESTRICTED, UNRESTRICTED]) {
-    expect(await query(labels, from)).toEqual({ rcode, records: 0 });
+  for (const dns of [restricted, unrestricted]) {
+    expect(await query(labels, dns)).toEqual({ rcode, records: 0 });
   }
 });

@@ -9,6 +9,7 @@ import { pollUntil } from '../../../support/poll.ts';
 import { makeGrant, fixtureOf } from '../../core/registry/access-fixture.ts';
 import { newestLevel } from '../../api/grpc/server-fixture.ts';
 import { type DnsFixture, startDnsFixture } from './dns-fixture.ts';
+import { hasLoopbackRange, NO_LOOPBACK_RANGE } from '../../../support/loopback-range.ts';
 
 const NOW_MS = 1_000_000;
 
@@ -76,7 +77,8 @@ const responseTo = async (...args: Parameters<typeof queryFrom>): Promise<object
 // A dual-stack socket reports IPv4 clients as IPv4-mapped addresses.
 test.for(['127.0.0.1', '::ffff:127.0.0.1'])(
   'listening at %s, DNS limits each network to its visible scope',
-  async (host) => {
+  async (host, { skip }) => {
+    skip(!hasLoopbackRange, NO_LOOPBACK_RANGE);
     await using dns = await startDnsFixture({ host });
     const { node } = dns.env;
     await newestLevel(node);

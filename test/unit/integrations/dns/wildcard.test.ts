@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { interfaceAddresses } from '../../../../src/integrations/dns/local-addresses.ts';
 import { type DnsResponse, queryOf, readResponse } from '../../../support/dns-client.ts';
 import { startDnsFixture } from './dns-fixture.ts';
+import { hasLoopbackRange, NO_LOOPBACK_RANGE } from '../../../support/loopback-range.ts';
 
 /** One attempt from a connected socket, which ignores other sources as dig and glibc do. */
 async function query(host: string, port: number, name: string): Promise<DnsResponse> {
@@ -25,7 +26,7 @@ const hasIpv6 = interfaceAddresses().includes('::1');
 
 describe.for(['0.0.0.0', '::'])('listening at %s', (host) => {
   test('responds from every local address', async ({ skip }) => {
-    skip(process.platform !== 'linux', 'only Linux has all of 127.0.0.0/8 on loopback');
+    skip(!hasLoopbackRange, NO_LOOPBACK_RANGE);
     skip(host === '::' && !hasIpv6, 'this host has no IPv6');
     await using dns = await startDnsFixture({ host });
     await dns.register('a', { host: '10.0.0.1' });

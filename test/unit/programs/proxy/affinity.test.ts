@@ -3,6 +3,7 @@ import { connect } from 'node:net';
 import { describe, test } from 'vitest';
 import { parseAffinity } from '../../../../src/programs/proxy/affinity.ts';
 import { httpProxy, rawInstance, readUntil } from './proxy-fixture.ts';
+import { hasLoopbackRange, NO_LOOPBACK_RANGE } from '../../../support/loopback-range.ts';
 
 interface Fixture extends AsyncDisposable {
   /** Returns the whole response. Its body is the port of the instance. */
@@ -65,7 +66,7 @@ describe.concurrent('affinity', () => {
     async (http, { expect, skip }) => {
       await using proxy = await fixture('source', http);
       expect((await reached(6, () => proxy.get(''))).size).toBe(1);
-      skip(process.platform !== 'linux', 'only Linux has all of 127.0.0.0/8');
+      skip(!hasLoopbackRange, NO_LOOPBACK_RANGE);
       expect((await reached(20, (n) => proxy.get('', `127.0.0.${n + 2}`))).size).toBeGreaterThan(1);
     },
   );

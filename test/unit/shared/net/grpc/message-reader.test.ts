@@ -1,4 +1,5 @@
 // Message reassembly from chunks of any size, and the memory cost of a declared length.
+import { getHeapStatistics } from 'node:v8';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { decompress, MessageReader } from '../../../../../src/shared/net/grpc/message-reader.ts';
@@ -25,14 +26,14 @@ test.for([1000, 16_384, 70_000])('reassembles messages from %i-byte chunks', (pa
 });
 
 test('a large declared length allocates little memory', () => {
-  const before = process.memoryUsage().arrayBuffers;
+  const before = getHeapStatistics().external_memory;
   const readers = Array.from({ length: 50 }, () => {
     const reader = new MessageReader(MAX, { consumeMessage: () => true });
     for (const part of [prefixFor(MAX), Buffer.from('x')]) reader.read(part);
     return reader;
   });
   expect(readers).toHaveLength(50);
-  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(50 * 100_000);
+  expect(getHeapStatistics().external_memory - before).toBeLessThan(50 * 100_000);
 });
 
 test.for([
