@@ -234,6 +234,12 @@ const configServer: Scenario = async (deployment) => {
   await deployment.rollcall.put(moved.port, { service_name: 'configserver' });
   await usesServerIn('rollcall');
   await usesServerIn('eureka', 'rollcall.eureka.enabled=false', 'rollcall.enabled=false');
+  await usesServerIn(
+    'rollcall',
+    'rollcall.eureka.enabled=false',
+    'eureka.client.enabled=false',
+    `rollcall.instance.metadata.source=\${remote:none}`,
+  );
   await Promise.all(deployment.rollcall.cluster.processes.nodes.map((node) => node.kill()));
   await usesServerIn('eureka');
   return 'Rollcall comes first, and Eureka is the fallback';

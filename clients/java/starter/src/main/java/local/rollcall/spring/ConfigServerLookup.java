@@ -56,36 +56,45 @@ record ConfigServerLookup(Supplier<ApplicationContext> context)
     return new WithEureka(this, (ConfigServerInstanceProvider.Function) eureka);
   }
 
-  /** Prefers Rollcall during a migration. Without that property, it uses only Eureka. */
+  /** Uses the registry that is enabled. During a migration, it prefers Rollcall. */
   private record WithEureka(ConfigServerLookup own, ConfigServerInstanceProvider.Function eureka)
       implements ConfigServerInstanceProvider.Function {
     @Override
     public List<ServiceInstance> apply(String serviceId) {
-      List<ServiceInstance> found = inRollcall(serviceId, null, null, null);
-      return found.isEmpty() ? eureka.apply(serviceId) : found;
+      return lookUp(null, null, () -> own.apply(serviceId), () -> eureka.apply(serviceId));
     }
 
     @Override
     public List<ServiceInstance> apply(
         String serviceId, Binder binder, BindHandler handler, Log log) {
-      List<ServiceInstance> found = inRollcall(serviceId, binder, handler, log);
-      return found.isEmpty() ? eureka.apply(serviceId, binder, handler, log) : found;
+      return lookUp(
+          binder,
+          log,
+          () -> own.apply(serviceId, binder, handler, log),
+          () -> eureka.apply(serviceId, binder, handler, log));
     }
 
-    private List<ServiceInstance> inRollcall(
-        String serviceId, Binder binder, BindHandler handler, Log log) {
+    private List<ServiceInstance> lookUp(
+        Binder binder,
+        Log log,
+        Supplier<List<ServiceInstance>> inRollcall,
+        Supplier<List<ServiceInstance>> inEureka) {
       ApplicationContext started = own.context.get();
       Binder current = started == null ? binder : Binder.get(started.getEnvironment());
+      if (current != null && OtherProperties.isOff(current, OtherProperties.EUREKA_SWITCH)) {
+        return inRollcall.get();
+      }
+      List<ServiceInstance> found = List.of();
       try {
-        return current != null && EurekaProperties.isEnabled(current)
-            ? own.apply(serviceId, binder, handler, log)
-            : List.of();
+        if (current != null && EurekaProperties.isEnabled(current)) {
+          found = inRollcall.get();
+        }
       } catch (RollcallException e) {
         if (log != null) {
           log.warn("looking for the config server in Eureka: " + e.getMessage());
         }
-        return List.of();
       }
+      return found.isEmpty() ? inEureka.get() : found;
     }
   }
 

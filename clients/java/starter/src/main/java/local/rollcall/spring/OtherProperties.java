@@ -20,6 +20,7 @@ import org.springframework.util.ClassUtils;
 final class OtherProperties {
   static final String EUREKA_STARTER =
       "org.springframework.cloud.netflix.eureka.EurekaClientAutoConfiguration";
+  static final String EUREKA_SWITCH = "eureka.client.enabled";
 
   private static final List<String> REPLACED =
       List.of("spring.cloud.consul.discovery", "eureka.instance", "eureka.client");
@@ -27,7 +28,7 @@ final class OtherProperties {
   /** Each switch, with a class of the starter that it turns off. */
   private static final Map<String, String> SWITCHES =
       Map.of(
-          "eureka.client.enabled",
+          EUREKA_SWITCH,
           EUREKA_STARTER,
           "spring.cloud.consul.enabled",
           "org.springframework.cloud.consul.ConsulAutoConfiguration",
@@ -69,6 +70,10 @@ final class OtherProperties {
     return names;
   }
 
+  static boolean isOff(Binder binder, String name) {
+    return binder.bind(name, String.class).orElse("").matches("(?i)false");
+  }
+
   static void warn(Environment environment) {
     boolean wantsEureka = EurekaProperties.isEnabled(environment);
     boolean hasEureka = wantsEureka && ClassUtils.isPresent(EUREKA_STARTER, null);
@@ -79,7 +84,7 @@ final class OtherProperties {
     }
     SWITCHES.forEach(
         (name, starter) -> {
-          if (!Binder.get(environment).bind(name, String.class).orElse("").matches("(?i)false")) {
+          if (!isOff(Binder.get(environment), name)) {
             return;
           }
           if (!ClassUtils.isPresent(starter, null)) {
