@@ -8,6 +8,7 @@ const target = join(root, 'build/client-package');
 
 interface Manifest {
   readonly [field: string]: unknown;
+  readonly name: string;
   readonly dependencies: Readonly<Record<string, string>>;
   readonly peerDependencies: Readonly<Record<string, string>>;
 }
@@ -35,7 +36,7 @@ const SHARED_FIELDS = [
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const whole = JSON.parse(read('package.json')) as Manifest;
 const manifest = {
-  name: 'rollcall-client',
+  name: `${whole.name}-client`,
   description: 'Service registration, discovery and load balancing with Rollcall.',
   ...Object.fromEntries(SHARED_FIELDS.map((field) => [field, whole[field]])),
   // Paths below dist/ are exported for the program, which this package does not have.

@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { unmaintainedNode } from './node-support.ts';
 
 const ENTRY = 'dist/cli/rollcall.cjs';
 /** A shell script that runs its own file with the bundled Node, for which it is a comment. */
@@ -75,6 +76,8 @@ function buildArchive(stage: string, given: string | undefined): string {
 const temporary = mkdtempSync(join(tmpdir(), 'rollcall-archive-'));
 try {
   process.stdout.write(`${buildArchive(temporary, process.argv[2])}\n`);
+  const warning = unmaintainedNode(process.versions.node, new Date());
+  if (warning !== undefined) process.stderr.write(`${warning}\n`);
 } finally {
   rmSync(temporary, { recursive: true, force: true });
 }

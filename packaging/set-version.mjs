@@ -1,4 +1,5 @@
-// Run by `npm version`: copies the new version to the chart, the clients and their guides.
+// Run by `npm version`: copies the new version to the chart, the clients, their guides and the
+// changelog.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 
@@ -35,4 +36,10 @@ for (const [suffix, paths] of event === 'version' ? Object.entries(FILES) : []) 
     writeFileSync(path, readFileSync(path, 'utf8')[method](from, to));
   }
   execFileSync('git', ['add', ...paths]);
+}
+if (event === 'version' && !after.endsWith('-dev')) {
+  const changelog = readFileSync('CHANGELOG.md', 'utf8');
+  if (!changelog.includes(`\n## [${after}]`))
+    writeFileSync('CHANGELOG.md', changelog.replace('\n## [Unreleased]', `\n## [${after}]`));
+  execFileSync('git', ['add', 'CHANGELOG.md']);
 }

@@ -174,6 +174,12 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     about: 'publishes a release to registries on loopback, and installs each artifact from them',
     variables: 'ROLLCALL_BASE_IMAGE, the base of the image',
   },
+  'release-github': {
+    scenarios: 'package/release/github.e2e.ts',
+    about:
+      "runs the tag workflow's commands against a stand-in for GitHub, and installs the result",
+    variables: 'ROLLCALL_BASE_IMAGE, the base of the image',
+  },
   released: {
     scenarios: 'interop/released/released.e2e.ts',
     about: 'Python, Java and Spring programs of each release, with its library and the current one',

@@ -41,13 +41,19 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release
+    permissions:
+      contents: write # the tag's release
+      packages: write # ghcr.io
+      id-token: write # npm's trusted publishing, which needs npm 11.5.1 or newer
     steps:
       - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
       - uses: actions/setup-node@v7
         with:
           node-version: 24
       - uses: mamba-org/setup-micromamba@v3
-      - run: npm ci
+      - run: npm ci --ignore-scripts
       - uses: actions/download-artifact@v7
         with:
           path: build/release
@@ -69,7 +75,18 @@ jobs:
           printenv DOCKER_CONFIG_JSON >~/.docker/config.json
           printenv MAVEN_SETTINGS >~/.m2/settings.xml
           if [ -n "$SIGNING_KEY" ]; then printenv SIGNING_KEY | gpg --batch --import; fi
-      - run: npm run release:publish
+      - name: Log in to GitHub's registry
         env:
+          REGISTRY: ghcr.io
+          ACTOR: ${{ github.actor }}
+          TOKEN: ${{ github.token }}
+        run: |
+          if grep -q "^[^#]*$REGISTRY/" release.yaml && ! grep -qF "$REGISTRY" ~/.docker/config.json; then
+            printenv TOKEN | docker login "$REGISTRY" --username "$ACTOR" --password-stdin
+          fi
+      - name: Publish
+        run: npm run release:publish
+        env:
+          GH_TOKEN: ${{ github.token }}
           TWINE_USERNAME: ${{ secrets.TWINE_USERNAME }}
           TWINE_PASSWORD: ${{ secrets.TWINE_PASSWORD }}

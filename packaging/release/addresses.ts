@@ -7,6 +7,8 @@ const WEB = /^https?:\/\/[\w.:[\]-]+(?:\/[\w.~%/+-]*)?$/;
 /** Without a host, Docker would push to Docker Hub. */
 const REGISTRY = String.raw`(?:localhost|[\w-]+(?:\.[\w-]+)+|[\w-]+(?=:))(?::\d+)?`;
 const COMPONENT = String.raw`(?:/[a-z\d][a-z\d._-]*)`;
+const MAVEN_CENTRAL =
+  /^https?:\/\/(?:[\w-]+\.)*(?:central\.sonatype\.com|oss\.sonatype\.org|maven\.org|maven\.apache\.org)(?:[:/]|$)/i;
 
 /**
  * The manual uses the examples, and a release replaces them. No form admits a character that is
@@ -16,6 +18,7 @@ export const FIELDS = {
   repository: { form: WEB, example: 'https://git.example.com/platform/rollcall' },
   files: { form: WEB, example: 'https://files.example.com/rollcall' },
   npm: { form: WEB, example: 'https://npm.example.com' },
+  npm_scope: { form: /^[a-z\d][a-z\d._-]*$/, example: 'example-scope' },
   image: {
     form: new RegExp(`^${REGISTRY}${COMPONENT}+$`),
     example: 'registry.example.com/rollcall',
@@ -41,7 +44,13 @@ export interface AddressFile {
 }
 
 export const FIELD_NAMES = Object.keys(FIELDS) as readonly Field[];
+/** The value of `files` that attaches the files to the tag's release in `repository`. */
+export const GITHUB = 'github';
+/** A file of an earlier release lacks these. */
+const OPTIONAL: readonly Field[] = ['npm_scope'];
+const LOWER_CASE: readonly Field[] = ['npm_scope', 'image', 'charts'];
 const NEEDS: Readonly<Partial<Record<Field, Field>>> = {
+  npm_scope: 'npm',
   charts: 'image',
   pypi: 'pypi_index',
   pypi_index: 'pypi',
@@ -49,13 +58,36 @@ const NEEDS: Readonly<Partial<Record<Field, Field>>> = {
 
 function checked(field: Field, text: string): string {
   const { form, example } = FIELDS[field];
+  if (field === 'files' && text.toLowerCase() === GITHUB) return GITHUB;
+  if (field === 'npm_scope' && /^@[^@]/.test(text)) return checked(field, text.slice(1));
   // GnuPG prints a fingerprint in groups.
   const joined = field === 'signing_key' ? text.replaceAll(' ', '') : text;
   // An upload URL is used as it is, and PyPI requires the final slash.
   const value = field === 'pypi' ? joined : joined.replace(/(?:\.git)?\/*$/, '');
   if (form.test(value) && value !== example) return value;
+  const letters = LOWER_CASE.includes(field) ? 'in lower case and ' : '';
   // The value is not repeated, because it may have a password.
-  throw new Error(`${field} must be your own value in the form ${example}, without credentials`);
+  throw new Error(
+    `${field} must be ${field === 'files' ? `${GITHUB}, or ` : ''}your own value in the form ${example}, ${letters}without credentials`,
+  );
+}
+
+/** Gives one spelling to the names of a repository in an image registry. */
+const canonical = (name: string): string =>
+  name
+    .toLowerCase()
+    .replace(/^(?:registry-1|index)\.(?=docker\.io\/)/, '')
+    .replace(/^localhost(?=[:/])/, '127.0.0.1')
+    .replace(':443/', '/');
+
+function checkCombination({ files, repository, image, charts }: Addresses): void {
+  if (files === GITHUB && !/^https?:\/\/[^/]+(?:\/[^/]+){2}$/.test(repository ?? ''))
+    throw new Error(`files: ${GITHUB} needs a repository such as https://github.com/OWNER/NAME`);
+  const chart = `${charts?.replace('oci://', '')}/rollcall`;
+  if (image && canonical(image) === canonical(chart))
+    throw new Error(
+      `the chart would replace the image, because Helm pushes it as ${chart}: add /charts to charts, or give image another name, such as ${image}-server`,
+    );
 }
 
 /** Throws an error that names the file, and the field for any invalid content. */
@@ -85,7 +117,30 @@ function addressesOf(given: Readonly<Record<string, unknown>>): AddressFile {
     if (needed && values.get(needed) === 'none')
       throw new Error(`${field} needs ${needed}: set both, or make both none`);
   }
-  return { addresses, unfilled: FIELD_NAMES.filter((field) => !values.get(field)) };
+  checkCombination(addresses);
+  const unfilled = FIELD_NAMES.filter((field) => !values.get(field) && !OPTIONAL.includes(field));
+  return { addresses, unfilled };
+}
+
+/** The URL below which users download the files of a version. */
+export function downloadUrl({ files, repository }: Addresses, version: string): string | undefined {
+  if (files === GITHUB) return `${repository}/releases/download/v${version}`;
+  return files && `${files}/${version}`;
+}
+
+/** Describes valid addresses that probably do not have the intended effect. */
+export function warningsOf({ files, repository, maven }: Addresses): readonly string[] {
+  const warnings: string[] = [];
+  if (!files && repository?.startsWith('https://github.com/'))
+    warnings.push(
+      `files is none, so the Linux archive, the Compose files and the Go module are not published: set it to ${GITHUB}`,
+    );
+  // Central's repository for snapshots is an ordinary one.
+  if (maven && MAVEN_CENTRAL.test(maven) && !maven.includes('snapshots'))
+    warnings.push(
+      'maven is Maven Central, which publishes nothing without a further step that this release does not take: use another repository, or none',
+    );
+  return warnings;
 }
 
 /** Docker uses plain HTTP for such a registry. Helm and `docker manifest` need a flag for it. */

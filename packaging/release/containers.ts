@@ -92,15 +92,23 @@ export const image: Part = {
   publish({ output, version }, address) {
     const docker = (...args: readonly string[]): string => run(output, ['docker', ...args]);
     const [loaded, index] = [`rollcall:${version}`, `${address}:${version}`];
+    const push = (tag: string): void => {
+      docker('tag', loaded, tag);
+      docker('push', tag);
+      docker('image', 'rm', tag);
+    };
     const files = readdirSync(output).filter((name) => /^rollcall-image-.*\.tar$/.test(name));
     const tags = files.map((file) => {
       docker('load', `--input=${file}`);
       const tag = `${index}-${docker('image', 'inspect', '--format={{.Architecture}}', loaded)}`;
-      docker('tag', loaded, tag);
-      docker('push', tag);
-      docker('image', 'rm', tag);
+      push(tag);
       return tag;
     });
+    if (tags.length === 1) {
+      // Docker rejects an index that lacks the host's architecture, but emulates a plain image.
+      push(index);
+      return;
+    }
     const flags = isLoopback(address) ? ['--insecure'] : [];
     docker('manifest', 'create', '--amend', ...flags, index, ...tags);
     docker('manifest', 'push', '--purge', ...flags, index);

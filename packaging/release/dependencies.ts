@@ -18,6 +18,7 @@ interface Locked {
 
 /** The fields of CycloneDX that are changed here. */
 interface BillOfMaterials {
+  readonly metadata: { readonly component: { readonly 'bom-ref': string } };
   readonly components: readonly { readonly 'bom-ref': string }[];
   readonly dependencies: readonly { readonly ref: string; readonly dependsOn: readonly string[] }[];
 }
@@ -63,7 +64,8 @@ image, and META-INF/THIRD-PARTY.txt in the Java client's jar.`;
   const all = JSON.parse(
     run(source, ['npm', 'sbom', '--sbom-format=cyclonedx', '--package-lock-only']),
   ) as BillOfMaterials;
-  const isShipped = (id: string): boolean => shipped.has(id) || id === `rollcall@${version}`;
+  const isShipped = (id: string): boolean =>
+    shipped.has(id) || id === all.metadata.component['bom-ref'];
   const { node } = process.versions;
   writeJson(join(output, `rollcall-${version}.cdx.json`), {
     ...all,

@@ -19,6 +19,11 @@ const rejection = (method: string, url: string, status: string): Error =>
     `${method} ${url} returned ${status}: check \`files\` in release.yaml, and the credentials in ~/.netrc`,
   );
 
+export const alreadyPublished = (url: string): Error =>
+  new Error(
+    `${url} exists with other content: set a new version with \`npm version\`, and build again`,
+  );
+
 /** Returns undefined if the file does not exist. */
 export function download({ scratch }: Release, url: string): Buffer | undefined {
   const status = run(scratch, [...CURL, '--location', '--output', 'response', url]);
@@ -36,10 +41,7 @@ export function upload({ scratch }: Release, path: string, url: string): void {
 export function uploadOnce(release: Release, path: string, url: string): void {
   const existing = download(release, url);
   if (existing === undefined) upload(release, path, url);
-  else if (!existing.equals(readFileSync(path)))
-    throw new Error(
-      `${url} exists with other content: set a new version with \`npm version\`, and build again`,
-    );
+  else if (!existing.equals(readFileSync(path))) throw alreadyPublished(url);
 }
 
 /** Uploads every file of the release. SHA256SUMS is first, so two builds are never mixed. */

@@ -1,6 +1,7 @@
 // The Go module, as the static files of the GOPROXY protocol (ADR 0111).
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { GITHUB } from './addresses.ts';
 import { download, upload, uploadOnce } from './file-server.ts';
 import type { Part } from './part.ts';
 import { archive, run, writeJson } from './tools.ts';
@@ -30,6 +31,8 @@ export const go: Part = {
     archive(build, `rollcall-go-${version}.tar.gz`, scratch, 'go');
   },
   publish(release, address) {
+    // A release on GitHub has no directories, so its users unpack the archive themselves.
+    if (address === GITHUB) return;
     const { output, scratch, version } = release;
     run(scratch, ['tar', '-xzf', join(output, `rollcall-go-${version}.tar.gz`)]);
     for (const extension of ['zip', 'mod', 'info']) {

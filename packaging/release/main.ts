@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../src/shared/lib/errors.ts';
-import { type Addresses, readAddresses } from './addresses.ts';
+import { type Addresses, downloadUrl, GITHUB, readAddresses, warningsOf } from './addresses.ts';
 import { chart, image } from './containers.ts';
 import { uploadRelease } from './file-server.ts';
+import { attachRelease } from './github.ts';
 import { go } from './go.ts';
 import { prepareManual } from './manual.ts';
 import { maven } from './maven.ts';
@@ -26,6 +27,10 @@ type Parts = readonly (readonly [name: string, part: Part])[];
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const outdated = (problem: string): Error => new Error(`${problem}: run \`npm run release\``);
+
+function warn(addresses: Addresses): void {
+  for (const warning of warningsOf(addresses)) print(`warning: release.yaml: ${warning}`);
+}
 
 function build(parts: Parts, scratch: string): void {
   const { addresses, unfilled } = readAddresses(addressFile);
@@ -56,6 +61,7 @@ function build(parts: Parts, scratch: string): void {
   // The wheel and the image are created readable only by their owner.
   run(output, ['chmod', 'a+r', ...files]);
   writeFileSync(join(output, 'SHA256SUMS'), `${run(output, ['sha256sum', ...files])}\n`);
+  warn(addresses);
   print(`Rollcall ${version} is in ${output}.`);
   const limit = parts.length < PARTS.length ? parts.map(([name]) => ` ${name}`).join('') : '';
   print(
@@ -103,7 +109,8 @@ function publish(parts: Parts, scratch: string): void {
       'SHA256SUMS',
     ]);
   // First, because it rejects a second build of a version, and an image registry may not.
-  if (files) uploadRelease(release, files);
+  const publishDraft = files === GITHUB ? attachRelease(release) : undefined;
+  if (files && files !== GITHUB) uploadRelease(release, files);
   for (const [name, part] of parts) {
     const address = addresses[part.field];
     print(
@@ -113,7 +120,9 @@ function publish(parts: Parts, scratch: string): void {
     );
     if (address) part.publish?.(release, address);
   }
-  print(`Give your users ${files ? `${files}/${release.version}` : output}/INSTALL.md`);
+  publishDraft?.();
+  warn(addresses);
+  print(`Give your users ${downloadUrl(addresses, release.version) ?? output}/INSTALL.md`);
 }
 
 const [action, ...names] = process.argv.slice(2);

@@ -1,7 +1,15 @@
 // Puts a release's addresses and version into the pages that say how to install it.
 import { cpSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { FIELD_NAMES, FIELDS, isLoopback } from './addresses.ts';
+import {
+  type Addresses,
+  downloadUrl,
+  FIELD_NAMES,
+  FIELDS,
+  type Field,
+  GITHUB,
+  isLoopback,
+} from './addresses.ts';
 import { mavenVersion, withGroup } from './maven.ts';
 import type { Build, ReleaseRecord } from './part.ts';
 import { edit, read } from './tools.ts';
@@ -13,6 +21,23 @@ const PAGES = ['README.md', INSTALL, 'docs/guides/java.md', 'docs/guides/spring.
 const PLACEHOLDER_NOTE = /^<!-- placeholders -->\n(?:.+\n)+\n/gm;
 /** Steps for a checkout, followed by a comment with the steps that replace them in a release. */
 const VARIANTS = /^<!-- in a checkout -->\n([^]*?)^<!-- in a release\n([^]*?)^-->\n/gm;
+/** Steps with a field's server, followed by steps that need only the release's files. */
+const ALTERNATIVES = /^<!-- with (\w+) -->\n([^]*?)^<!-- without -->\n([^]*?)^<!-- end -->\n/gm;
+
+/** Keeps both alternatives if the release offers neither. */
+const withAlternatives = (page: string, addresses: Addresses): string =>
+  page.replaceAll(ALTERNATIVES, (both, field: Field, server: string, files: string) => {
+    if (addresses[field] && addresses[field] !== GITHUB) return server.replace(/\n+$/, '\n');
+    return addresses.files ? files : both;
+  });
+
+/** Installs the scoped packages under aliases, so that imports stay as the manual has them. */
+function withScope(page: string, { npm_scope: scope }: Addresses): string {
+  if (!scope) return page;
+  return page
+    .replaceAll('--location=project registry ', `--location=project @${scope}:registry `)
+    .replaceAll(/(?<= )(rollcall(?:-client)?)@(?=VERSION)/g, `$1@npm:@${scope}/$1@`);
+}
 
 const hasExample = (text: string): boolean =>
   FIELD_NAMES.some((field) => text.includes(FIELDS[field].example));
@@ -21,8 +46,10 @@ export function withAddresses(
   page: string,
   { addresses, version }: Pick<ReleaseRecord, 'addresses' | 'version'>,
 ): string {
-  let text = withGroup(page, addresses)
-    .replaceAll('<version>VERSION', `<version>${mavenVersion(version)}`)
+  let text = withScope(withGroup(withAlternatives(page, addresses), addresses), addresses)
+    .replaceAll(`${FIELDS.files.example}/VERSION`, (url) => downloadUrl(addresses, version) ?? url)
+    .replaceAll(/(?<=<version>)VERSION|VERSION(?=\.(?:pom|jar))/g, mavenVersion(version))
+    .replaceAll('rollcall_client-VERSION', `rollcall_client-${version.replace('-dev', '.dev0')}`)
     .replaceAll(/(?<![A-Z_`])VERSION\b/g, version);
   if (isLoopback(addresses.charts ?? '')) text = text.replace(/^helm .*oci:.*/m, '$& --plain-http');
   for (const field of FIELD_NAMES)

@@ -1,5 +1,5 @@
 // Runs the programs that build and publish a release, and edits the files of its clone.
-import { spawnSync } from 'node:child_process';
+import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { condaInstall } from '../../test/support/conda.ts';
@@ -7,6 +7,7 @@ import type { Release } from './part.ts';
 
 /** Installed if they are not on the PATH. */
 const CONDA_PACKAGES: Readonly<Record<string, readonly string[]>> = {
+  gh: ['gh=2.102.0'],
   helm: ['kubernetes-helm=4.2.0'],
   mvn: ['maven=3.9.16', 'openjdk=17'],
   python3: ['python=3.14.8'],
@@ -28,13 +29,21 @@ function searchPath(program: string): string {
   throw new Error(`${program} is not on the PATH: install it${packages ? ', or micromamba' : ''}`);
 }
 
-/** Returns standard output. Throws with the end of the output unless the exit code is 0. */
-export function run(cwd: string, [program = '', ...args]: readonly string[]): string {
-  const env = { ...process.env, ...VARIABLES, PATH: searchPath(program) };
-  const result = spawnSync(program, args, { cwd, env, encoding: 'utf8', maxBuffer: 256 << 20 });
-  if (result.status === 0) return result.stdout.trim();
-  const output = result.error?.message ?? `${result.stdout}${result.stderr}`.trim().slice(-3000);
-  throw new Error(`${program} ${args.join(' ')} failed:\n${output}`);
+/**
+ * Returns standard output, unless `stdio` is inherited. Throws with the end of the output unless
+ * the exit code is 0. `env` is added to the environment.
+ */
+export function run(
+  cwd: string,
+  [program = '', ...args]: readonly string[],
+  options: Pick<SpawnSyncOptions, 'env' | 'stdio'> = {},
+): string {
+  const env = { ...process.env, ...VARIABLES, ...options.env, PATH: searchPath(program) };
+  const result = spawnSync(program, args, { ...options, cwd, env, maxBuffer: 256 << 20 });
+  const [stdout, stderr] = [result.stdout, result.stderr].map((bytes) => String(bytes ?? ''));
+  if (result.status === 0) return stdout?.trim() ?? '';
+  const output = result.error?.message ?? `${stdout}${stderr}`.trim().slice(-3000);
+  throw new Error(`${program} ${args.join(' ')} failed${output && `:\n${output}`}`);
 }
 
 /** The file that lists the finished uploads of the build in `output`. */
@@ -48,7 +57,8 @@ export function runUpload(
 ): void {
   const log = uploadLog(output);
   if (existsSync(log) && read(log).split('\n').includes(name)) return;
-  run(scratch, command);
+  // npm asks for a second factor only on a terminal.
+  run(scratch, command, { stdio: 'inherit' });
   appendFileSync(log, `${name}\n`);
 }
 

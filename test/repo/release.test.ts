@@ -2,11 +2,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { unmaintainedNode } from '../../packaging/node-support.ts';
 import {
   type AddressFile,
   FIELD_NAMES,
   FIELDS,
   readAddresses,
+  warningsOf,
 } from '../../packaging/release/addresses.ts';
 import { withAddresses, withMissingParts } from '../../packaging/release/manual.ts';
 import { read } from '../../packaging/release/tools.ts';
@@ -29,7 +31,7 @@ test('the committed file is valid and has every field', () => {
 test('an empty or missing field is unfilled, and none is not', () => {
   const { addresses, unfilled } = parseAddresses('repository: None\nfiles:\nnpm: " "\n');
   expect(addresses).toEqual({});
-  expect(unfilled).toEqual(FIELD_NAMES.slice(1));
+  expect(unfilled).toEqual(FIELD_NAMES.slice(1).filter((field) => field !== 'npm_scope'));
 });
 
 test.each([
@@ -37,6 +39,7 @@ test.each([
   ['repository: https://a.test/rollcall.git', 'https://a.test/rollcall'],
   ['pypi: https://a.test/legacy/', 'https://a.test/legacy/'],
   ['image: registry:5000/rollcall', 'registry:5000/rollcall'],
+  ['npm_scope: "@acme"', 'acme'],
   ['signing_key: 0123 4567  8901 2345', '0123456789012345'],
 ])('%j is read as %s', (text, value) => {
   expect(Object.values(parseAddresses(text).addresses)).toEqual([value]);
@@ -59,10 +62,49 @@ test.each([
   ['image: a.test/rollcall:1', 'image must be'],
   ['charts: https://a.test', 'oci://'],
   ['charts: oci://a.test\nimage: none', 'charts needs image'],
+  ['image: ghcr.io/Acme/rollcall', 'in lower case'],
+  ['image: a.test/acme/rollcall\ncharts: oci://A.test:443/acme/', 'would replace the image'],
+  ['image: docker.io/acme/rollcall\ncharts: oci://registry-1.docker.io/acme', 'would replace'],
+  ['image: localhost:5000/rollcall\ncharts: oci://127.0.0.1:5000', 'would replace the image'],
+  ['files: github\nrepository: none', 'needs a repository'],
+  ['files: github\nrepository: https://github.com/acme', 'needs a repository'],
+  ['npm_scope: acme\nnpm: none', 'npm_scope needs npm'],
   ['chart: none', 'unknown field chart'],
   ['maven: [a, b]', 'maven must be a single value'],
 ])('%j is rejected', (text, error) => {
   expect(() => parseAddresses(text)).toThrow(error);
+});
+
+test.each([
+  ['image: a.test/acme/rollcall-server\ncharts: oci://a.test/acme', undefined],
+  ['maven: https://ossrh-staging-api.central.sonatype.com/service/local', 'Maven Central'],
+  ['maven: https://repo1.maven.org/maven2', 'Maven Central'],
+  ['maven: https://central.sonatype.com/repository/maven-snapshots', undefined],
+  ['repository: https://github.com/acme/rollcall\nfiles: none', 'set it to github'],
+  ['repository: https://github.com/acme/rollcall\nfiles: GitHub', undefined],
+])('%j is accepted with the warning %s', (text, warning) => {
+  const expected = warning ? [expect.stringContaining(warning)] : [];
+  expect(warningsOf(parseAddresses(text).addresses)).toEqual(expected);
+});
+
+test('a Node past its end of life causes a warning', () => {
+  const now = new Date('2026-12-01');
+  expect(unmaintainedNode('20.20.2', now)).toContain('Node 20.20.2');
+  for (const version of ['22.12.0', '99.0.0'])
+    expect(unmaintainedNode(version, now)).toBeUndefined();
+});
+
+test.each([
+  ['github', 'https://a.test/Acme/rollcall/releases/download/v1.2.3-dev', 'file://$HOME/'],
+  ['https://b.test', 'https://b.test/1.2.3-dev', 'https://b.test/go|'],
+])('with only files: %s, every command installs from the files', (files, url, goProxy) => {
+  const addresses = { files, repository: 'https://a.test/Acme/rollcall' };
+  const page = read(repositoryRoot(), 'docs/guides/install.md');
+  const text = withAddresses(page, { addresses, version: '1.2.3-dev' });
+  expect(text).not.toMatch(/example\.com|VERSION|<!--/);
+  expect(text).toContain(`${url}/rollcall_client-1.2.3.dev0-py3`);
+  expect(text).toContain('rollcall-parent-1.2.3-SNAPSHOT.pom');
+  expect(text).toContain(`GOPROXY="${goProxy}`);
 });
 
 test.each(['README.md', 'docs/guides/install.md'])(
@@ -74,7 +116,10 @@ test.each(['README.md', 'docs/guides/install.md'])(
     ]);
     const page = read(repositoryRoot(), path);
     const release = { addresses: Object.fromEntries(own), version: '1.2.3' };
-    expect(withAddresses(page, release)).not.toMatch(/example\.com|VERSION|placeholders|npm ci/);
+    const text = withAddresses(page, release);
+    expect(text).not.toMatch(/example\.com|VERSION|placeholders|npm ci/);
+    // With a scope, a bare name would install another project's package.
+    expect(text).not.toMatch(/ rollcall(?:-client)?@(?!npm:@own-scope\/)/);
   },
 );
 

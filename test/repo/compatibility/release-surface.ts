@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { FIELD_NAMES } from '../../../packaging/release/addresses.ts';
 
 export function releaseSurface(root: string): readonly string[] {
-  const page = readFileSync(join(root, 'docs/internals/releases.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/operations/hosting.md'), 'utf8');
   const [, artifacts = ''] = /^## Artifacts\n([^]*?)^## /m.exec(page) ?? [];
   const files = [...artifacts.matchAll(/^\|[^|]*\|([^|]*)\|/gm)].flatMap(([, cell = '']) =>
     [...cell.matchAll(/`([\w*][^`]*)`/g)].map(([, name]) => `release file ${name}`),

@@ -1,9 +1,11 @@
 // Users of the Python, Go and Java clients. Each installs its client with the published instructions,
 // and then calls a server that it has registered.
+import { delimiter } from 'node:path';
 import { expect } from 'vitest';
 import { freePorts } from '../../../support/free-ports.ts';
 import { codeBlock } from '../../interop/clients/code-block.ts';
 import { JAVA } from '../../interop/clients/java.ts';
+import { toolchain } from '../../interop/clients/toolchain.ts';
 import type { Terminal } from './terminal.ts';
 
 const PYTHON_PROGRAM = `
@@ -36,8 +38,14 @@ export async function usePython(user: Terminal, install: string): Promise<string
   return 'the wheel and the source archive';
 }
 
+export const goEnvironment = (): NodeJS.ProcessEnv => ({
+  PATH: [toolchain(), process.env['PATH']].join(delimiter),
+  GOROOT: undefined,
+  GOPROXY: undefined,
+});
+
 /** The caller is in a team's shared module, so the application gets the client only indirectly. */
-export async function useGo(user: Terminal, install: string): Promise<string> {
+export async function useGo(user: Terminal, install: string, versions: string): Promise<string> {
   const [port] = await freePorts(1);
   user.write(
     'shared/payment/main.go',
@@ -60,12 +68,16 @@ export async function useGo(user: Terminal, install: string): Promise<string> {
     cd ../shop; go mod init team.test/shop; go mod edit -replace team.test/shared=../shared
     go mod tidy; go build; go mod verify
     go list -m -versions rollcall.local/rollcall`);
-  expect(output).toMatch(/^rollcall.local\/rollcall v0\.0\.1 v\S+$/m);
+  expect(output).toContain(`\nrollcall.local/rollcall ${versions}\n`);
   await callPayment(user, './payment', 'shop/shop');
   return 'a shared module, and an application that imports it';
 }
 
-export async function useMaven(user: Terminal, elements: string): Promise<string> {
+export async function useMaven(
+  user: Terminal,
+  elements: string,
+  { hasSources } = { hasSources: true },
+): Promise<string> {
   const pom = `<project><modelVersion>4.0.0</modelVersion><groupId>test.team</groupId>
     <artifactId>shop</artifactId><version>1</version>${elements}</project>`;
   user.write('pom.xml', pom);
@@ -73,21 +85,19 @@ export async function useMaven(user: Terminal, elements: string): Promise<string
   for (const name of ['Payment', 'Shop'])
     user.write(`${name}.java`, codeBlock('guides/java.md', `class ${name}`));
   const copy = `mvn -B -q --strict-checksums -Dmaven.repo.local=repository org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies`;
+  const starter = `${copy} -f spring.xml -DincludeGroupIds=test.company -DoutputDirectory=more`;
+  const classifiers = hasSources ? ['sources', 'javadoc'] : [''];
   const listed = await user.run(`${copy} -DoutputDirectory=lib
-    ${copy} -f spring.xml -DincludeGroupIds=test.company -DoutputDirectory=more -Dclassifier=sources
-    ${copy} -f spring.xml -DincludeGroupIds=test.company -DoutputDirectory=more -Dclassifier=javadoc
+    ${classifiers.map((name) => `${starter} -Dclassifier=${name}`).join('\n')}
     for file in lib/* more/*; do jar -tf $file; done
     javac -cp 'lib/*' *.java`);
-  for (const entry of [
-    /\/Rollcall\.java/,
-    /\/Rollcall\.html/,
-    /spring\/\w+\.java/,
-    /spring\/\w+\.html/,
-    /LICENSE\.protobuf/,
-  ])
+  const entries = hasSources
+    ? [/\/Rollcall\.java/, /\/Rollcall\.html/, /spring\/\w+\.java/, /spring\/\w+\.html/]
+    : [/spring\/\w+\.class/];
+  for (const entry of [...entries, /LICENSE\.protobuf/])
     expect(entry.test(listed), `a jar has ${entry}`).toBe(true);
   expect(await user.run('ls lib')).toMatch(/^rollcall-client-[\d.]+jar\n$/);
   const java = `${JAVA.join(' ')} -cp '.:lib/*'`;
   await callPayment(user, `${java} Payment`, `${java} Shop`);
-  return 'one dependency, with sources and Javadoc';
+  return `one dependency${hasSources ? ', with sources and Javadoc' : ''}`;
 }

@@ -1,4 +1,4 @@
-// Real registry servers on loopback. All but the image registry need a password for uploads.
+// Real registry servers on loopback, which need a password for uploads.
 import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { homedir, userInfo } from 'node:os';
@@ -8,7 +8,9 @@ import { runTool } from '../../../support/kubernetes.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { build, cached, pipInstall } from '../../interop/install.ts';
 
-const [USER, PASSWORD] = ['publisher', 'a-test-password'];
+export const [USER, PASSWORD] = ['publisher', 'a-test-password'];
+/** PASSWORD, in the only form that the image registry accepts. */
+const BCRYPT = '$2b$04$abcdefghijklmnopqrstuuewcnnNx3QMol/Kdem77VL0LFH8y4igy';
 
 /** Each `start` method resolves with its fields of release.yaml. */
 type Fields = Promise<Readonly<Record<string, string>>>;
@@ -62,6 +64,7 @@ export class Registries implements Disposable {
       },
       packages: {
         'rollcall*': { access: '$all', publish: USER },
+        '@acme/*': { access: '$all', publish: USER },
         '**': { access: '$all', proxy: 'public' },
       },
       log: { type: 'stdout', level: 'warn' },
@@ -118,12 +121,16 @@ export class Registries implements Disposable {
     return { files: `http://${address}/rollcall`, maven: `http://${address}/maven` };
   }
 
-  async startImageRegistry(): Fields {
+  /** With `isPrivate`, every request needs the password. Otherwise none does. */
+  async startImageRegistry(isPrivate = false): Fields {
     const addr = await freeAddress();
     const storage = { filesystem: { rootdirectory: join(this.#directory, 'images') } };
+    const htpasswd = { realm: 'images', path: this.#write('bcrypt', `${USER}:${BCRYPT}\n`) };
+    const log = { level: 'error', accesslog: { disabled: true } };
+    const auth = isPrivate ? { htpasswd } : undefined;
     const file = this.#write(
       'distribution.yaml',
-      JSON.stringify({ version: '0.1', storage, http: { addr } }),
+      JSON.stringify({ version: '0.1', storage, log, auth, http: { addr } }),
     );
     await this.#start(addr, ['docker-registry', 'serve', file]);
     return { image: `${addr}/platform/rollcall`, charts: `oci://${addr}/charts` };

@@ -1,13 +1,14 @@
 // npm run suite -- release: follows docs/operations/hosting.md in a clone of the last commit, with
 // registries on loopback. Users in empty directories then follow the release's INSTALL.md.
 // --quick has only the Python client.
-import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { aroundAll, expect, type TestContext } from 'vitest';
 import { stringify } from 'yaml';
 import { FIELD_NAMES } from '../../../../packaging/release/addresses.ts';
+import { withAddresses } from '../../../../packaging/release/manual.ts';
 import { tempDir } from '../../../support/disposable.ts';
-import { freeBasePort } from '../../../support/free-ports.ts';
+import { freeAddress, freeBasePort } from '../../../support/free-ports.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';
 import { installKubernetes, KubernetesCluster } from '../../../support/kubernetes.ts';
 import { print } from '../../../support/print.ts';
@@ -15,7 +16,6 @@ import { REGISTER_AND_WATCH } from '../../../support/register-and-watch.ts';
 import { compiled, repositoryRoot } from '../../../support/repository-root.ts';
 import { FULL, isQuick, scenario } from '../../../support/scenario.ts';
 import { codeBlock } from '../../interop/clients/code-block.ts';
-import { toolchain } from '../../interop/clients/toolchain.ts';
 import { build } from '../../interop/install.ts';
 import { findEngine } from '../../operations/compose/engine.ts';
 import { deployWithRollcall } from '../../operations/compose/readme-example.ts';
@@ -23,12 +23,13 @@ import { whyNoStack } from '../../operations/compose/stock-images.ts';
 import { checkLinkedFiles } from '../install/contents.ts';
 import { REGISTER_HINT, withCluster } from '../install/dev-cluster.ts';
 import { checkExports } from '../install/exports.ts';
-import { freshClone } from '../install/project.ts';
-import { useGo, useMaven, usePython } from './libraries.ts';
+import { ownerCheckout } from './checkout.ts';
+import { goEnvironment, useGo, useMaven, usePython } from './libraries.ts';
 import { Registries } from './registries.ts';
 import { Terminal } from './terminal.ts';
 
 const engine = findEngine();
+const RELEASED_FIELDS = FIELD_NAMES.filter((field) => field !== 'npm_scope');
 const PARTS = isQuick() ? ' python' : '';
 const PUBLISH = commandsOf('hosting', 'publish') + PARTS;
 
@@ -65,21 +66,17 @@ aroundAll(async (runScenarios) => {
   using temp = tempDir('release');
   home = temp.path;
   using registries = new Registries(join(home, 'registries'));
-  const owner = new Terminal(await freshClone(home));
+  const owner = await ownerCheckout(home);
   publisher = new Terminal(owner.directory, registries.credentials);
-  mkdirSync(join(repositoryRoot(), '.tmp'), { recursive: true });
-  symlinkSync(join(repositoryRoot(), '.tmp'), join(owner.directory, '.tmp'));
   // Every field is replaced, because this checkout may have real addresses.
   fields = {
-    ...Object.fromEntries(FIELD_NAMES.map((field) => [field, 'none'])),
+    ...Object.fromEntries(RELEASED_FIELDS.map((field) => [field, 'none'])),
     repository: 'https://git.company.test/rollcall.git',
     ...(await registries.startPypi()),
     ...(!isQuick() && (await startOtherRegistries(registries))),
   };
   owner.write('release.yaml', stringify(fields));
-  await publisher.run(`git config user.name Owner; git config user.email owner@company.test
-    echo .tmp >>.git/info/exclude; git tag | xargs -r git tag --delete
-    ${commandsOf('hosting', 'set the version')}`);
+  await publisher.run(commandsOf('hosting', 'set the version'));
   print(await owner.run(commandsOf('hosting', 'build') + PARTS));
   ({ version } = JSON.parse(readFileSync(artifact('release.json'), 'utf8')));
   // The second run must continue after the parts that the first has published.
@@ -113,12 +110,14 @@ async function useServer(name: string, commands: string, PATH: string): Promise<
 
 scenario(
   'server package',
-  () =>
-    useServer(
-      'npm',
-      instructions('npx rollcall dev'),
-      pathWith(join(home, 'users/npm/node_modules/.bin')),
-    ),
+  async () => {
+    const path = pathWith(join(home, 'users/npm/node_modules/.bin'));
+    const summary = await useServer('npm', instructions('npx rollcall dev'), path);
+    expect(await newUser('npm').run('npm outdated --loglevel=http')).toContain(
+      `${fields['npm']}/rollcall `,
+    );
+    return summary;
+  },
   FULL,
 );
 
@@ -151,14 +150,46 @@ scenario(
 scenario('Python client', () => usePython(newUser('python'), instructions('pip install')));
 scenario(
   'Go module',
-  () =>
-    useGo(
-      newUser('go', { PATH: pathWith(toolchain()), GOROOT: undefined, GOPROXY: undefined }),
-      instructions('go get'),
-    ),
+  async () => {
+    const user = newUser('go', goEnvironment());
+    const summary = await useGo(user, instructions('go get'), `v0.0.1 v${version}`);
+    // Another module, while the file server is unreachable.
+    const settings = instructions('go get').replace(/^go get.*/m, '');
+    await user.run(`export GOENV=$PWD/away GOPATH=$PWD/path
+      ${settings.replace(fields['files'] ?? '', `http://${await freeAddress()}`)}
+      go list -m -versions google.golang.org/grpc`);
+    return summary;
+  },
   FULL,
 );
-scenario('Maven artifacts', () => useMaven(newUser('java'), instructions('<dependency>')), FULL);
+scenario(
+  'Maven artifacts',
+  () => useMaven(newUser('java'), instructions('<repository>') + instructions('<dependency>')),
+  FULL,
+);
+
+scenario(
+  'a file server alone',
+  async () => {
+    const user = newUser('files');
+    const page = readFileSync(join(repositoryRoot(), 'docs/guides/install.md'), 'utf8');
+    const addresses = { files: fields['files'] ?? '' };
+    user.write('INSTALL.md', withAddresses(page, { addresses, version }));
+    const block = (text: string): string => codeBlock(join(user.directory, 'INSTALL.md'), text);
+    await useServer('files', block('npx'), pathWith(join(user.directory, 'node_modules/.bin')));
+    await user.run(block('@grpc/grpc-js'));
+    await checkExports(user.directory, 'rollcall-client', endpoint);
+    const helm = block('helm install').replace(
+      'helm install',
+      `${installKubernetes().helm} template`,
+    );
+    expect(await user.run(helm)).toContain('kind: StatefulSet');
+    if (engine.kind === 'engine')
+      expect(await user.run(block('docker load'))).toContain(`rollcall:${version}`);
+    return 'the packages, the chart and the image install from their files';
+  },
+  FULL,
+);
 
 async function composeUser({ skip }: TestContext): Promise<Terminal> {
   const reason = engine.kind === 'none' ? engine.reason : whyNoStack(engine);
@@ -262,6 +293,8 @@ scenario(
 scenario('one version', async () => {
   expect(version).toMatch(/^[\d.]+$/);
   expect(await publisher.run('git status --porcelain; git describe')).toBe(`v${version}\n`);
+  const changelog = await publisher.run('git show @{upstream}:CHANGELOG.md');
+  expect(changelog).not.toContain('[Unreleased]');
   await publisher.run('npx vitest run test/repo/versions.test.ts');
   return `npm version set ${version} everywhere`;
 });
