@@ -183,6 +183,6 @@ test('the JSON of top counts a standby as starting', async () => {
   expect(JSON.parse(await cli(api, 'top --json'))).toMatchObject({
     services: [{ starting: 1, states: { starting: 1 }, standby: 1 }],
   });
-  expect(await cli(api, 'top')).toMatch(/HEALTHY +STANDBY +STARTING.*\n.*web +0 +1 +0/);
+  expect(await cli(api, 'top')).toMatch(/HEALTHY +STANDBY +STARTING.*\n.*web +down +1 +0/);
   expect(await cli(api, 'instances web')).toMatch(/:1 +standby /);
 });

@@ -2,7 +2,7 @@
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { CATEGORIES, categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
 import { removalText } from '../../../shared/model/outage.ts';
-import { serviceState } from '../../../shared/model/service-state.ts';
+import { type ServiceState, serviceState } from '../../../shared/model/service-state.ts';
 import { styleText } from 'node:util';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { plural } from '../../../shared/text/plural.ts';
@@ -170,6 +170,8 @@ interface Table {
 /** Severity rank; higher is worse. */
 const severity = (one: Instance__Output): number => CATEGORIES.indexOf(categoryOf(one));
 
+const serviceKey = (one: ServiceRow): string => `${one.namespace}/${one.service_name}`;
+
 function buildTable(
   tracker: InstanceTracker,
   found: readonly Instance__Output[],
@@ -183,12 +185,17 @@ function buildTable(
       .emptyServices()
       .filter(({ service_name: name }) => wordsOf(filter).every((word) => name.includes(word)));
     const services = [...empty, ...tracker.services(found)].toSorted(COMPARATORS[sort]);
-    const down = empty.filter((one) => serviceState(countsOf(one)) === 'down');
+    // A filter hides instances, but does not change the state of their service.
+    const whole = filter === '' ? [] : tracker.services(tracker.instances.values());
+    const unfiltered = new Map(whole.map((one) => [serviceKey(one), one]));
+    const stateOf = (one: ServiceRow): ServiceState =>
+      serviceState(countsOf(unfiltered.get(serviceKey(one)) ?? one));
+    const down = services.filter((one) => stateOf(one) === 'down');
     const categories = categoriesOf(services);
     const rows = services.map((one) => ({
-      cells: serviceCells(one, categories).slice(firstColumn),
+      cells: serviceCells(one, categories, stateOf(one)).slice(firstColumn),
       cause: one.last_instance ? removalText(one.last_instance, nowMs) : '',
-      isOk: ['healthy', 'stopped'].includes(serviceState(countsOf(one))),
+      isOk: ['healthy', 'stopped'].includes(stateOf(one)),
     }));
     return {
       count: plural(services.length, 'service') + (down.length > 0 ? ` (${down.length} down)` : ''),

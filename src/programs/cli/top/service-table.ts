@@ -1,9 +1,13 @@
 // The table of services in `top`.
 import { printable } from '../../../shared/text/printable.ts';
 import { CATEGORIES, type Category } from '../../../shared/model/condition.ts';
-import { serviceRank, serviceState } from '../../../shared/model/service-state.ts';
+import {
+  serviceRank,
+  type ServiceState,
+  serviceState,
+} from '../../../shared/model/service-state.ts';
 import { type Cells, fitTable } from './fit-table.ts';
-import { countsOf, type ServiceRow, totalCount } from './instance-tracker.ts';
+import { countsOf, type ServiceRow } from './instance-tracker.ts';
 
 /** Most clusters have no standby, and so no column for it. */
 export const categoriesOf = (services: readonly ServiceRow[]): readonly Category[] =>
@@ -30,11 +34,21 @@ const SHORT_HEADINGS = new Map([
 export const outagesFirst = (a: ServiceRow, b: ServiceRow): number =>
   serviceRank(countsOf(a)) - serviceRank(countsOf(b));
 
-export const serviceCells = (one: ServiceRow, categories: readonly Category[]): Cells => [
+/** The count of healthy instances, with the service's state unless that is healthy. */
+function healthyCell(count: number, state: ServiceState): string | number {
+  if (state === 'healthy') return count;
+  return state === 'down' || state === 'stopped' ? state : `${count} (${state})`;
+}
+
+export const serviceCells = (
+  one: ServiceRow,
+  categories: readonly Category[],
+  state = serviceState(countsOf(one)),
+): Cells => [
   one.namespace,
   one.service_name,
-  ...categories.map((state) =>
-    state === 'healthy' && totalCount(one) === 0 ? serviceState(countsOf(one)) : one.states[state],
+  ...categories.map((category) =>
+    category === 'healthy' ? healthyCell(one.states.healthy, state) : one.states[category],
   ),
   one.versions.join(','),
   one.zones.join(','),

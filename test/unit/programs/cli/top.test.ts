@@ -74,8 +74,8 @@ describe('without a terminal', () => {
 });
 
 test.for([
-  ['shop', 'namespace shop', /^cart +0 +0 +0 +1 +0 +2\.15\.0-rc1\S*…$/m],
-  ['*', 'all namespaces', /^shop +cart +0 +0 +0 +1 +0 +2\.15\S*…$/m],
+  ['shop', 'namespace shop', /^cart +down +0 +0 +1 +0 +2\.15\.0-rc1\S*…$/m],
+  ['*', 'all namespaces', /^shop +cart +down +0 +0 +1 +0 +2\.15\S*…$/m],
 ] as const)(
   'names the namespace %s, counts maintenance and marks cuts',
   async ([name, title, row]) => {
@@ -153,7 +153,40 @@ test.for([
   const [, summary, headings, first] = renderFrame(tracker, INITIAL_STATE, frame);
   expect(summary).toContain('1 failing');
   expect(headings).toMatch(/ FAIL(ING)?\b/);
-  expect(first).toMatch(/reco\S*… +0 +0 +0 +0 +1\b/);
+  expect(first).toMatch(/reco\S*… +down +0 +0 +0 +1\b/);
+});
+
+test('a service with instances shows its state, which a filter does not change', () => {
+  const tracker = new InstanceTracker();
+  for (const [instance_id, service_name, status, condition] of [
+    ['f1', 'fraud', 'HEALTHY', 'last_resort'],
+    ['s1', 'search', 'HEALTHY', ''],
+    ['s2', 'search', 'UNHEALTHY', 'failing'],
+  ] as const) {
+    const one = { ...instance(), namespace: 'default', instance_id, service_name, version: '' };
+    tracker.instances.set(instance_id, {
+      ...one,
+      status,
+      condition,
+      tags: [],
+      metadata: {},
+    } as unknown as Instance__Output);
+  }
+  const frame = {
+    columns: 80,
+    namespace: 'default',
+    rows: 24,
+    hasColour: false,
+    statusText: '',
+    isLive: true,
+    nowMs: 0,
+  };
+  const [, summary, , first, second] = renderFrame(tracker, INITIAL_STATE, frame);
+  expect(summary).toBe('2 services (1 down): 2 failing, 1 healthy');
+  expect(first).toMatch(/^fraud +down +0 +0 +0 +1\b/);
+  expect(second).toMatch(/^search +1 \(degraded\) +0 +0 +0 +1\b/);
+  const [, , , filtered] = renderFrame(tracker, { ...INITIAL_STATE, filter: 's2' }, frame);
+  expect(filtered).toMatch(/^search +0 \(degraded\) /);
 });
 
 describe.for([
