@@ -12,7 +12,8 @@ test.for([
   ['name: shop\nid: 7', []],
   ['services: [{name: shop}]', []],
   ['instance: null', ['instance']],
-  ['description: ours', []],
+  // No field can have this name.
+  ['x-note: ours', []],
 ] as const)('%s is ignored, with a warning if it could be a field', ([keys, warned]) => {
   const context = new FakeContext();
   context.files.set('f', `${keys}\ninstances: [${JSON.stringify(INSTANCE)}]`);
