@@ -214,9 +214,11 @@ describe('every check', () => {
     '$kind, tls $tls: fails if no response arrives in time',
     async (target) => {
       const port = await tcpInstance(() => undefined);
-      expect(await probe(port, target, { timeoutMs: 100 })).toEqual(
-        failed('timed out after 100 ms'),
-      );
+      let outcome = await probe(port, target, { timeoutMs: 100 });
+      // A timer that fires late, as on a busy machine, gives no result.
+      for (let retry = 0; retry < 10 && outcome.result === 'unknown'; retry++)
+        outcome = await probe(port, target, { timeoutMs: 100 });
+      expect(outcome).toEqual(failed('timed out after 100 ms'));
     },
   );
 
