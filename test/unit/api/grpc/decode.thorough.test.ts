@@ -7,6 +7,7 @@ import { forAll } from '../../../support/properties.ts';
 import { decode } from '../../../support/request-decoders.ts';
 import type { ApiLimits } from '../../../../src/api/listener/limits.ts';
 import { runSteps } from '../../../../src/shared/scheduling/time-slicing.ts';
+import { TEXT_FIELDS } from '../../../../src/shared/model/instance/instance-fields.ts';
 import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 
@@ -75,6 +76,7 @@ function decodedCheck({ name, ...fields }: Record<string, unknown>): object {
   };
 }
 
+const texts = Object.fromEntries(TEXT_FIELDS.map(({ name }) => [name, text]));
 const instance = fc.record({
   namespace: text,
   service_name: text,
@@ -84,9 +86,7 @@ const instance = fc.record({
   status: enumNumber,
   metadata: pairs,
   tags: fc.array(text, { maxLength: 5 }),
-  version: text,
-  region: text,
-  zone: text,
+  ...(texts as Record<(typeof TEXT_FIELDS)[number]['name'], typeof text>),
   weight: uint32,
   ports: fc.dictionary(fc.string({ maxLength: 8 }), uint32, { noNullPrototype: true }),
   checks: fc.array(check, { maxLength: 3 }),
@@ -150,9 +150,7 @@ describe('a decoder', () => {
         origin: fields.origin,
         metadata: fields.metadata,
         tags: fields.tags,
-        version: fields.version,
-        region: fields.region,
-        zone: fields.zone,
+        ...Object.fromEntries(TEXT_FIELDS.map(({ name, key }) => [key, fields[name]])),
         weight: fields.weight,
         ports: fields.ports,
         checks: fields.checks.map(decodedCheck),

@@ -3,6 +3,7 @@ import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
+import { TEXT_FIELDS } from '../../../../../src/shared/model/instance/instance-fields.ts';
 import {
   encodeInstance,
   type RegistryFields,
@@ -64,6 +65,10 @@ const check: fc.Arbitrary<HealthCheck> = fc.record(
     ],
   },
 );
+/** An empty field with a command level may be decoded as absent, so those are not empty. */
+const texts = Object.fromEntries(
+  TEXT_FIELDS.map(({ key, level }) => [key, level === undefined ? text : text.filter(Boolean)]),
+) as Record<(typeof TEXT_FIELDS)[number]['key'], typeof text>;
 const body: fc.Arbitrary<InstanceBody> = fc
   .record({
     namespace: text,
@@ -73,9 +78,7 @@ const body: fc.Arbitrary<InstanceBody> = fc
     port: uint32,
     metadata: fc.array(fc.tuple(text, text), { maxLength: 6 }).map((pairs) => new Map(pairs)),
     tags: fc.uniqueArray(text, { maxLength: 6 }),
-    version: text,
-    region: text,
-    zone: text,
+    ...texts,
     weight: uint32,
     ports: fc.array(fc.tuple(text, uint32), { maxLength: 4 }).map((pairs) => new Map(pairs)),
     checks: fc.array(check, { maxLength: 3 }),
@@ -134,9 +137,7 @@ function asProto(client: InstanceBody, server: RegistryFields): Record<string, u
     port: client.port,
     metadata: Object.fromEntries(client.metadata),
     tags: client.tags,
-    version: client.version,
-    region: client.region,
-    zone: client.zone,
+    ...Object.fromEntries(TEXT_FIELDS.map(({ key }) => [key, client[key]])),
     weight: client.weight,
     ports: Object.fromEntries(client.ports),
     checks: client.checks.map(checkAsProto),
