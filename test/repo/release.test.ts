@@ -120,6 +120,8 @@ test.each(['README.md', 'docs/guides/install.md'])(
     expect(text).not.toMatch(/example\.com|VERSION|placeholders|npm ci/);
     // With a scope, a bare name would install another project's package.
     expect(text).not.toMatch(/ rollcall(?:-client)?@(?!npm:@own-scope\/)/);
+    // Later commands, such as npm update, would otherwise ask the default registry.
+    expect(text).toContain('npm config set --location=project @own-scope:registry ');
   },
 );
 
