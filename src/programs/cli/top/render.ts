@@ -191,6 +191,7 @@ function buildTable(
     const stateOf = (one: ServiceRow): ServiceState =>
       serviceState(countsOf(unfiltered.get(serviceKey(one)) ?? one));
     const down = services.filter((one) => stateOf(one) === 'down');
+    const downCount = down.length > 0 ? ` (${down.length} down)` : '';
     const categories = categoriesOf(services);
     const rows = services.map((one) => ({
       cells: serviceCells(one, categories, stateOf(one)).slice(firstColumn),
@@ -198,7 +199,7 @@ function buildTable(
       isOk: ['healthy', 'stopped'].includes(stateOf(one)),
     }));
     return {
-      count: plural(services.length, 'service') + (down.length > 0 ? ` (${down.length} down)` : ''),
+      count: `${plural(services.length, 'service')}${downCount}, ${plural(found.length, 'instance')}`,
       headings: serviceHeadings(categories).slice(firstColumn),
       rows,
     };

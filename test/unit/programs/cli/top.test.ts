@@ -100,9 +100,9 @@ test('in a terminal it follows changes and key presses, and q restores the termi
       what: `the screen to show ${text}`,
       explain: () => context.frames.at(-1)?.join('\n') ?? 'nothing was drawn',
     });
-  await shows(/2 services: 2 healthy, 1 starting/);
+  await shows(/2 services, 3 instances: 2 healthy, 1 starting/);
   for (const key of ['/', 'm', 'o', 'n']) context.keys?.key(key === '/' ? '' : key, key);
-  await shows(/1 service: 1 healthy.* filter: mon_/);
+  await shows(/1 service, 1 instance: 1 healthy.* filter: mon_/);
   context.keys?.key('escape', '\u001b');
   context.keys?.key('i', 'i');
   await shows(/^payment +p2 +starting +10\.0\.0\.1:8080 +1\.9$/m);
@@ -182,7 +182,7 @@ test('a service with instances shows its state, which a filter does not change',
     nowMs: 0,
   };
   const [, summary, , first, second] = renderFrame(tracker, INITIAL_STATE, frame);
-  expect(summary).toBe('2 services (1 down): 2 failing, 1 healthy');
+  expect(summary).toBe('2 services (1 down), 3 instances: 2 failing, 1 healthy');
   expect(first).toMatch(/^fraud +down +0 +0 +0 +1\b/);
   expect(second).toMatch(/^search +1 \(degraded\) +0 +0 +0 +1\b/);
   const [, , , filtered] = renderFrame(tracker, { ...INITIAL_STATE, filter: 's2' }, frame);
@@ -218,7 +218,7 @@ describe.for([
   const [, summary, , first, second] = renderFrame(tracker, INITIAL_STATE, frame);
 
   test('a service without instances is shown and counted as down', () => {
-    expect(summary).toBe('2 services (2 down): 0 healthy');
+    expect(summary).toBe('2 services (2 down), 0 instances: 0 healthy');
     expect(first).toMatch(/ down +0 +0 +0 +0\b/);
   });
 
