@@ -48,6 +48,14 @@ const grpc = (service = '', tls = false): CheckTarget => ({ ...EMPTY_GRPC_TARGET
 const probe = (port: number, target: CheckTarget, more: Partial<Probe> = {}) =>
   prober.probe({ host: '127.0.0.1', port, target, timeoutMs: 5000, loopback: true, ...more });
 
+/** Retries if the timer fires late, as on a busy machine, because such a probe has no result. */
+async function probeFor100Ms(port: number, target: CheckTarget): Promise<ProbeOutcome> {
+  for (let retries = 10; ; retries--) {
+    const outcome = await probe(port, target, { timeoutMs: 100 });
+    if (outcome.result !== 'unknown' || retries === 0) return outcome;
+  }
+}
+
 const passed = (output: string): ProbeOutcome => ({ result: 'passed', output, reached: true });
 const failed = (output: string, reached = true): ProbeOutcome => ({
   result: 'failed',
@@ -193,8 +201,7 @@ describe('a gRPC check', () => {
       );
     });
     const port = await listening(skewed);
-    const outcome = await probe(port, grpc(), { timeoutMs: 100 });
-    expect(outcome).toEqual(failed('timed out after 100 ms'));
+    expect(await probeFor100Ms(port, grpc())).toEqual(failed('timed out after 100 ms'));
   });
 
   test('fails if the server does not implement grpc.health.v1', async () => {
@@ -214,11 +221,7 @@ describe('every check', () => {
     '$kind, tls $tls: fails if no response arrives in time',
     async (target) => {
       const port = await tcpInstance(() => undefined);
-      let outcome = await probe(port, target, { timeoutMs: 100 });
-      // A timer that fires late, as on a busy machine, gives no result.
-      for (let retry = 0; retry < 10 && outcome.result === 'unknown'; retry++)
-        outcome = await probe(port, target, { timeoutMs: 100 });
-      expect(outcome).toEqual(failed('timed out after 100 ms'));
+      expect(await probeFor100Ms(port, target)).toEqual(failed('timed out after 100 ms'));
     },
   );
 
