@@ -296,6 +296,7 @@ function instanceTable(
 
 export function statusText(instance: Instance__Output): string {
   const status = instance.status.toLowerCase();
+  if (instance.status === 'STATUS_UNSPECIFIED') return status;
   const label = conditionLabel(instance);
   return label === status || label === 'standby' ? label : `${status} (${label})`;
 }
