@@ -37,7 +37,8 @@ aroundAll(async (runScenarios) => {
       8081: files,
       8082: hello,
     };
-    env = { ROLLCALL_ENDPOINTS: endpoint };
+    // npx would add its warnings about the host's .npmrc to each command's output.
+    env = { ROLLCALL_ENDPOINTS: endpoint, npm_config_loglevel: 'error' };
     return runScenarios();
   };
   await withCluster(cwd, use, ['--data-dir', data.path]);
