@@ -183,7 +183,9 @@ scenario(
       'helm install',
       `${installKubernetes().helm} template`,
     );
-    expect(await user.run(helm)).toContain('kind: StatefulSet');
+    // Without an engine, the release has no image, and the page says to name one.
+    const image = engine.kind === 'engine' ? '' : '--set image.repository=company.test/rollcall';
+    expect(await user.run(`${helm.trim()} ${image}`)).toContain('kind: StatefulSet');
     if (engine.kind === 'engine')
       expect(await user.run(block('docker load'))).toContain(`rollcall:${version}`);
     return 'the packages, the chart and the image install from their files';
