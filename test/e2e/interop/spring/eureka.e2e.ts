@@ -175,27 +175,31 @@ const union: Scenario = async (deployment) => {
 
 const outages: Scenario = async (deployment) => {
   const { processes } = deployment.rollcall.cluster;
-  const [shop, first] = await Promise.all([
+  // cart sends no requests, so its circuit breaker hides nothing.
+  const [shop, cart, first] = await Promise.all([
     deployment.run('shop', 'both'),
-    deployment.run('pay', 'both'),
+    deployment.run('cart', 'both'),
+    // It will stop during the outage, and Rollcall will list it for the rest of the test.
+    deployment.run('pay', 'both', ['rollcall.instance.ttl=10m']),
   ]);
+  const callers = [shop, cart];
   await first.prints('registered pay');
-  await lists([shop], first);
+  await lists(callers, first);
   await using traffic = trafficFrom(shop, CALLS.shop);
   await Promise.all(processes.nodes.map((node) => node.kill()));
   const second = await deployment.run('pay', 'both');
   await traffic.reaches(second.port);
-  await lists([shop], first, second);
+  await lists(callers, first, second);
   assert.equal(await post(`${second.url}/call/Shop/work-0`), `${shop.port}`);
   await first.stop();
-  await lists([shop], second);
+  await lists(callers, second);
   await traffic.reaches(second.port);
   await processes.startStopped();
   await second.prints('registered pay');
   deployment.server.killTree();
   const third = await deployment.run('pay', 'both');
   await traffic.reaches(third.port);
-  await lists([shop], second, third);
+  await lists(callers, second, third);
   return await traffic.expectFailures(0);
 };
 

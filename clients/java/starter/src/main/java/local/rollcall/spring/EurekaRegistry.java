@@ -29,6 +29,12 @@ final class EurekaRegistry implements OtherRegistry {
 
   private final EurekaClient eureka;
 
+  /**
+   * The processes that left Eureka while Rollcall's list was outdated, with the last time of that.
+   * They could not deregister, so Rollcall lists them until their TTLs have passed.
+   */
+  private final Map<String, Long> departures = new ConcurrentHashMap<>();
+
   /** By service, the processes that Rollcall has listed. */
   private final Map<String, Map<String, Sighting>> processes = new ConcurrentHashMap<>();
 
@@ -47,12 +53,18 @@ final class EurekaRegistry implements OtherRegistry {
     Set<String> listed = new HashSet<>();
     entries.forEach(entry -> listed.add(processOf(entry.getMetadata())));
     Map<String, Sighting> known = remember(serviceId, registered, listed);
+    long nowNs = System.nanoTime();
+    departures.values().removeIf(timeNs -> nowNs - timeNs > RETENTION_NS);
+    listed.forEach(departures::remove);
     List<Instance> departed = new ArrayList<>();
     Set<String> addresses = new HashSet<>();
     for (Instance one : registered) {
       String process = processOf(one.metadata());
       Sighting sighting = known.get(process);
       if (isOutdated && sighting != null && sighting.wasInEureka && !listed.contains(process)) {
+        departures.put(process, nowNs);
+      }
+      if (departures.containsKey(process)) {
         departed.add(one);
       } else {
         addresses.add(one.host() + " " + one.port());

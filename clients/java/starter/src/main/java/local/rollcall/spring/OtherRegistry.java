@@ -11,7 +11,7 @@ interface OtherRegistry {
    * What it changes in Rollcall's list.
    *
    * @param added its instances that Rollcall does not know
-   * @param departed Rollcall's instances that have left it, while Rollcall's list is outdated
+   * @param departed Rollcall's instances that left it while Rollcall's list was outdated
    */
   record Difference(List<ServiceInstance> added, List<Instance> departed) {}
 
