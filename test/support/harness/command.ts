@@ -46,7 +46,9 @@ async function runOne(
   const directory = directoryOf(options, plan);
   const { nodes, main } = options;
   const length = minutes === undefined ? `${kinds.length} faults in order` : `${minutes} minutes`;
-  line.print(`seed ${seed}: ${nodes} nodes, ${length}${options.each ? ` of ${kinds.join()}` : ''}`);
+  const only = options.each ? ` of ${kinds.join()}` : '';
+  const limit = kills === undefined ? '' : ` or until leader kill ${kills}`;
+  line.print(`seed ${seed}: ${nodes} nodes, ${length}${only}${limit}`);
   const run = await runCampaign({
     seed,
     nodes,

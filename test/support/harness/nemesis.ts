@@ -75,7 +75,7 @@ export class Nemesis {
     this.#active.delete(what);
     const healedAtMs = monotonicMs();
     this.records.push({ kind, what, nodes, atMs, healedAtMs, gap, effect });
-    const summary = effect ?? 'NO EFFECT SEEN';
+    const summary = effect ?? (this.#options.signal.aborted ? 'interrupted' : 'NO EFFECT SEEN');
     this.#options.log(`${what}, for ${((healedAtMs - atMs) / 1000).toFixed(1)} s: ${summary}`);
   }
 
