@@ -115,6 +115,8 @@ export const CHECK_REFUSAL_LEVEL = 22;
 export const ROLE_CHECK_LEVEL = 22;
 /** An instance that the expiry brake keeps does not hold its id. */
 export const HELD_ID_LEVEL = 22;
+/** An expiry skips an instance that its protected service has come to need since the proposal. */
+export const SPARED_EXPIRY_LEVEL = 22;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 22;

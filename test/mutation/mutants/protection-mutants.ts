@@ -172,7 +172,7 @@ export const protectionMutants: readonly Mutant[] = [
   protection(
     'the leader removes a running candidate',
     probed,
-    'core/registry/queries/protection-table.ts',
+    'core/registry/protection/retention.ts',
     '(isExtended &&',
     '(false &&',
   ),

@@ -2,7 +2,11 @@
 // watchers received. The reference model in test/unit/core/registry runs alongside, to catch bugs
 // that affect all nodes equally (G2, G4, G10, G22).
 import { isDeepStrictEqual } from 'node:util';
-import { FIRST_LEVEL, JOURNAL_LEVEL } from '../../../src/shared/model/command-levels.ts';
+import {
+  FIRST_LEVEL,
+  JOURNAL_LEVEL,
+  SPARED_EXPIRY_LEVEL,
+} from '../../../src/shared/model/command-levels.ts';
 import { entryCommand, entryLevel } from '../../../src/core/ports/entry-content.ts';
 import type { LogEntry } from '../../../src/core/raft/index.ts';
 import {
@@ -11,6 +15,7 @@ import {
   CANDIDATE_PROBE,
   type Command,
   type CommandBody,
+  failureOf,
   isLastResort,
   ownStatus,
   type Registry,
@@ -70,7 +75,7 @@ export function replayOrder(
     const usesLastResort = hadLastResort || hasLastResort();
     naive.decide = (body, predict) =>
       isProtected ? withProtection(body, predict, result, usesLastResort) : predict();
-    const expected = naive.apply(decodeCommand(entry.payload));
+    const expected = naive.apply(withoutSpared(registry, decodeCommand(entry.payload)));
     if (group !== undefined)
       counters.push(...countersOf(command), ...derivedCounters(group.changes));
     if (command.body.kind === 'allocateVirtualAddresses') counters.push('allocations');
@@ -142,6 +147,16 @@ function withProtection(
   if (!usesLastResort || expected.kind !== 'definitionWritten' || actual.kind !== expected.kind)
     return expected;
   return { ...actual, version: expected.version };
+}
+
+/** Omits the candidates that an applied expiry has skipped, which the model does not know. */
+function withoutSpared(registry: Registry, command: Command): Command {
+  const { body } = command;
+  if (body.kind !== 'expire' || registry.level < SPARED_EXPIRY_LEVEL) return command;
+  const items = body.items.filter(
+    ({ namespace, instanceId }) => failureOf(registry.get(namespace, instanceId)) === undefined,
+  );
+  return { ...command, body: { ...body, items } };
 }
 
 /** Ignores the human-readable text of a denial. */

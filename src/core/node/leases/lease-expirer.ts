@@ -1,7 +1,6 @@
 // Turns overdue slots into log entries, after a quorum round that began after the deadline (lease
 // rule 2). An overdue check fails. An overdue instance is removed, or kept as unhealthy for a
 // protected service or by the expiry brake, in which case its next heartbeat restores it.
-import { assert } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
@@ -298,12 +297,9 @@ export class LeaseExpirer {
       const slot = this.#slots.resolve(handle);
       // Removed, or re-registered meanwhile and therefore skipped by the entry (guarantee G10).
       if (slot === undefined || this.#slots.record(slot).generation !== generation) continue;
-      assert(
-        !(isApplied && isExpiry),
-        'an applied expiry removes every instance whose generation matches',
-      );
       this.#slots.setPendingProposal(slot, false);
-      if (isApplied) continue;
+      // An applied expiry has skipped the instance if it has become a last resort meanwhile.
+      if (isApplied && !isExpiry) continue;
       if (isExpiry) this.#leadership.brake.undoExpiry(this.#slots.record(slot));
       // If the lease was renewed meanwhile, the next check re-arms it.
       this.#unconfirmed.push(handle);

@@ -4,6 +4,7 @@ import {
   PERSISTENT_OVERRIDES_LEVEL,
   PROTECTION_LEVEL,
   SILENCE_LEVEL,
+  SPARED_EXPIRY_LEVEL,
 } from '../../../shared/model/command-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
@@ -42,6 +43,8 @@ import {
   putOverride,
 } from '../state/overrides.ts';
 import { guardRemoval } from '../protection/guard.ts';
+import { mustKeep } from '../protection/retention.ts';
+import { hasMissedTtl } from '../instance/instance-state.ts';
 import { type Cause, type RegistryState, removeRecord } from '../state/registry-state.ts';
 import { deriveStatus } from '../instance/status.ts';
 import type { Change, InstanceRecord } from '../instance/types.ts';
@@ -115,6 +118,9 @@ function recordsToExpire(
   for (const item of items) {
     const record = resolveRef(state, item);
     if (record === undefined) continue;
+    // An entry that was in flight at the proposal may have made the instance a last resort.
+    const hasFailed = reason === 'checks_failed' || hasMissedTtl(record);
+    if (state.level >= SPARED_EXPIRY_LEVEL && hasFailed && mustKeep(state, record)) continue;
     // Since the expiry was proposed, the checks may have recovered or maintenance may have begun.
     if (reason !== 'checks_failed' || isRemovable(record)) records.add(record);
   }

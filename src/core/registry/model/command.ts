@@ -149,7 +149,7 @@ export interface RegistrationRef {
   readonly instanceId: string;
   readonly generation: Revision;
 }
-/** Proposed by the leader only. */
+/** Proposed by the leader only. Since level 22, it skips failed instances that protection needs. */
 export interface Expire {
   readonly kind: 'expire';
   readonly items: readonly RegistrationRef[];

@@ -1,27 +1,17 @@
 // Read access to protected services, for the node and the APIs.
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { compareBytewise } from '../instance/byte-order.ts';
-import { copiesOf, findService, isLastResort } from '../catalog/catalog.ts';
+import { copiesOf, findService } from '../catalog/catalog.ts';
 import { definedServices } from '../state/defined-services.ts';
-import {
-  candidateOf,
-  candidateUntilMs,
-  failureOf,
-  hasMissedTtl,
-} from '../instance/instance-state.ts';
+import { candidateOf, failureOf, hasMissedTtl } from '../instance/instance-state.ts';
 import { ownStatus } from '../instance/status.ts';
 import { hostAndPort } from '../model/holder.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import type { InstanceRecord } from '../instance/types.ts';
 import { afterProbe, isMostOf, type ProbeResult } from '../health/evidence.ts';
 import { emptiedWithout, type RemovalEffect } from '../protection/guard.ts';
-import { hasEndedFor } from '../protection/last-resort.ts';
-import {
-  activeLastResort,
-  isProtected,
-  isProtectedMember,
-  mayGuard,
-} from '../state/protection-state.ts';
+import { getsTraffic, isEligible, mustKeep } from '../protection/retention.ts';
+import { isProtected, isProtectedMember } from '../state/protection-state.ts';
 import { awaitsRestore, isUnknown } from '../protection/restore.ts';
 
 interface ServiceName {
@@ -119,14 +109,7 @@ export const protectionTable = (
     !hasMissedTtl(record) &&
     (failureOf(record) !== undefined || ownStatus(record) === 'healthy') &&
     isProtectedMember(state, record),
-  mustKeep(record) {
-    const failure = candidateOf(record);
-    if (failure === undefined) return false;
-    const service = { namespace: record.namespace, name: record.serviceName };
-    const isExtended = failure.extendedMs !== undefined && !hasEndedFor(state, service, failure);
-    const isInUse = getsTraffic(state, record, (name) => mayGuard(state, name, record));
-    return isInUse || (isExtended && isEligible(state, record));
-  },
+  mustKeep: (record) => mustKeep(state, record),
   isCandidate: (record) =>
     candidateOf(record) !== undefined && (getsTraffic(state, record) || isEligible(state, record)),
   isNewFinding: (record, result) => afterProbe(state, record, result) !== undefined,
@@ -167,26 +150,6 @@ function lastResorts(state: RegistryState): readonly LastResortStatus[] {
         isRecovering: recoveryEndMs !== undefined,
       };
     });
-}
-
-const getsTraffic = (
-  { catalog }: RegistryState,
-  record: InstanceRecord,
-  counts: (service: string) => boolean = () => true,
-): boolean =>
-  isLastResort(record) ||
-  [...copiesOf(catalog, record.namespace, record.instanceId)].some(
-    (copy) => isLastResort(copy.record) && counts(copy.record.serviceName),
-  );
-
-/** Whether the instance can still become a last resort. */
-function isEligible(state: RegistryState, record: InstanceRecord): boolean {
-  const failure = candidateOf(record);
-  if (failure === undefined) return false;
-  // One that is outranked in a last resort returns if the others stop.
-  const active = activeLastResort(state, { namespace: record.namespace, name: record.serviceName });
-  const sinceMs = active?.stored.sinceMs ?? state.registryTimeMs;
-  return sinceMs <= candidateUntilMs(failure) && isProtectedMember(state, record);
 }
 
 const byName = (one: ServiceName, other: ServiceName): number =>

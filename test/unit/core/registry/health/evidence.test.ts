@@ -1,5 +1,6 @@
 // G27: a last resort follows probes, later registrations at its address, and the rank in its source.
 import { expect, test } from 'vitest';
+import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { LAST_RESORT_KEY } from '../../../../../src/shared/model/mirror-status.ts';
 import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/protection.ts';
 import { HELD_ID_LEVEL, PROTECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
@@ -101,6 +102,22 @@ test.for([
     expect(web.serving()).toBe(expected);
   },
 );
+
+test.for([
+  ['skips an instance that has become a last resort', () => new Protected(), 'a*'],
+  ['removes such an instance at level 20', atLevel20, ''],
+] as const)('an expiry that is in flight %s', ([, create, expected]) => {
+  const web = create();
+  web.add('a b');
+  web.miss('a');
+  const { generation } = defined(web.registry.get('default', 'a'), 'a record');
+  web.miss('b');
+  web.find('b', 'accepts');
+  web.apply(deregister('b'));
+  expect(web.serving()).toBe('a*');
+  web.apply({ kind: 'expire', items: [{ namespace: 'default', instanceId: 'a', generation }] });
+  expect(web.serving()).toBe(expected);
+});
 
 test('running candidates do not return after an operator has ended their last resort', () => {
   const web = silent('a b c');
