@@ -110,6 +110,7 @@ describe.concurrent('a request', () => {
     (await nextResponse(server)).end(Buffer.alloc(sizeBytes));
     // This one is closed as idle only after the download.
     const unused = connect(me.port, me.host).resume();
+    await once(server, 'connection');
     const left = me.leave();
     setTimeout(() => socket.resume(), 800);
     await Promise.all([once(socket, 'close'), once(unused, 'close')]);
