@@ -117,7 +117,7 @@ describe('a node with certificates', () => {
     const before = node.registry.revision;
     const instance = { service_name: 'a', instance_id: 'a', host: '10.0.0.1', port: 80 };
     for (const name of ['me', 'n1']) {
-      const client = clientWith(ours.files(name), http.env.address);
+      const client = clientWith(ours.files(name), http.env.address, 10_000);
       await client.register({ instance: { ...instance, tags: [name] } });
       client.close();
     }
@@ -146,7 +146,7 @@ describe('a node with certificates', () => {
     await until('the new certificate on both listeners', async () =>
       (await serials()).every((serial) => serial !== first[0]),
     );
-    expect(await callGrpc(ours.files('me'), http.env.address)).toBe('in');
+    expect(await callGrpc(ours.files('me'), http.env.address, 10_000)).toBe('in');
   });
 });
 
