@@ -117,6 +117,8 @@ export const ROLE_CHECK_LEVEL = 22;
 export const HELD_ID_LEVEL = 22;
 /** An expiry skips an instance that its protected service has come to need since the proposal. */
 export const SPARED_EXPIRY_LEVEL = 22;
+/** The instances that a service examines before it searches count towards the work of the entry. */
+export const SEARCH_COST_LEVEL = 22;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 22;

@@ -1,6 +1,6 @@
 // Brings defined services in line with their definitions, as far as the work limit of one log entry
 // allows (docs/adr/0068). The rest is queued, and the leader proposes further entries for it.
-import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { PROTECTION_LEVEL, SEARCH_COST_LEVEL } from '../../../shared/model/command-levels.ts';
 import { countByStatus, findService, type InstanceEntry, recordCost } from '../catalog/catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import {
@@ -109,6 +109,7 @@ export class Resolver {
       healthy.isEmpty &&
       (scan || task.hasHealthyChange || listedHealthy(state, service) > 0)
     ) {
+      if (state.level >= SEARCH_COST_LEVEL) this.#budget -= healthy.examined / MEMBERS_PER_WRITE;
       entries = this.#search.find(service);
       healthy = membershipWith(entries);
     }

@@ -58,16 +58,21 @@ class Matches {
     if (!selects(definition, record)) return;
     if (this.#state.level >= PROTECTION_LEVEL) {
       if (!lacksCopy(this.#state.catalog, definition, entry)) return;
-      const subset = subsetOf(definition, record);
-      const isHealthy = ownStatus(record) === 'healthy';
-      const hasPort = hasPortIn(definition.ports, record);
-      if (isHealthy && hasPort) this.#missing.delete(subset);
       // Any failed instance may be the one that qualifies for a last resort.
-      const kind = `${subset}/${hasPort}`;
-      if (isHealthy && this.#kinds.has(kind)) return;
-      if (isHealthy) this.#kinds.add(kind);
+      if (ownStatus(record) === 'healthy' && !this.#addKind(record)) return;
     }
     this.entries.add(entry);
+  }
+
+  /** Returns whether the healthy instance is the first of its kind. */
+  #addKind(record: InstanceRecord): boolean {
+    const subset = subsetOf(this.#definition, record);
+    const hasPort = hasPortIn(this.#definition.ports, record);
+    if (hasPort) this.#missing.delete(subset);
+    const kind = `${subset}/${hasPort}`;
+    if (this.#kinds.has(kind)) return false;
+    this.#kinds.add(kind);
+    return true;
   }
 }
 

@@ -57,27 +57,18 @@ function varintAt(bytes: Uint8Array, start: number): number {
  * `firstField`, which is at most 15.
  */
 export function scanBody(record: Body, visit: Visit, firstField = 0): void {
-  const bytes = record.encoded;
-  let at = seek(record, firstField);
-  const varint = (): number => {
-    let value = 0;
-    let shift = 0;
-    for (;;) {
-      const byte = bytes[at];
-      assert(byte !== undefined && shift < 35, 'an instance body is canonical protobuf');
-      at += 1;
-      value |= (byte & 0x7f) << shift;
-      if (byte < 0x80) return value >>> 0;
-      shift += 7;
-    }
-  };
-  while (at < record.bodyLength) {
-    const key = varint();
-    const content = varint();
+  const { encoded, bodyLength } = record;
+  // Hot path: most keys and lengths take one byte, so the loop reads those without a call.
+  for (let at = seek(record, firstField); at < bodyLength; ) {
+    let key = encoded[at++] ?? 0;
+    if (key >= 0x80) key = (key & 0x7f) | ((encoded[at++] ?? 0) << 7);
+    let byte = encoded[at++] ?? 0;
+    const content = byte < 0x80 ? byte : varintAt(encoded, at - 1);
+    while (byte >= 0x80) byte = encoded[at++] ?? 0;
     if ((key & 7) === 0) continue;
-    assert((key & 7) === 2, 'an instance body holds varints and length-delimited fields');
     const start = at;
     at += content;
+    assert((key & 7) === 2 && at <= bodyLength, 'an instance body is canonical protobuf');
     if (!visit(key >>> 3, start, at)) return;
   }
 }
@@ -99,6 +90,7 @@ export type Body = Pick<InstanceRecord, 'encoded' | 'bodyLength'>;
  * that its length takes one byte.
  */
 function findMetadata(record: Body, key: string): Uint8Array | undefined {
+  if (peekField(record, FIELD.metadata) === undefined) return undefined;
   const { encoded } = record;
   let found: Uint8Array | undefined;
   const visit: Visit = (field, start, end) => {

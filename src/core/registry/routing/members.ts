@@ -69,10 +69,9 @@ export type Eligibility = Pick<
 export function eligibilityOf(
   definition: Definition,
   original: InstanceEntry,
-  isOwn = false,
+  role: Member['role'],
 ): Eligibility {
   const { record } = original;
-  const role = isOwn ? 'own' : selects(definition, record) ? 'selected' : 'failover';
   return {
     role,
     original,
@@ -91,7 +90,8 @@ export function newMember(
   published?: InstanceEntry,
 ): Member {
   const isOwn = published === original;
-  const { role, record, subset, status, hasPort } = eligibilityOf(definition, original, isOwn);
+  const role = isOwn ? 'own' : selects(definition, original.record) ? 'selected' : 'failover';
+  const { record, subset, status, hasPort } = eligibilityOf(definition, original, role);
   const ports = role === 'selected' ? definition.ports : [];
   return {
     definition,

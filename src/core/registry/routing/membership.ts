@@ -4,7 +4,7 @@ import { type InstanceEntry, recordCost } from '../catalog/catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { capacityOf, freeFanOut } from './capacity.ts';
-import { type Definition, fallbackShares, sharesOf } from '../model/definition.ts';
+import { type Definition, fallbackShares, selects, sharesOf } from '../model/definition.ts';
 import { copyOrder, type FailoverSources, type Source, subsetIn } from './failover-sources.ts';
 import {
   type Eligibility,
@@ -115,7 +115,7 @@ export class Membership {
     const healthy = new Counts();
     for (const member of this.members) if (member.status === 'healthy') healthy.add(kindOf(member));
     for (const entry of candidates) {
-      const member = this.#view(eligibilityOf(this.#definition, entry));
+      const member = this.#view(eligibilityOf(this.#definition, entry, 'selected'));
       const isHealthy = member.status === 'healthy';
       const isAdmitted =
         this.#hasFanOut(member, isHealthy && !healthy.has(kindOf(member))) &&
@@ -163,7 +163,8 @@ export class Membership {
       if (this.isDeferred && this.#callable >= minHealthy) return;
       if (copied.has(original)) continue;
       this.examined += 1;
-      const member = this.#view(eligibilityOf(this.#definition, original));
+      if (selects(this.#definition, original.record)) continue;
+      const member = this.#view(eligibilityOf(this.#definition, original, 'failover'));
       if (qualifies(member) && this.#hasFanOut(member, !healthy.has(keyOf(member))))
         this.#admit(member, count(member));
     }

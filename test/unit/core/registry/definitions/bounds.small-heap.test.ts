@@ -3,6 +3,7 @@
 import { getHeapStatistics } from 'node:v8';
 import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '../../../../../src/shared/lib/random.ts';
+import { SEARCH_COST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import type { CommandBody, Definition } from '../../../../../src/core/registry/index.ts';
 import { integerVariable, TEST_SEED } from '../../../../support/test-variables.ts';
 import { WorkCounter } from '../../../../support/work-counter.ts';
@@ -98,6 +99,24 @@ test('2500 services lose their only copy, and select their whole failover servic
   defineAll(tenants, 2500, () => ({ selector: inShop({ services: ['web'] }), failover: ['web'] }));
   tenants.apply(batch(1000, () => ({ tags: ['web'], version: 'v1' })));
   expect(counter.count(() => tenants.apply(leave('i0')))).toBeLessThan(MAX_ENTRY_WORK);
+});
+
+test.for([
+  { level: SEARCH_COST_LEVEL - 1, refilled: 243 },
+  { level: SEARCH_COST_LEVEL, refilled: 116 },
+])('at level $level, services examine their failover service and then search', (row) => {
+  const tenants = new Tenants(100, row.level);
+  const serving = (): number => range(300).filter((at) => tenants.healthy(`s${at}`) > 0).length;
+  const split = [{ selector: inShop({ version: 'v2' }), percent: 1 }];
+  const rules = { selector: inShop({ tags: ['web'] }), failover: ['web'], split };
+  tenants.write(batch(1, () => ({ tags: ['web'], version: 'v2' })));
+  defineAll(tenants, 300, () => rules);
+  tenants.apply(batch(1000, (at) => ({ tags: ['web', padding(0)], version: at ? 'v1' : 'v2' })));
+  expect(counter.count(() => tenants.apply(leave('i0')))).toBeLessThan(MAX_ENTRY_WORK);
+  // The log must replay with the same result, so these counts are part of the command level.
+  expect(serving()).toBe(row.refilled);
+  tenants.finish();
+  expect(serving()).toBe(300);
 });
 
 /** One entry compares thousands of copies of 14 KiB with their originals. */
