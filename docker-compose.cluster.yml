@@ -46,8 +46,8 @@ x-sample: &sample
   cpus: 0.5
   mem_limit: 256m
   pids_limit: 64
-  # The image's health check applies only to nodes.
-  healthcheck: {disable: true}
+  # The image's health check applies only to nodes. With `disable`, `up --wait` would fail.
+  healthcheck: {test: ["CMD", "true"]}
   environment:
     ROLLCALL_ENDPOINTS: "n1:7400,n2:7410,n3:7420"
 

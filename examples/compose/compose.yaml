@@ -10,7 +10,8 @@ x-client: &client
   pull_policy: never
   restart: unless-stopped
   environment: {ROLLCALL_ENDPOINTS: "n1:7400,n2:7410,n3:7420"}
-  healthcheck: {disable: true}
+  # The image's health check applies only to nodes. With `disable`, `up --wait` would fail.
+  healthcheck: {test: ["CMD", "true"]}
   depends_on: [n1, n2, n3]
 
 services:

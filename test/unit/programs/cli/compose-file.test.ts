@@ -125,7 +125,7 @@ describe('the containers match the nodes of `rollcall dev`', () => {
       expect(sample, name).toMatchObject({
         profiles: ['demo'],
         environment: { ROLLCALL_ENDPOINTS: endpoints },
-        healthcheck: { disable: true },
+        healthcheck: { test: ['CMD', 'true'] },
       });
       expect(Object.keys(sample), name).not.toContain('ports');
       expect(Object.keys(sample), name).not.toContain('volumes');
