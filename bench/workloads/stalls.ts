@@ -7,6 +7,7 @@ import { RegistryClient, TokenSource } from '../../src/client/index.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { clientToken } from '../../test/support/client-credentials.ts';
 import { fill, instanceAt, profiles, RING_CHANGES } from '../stalls/catalogue.ts';
+import { traceFlag } from '../stalls/gc-trace.ts';
 import {
   consulRequests,
   consulWrites,
@@ -27,7 +28,11 @@ const SETTLE_MS = 15;
 const TAKEOVER_MS = 3000;
 
 /** Makes a node log its stalls. */
-const probeFlags = ['--import', new URL('../stalls/programs/probe.js', import.meta.url).href];
+const probeFlags = [
+  traceFlag,
+  '--import',
+  new URL('../stalls/programs/probe.js', import.meta.url).href,
+];
 
 /** Each call returns the longest stall that the probe has logged since the previous call. */
 function followStalls(logFile: string): () => number {

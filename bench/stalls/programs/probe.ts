@@ -1,37 +1,30 @@
 // Preloaded into a server: logs each event-loop iteration that used more than 1 ms of the main
 // thread's CPU, without its garbage collections. CPU time, unlike wall time, does not grow when
-// other processes use the host. V8 does not report incremental marking, so that time counts.
+// other processes use the host.
 import { openSync, readSync, writeSync } from 'node:fs';
-import { performance, PerformanceObserver } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
+import { traceCollections } from '../gc-trace.ts';
 
-/** Node reports a collection up to two iterations after it. */
-const UNREPORTED_ITERATIONS = 3;
+/** Shorter iterations include their collections, because reading the trace waits for a write. */
+const TRACED_FROM_MS = 10;
 
-interface Iteration {
-  readonly startMs: number;
-  cpuMs: number;
-}
+const nowUs = (): number => Number(process.hrtime.bigint() / 1000n);
 
 if (isMainThread) {
+  const collectionMsSince = await traceCollections();
   const schedstat = openSync('/proc/thread-self/schedstat', 'r');
   const buffer = Buffer.alloc(64);
   const cpuMs = (): number =>
     Number.parseInt(buffer.toString('latin1', 0, readSync(schedstat, buffer, 0, 64, 0)), 10) / 1e6;
-  /** The last one is still running, and its `cpuMs` is the negated total at its start. */
-  const recent: Iteration[] = [];
-  new PerformanceObserver((collections) => {
-    for (const { startTime, duration } of collections.getEntries()) {
-      const iteration = recent.findLast(({ startMs }) => startMs <= startTime);
-      if (iteration !== undefined) iteration.cpuMs -= duration;
-    }
-  }).observe({ type: 'gc' });
+  let [startUs, startCpuMs] = [nowUs(), cpuMs()];
   setInterval(() => {
-    const totalMs = cpuMs();
-    const ended = recent.at(-1);
-    if (ended !== undefined) ended.cpuMs += totalMs;
-    recent.push({ startMs: performance.now(), cpuMs: -totalMs });
-    const ms = recent.length > UNREPORTED_ITERATIONS + 1 ? (recent.shift()?.cpuMs ?? 0) : 0;
+    let endCpuMs = cpuMs();
+    let ms = endCpuMs - startCpuMs;
+    if (ms >= TRACED_FROM_MS) {
+      ms -= collectionMsSince(startUs);
+      endCpuMs = cpuMs();
+    }
+    [startUs, startCpuMs] = [nowUs(), endCpuMs];
     if (ms > 1) writeSync(2, `{"event":"stall","cpu_ms":${ms.toFixed(1)}}\n`);
   }, 1).unref();
 }
