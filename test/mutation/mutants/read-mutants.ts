@@ -17,7 +17,7 @@ const bootstrapIdentity = inArea('bootstrap identity');
 export const readMutants: readonly Mutant[] = [
   reads(
     'a read is confirmed without a quorum',
-    [simulation, schedules, chaos(['pauseLeader', 'isolateLeader'])],
+    [simulation, schedules, chaos(['wakeCutOff'])],
     'core/raft/read-index.ts',
     'const confirmed = majorityValue(values);',
     'const confirmed = Math.max(majorityValue(values), reads.lastRound);',
