@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { nodeId, term } from '../../../../../src/shared/lib/ids.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
 import { MemoryCluster } from '../../../../support/memory-cluster.ts';
+import { dialAsStranger } from './stranger.ts';
 
 const BOTH = { join: true, listed: true };
 
@@ -63,6 +64,22 @@ test('a node follows a leader that it first met while both were empty', async ()
   cluster.network.heal();
   await cluster.waitForSync();
   expect(cluster.node('n5').status().leaderId).toBe('n4');
+});
+
+test('a node that joins rejects a peer of another cluster that its bootstrap had admitted', async () => {
+  const { cluster } = await electedCluster({ ids: ['n1', 'n2', 'n3', 'n4', 'n5'] });
+  for (const id of ['n4', 'n5']) await loseDisk(cluster, id);
+  await cluster.settled();
+  const node = await cluster.startNode('n5', BOTH);
+  const stranger = { id: 'n4', to: 'n5', clusterUuid: 'f'.repeat(32), frames: [] };
+  const handshake = await dialAsStranger(cluster, stranger);
+  await untilProblem(cluster, 'n5', 'was rejected: n5 is a member already');
+  expect(handshake()).toBe('admitted');
+
+  await cluster.change('n1', { kind: 'remove', nodeId: nodeId('n5') });
+  await cluster.clock.until(() => node.status().caughtUp, 'n5 has joined', 20_000);
+  await cluster.clock.advance(1000);
+  expect(handshake()).toBe('otherCluster');
 });
 
 test('an initial member that lacks the bootstrap record does not join as a voter (G14)', async () => {

@@ -1,11 +1,11 @@
 // Two data directories under one node id (G14): the log of one never counts for the other, whatever
 // configuration it has seen.
 import { describe, expect, test } from 'vitest';
-import { logIndex, nodeId, term } from '../../../../../src/shared/lib/ids.ts';
-import { NEWEST_FRAME, type PeerFrame } from '../../../../../src/core/ports/peer-protocol.ts';
+import { logIndex, nodeId } from '../../../../../src/shared/lib/ids.ts';
+import type { PeerFrame } from '../../../../../src/core/ports/peer-protocol.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
 import { MemoryCluster, registration } from '../../../../support/memory-cluster.ts';
-import { sampleHello } from '../../../../support/peer-frames.ts';
+import { dialAsStranger } from './stranger.ts';
 
 const newcomer = {
   nodeId: nodeId('n9'),
@@ -116,28 +116,14 @@ describe('a node that returns under the id of its previous incarnation', () => {
 });
 
 async function sendForged(cluster: MemoryCluster, to: string, frames: readonly PeerFrame[]) {
-  for (const id of cluster.ids.filter((other) => other !== to)) {
-    const address = `memory:stranger-${id}`;
-    const transport = cluster.network.transport(nodeId(id), cluster.clock, address);
-    await transport.start({
-      hello: () => ({
-        ...sampleHello(id, to),
-        peerAddress: address,
-        clusterId: 'test',
-        clusterUuid: cluster.disk(to).formed ?? '',
-        lastTerm: term(1_000_000),
-        newestFrame: NEWEST_FRAME,
-      }),
-      admit: () => undefined,
-      onFrames: () => undefined,
-      onConnected: (peer) => transport.send(peer, frames),
-      onBroken: () => undefined,
-      onUnreachable: () => undefined,
-      onRejected: () => undefined,
-    });
-    transport.connect([{ nodeId: nodeId(to), address: `memory:${to}` }]);
-  }
+  const clusterUuid = cluster.disk(to).formed ?? '';
+  const others = cluster.ids.filter((other) => other !== to);
+  const handshakes = await Promise.all(
+    others.map((id) => dialAsStranger(cluster, { id, to, clusterUuid, frames })),
+  );
   await cluster.clock.advance(10);
+  // Otherwise no frame arrives, and the tests cannot fail.
+  expect(handshakes.map((outcome) => outcome())).toEqual(others.map(() => 'admitted'));
 }
 
 describe('impostors with member ids, the cluster UUID and a term that no member has reached', () => {
