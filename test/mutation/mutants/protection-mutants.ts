@@ -1,5 +1,5 @@
 // Protection mutants: a running service is emptied, or failed instances stay in use wrongly.
-import { inArea, type Mutant, simulation, tests } from '../mutant.ts';
+import { inArea, type Mutant, patch, simulation, tests } from '../mutant.ts';
 
 const protection = inArea('protection');
 const recomputed = tests('unit/core/registry/protection/random-incidents.thorough.test.ts');
@@ -51,11 +51,19 @@ export const protectionMutants: readonly Mutant[] = [
     '[entry]',
   ),
   protection(
-    'the leader removes a last resort',
-    [onNodes, simulation],
+    'the leader proposes to remove a last resort',
+    onNodes,
     'core/node/leases/lease-expirer.ts',
     'registry.protection.mustKeep(record)',
     'false',
+  ),
+  protection(
+    'an expiry removes a last resort',
+    simulation,
+    'core/node/leases/lease-expirer.ts',
+    'registry.protection.mustKeep(record)',
+    'false',
+    patch('core/registry/commands/instance-commands.ts', 'mustKeep(state, record)', 'false'),
   ),
   protection(
     'elections stop the clock of a last resort',
