@@ -14,8 +14,7 @@ interface TraceEvent {
 
 const traceFile = (pid: number | string): string => join(tmpdir(), `rollcall-gc-${pid}.json`);
 
-/** The Node option that `traceCollections` needs. */
-// biome-ignore lint/suspicious/noTemplateCurlyInString: Node replaces it
+/** The Node option that `traceCollections` needs. Node fills in the process id. */
 export const traceFlag = `--trace-event-file-pattern=${traceFile('${pid}')}`;
 
 const COLLECTION = /\{[^{}]*"ph":"X"[^{}]*"name":"V8\.GC[^{}]*(?=,"args")/g;
