@@ -92,6 +92,7 @@ test('golden files exist for the first version, the first release and the curren
       'c66c229',
       'e4e68b3',
       '6e9394ed',
+      'e60c0173',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);

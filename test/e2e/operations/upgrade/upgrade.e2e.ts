@@ -30,6 +30,7 @@ interface Earlier {
 
 /** Newest first. */
 const earlierBuilds: readonly Earlier[] = [
+  { commit: 'e60c0173', what: 'release 0.7.0', canRollBack: true, level: 22 },
   { commit: '6e9394ed', what: 'release 0.6.0', canRollBack: true, level: 21 },
   { commit: 'e4e68b3', what: 'release 0.5.0', canRollBack: true, level: 20 },
   { commit: 'c66c229', what: 'release 0.4.0', canRollBack: true, level: 19 },
