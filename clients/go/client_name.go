@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	version            = "0.7.0-dev"
+	version            = "0.8.0-dev"
 	maxClientNameBytes = 128
 )
 

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>local.rollcall</groupId>
   <artifactId>rollcall-parent</artifactId>
-  <version>0.7.0-SNAPSHOT</version>
+  <version>0.8.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <name>Rollcall for Java</name>
   <description>The parent of Rollcall's Java client and Spring Boot starter</description>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>local.rollcall</groupId>
     <artifactId>rollcall-parent</artifactId>
-    <version>0.7.0-SNAPSHOT</version>
+    <version>0.8.0-SNAPSHOT</version>
   </parent>
   <artifactId>rollcall-spring-boot-starter</artifactId>
   <name>Rollcall Spring Boot starter</name>

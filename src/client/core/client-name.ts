@@ -2,7 +2,7 @@
 import { MAX_CLIENT_NAME_BYTES } from '../../shared/model/client-header.ts';
 import { readEnv } from './process.ts';
 
-const VERSION = '0.7.0-dev';
+const VERSION = '0.8.0-dev';
 
 /** The round trip through UTF-8 replaces lone surrogates, which cannot be percent-encoded. */
 export const clientHeader = (name: string, software: string): string =>

@@ -4,7 +4,7 @@ from urllib.parse import quote
 
 from ._config import env
 
-_VERSION = "0.7.0-dev"
+_VERSION = "0.8.0-dev"
 _MAX_NAME_BYTES = 128
 _registered: list[str] = []
 

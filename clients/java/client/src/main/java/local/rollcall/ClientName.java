@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 /** The name that this process declares to the registry, for {@code rollcall callers}. */
 final class ClientName {
-  private static final String VERSION = "0.7.0-dev";
+  private static final String VERSION = "0.8.0-dev";
   private static final int MAX_LENGTH = 128;
   private static final Metadata.Key<String> HEADER =
       Metadata.Key.of("rollcall-client", Metadata.ASCII_STRING_MARSHALLER);
