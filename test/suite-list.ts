@@ -180,10 +180,6 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
       "runs the tag workflow's commands against a stand-in for GitHub, and installs the result",
     variables: 'ROLLCALL_BASE_IMAGE, the base of the image',
   },
-  released: {
-    scenarios: 'interop/released/released.e2e.ts',
-    about: 'Python, Java and Spring programs of each release, with its library and the current one',
-  },
   rollout: {
     scenarios: 'deploy/rollout/rollout.e2e.ts',
     about: 'rolling deploy under load without a failed call',

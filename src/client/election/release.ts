@@ -14,7 +14,7 @@ export interface Release {
 }
 
 /** The only release that candidates of 0.6.0 send and recognize. It is part of the protocol. */
-export const legacyReason = (token: string): string => `released by the holder of token ${token}`;
+const legacyReason = (token: string): string => `released by the holder of token ${token}`;
 
 const statesStop = (code: ReleaseCode | undefined): boolean =>
   code === 'lease_released' || code === 'lease_failed';

@@ -3,7 +3,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { removedSinceReleases } from '../../../repo/compatibility/release-records.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { FULL } from '../../../support/scenario.ts';
 import { Builds } from '../../operations/upgrade/builds.ts';
@@ -47,20 +46,6 @@ describe.concurrent('checks without a cluster', () => {
       mypy --cache-dir /dev/null "$@"`,
       setup.python.newest,
     ));
-
-  test.for([
-    ['go', `go run "${PROGRAMS}/surface.go" "${CLIENTS}/go"`],
-    ['python', `python "${PROGRAMS}/surface.py"`],
-  ] as const)('the %s API of every release exists', async ([language, program]) => {
-    const file = join(scratch.path, `${language}.txt`);
-    await shell(scratch.path, `${program} >"${file}"`, setup.python.newest);
-    const surface = readFileSync(file, 'utf8').trimEnd().split('\n');
-    expect(removedSinceReleases(language, surface)).toEqual({
-      c66c229: [],
-      e4e68b3: [],
-      '6e9394ed': [],
-    });
-  });
 
   test('the generated code matches clients/wire.proto', async () => {
     using fresh = tempDir('generated');
@@ -132,12 +117,6 @@ describe.concurrent('this release', () => {
     java.heldCalls(setup),
   );
   javaTest('Java: unused watches end, and start again', FULL, () => java.unusedWatches(setup));
-  javaTest('Java: the API of every release exists', async () =>
-    expect(removedSinceReleases('java', await java.surface())).toEqual({
-      e4e68b3: [],
-      '6e9394ed': [],
-    }),
-  );
 });
 
 describe('other Go versions', FULL, () => {

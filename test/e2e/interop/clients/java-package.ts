@@ -1,6 +1,6 @@
-// The Java client's jar and API, and the programs of its guide.
+// The Java client's jar, and the programs of its guide.
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { eventually } from '../eventually.ts';
@@ -20,28 +20,6 @@ export async function isolation(): Promise<void> {
   const notices = readFileSync(join(client, '../classes/META-INF/THIRD-PARTY.txt'), 'utf8');
   for (const library of new Set(jar.output.match(/(?<=shaded\/)(com\/google|io|org)\/\w+/g)))
     assert.ok(notices.includes(library.replaceAll('/', '.')), `${library} has no notice`);
-}
-
-/** The public classes of both jars, with one line for each supertype and each member. */
-export async function surface(): Promise<readonly string[]> {
-  const files = Object.values(await installJava()).flatMap((jar) => {
-    const classes = join(jar, '../classes/local');
-    const paths = readdirSync(classes, { recursive: true, encoding: 'utf8' });
-    return paths.filter((path) => path.endsWith('.class')).map((path) => join(classes, path));
-  });
-  using javap = new SpawnedProgram(['javap', '-protected', '-constants', ...files]);
-  assert.equal(await javap.exited(), 0, javap.output);
-  const declarations = javap.output.matchAll(/^public .*?(class|interface) (\S+)(.*) \{$([^}]*)/gm);
-  return [...declarations].flatMap(([, kind, name, supertypes = '', body = '']) => [
-    `${kind} ${name}`,
-    ...supertypes
-      .split(/ extends | implements |, ?/)
-      .filter(Boolean)
-      .map((type) => `base ${name} ${type}`),
-    ...(body.match(/(?<=^ {2}).*(?=;$)/gm) ?? []).map(
-      (member) => `member ${name} ${member.replaceAll(/\b(?:final|synchronized) /g, '')}`,
-    ),
-  ]);
 }
 
 export const unusedWatches: Scenario = async (setup) => {

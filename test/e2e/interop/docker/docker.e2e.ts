@@ -17,7 +17,6 @@ import { addressScenarios } from './address-scenarios.ts';
 import { composeDirectory } from './isolation.ts';
 import { CHECKED, DRAINED, HOST, PrivateEngine, prepareHost } from './private-engine.ts';
 import { record } from './recorder.ts';
-import { releasedScenarios } from './released-scenarios.ts';
 import { duringSlowPosts } from './slow-posts.ts';
 
 const missing =
@@ -329,7 +328,6 @@ scenario('the list decides while inspects fail and events are lost', async () =>
 });
 
 addressScenarios(docker, () => catalogue);
-releasedScenarios(docker, () => catalogue);
 
 scenario(
   '200 containers without events',

@@ -38,7 +38,7 @@ export class Builds {
 }
 
 /** Writes the files of the commit into an existing directory. */
-export function extractCommit(commit: string, directory: string): void {
+function extractCommit(commit: string, directory: string): void {
   const root = repositoryRoot();
   if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0) {
     throw new Error(`this clone lacks the commit ${commit}: run git fetch --unshallow`);

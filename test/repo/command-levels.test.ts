@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import * as levels from '../../../src/shared/model/command-levels.ts';
-import { repositoryRoot } from '../../support/repository-root.ts';
+import * as levels from '../../src/shared/model/command-levels.ts';
+import { repositoryRoot } from '../support/repository-root.ts';
 
 const page = readFileSync(join(repositoryRoot(), 'docs/reference/compatibility.md'), 'utf8');
 const rows = [...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \| (\w+) \| (\w+) \|/gm)].map(
