@@ -1,7 +1,6 @@
 // Defines the quick tests, which `npm test` runs, and the other projects, which `npm run check` adds.
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
-import { moduleLoading } from './test/support/module-loading.ts';
 import { requirePosix } from './test/support/require-posix.ts';
 import { skipReporter } from './test/support/skip-reporter.ts';
 import { slowFileReporter } from './test/support/slow-file-reporter.ts';
@@ -67,7 +66,8 @@ const onGrpcJs = {
 
 export default defineConfig({
   test: {
-    experimental: moduleLoading,
+    // Node's own loader takes less CPU than Vite's module runner. Its hooks only serve module mocks.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     reporters: ['minimal', skipReporter(), slowFileReporter()],
     coverage: {
       include: ['src/**/*.{ts,tsx}'],

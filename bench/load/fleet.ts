@@ -9,12 +9,7 @@ const PROCESSES_PER_GENERATOR = 3000;
 
 /** `heartbeats` waits until every process has had one more acknowledged. */
 type Command =
-  | 'prepare'
-  | 'start'
-  | 'change'
-  | 'burst'
-  | 'heartbeats'
-  | `offer ${number} ${number}s`;
+  'prepare' | 'start' | 'change' | 'burst' | 'heartbeats' | `offer ${number} ${number}s`;
 
 interface Counts {
   readonly served: number;

@@ -28,7 +28,7 @@ export function openHttp(
   socket.setTimeout(TIMEOUT_MS, () => socket.destroy(new Error('no response in 30 s')));
   socket.on('error', fail);
   socket.on('close', () => fail(new Error('the connection is closed')));
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     const response = readResponse(chunk);
     if (response === undefined) return;
     const { resolve, reject } = defined(waiting, 'a pending request');

@@ -67,7 +67,7 @@ async function gapsOf(
   try {
     const gaps: number[] = [];
     let holder = start(fault === 'cut-off' ? relay.address : leader);
-    for (let work = await log.next(); gaps.length < count; ) {
+    for (let work = await log.next(); gaps.length < count;) {
       const standby = start(leader);
       await Promise.all([delay(STANDBY_MS), target.main && standby.prints('standby: ')]);
       // The whole group, because `etcdctl lock` does not forward the signal.

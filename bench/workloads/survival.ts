@@ -40,7 +40,7 @@ class Heartbeats implements Disposable {
     // Until its first response, a service counts as lost.
     const at = this.lost.push(PER_MESSAGE) - 1;
     let waitMs = Math.random() * INTERVAL_MS;
-    for (; await delay(waitMs, true, { ref: false }); ) {
+    for (; await delay(waitMs, true, { ref: false });) {
       if (this.#isStopped) return;
       const { connection } = this;
       try {

@@ -18,7 +18,7 @@ test('no mutant uses a name that does not exist', () => {
   onTestFinished(() => rmSync(copy, { recursive: true }));
   cpSync(join(root, 'tsconfig.json'), join(copy, 'tsconfig.json'));
   // Mutants that overlap an earlier one wait for the next round.
-  for (let pending = mutants; pending.length > 0; ) {
+  for (let pending = mutants; pending.length > 0;) {
     cpSync(join(root, 'src'), join(copy, 'src'), { recursive: true });
     const partsOf = ({ file, find }: Patch): string[] =>
       readFileSync(join(copy, 'src', file), 'utf8').split(find);

@@ -37,7 +37,7 @@ export async function runMutant(
   controls: Controls,
 ): Promise<Outcome> {
   const end = limits.seed + limits.tries;
-  for (let { seed } = limits; seed < end; ) {
+  for (let { seed } = limits; seed < end;) {
     const outcome = await runDetector(detector, directory, { ...limits, seed, tries: end - seed });
     if (outcome.kind === 'survived' || outcome.seed === undefined) return outcome;
     const control = await controls.of(detector, { seed: outcome.seed, tries: 1 });

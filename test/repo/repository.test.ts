@@ -75,18 +75,13 @@ describe('this repository', () => {
     expect(events.filter(({ keys }) => keys.some((key) => RESERVED_KEYS.has(key)))).toEqual([]);
   });
 
-  test('all dependencies support the minimum of each Node line', () => {
-    // Only fastify depends on light-my-request. package.json pins it to the last version whose
-    // dependencies support that Node version.
+  test('all dependencies support the oldest Node that the package does', () => {
     const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
       readonly packages: Readonly<Record<string, LockedPackage>>;
     };
-    const lines = (packages['']?.engines?.node ?? '').split('||');
-    // Only platforms without a native binding install the WebAssembly runtime.
+    const oldest = minVersion(packages['']?.engines?.node ?? '') ?? '';
     const unsupported = Object.entries(packages).filter(
-      ([path, { engines }]) =>
-        !path.includes('wasm') &&
-        lines.some((line) => !satisfies(minVersion(line) ?? '', engines?.node ?? '*')),
+      ([, { engines }]) => !satisfies(oldest, engines?.node ?? '*'),
     );
     expect(unsupported.map(([path]) => path)).toEqual([]);
   });

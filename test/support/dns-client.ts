@@ -71,7 +71,7 @@ export function queryOverTcp(
     const timer = setTimeout(() => socket.destroy(new Error('no response')), timeoutMs);
     const parts: Buffer[] = [];
     socket.on('connect', () => socket.write(framed(encode(query))));
-    socket.on('data', (part) => {
+    socket.on('data', (part: Buffer) => {
       parts.push(part);
       const all = Buffer.concat(parts);
       if (all.length < 2 || all.length < 2 + all.readUInt16BE()) return;

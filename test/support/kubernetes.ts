@@ -123,7 +123,7 @@ export class KubernetesCluster implements AsyncDisposable {
     this.caFile = this.#files.path('ca.crt');
     this.#files.issue('server');
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    this.#write('accounts.key', String(privateKey.export({ type: 'sec1', format: 'pem' })));
+    this.#write('accounts.key', privateKey.export({ type: 'sec1', format: 'pem' }));
     this.#write('tokens.csv', `${this.token},admin,admin,system:masters\n`);
     this.kubeconfig = this.#writeKubeconfig('admin', this.token, 'default');
   }

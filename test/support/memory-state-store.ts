@@ -137,7 +137,7 @@ function partOf(
   maxBytes: number,
 ): Awaited<ReturnType<StateSnapshot['read']>> {
   let begin = 0;
-  for (let beyond = sorted.length; begin < beyond; ) {
+  for (let beyond = sorted.length; begin < beyond;) {
     const middle = (begin + beyond) >> 1;
     if (compareBytewise(sorted[middle]?.key ?? '', after) > 0) beyond = middle;
     else begin = middle + 1;

@@ -90,7 +90,7 @@ class Candidate {
     try {
       await this.#joinLine();
       void this.#warnOfOldCluster();
-      for (let failures = 0; ; ) {
+      for (let failures = 0; ;) {
         const lease = await this.#campaign();
         if (lease === undefined) break;
         const startMs = runtime.now();
@@ -215,7 +215,7 @@ class Candidate {
       newRequestId,
     );
     const campaign = newRequestId();
-    for (let conflicts = 0; !signal.aborted; ) {
+    for (let conflicts = 0; !signal.aborted;) {
       await this.#awaitTurn(campaign);
       if (signal.aborted) break;
       try {

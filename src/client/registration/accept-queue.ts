@@ -20,7 +20,7 @@ export async function untilAcceptQueueIsEmpty(server: Server, deadlineMs: number
   server.on('connection', count);
   // The current iteration may already have polled the listener.
   await nextIteration();
-  for (let isDone = false; !isDone && server.listening; ) {
+  for (let isDone = false; !isDone && server.listening;) {
     const [acceptedBefore, startMs] = [accepted, processRuntime.now()];
     await nextIteration();
     const [isEmpty, nowMs] = [accepted === acceptedBefore, processRuntime.now()];

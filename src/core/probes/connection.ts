@@ -131,7 +131,9 @@ export class Connection {
     this.#isClosing = true;
     // Deferred: a TLS shutdown in the middle of a read makes OpenSSL stop delivering data, and the
     // rest of the response would pile up in memory without being counted.
-    this.#options.clock.defer(() => void (this.socket.destroyed || end()));
+    this.#options.clock.defer(() => {
+      if (!this.socket.destroyed) end();
+    });
   }
 
   #after(delayMs: number, action: () => void): void {

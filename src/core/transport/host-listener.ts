@@ -42,7 +42,9 @@ async function listenOnAll(
   create: () => Server,
 ): Promise<HostListener> {
   const servers: Server[] = [];
-  const close = async (): Promise<void> => void (await Promise.all(servers.map(closeServer)));
+  const close = async (): Promise<void> => {
+    await Promise.all(servers.map(closeServer));
+  };
   let bound = port;
   let lastError: unknown;
   for (const address of addresses) {

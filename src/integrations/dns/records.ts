@@ -34,7 +34,7 @@ export function firstRecord(answer: Answer, offset: number): number {
   if (weightSums === undefined) return rotates ? offset % (answer.records.ends.length || 1) : 0;
   const position = ((offset * GOLDEN_RATIO) % 1) * (weightSums.at(-1) ?? 0);
   let low = 0;
-  for (let high = weightSums.length - 1; low < high; ) {
+  for (let high = weightSums.length - 1; low < high;) {
     const middle = (low + high) >>> 1;
     if ((weightSums[middle] ?? 0) > position) high = middle;
     else low = middle + 1;

@@ -175,7 +175,7 @@ function aliasRecords(aliases: readonly string[], start: number): Buffer {
 }
 
 function setOwners(records: Buffer, ownerOffset: number): void {
-  for (let at = 0; at < records.length; ) {
+  for (let at = 0; at < records.length;) {
     records.writeUInt16BE(compressionPointer(ownerOffset), at);
     at += RDATA_OFFSET + records.readUInt16BE(at + RDATA_OFFSET - 2);
   }

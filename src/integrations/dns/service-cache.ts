@@ -206,7 +206,7 @@ export class ServiceCache {
     for (const id of removedIds) yield entry.endpoints.remove(id);
     const domain = this.#context.zone.instanceDomain(namespace, service);
     const bytes = Buffer.from(instances.buffer, instances.byteOffset, instances.byteLength);
-    for (let offset = 0; offset < bytes.length; ) {
+    for (let offset = 0; offset < bytes.length;) {
       const start = offset + LENGTH_BYTES;
       offset = start + bytes.readUInt32BE(offset);
       const encoded = bytes.subarray(start, offset);

@@ -79,7 +79,7 @@ class Connection {
       localAddress,
     };
     this.#lastQueryMs = context.clock.now();
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       this.#received = this.#received.length === 0 ? bytes : Buffer.concat([this.#received, bytes]);
       this.#respondAll();
     });

@@ -160,7 +160,7 @@ export class Engine {
       );
     const container = await read(id);
     let owner = container;
-    for (const seen = new Set<string>(); owner?.mode.startsWith('container:'); ) {
+    for (const seen = new Set<string>(); owner?.mode.startsWith('container:');) {
       if (seen.has(owner.id)) break;
       seen.add(owner.id);
       owner = await read(owner.mode.slice('container:'.length));

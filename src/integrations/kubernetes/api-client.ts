@@ -139,7 +139,7 @@ export class KubernetesClient {
     signal: AbortSignal,
   ): Promise<{ readonly items: readonly T[]; readonly version: string }> {
     const items: T[] = [];
-    for (let next = ''; ; ) {
+    for (let next = ''; ;) {
       const query = { labelSelector, limit: String(PAGE_SIZE), ...(next && { continue: next }) };
       const page = await this.#page({ verb: 'list', resource, namespace, query, signal });
       items.push(...decode(() => (page.items ?? []).map((item) => resource.parse(item))));

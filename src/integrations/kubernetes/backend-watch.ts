@@ -114,8 +114,12 @@ export class BackendWatch {
     const watch = new FreshnessCheckedWatch(client, {
       selector: selectorFor(services),
       inUse: holds,
-      onMessage: (message) => void (stop.signal.aborted || this.#receive(subscription, message)),
-      onError: ({ message }) => void (stop.signal.aborted || this.#options.onProblem(message)),
+      onMessage: (message) => {
+        if (!stop.signal.aborted) this.#receive(subscription, message);
+      },
+      onError: ({ message }) => {
+        if (!stop.signal.aborted) this.#options.onProblem(message);
+      },
     });
     const subscription: Subscription = {
       keys,

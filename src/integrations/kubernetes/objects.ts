@@ -87,9 +87,7 @@ interface ObjectJson {
 }
 
 type PortsJson =
-  | readonly (Partial<Port> & { readonly targetPort?: number | string })[]
-  | null
-  | undefined;
+  readonly (Partial<Port> & { readonly targetPort?: number | string })[] | null | undefined;
 
 interface ServiceJson extends ObjectJson {
   readonly spec: {

@@ -42,7 +42,9 @@ export async function planSync(options: MirrorOptions, validate?: Validate): Pro
     failure ??= error;
     done.abort();
   };
-  const endIfComplete = (): void => void (table.isComplete && done.abort());
+  const endIfComplete = (): void => {
+    if (table.isComplete) done.abort();
+  };
   const sink: SourceSink = {
     beginSnapshot: () => table.beginSnapshot(),
     put: (record) => table.put(record),

@@ -79,7 +79,7 @@ export class MessageParser implements Callbacks {
 
   /** Parses more input. Keeps no reference to `bytes`. */
   feed(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length && this.error === undefined && !this.#isClosed; ) {
+    for (let at = 0; at < bytes.length && this.error === undefined && !this.#isClosed;) {
       const rest = at === 0 ? bytes : bytes.subarray(at);
       if (this.remainder !== undefined) {
         this.remainder = Buffer.concat([this.remainder, rest]);

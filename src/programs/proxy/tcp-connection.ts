@@ -44,6 +44,10 @@ export class TcpConnection {
   constructor(client: Socket, parts: TcpConnectionParts) {
     this.#client = client;
     this.#parts = parts;
+  }
+
+  start(): void {
+    const client = this.#client;
     // The `close` event follows every error, and handles it.
     client.on('error', () => undefined).on('timeout', () => reset(client));
     client.on('data', this.#onData).on('end', this.#onEnd).on('close', this.#onEnd);

@@ -33,6 +33,6 @@ export function tcpServer(route: Route, parts: ServerParts): Server {
     if (!connections.admit(socket)) return;
     route.connections += 1;
     const key = affinity === undefined ? undefined : sourceKey(clientAddress(socket));
-    void new TcpConnection(socket, { route, connectMs, inactivityMs, key });
+    new TcpConnection(socket, { route, connectMs, inactivityMs, key }).start();
   });
 }

@@ -89,8 +89,9 @@ export async function loadListeners(
       installRenewal: tls && renewalInstaller(config, tls.files, endpoints.peer.listen),
     };
     const open: Listener[] = [];
-    const stop: Listener['stop'] = async (options) =>
-      void (await Promise.all(open.map((listener) => listener.stop(options))));
+    const stop: Listener['stop'] = async (options) => {
+      await Promise.all(open.map((listener) => listener.stop(options)));
+    };
     try {
       for (const { name, listen, create } of loaded) {
         if (create === undefined) continue;

@@ -42,7 +42,7 @@ async function poll(
   if (!node.status().caughtUp) await systemRuntime.sleep(POLL_MS, signal);
   if (!isStale(node.status())) return;
   // Imported lazily: a healthy node does not need the client library.
-  const { RegistryClient: Client } = await import('../../client/index.ts');
+  const { RegistryClient: Client } = await import('../../client/core/registry-client.ts');
   const subject = { cluster: node.status().clusterId, kind: 'node' } as const;
   const client = new Client({ endpoints: [], runtime: systemRuntime, tls: tls?.files, subject });
   while (isStale(node.status())) {

@@ -10,8 +10,7 @@ import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-v
 
 /** An instance's id, or a definition, which may lack one. */
 export type InstanceReference =
-  | { readonly namespace: string; readonly instance_id: string }
-  | InstanceDefinition;
+  { readonly namespace: string; readonly instance_id: string } | InstanceDefinition;
 
 /** The start of a line of YAML or JSON, other than a scalar. */
 const STRUCTURED = /^\s*(?:[[{]|-\s|---|[^\s#]+:(?:\s|$))/m;

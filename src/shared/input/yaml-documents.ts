@@ -5,10 +5,7 @@ import type { Alias, Document, LineCounter, ParsedNode, YAMLError, YAMLMap } fro
 import { yamlLibrary } from './yaml-library.ts';
 
 export type YamlValue =
-  | string
-  | null
-  | readonly YamlValue[]
-  | { readonly [key: string]: YamlValue };
+  string | null | readonly YamlValue[] | { readonly [key: string]: YamlValue };
 
 /** Whether the caller ignores Kubernetes objects of this type. */
 export type SkipsType = (type: { readonly kind: string; readonly apiVersion: string }) => boolean;

@@ -78,11 +78,13 @@ function overTcp({ server }: Fixture, chunks: readonly Buffer[]): Promise<readon
   return new Promise((resolve, reject) => {
     const socket = connect({ port: server.port, host: HOST, allowHalfOpen: true, noDelay: true });
     const parts: Buffer[] = [];
-    socket.on('data', (part) => parts.push(part));
+    socket.on('data', (part: Buffer) => parts.push(part));
     socket.once('end', () => socket.destroy());
     socket.once('close', () => resolve(framesOf(Buffer.concat(parts), 0xffff)));
     // After an invalid length the server closes while the rest is still being sent.
-    socket.on('error', (error) => void (socket.connecting && reject(error)));
+    socket.on('error', (error) => {
+      if (socket.connecting) reject(error);
+    });
     const send = (index: number): void => {
       const chunk = chunks[index];
       if (chunk === undefined) socket.end();
@@ -95,7 +97,7 @@ function overTcp({ server }: Fixture, chunks: readonly Buffer[]): Promise<readon
 /** The complete messages of a TCP stream, up to the first invalid length. */
 function framesOf(stream: Buffer, maxBytes: number): readonly Buffer[] {
   const frames: Buffer[] = [];
-  for (let at = 0; at + 2 <= stream.length; ) {
+  for (let at = 0; at + 2 <= stream.length;) {
     const length = stream.readUInt16BE(at);
     if (length === 0 || length > maxBytes || at + 2 + length > stream.length) break;
     frames.push(stream.subarray(at + 2, (at += 2 + length)));
@@ -177,7 +179,9 @@ export const dnsTargets: readonly Target[] = [
     name: 'dns',
     what: 'mutated DNS queries over UDP',
     cases: mutatedQuery,
-    run: async (query) => void (await checkUdp(query)),
+    run: async (query) => {
+      await checkUdp(query);
+    },
     end,
   }),
   target({

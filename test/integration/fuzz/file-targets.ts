@@ -111,7 +111,7 @@ const backup = Buffer.concat(blocks);
 /** Recomputes the block checksums, as far as the lengths can be followed. */
 function fixChecksums(bytes: Buffer): Buffer {
   let previous = 0;
-  for (let at = 16; at + 9 <= bytes.length; ) {
+  for (let at = 16; at + 9 <= bytes.length;) {
     const end = at + 9 + bytes.readUInt32BE(at);
     if (end > bytes.length) break;
     previous = crc32(bytes.subarray(at + 8, end), crc32(bytes.subarray(at, at + 4), previous));

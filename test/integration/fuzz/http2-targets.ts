@@ -69,7 +69,7 @@ async function feedServer(input: Buffer, chunkBytes: number): Promise<void> {
   // Errors in deferred work would be uncaught exceptions, which fail the run as well.
   for (let at = 0; at < input.length; at += chunkBytes)
     socket.push(input.subarray(at, at + chunkBytes));
-  for (let before = -1; before !== clockReads; ) {
+  for (let before = -1; before !== clockReads;) {
     before = clockReads;
     await new Promise((resolve) => setImmediate(resolve));
   }

@@ -2,7 +2,7 @@
 // replay command.
 import { Worker } from 'node:worker_threads';
 import { Command, Option } from 'commander';
-import * as fc from 'fast-check';
+import { outcomeOf } from '../../support/properties.ts';
 import type { Target } from './target.ts';
 import { targets } from './targets.ts';
 import type { Watched } from './watchdog.ts';
@@ -48,7 +48,7 @@ async function runBatch(
   const recordDuration = (): void => {
     stats.slowestMs = Math.max(stats.slowestMs, performance.now() - beganMs);
   };
-  const details = await fc.check(
+  const details = await outcomeOf(
     target.property(() => {
       if (Atomics.add(counter, 0, 1) > 0) recordDuration();
       beganMs = performance.now();

@@ -19,7 +19,7 @@ interface TargetOf<Case> {
 /** A target with its case type erased. */
 export interface Target extends Pick<TargetOf<unknown>, 'name' | 'what' | 'share' | 'end'> {
   /** A property that fails when the target does. `each` is called before each case. */
-  readonly property: (each: () => void) => fc.IAsyncProperty<[unknown]>;
+  readonly property: (each: () => void) => fc.Property<[unknown]>;
 }
 
 /** More memory than any case contains or may cause to be allocated. */
@@ -29,7 +29,7 @@ export function target<Case>({ cases, run, ...about }: TargetOf<Case>): Target {
   return {
     ...about,
     property: (each) =>
-      fc.asyncProperty<[unknown]>(cases, async (bad) => {
+      fc.property<[unknown]>(cases, async (bad) => {
         each();
         const before = bytesInUse();
         await run(bad as Case);

@@ -89,7 +89,9 @@ const both = (
     name,
     what,
     cases: mutated(seeds.map((seed) => Buffer.from(seed))),
-    run: async (bytes) => void (await run(bytes)),
+    run: async (bytes) => {
+      await run(bytes);
+    },
   }),
   growthTarget({
     name: `${name}-cost`,

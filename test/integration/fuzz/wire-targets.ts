@@ -184,7 +184,9 @@ export const wireTargets: readonly Target[] = [
     name: 'peer-messages',
     what: 'peer messages with mutated bytes or replaced fields',
     cases: fc.oneof(mutated(messages), oddMessage),
-    run: async (bytes) => void (await unlessRejected(() => decodeMessage(bytes), WireError)),
+    run: async (bytes) => {
+      await unlessRejected(() => decodeMessage(bytes), WireError);
+    },
   }),
   target({
     name: 'entries',

@@ -1,6 +1,6 @@
 // The gRPC port of the service under test. Every method responds with the instance id.
 import { once } from 'node:events';
-import { createServer, type ServerHttp2Session } from 'node:http2';
+import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 
 export interface GrpcService {
@@ -18,7 +18,7 @@ export async function serveGrpc(
   const message = Buffer.from([0, 0, 0, 0, id.length, ...Buffer.from(id)]);
   const sessions = new Set<ServerHttp2Session>();
   const server = createServer().on('session', (session) => sessions.add(session));
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => undefined).resume();
     setTimeout(() => {
       if (stream.destroyed) return;

@@ -18,7 +18,10 @@ async function startNode() {
   const clock = { ...systemClock, now: () => systemClock.now() + skippedMs };
   const slicer = new Slicer({
     now: () => 0,
-    defer: (callback) => void (held === undefined ? setImmediate(callback) : held.push(callback)),
+    defer: (callback) => {
+      if (held === undefined) setImmediate(callback);
+      else held.push(callback);
+    },
   });
   const env = await startFixture({ clock, slicer });
   onTestFinished(async () => env[Symbol.asyncDispose]());

@@ -61,7 +61,7 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
   const calls: Exchange[] = [];
   for (let at = 0; at < CALLS; at++) {
     // A heartbeat in the millisecond of its registration reads like none.
-    for (const startMs = Date.now(); Date.now() === startMs; ) await setImmediate();
+    for (const startMs = Date.now(); Date.now() === startMs;) await setImmediate();
     calls.push(await tenant.step());
     if (at % 5 === 0) calls.push(await tenant.readConsul(consul));
     if (at % 100 === 99) calls.push(...(await tenant.readAll(routes)));

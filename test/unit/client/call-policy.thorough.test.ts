@@ -76,10 +76,14 @@ async function proxyUrl(service: string, options: object = {}): Promise<string> 
     connectMs: 10_000,
     maxConnections: 10,
     http: undefined,
-    emit: (event) => void (event.kind === 'listening' && (port = event.at.port)),
+    emit: (event) => {
+      if (event.kind === 'listening') port = event.at.port;
+    },
     ...options,
   });
-  onTestFinished(async () => void (await proxy.shutDown(0)));
+  onTestFinished(async () => {
+    await proxy.shutDown(0);
+  });
   await proxy.open({ namespace: 'default', service, port: undefined }, { host: '127.0.0.1', port })
     .firstAttempt;
   return `http://127.0.0.1:${port}`;

@@ -162,7 +162,9 @@ export class LookupTable implements LookupRecorder, Component {
     this.#entries.set(scope.namespace, services.set(scope.service, clients.set(key, entry)));
   }
 
-  readonly #onEvicted = (entry: Entry): void => void (this.#promote(entry) || this.#remove(entry));
+  readonly #onEvicted = (entry: Entry): void => {
+    if (!this.#promote(entry)) this.#remove(entry);
+  };
 
   /** Moves the entry to the other pool if its service has appeared. */
   #promote(entry: Entry): boolean {

@@ -154,7 +154,7 @@ export class ContainerAddresses implements Component, ContainerEvidence {
   /** Continues where the last round reached its limit. */
   #runRound(): void {
     this.#cursor ??= this.#node.registry.protection.containers();
-    for (let visits = 0; this.#cursor !== undefined && visits < VISITS_PER_ROUND; ) {
+    for (let visits = 0; this.#cursor !== undefined && visits < VISITS_PER_ROUND;) {
       const { value: record } = this.#cursor.next();
       if (record === undefined) this.#cursor = undefined;
       else if (this.#isDue(record)) {

@@ -98,7 +98,7 @@ export class History {
     const isVisible = await this.#services.visibleTo(query.view);
     const found: FoundEntry[] = [];
     // Find one more than requested: `more` must not depend on changes that the client may not see.
-    for (let from = beforePosition; found.length <= max; ) {
+    for (let from = beforePosition; found.length <= max;) {
       const positions = await this.#find(query, from, isVisible);
       const entries = await this.#load(positions);
       for (const position of positions) {
@@ -135,7 +135,7 @@ export class History {
       bytes += (entry.before?.length ?? 0) - (firstChanges.get(key)?.before?.length ?? 0);
       firstChanges.set(key, entry);
     };
-    for (let from = Infinity; isAnyVisible(query); ) {
+    for (let from = Infinity; isAnyVisible(query);) {
       const positions = await this.#find(query, from, isVisible);
       const entries = await this.#load(positions);
       const newer = positions.flatMap((position) => {

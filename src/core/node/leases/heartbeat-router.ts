@@ -99,7 +99,7 @@ export class HeartbeatRouter implements Component {
       }
       return;
     }
-    for (let from = 0; from < waiting.length; ) {
+    for (let from = 0; from < waiting.length;) {
       const calls = callsForFrame(waiting, from);
       const id = this.#nextId++;
       const beats = calls.flatMap((call) => call.beats);

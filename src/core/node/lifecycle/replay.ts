@@ -102,7 +102,7 @@ async function* chunks(
   after: LogIndex,
   to: LogIndex,
 ): AsyncGenerator<readonly LogEntry[]> {
-  for (let done = after; done < to; ) {
+  for (let done = after; done < to;) {
     const chunk = await logStore.read(logIndex(done + 1), to, CHUNK_BYTES);
     const last = chunk.at(-1);
     assert(last !== undefined && last.index > done, 'a log read returns at least one entry');

@@ -113,7 +113,7 @@ export class Backups {
       yield* idle.emit(encoder.fileInfo({ savedAtMs, nodeId: self.nodeId, softwareVersion }));
       const cluster = { clusterId, clusterUuid: peers.clusterUuid };
       let header: StreamHeader | undefined = { ...cluster, ...view.header };
-      for (let after = ''; ; ) {
+      for (let after = ''; ;) {
         const { records, done } = await this.#read(view, after);
         total += records.length;
         for (const record of records) hasher.add(record);

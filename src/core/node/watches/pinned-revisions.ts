@@ -111,7 +111,7 @@ function* catchUp(
   scope: PinScope,
 ): Steps<UndoOverlay | undefined> {
   if (overlay === undefined) return undefined;
-  for (let cost = 0; overlay.upTo < ring.last; ) {
+  for (let cost = 0; overlay.upTo < ring.last;) {
     const group = ring.at(nextRevision(overlay.upTo));
     if (group === undefined) {
       throw new RegistryError('behind', 'too much changed while the revision was read: retry');

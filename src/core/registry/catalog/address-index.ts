@@ -19,7 +19,7 @@ const FNV_PRIME = 0x01_00_01_93;
  */
 function addressHash({ encoded, bodyLength }: Body, port?: number): number {
   let hash = 0;
-  for (let at = 0; at < bodyLength; ) {
+  for (let at = 0; at < bodyLength;) {
     const key = encoded[at++] ?? 0;
     if (key >>> 3 > FIELD.port) break;
     let content = 0;

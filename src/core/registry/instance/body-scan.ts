@@ -59,7 +59,7 @@ function varintAt(bytes: Uint8Array, start: number): number {
 export function scanBody(record: Body, visit: Visit, firstField = 0): void {
   const { encoded, bodyLength } = record;
   // Hot path: most keys and lengths take one byte, so the loop reads those without a call.
-  for (let at = seek(record, firstField); at < bodyLength; ) {
+  for (let at = seek(record, firstField); at < bodyLength;) {
     let key = encoded[at++] ?? 0;
     if (key >= 0x80) key = (key & 0x7f) | ((encoded[at++] ?? 0) << 7);
     let byte = encoded[at++] ?? 0;

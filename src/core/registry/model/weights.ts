@@ -105,7 +105,7 @@ function uniformWeights(
 /** Divides the total by registered weight. The others make up for members that are raised to 1. */
 function fairWeights(registered: readonly number[], total: number): readonly number[] {
   let factor = total / sum(registered);
-  for (let raised = 0; ; ) {
+  for (let raised = 0; ;) {
     let [count, others] = [0, 0];
     for (const weight of registered) {
       if (weight * factor < 1) count += 1;

@@ -59,7 +59,7 @@ function* search(
   query: Search,
   after?: ListPosition,
 ): Steps<boolean> {
-  for (let position = after; ; ) {
+  for (let position = after; ;) {
     const result = searchStep(state, yield* pinned.undoOverlay(), query, position);
     if (typeof result === 'boolean') return result;
     position = result;
@@ -153,7 +153,7 @@ function* collectServices(
   limit: number,
 ): Steps<{ readonly drafts: readonly SummaryDraft[]; readonly more: boolean }> {
   const drafts: SummaryDraft[] = [];
-  for (let last = after; ; ) {
+  for (let last = after; ;) {
     const overlay = yield* pinned.undoOverlay();
     let cost = 0;
     for (const view of serviceViews(state.catalog, scope, last, overlay)) {

@@ -360,7 +360,7 @@ export function allocate(state: AddressState, range: Ipv4Range, limits: Registry
   const { waiting } = addresses;
   let assigned = 0;
   let key: string | undefined;
-  for (let scanned = 0; scanned < SCANNED_PER_COMMAND; ) {
+  for (let scanned = 0; scanned < SCANNED_PER_COMMAND;) {
     key = nextWaiting(state, limits, key);
     if (key === undefined) break;
     const instances = oldestFirst(state, key);

@@ -159,7 +159,7 @@ export async function verifyStream(
   let rest: Uint8Array = new Uint8Array(0);
   const read = async (count: number): Promise<Buffer> => {
     const parts = [rest];
-    for (let length = rest.length; length < count; ) {
+    for (let length = rest.length; length < count;) {
       const next = await chunks.next();
       if (next.done === true) break;
       parts.push(next.value);

@@ -131,7 +131,7 @@ export async function* entriesBetween(
   after: number,
   upTo: LogIndex,
 ): AsyncGenerator<LogEntry> {
-  for (let done = after; done < upTo; ) {
+  for (let done = after; done < upTo;) {
     for (const entry of await log.read(logIndex(done + 1), upTo, CHUNK_BYTES)) {
       done = entry.index;
       yield entry;

@@ -62,7 +62,7 @@ async function readChunk(
   });
   try {
     const records: StoredRecord[] = [];
-    for (let bytes = 0; ; ) {
+    for (let bytes = 0; ;) {
       // Once the chunk is full, one more row shows whether it is the last.
       const rows = await iterator.nextv(bytes < maxBytes ? rowsPerRead : 1);
       if (rows.length === 0) return { records, done: true };

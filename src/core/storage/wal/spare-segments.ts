@@ -95,7 +95,7 @@ export class SpareSegments {
    * instead, which is safe because the pending write has not started.
    */
   async take(id: number): Promise<boolean> {
-    for (let waited = false; ; ) {
+    for (let waited = false; ;) {
       const spare = (this.#spare ??= this.#startPreparing(id));
       const wasSettled = spare.settled;
       waited ||= !wasSettled;

@@ -165,7 +165,9 @@ export async function makeDurableDirectory(directory: string): Promise<string | 
 
 /** The real disk. */
 export const diskFiles: WalFiles = {
-  makeDirectory: async (directory) => void (await makeDurableDirectory(directory)),
+  makeDirectory: async (directory) => {
+    await makeDurableDirectory(directory);
+  },
   list: (directory) => readdir(directory),
   open: openFile,
   rename,

@@ -131,7 +131,7 @@ function agentOf(
       return ownEntry(record);
     },
     *forEach(visit, service) {
-      for (let records = recordsAfter(undefined); records.length > 0; ) {
+      for (let records = recordsAfter(undefined); records.length > 0;) {
         const wanted = records.filter(
           (record) => isVisible(record) && (service ?? record.serviceName) === record.serviceName,
         );

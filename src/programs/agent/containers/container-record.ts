@@ -64,8 +64,7 @@ export interface ServiceRecord {
 }
 
 export type ContainerRecord =
-  | ServiceRecord
-  | { readonly kind: 'invalid' | 'no-address' | 'one-off'; readonly reason: string };
+  ServiceRecord | { readonly kind: 'invalid' | 'no-address' | 'one-off'; readonly reason: string };
 
 export function recordSettings(
   engine: Engine,

@@ -51,7 +51,7 @@ async function exitCodeOf(
   stop: AbortSignal,
 ): Promise<number | undefined> {
   const execId = await engine.exec(id, command, stop);
-  for (const untilMs = runtime.now() + timeoutMs; runtime.now() < untilMs; ) {
+  for (const untilMs = runtime.now() + timeoutMs; runtime.now() < untilMs;) {
     const code = await engine.exitCodeOf(execId, stop);
     if (code !== undefined) return code;
     await runtime.sleep(EXIT_POLL_MS, stop);

@@ -53,7 +53,9 @@ export class LeaseWatchdog {
         env,
       });
       this.#child = child;
-      const onEnd = (cause: string): void => void (this.#child === child && this.#replace(cause));
+      const onEnd = (cause: string): void => {
+        if (this.#child === child) this.#replace(cause);
+      };
       child.on('error', ({ message }) => onEnd(message));
       child.on('exit', (code, signal) => onEnd(signal ?? `exit code ${code}`));
       child.stdin?.on('error', () => undefined);

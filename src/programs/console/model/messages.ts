@@ -42,11 +42,7 @@ type Added =
   | 'call_policy'
   | 'membership_index';
 type AddedToInstance =
-  | 'condition'
-  | 'subset'
-  | 'copy_of'
-  | 'registered_weight'
-  | FieldName<{ level: number }>;
+  'condition' | 'subset' | 'copy_of' | 'registered_weight' | FieldName<{ level: number }>;
 
 export type Instance = Json<Instance__Output>;
 export type Status = Instance['status'];

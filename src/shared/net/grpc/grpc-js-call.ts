@@ -109,7 +109,7 @@ export class GrpcJsCall implements Call, OpenCall {
 
   writeFramed(framed: Uint8Array): void {
     const bytes = Buffer.from(framed.buffer, framed.byteOffset, framed.length);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const from = at + MESSAGE_PREFIX_BYTES;
       at = from + bytes.readUInt32BE(at + 1);
       this.write(bytes.subarray(from, at));

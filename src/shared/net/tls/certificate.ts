@@ -219,4 +219,4 @@ const extension = (extnID: string, value: object, critical = false): Extension =
 /** Copies into a separate ArrayBuffer, because small Buffers share a pool. */
 const bytes = (buffer: Buffer): ArrayBuffer => Uint8Array.from(buffer).buffer;
 
-const pem = (key: KeyObject): string => String(key.export({ type: 'pkcs8', format: 'pem' }));
+const pem = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' });

@@ -43,7 +43,7 @@ export async function respool(dataDir: string, logBytes = Infinity): Promise<voi
     });
   };
   if (compacted.index > 0) await append(compacted.index, { compacted, entries: [] });
-  for (let done = compacted.index; done < lastIndex; ) {
+  for (let done = compacted.index; done < lastIndex;) {
     const entries = await log.read(logIndex(done + 1), lastIndex, pieceBytes);
     done = entries.at(-1)?.index ?? lastIndex;
     await append(done, { compacted: undefined, entries });

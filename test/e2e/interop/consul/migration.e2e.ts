@@ -256,7 +256,9 @@ async function mirrorManyServices(): Promise<void> {
       ),
     );
   }
-  const sync = await timed(async () => void (await startMirror('synced')));
+  const sync = await timed(async () => {
+    await startMirror('synced');
+  });
   const change = await timed(async () => {
     await call(agentUrl, 'catalog/register', bulkEntry(500, 'critical'));
     await until('the status', async () => (await lookUp(rollcallUrl, 'bulk-500')).length === 0);

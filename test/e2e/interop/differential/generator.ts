@@ -114,7 +114,7 @@ const responseCase = fc
     return { parts: [head(line, 'Host: shop')], methods: [method], backends: SCRIPTED };
   });
 
-export const generatedCases = (seed: number, count: number): readonly Case[] =>
-  fc
-    .sample(fc.oneof(requestCase, responseCase), { seed, numRuns: count })
-    .map((one, at) => ({ ...one, name: `generated ${at}` }));
+export async function generatedCases(seed: number, count: number): Promise<readonly Case[]> {
+  const cases = await fc.sample(fc.oneof(requestCase, responseCase), { seed, numRuns: count });
+  return cases.map((one, at) => ({ ...one, name: `generated ${at}` }));
+}

@@ -56,7 +56,7 @@ function parse(text: string, one: Case, isClosed: boolean): Observation | undefi
   const responses: Response[] = [];
   let rest = text;
   for (const method of one.methods) {
-    for (let isFinal = false; !isFinal; ) {
+    for (let isFinal = false; !isFinal;) {
       const next = parseResponse(rest, method, isClosed, one.tunnelBytes ?? 0);
       if (next === undefined) {
         if (!isClosed) return undefined;
@@ -122,7 +122,7 @@ const trimValue = (line: string): string =>
 
 function parseChunks(text: string): Body | undefined {
   let body = '';
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const lineEnd = text.indexOf('\r\n', at);
     if (lineEnd < 0) return undefined;
     const size = Number.parseInt(text.slice(at, lineEnd), 16);

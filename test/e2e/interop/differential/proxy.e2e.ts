@@ -23,7 +23,7 @@ aroundAll(async (runScenarios) => {
 
 /** Compares every back end, also after a difference. */
 async function compareAll(count: number): Promise<string> {
-  const cases = [...FIXED_CASES, ...generatedCases(TEST_SEED, count)];
+  const cases = [...FIXED_CASES, ...(await generatedCases(TEST_SEED, count))];
   const summaries: string[] = [];
   for (const paths of backends) {
     const summary = await compare(paths, cases).catch((error: unknown) => {

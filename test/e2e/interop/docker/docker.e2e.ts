@@ -344,11 +344,9 @@ scenario(
       await expect.poll(listed, { timeout: ttlMs, interval: 200 }).toEqual(wanted);
       return Math.round(performance.now() - startMs);
     };
-    await runBounded(
-      healthy(200),
-      4,
-      async () => void (await docker.run('many', '--network=back')),
-    );
+    await runBounded(healthy(200), 4, async () => {
+      await docker.run('many', '--network=back');
+    });
     const startedMs = await converges(200);
     await docker.cli('rm', '-f', ...(await running()).slice(150));
     return `equal to docker ps after ${startedMs} ms, and ${await converges(150)} ms after 50 removals`;

@@ -30,7 +30,9 @@ export async function startApiProxy(
       headers,
       ca,
     });
-    const fail = (): void => void (response.writableEnded || response.destroy());
+    const fail = (): void => {
+      if (!response.writableEnded) response.destroy();
+    };
     response.once('close', () => outgoing.destroy());
     incoming.pipe(outgoing.on('error', fail)).once('response', (upstream: IncomingMessage) => {
       response.writeHead(upstream.statusCode ?? 502).flushHeaders();

@@ -58,7 +58,11 @@ async function setTimeoutOfPay(
 ): Promise<AsyncDisposable> {
   await cluster.rollcall(`policy pay --call-timeout-ms ${seconds}s`);
   await eventually("the caller's timeout", () => post(`${callers[0]?.url}/timeout`), `${seconds}`);
-  return { [Symbol.asyncDispose]: async () => void (await cluster.rollcall('policy pay --off')) };
+  return {
+    [Symbol.asyncDispose]: async () => {
+      await cluster.rollcall('policy pay --off');
+    },
+  };
 }
 
 export const threadState: Scenario = async (deployment) => {

@@ -22,7 +22,9 @@ export class Backend implements Disposable {
   readonly held: (() => void)[] = [];
   readonly #latencyMs: number;
   readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
-  readonly #grpc = createHttp2Server().on('stream', (stream) => this.#serveGrpc(stream));
+  readonly #grpc = createHttp2Server().on('stream', (stream: ServerHttp2Stream) =>
+    this.#serveGrpc(stream),
+  );
   readonly #http = createHttpServer({ keepAliveTimeout: 0 }, (request, response) =>
     this.#serve(response, () => {
       response.statusCode = this.mode === 'failing' ? 503 : this.statusOf(request);
@@ -104,7 +106,9 @@ export class Backend implements Disposable {
     const call = new Promise<void>((resolve) => response.once('close', resolve));
     this.#inFlight.add(call);
     void call.then(() => this.#inFlight.delete(call));
-    const finish = (): void => void (response.destroyed || respond());
+    const finish = (): void => {
+      if (!response.destroyed) respond();
+    };
     if (this.mode === 'holding') this.held.push(finish);
     else setTimeout(finish, this.#latencyMs);
   }

@@ -209,8 +209,12 @@ scenario(
     checkLinkedFiles(join(user.directory, 'rollcall'));
     const image = `${fields['image']}:${version}`;
     await user.run(`docker image rm rollcall:${version}`);
-    context.onTestFinished(async () => void (await user.run(`docker image rm --force ${image}`)));
-    context.onTestFinished(async () => void (await user.run('docker compose down --volumes')));
+    context.onTestFinished(async () => {
+      await user.run(`docker image rm --force ${image}`);
+    });
+    context.onTestFinished(async () => {
+      await user.run('docker compose down --volumes');
+    });
     const summary = await deployWithRollcall({
       shell: (commands) => user.run(commands),
       define: (file) => user.write('compose.yaml', file),

@@ -77,7 +77,9 @@ async function byWatch(options: Options<'watch' | 'acknowledging-watch'>): Promi
       apply(message);
       report({ kind: 'watched', message: recordMessage(message, monotonicMs()) });
     };
-    return void new FailoverWatch({ endpoints, first: 0, onMessage });
+    // oxlint-disable-next-line no-new -- the watch lasts as long as the process
+    new FailoverWatch({ endpoints, first: 0, onMessage });
+    return;
   }
   const { RegistryClient, watch } = await import('../../../../src/client/index.ts');
   const { systemRuntime } = await import('../../../../src/programs/server/system-clock.ts');

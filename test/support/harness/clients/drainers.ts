@@ -41,7 +41,7 @@ async function registerResidents(
   for (const service of SERVICES) {
     const ids = [`d.${client}.${service}`];
     const action = { kind: 'register', ids, service, ttlMs: LONG_TTL_MS } as const;
-    for (let isRegistered = false; !isRegistered; ) {
+    for (let isRegistered = false; !isRegistered;) {
       if (ctx.work.stopping) return false;
       const job = { client, random, mark: ctx.nextMark(), searched: false, patient: true };
       const response = await write(ctx, job, { ...action, generation: 'any', retries: true });

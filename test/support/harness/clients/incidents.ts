@@ -102,7 +102,7 @@ class Incident {
   async #serve(ids: readonly string[], forMs: number): Promise<void> {
     const { work, nodes } = this.#ctx;
     const beats = ids.map((instanceId) => ({ instanceId, generation: revision(0) }));
-    for (const untilMs = monotonicMs() + forMs; monotonicMs() < untilMs && !work.stopping; ) {
+    for (const untilMs = monotonicMs() + forMs; monotonicMs() < untilMs && !work.stopping;) {
       if (beats.length > 0) work.start(sendHeartbeats(this.#ctx, nodes.any(this.#random), beats));
       await work.pause(BEAT_MS);
     }

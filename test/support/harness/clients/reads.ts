@@ -48,7 +48,7 @@ export async function listAll(
 ): Promise<Pick<ListInstancesResponse__Output, 'revision' | 'instances'>> {
   const { revision, instances, next_page_token: next } = await listCall(client, request);
   const all = [...instances];
-  for (let token = next; token !== ''; ) {
+  for (let token = next; token !== '';) {
     const page = await listCall(client, { ...request, page_token: token });
     all.push(...page.instances);
     token = page.next_page_token;

@@ -67,7 +67,7 @@ const instances = recordKey('i/');
 
 /** Deletes an instance through LevelDB's API, so that only the state hash can detect the loss. */
 async function dropRecord(dataDir: string, random: Random): Promise<string> {
-  const database = new ClassicLevel<string>(join(dataDir, 'state'));
+  const database = new ClassicLevel(join(dataDir, 'state'));
   try {
     const keys = (await database.keys().all()).filter((key) => key.startsWith(instances));
     const key = keys[random.integer(0, Math.max(1, keys.length))];

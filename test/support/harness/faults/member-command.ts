@@ -34,7 +34,7 @@ export async function commandUntil(
         .map(({ clientAddress }) => clientAddress);
       rejection = await runCommands(`rollcall ${command}\n`, endpoints).then(
         () => '',
-        (error: ExecException) => (error.stderr ?? '').trim(),
+        (error: ExecException) => String(error.stderr ?? '').trim(),
       );
       return (await memberState(ctx, id)) === expected;
     },

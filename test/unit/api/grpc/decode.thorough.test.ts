@@ -122,8 +122,8 @@ function corrupt(message: Buffer): Buffer {
 }
 
 describe('a decoder', () => {
-  test('reads every client-settable field of an instance', () => {
-    forAll([instance, text, counter], { numRuns: 100 }, (fields, requestId, ifGeneration) => {
+  test('reads every client-settable field of an instance', async () => {
+    await forAll([instance, text, counter], { numRuns: 100 }, (fields, requestId, ifGeneration) => {
       const bytes = service.Register.requestSerialize({
         instance: fields as never,
         request_id: requestId,
@@ -161,7 +161,7 @@ describe('a decoder', () => {
     });
   });
 
-  test('merges repeated occurrences of a message, as protobuf requires', () => {
+  test('merges repeated occurrences of a message, as protobuf requires', async () => {
     const some = fc.record(
       {
         service_name: text,
@@ -172,7 +172,7 @@ describe('a decoder', () => {
       },
       { requiredKeys: ['metadata', 'tags'], noNullPrototype: true },
     );
-    forAll([some, some], { numRuns: 100 }, (first, second) => {
+    await forAll([some, some], { numRuns: 100 }, (first, second) => {
       const merged = {
         ...first,
         ...second,
@@ -238,7 +238,7 @@ describe('a decoder', () => {
     expect(lists).toEqual([['a'], ['b']]);
   });
 
-  test('reads selectors, packed and unpacked, and read options', () => {
+  test('reads selectors, packed and unpacked, and read options', async () => {
     const fields = fc.record({
       namespace: text,
       services: fc.array(text, { maxLength: 4 }),
@@ -250,7 +250,7 @@ describe('a decoder', () => {
       version: text,
       statuses: fc.array(enumNumber, { maxLength: 4 }),
     });
-    forAll(
+    await forAll(
       [fields, enumNumber, counter, uint32],
       { numRuns: 100 },
       (selector, consistency, rev, age) => {
@@ -329,7 +329,7 @@ describe('a decoder', () => {
 
   test.for(Object.entries(decoders))(
     '%s decodes or rejects arbitrary bytes (G18)',
-    ([, decoder]) => {
+    async ([, decoder]) => {
       const mangled = fc
         .tuple(fc.nat(valid.length - 1), fc.nat(255), fc.nat(valid.length))
         .map(([at, value, end]) => {
@@ -341,7 +341,7 @@ describe('a decoder', () => {
         mangled,
         fc.uint8Array({ maxLength: 60 }).map((bytes) => Buffer.from(bytes)),
       );
-      forAll([anything], { numRuns: 400 }, (bytes) => {
+      await forAll([anything], { numRuns: 400 }, (bytes) => {
         try {
           decoder(bytes, defaultLimits);
         } catch (error) {

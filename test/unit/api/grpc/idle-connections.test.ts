@@ -16,7 +16,7 @@ const PING = 6;
 async function silentClient(address: string) {
   const socket = createConnection(Number(address.split(':')[1]), '127.0.0.1');
   let received = Buffer.alloc(0);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     received = Buffer.concat([received, chunk]);
   });
   socket.on('error', () => undefined);

@@ -188,9 +188,9 @@ const small: ApiLimits = {
   ttlMinMs: 40_000,
 };
 
-test('a nearly valid instance decodes as on the general path, or falls back to it', () => {
+test('a nearly valid instance decodes as on the general path, or falls back to it', async () => {
   let hits = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       nearlyValid,
       fc.nat(),

@@ -37,7 +37,7 @@ async function allPages(
   between: () => Promise<unknown> = () => Promise.resolve(),
 ) {
   const pages: ListInstancesResponse__Output[] = [];
-  for (let token = ''; ; ) {
+  for (let token = ''; ;) {
     const page = await list({ ...request, page_token: token });
     pages.push(page);
     token = page.next_page_token;
@@ -304,7 +304,7 @@ describe('ListServices', () => {
     }
     const names: string[] = [];
     const revisions = new Set<string>();
-    for (let token = ''; ; ) {
+    for (let token = ''; ;) {
       const page = await services({ namespace: '*', page_size: 1, page_token: token });
       names.push(...page.services.map((found) => `${found.namespace}/${found.service_name}`));
       revisions.add(page.revision);
@@ -332,7 +332,7 @@ describe('ListServices', () => {
     await rpc(registry, 'registerBatch', { instances });
     await rpc(registry, 'register', { instance: instance({ service_name: 'zz' }) });
     const replies: ListServicesResponse__Output[] = [];
-    for (let token = ''; ; ) {
+    for (let token = ''; ;) {
       const reply = await rpc(registry, 'listServices', { page_token: token });
       replies.push(reply);
       token = reply.next_page_token;

@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BackupEncoder, decodeBackup } from '../../../../src/core/ports/backup-stream.ts';
 import { encodeChunk, SnapshotFormatError } from '../../../../src/core/ports/snapshot-stream.ts';
-import { forAllAsync } from '../../../support/properties.ts';
+import { forAll } from '../../../support/properties.ts';
 import { header } from './sample-header.ts';
 
 const fileInfo = { savedAtMs: 1_800_000_000_000, nodeId: 'n2', softwareVersion: '1.2.3' };
@@ -69,7 +69,7 @@ describe('a backup', () => {
   });
 
   test('is rejected if any bit is flipped', async () => {
-    await forAllAsync([fc.nat(valid.length - 1), fc.nat(7)], { numRuns: 500 }, async (at, bit) => {
+    await forAll([fc.nat(valid.length - 1), fc.nat(7)], { numRuns: 500 }, async (at, bit) => {
       const bytes = Buffer.from(valid);
       bytes[at] = (bytes[at] ?? 0) ^ (1 << bit);
       await expect(partsOf(bytes)).rejects.toBeInstanceOf(SnapshotFormatError);

@@ -26,10 +26,10 @@ const plain = ({ header: head, records, total }: ChunkContent) => ({
 });
 
 describe('a chunk', () => {
-  test('survives a round trip', () => {
+  test('survives a round trip', async () => {
     const text = fc.string({ unit: 'grapheme', maxLength: 40 });
     const rows = fc.array(fc.tuple(text, fc.uint8Array({ maxLength: 200 })), { maxLength: 20 });
-    forAll(
+    await forAll(
       [rows, fc.boolean(), fc.boolean(), fc.maxSafeNat()],
       { numRuns: 100 },
       (all, first, last, count) => {
@@ -90,8 +90,8 @@ describe('a chunk', () => {
     );
   });
 
-  test('decodes or throws a typed error after any mutation', () => {
-    forAll(
+  test('decodes or throws a typed error after any mutation', async () => {
+    await forAll(
       [fc.nat(valid.length - 1), fc.nat(255), fc.boolean()],
       { numRuns: 2000 },
       (where, value, cut) => {

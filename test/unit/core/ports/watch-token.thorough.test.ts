@@ -30,9 +30,9 @@ function garbledForms(token: string): string[] {
 }
 
 describe('a resume token', () => {
-  test('round-trips every revision and flag', () => {
+  test('round-trips every revision and flag', async () => {
     const anyRevision = fc.maxSafeNat().map(revision);
-    forAll([anyRevision, fc.boolean()], { numRuns: 100 }, (at, more) => {
+    await forAll([anyRevision, fc.boolean()], { numRuns: 100 }, (at, more) => {
       const token = encodeResumeToken({ ...point, revision: at, more });
       const decoded = decodeResumeToken(token, digest);
       expect(decoded).toEqual({

@@ -67,7 +67,7 @@ test.for([
 
 test('an HTTP/2 response may have many large headers', async () => {
   const server = createSecureServer({ key, cert, maxSendHeaderBlockLength: 1 << 20 });
-  server.on('stream', (stream) =>
+  server.on('stream', (stream: ServerHttp2Stream) =>
     stream.respond(Object.fromEntries(headersOf(200, 400)), { endStream: true }),
   );
   expect(await check(await listening(server), HTTPS)).toBe('passed: 200');
@@ -116,14 +116,16 @@ test.for([
   ['SERVING and no status', SERVING, undefined, 'failed: SERVING, but no gRPC status'],
   ['no message and status 0', Buffer.alloc(0), '0', 'failed: no HealthCheckResponse'],
 ] as const)('a gRPC response with %s', async ([, body, status, outcome]) => {
-  const server = createServer().on('stream', (stream) => respond(stream, body, status));
+  const server = createServer().on('stream', (stream: ServerHttp2Stream) =>
+    respond(stream, body, status),
+  );
   expect(await check(await listening(server), EMPTY_GRPC_TARGET)).toBe(outcome);
 });
 
 test('a gRPC check of an IPv6 address has brackets in :authority', async ({ skip }) => {
   skip(!interfaceAddresses().includes('::1'), 'this host has no IPv6');
   let authority: string | undefined;
-  const server = createServer().on('stream', (stream, headers) => {
+  const server = createServer().on('stream', (stream: ServerHttp2Stream, headers) => {
     authority = headers[':authority'];
     respond(stream, SERVING, '0');
   });

@@ -1,6 +1,10 @@
 // A check ends its connection like a well-behaved client: the service sees a FIN, never a reset.
 import { once } from 'node:events';
-import { createSecureServer, createServer as createHttp2Server } from 'node:http2';
+import {
+  createSecureServer,
+  createServer as createHttp2Server,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import { createServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
@@ -139,7 +143,7 @@ describe.for([false, true])('a gRPC check (TLS: %s)', (tls) => {
       session.on('error', (error) => events.push(error.message));
       session.on('close', () => closed.resolve(events));
     });
-    server.on('stream', (stream) => {
+    server.on('stream', (stream: ServerHttp2Stream) => {
       stream.resume().on('close', () => events.push(`stream closed with ${stream.rstCode}`));
       if (!responds) return;
       stream.respond({ ':status': 200 }, { waitForTrailers: true });

@@ -1,6 +1,6 @@
 // Active checks against real loopback servers: what passes, and the output of failures.
 import type { IncomingMessage } from 'node:http';
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { status as grpcStatus } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../../../src/programs/server/system-clock.ts';
@@ -193,7 +193,7 @@ describe('a gRPC check', () => {
 
   test('enforces the timeout locally, regardless of the clock of the instance', async () => {
     const skewed = createHttp2Server();
-    skewed.on('stream', (stream, { 'grpc-timeout': timeout }) => {
+    skewed.on('stream', (stream: ServerHttp2Stream, { 'grpc-timeout': timeout }) => {
       if (timeout === undefined) return;
       stream.respond(
         { ':status': 200, 'grpc-status': grpcStatus.DEADLINE_EXCEEDED },

@@ -19,8 +19,8 @@ const step = fc.oneof(
 );
 
 describe('inflight window', () => {
-  test('matches the list model for any sequence of operations', () => {
-    forAll([fc.array(step, { maxLength: 80 })], { numRuns: 100 }, (steps) => {
+  test('matches the list model for any sequence of operations', async () => {
+    await forAll([fc.array(step, { maxLength: 80 })], { numRuns: 100 }, (steps) => {
       const window = createInflight(5, 100);
       let list: { last: number; bytes: number }[] = [];
       let last = 0;

@@ -77,8 +77,8 @@ function checkSlice(log: RaftLog, model: readonly LogEntry[], at: number): void 
 }
 
 describe('log', () => {
-  test('matches the array model for any sequence of operations', () => {
-    forAll([fc.array(operation, { maxLength: 60 })], { numRuns: 300 }, (operations) => {
+  test('matches the array model for any sequence of operations', async () => {
+    await forAll([fc.array(operation, { maxLength: 60 })], { numRuns: 300 }, (operations) => {
       const log = open([], 0, 300);
       const model: LogEntry[] = [];
       for (const one of operations) {

@@ -51,8 +51,8 @@ function throttle(
 }
 
 describe('under any pattern of pauses', () => {
-  test('a partitioned leader steps down within two election timeouts of running time', () => {
-    forAll([cycles, fc.nat(1000)], { numRuns: 150 }, (pattern, seed) => {
+  test('a partitioned leader steps down within two election timeouts of running time', async () => {
+    await forAll([cycles, fc.nat(1000)], { numRuns: 150 }, (pattern, seed) => {
       const cluster = start(seed);
       cluster.network.isolated.add(n1);
       const over = (ran: number): boolean =>
@@ -61,8 +61,8 @@ describe('under any pattern of pauses', () => {
     });
   });
 
-  test('a follower with a dead leader campaigns within four election timeouts of running time', () => {
-    forAll([cycles, fc.nat(1000)], { numRuns: 150 }, (pattern, seed) => {
+  test('a follower with a dead leader campaigns within four election timeouts of running time', async () => {
+    await forAll([cycles, fc.nat(1000)], { numRuns: 150 }, (pattern, seed) => {
       const cluster = start(seed);
       cluster.node(n1).stop();
       cluster.node(n3).stop();

@@ -22,14 +22,14 @@ describe('quorum', () => {
     expect([1, 2, 3, 4, 5, 6, 7].map(quorumSize)).toEqual([1, 2, 2, 3, 3, 4, 4]);
   });
 
-  test('majorityValue is the highest value that a majority has reached', () => {
-    forAll([values], { numRuns: 100 }, (all) => {
+  test('majorityValue is the highest value that a majority has reached', async () => {
+    await forAll([values], { numRuns: 100 }, (all) => {
       expect(majorityValue(Float64Array.from(all))).toBe(naiveMajorityValue(all));
     });
   });
 
-  test('isReachedByMajority accepts that value and rejects the next higher one', () => {
-    forAll([values], { numRuns: 100 }, (all) => {
+  test('isReachedByMajority accepts that value and rejects the next higher one', async () => {
+    await forAll([values], { numRuns: 100 }, (all) => {
       const array = Float64Array.from(all);
       const reached = naiveMajorityValue(all);
       expect(isReachedByMajority(array, reached)).toBe(true);

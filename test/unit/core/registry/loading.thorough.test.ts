@@ -69,8 +69,8 @@ function busySession(): Session {
 const idOf = (n: number): string => `r-${(n * 7919) % 100_003}`;
 
 describe('replace', () => {
-  test('after any history matches a restart, also for later commands', () => {
-    forAll(
+  test('after any history matches a restart, also for later commands', async () => {
+    await forAll(
       [history, history, history, level, fc.integer({ min: 1, max: 9 })],
       { numRuns: 100 },
       (past, other, future, at, slice) => {

@@ -73,9 +73,9 @@ function keyOf(one: NaiveInstance): string {
 }
 
 describe('the state machine', () => {
-  test('matches the results and state of the model after each command', () => {
+  test('matches the results and state of the model after each command', async () => {
     const kinds = new Map<string, number>();
-    forAll([history, level], { numRuns: 200 }, (commands, at) => {
+    await forAll([history, level], { numRuns: 200 }, (commands, at) => {
       const { registry } = sessionOf(limits, undefined, at);
       const model = new NaiveRegistry(limits);
       model.level = at;
@@ -99,8 +99,8 @@ describe('the state machine', () => {
     for (const [kind, count] of kinds) expect(count, kind).toBeGreaterThan(20);
   });
 
-  test('uses the limits in the command, regardless of node configuration (G12)', () => {
-    forAll([history], { numRuns: 50 }, (commands) => {
+  test('uses the limits in the command, regardless of node configuration (G12)', async () => {
+    await forAll([history], { numRuns: 50 }, (commands) => {
       const configured = sessionOf(limits).registry;
       const other = sessionOf({ maxInstances: 1, rememberAnswersMs: 1 }).registry;
       for (const command of commands) {
@@ -110,8 +110,8 @@ describe('the state machine', () => {
     });
   });
 
-  test('a change group is exactly the difference between two states, each instance once', () => {
-    forAll([history], { numRuns: 100 }, (commands) => {
+  test('a change group is exactly the difference between two states, each instance once', async () => {
+    await forAll([history], { numRuns: 100 }, (commands) => {
       const { registry } = sessionOf(limits);
       const model = new NaiveRegistry(limits);
       for (const command of commands) {
@@ -133,8 +133,8 @@ describe('the state machine', () => {
     });
   });
 
-  test('the encoded instance agrees with the record', () => {
-    forAll([history], { numRuns: 100 }, (commands) => {
+  test('the encoded instance agrees with the record', async () => {
+    await forAll([history], { numRuns: 100 }, (commands) => {
       const { registry } = sessionOf(limits);
       for (const command of commands) registry.apply(command);
       for (const record of registry.records()) {
@@ -157,8 +157,8 @@ describe('the state machine', () => {
 });
 
 describe('G12: convergence', () => {
-  test('nodes that restart and flush at any time keep the hash of a node that never does', () => {
-    forAll(
+  test('nodes that restart and flush at any time keep the hash of a node that never does', async () => {
+    await forAll(
       [history, level, fc.array(fc.nat({ max: 3 }))],
       { numRuns: 200 },
       (commands, at, actions) => {
@@ -184,8 +184,8 @@ describe('G12: convergence', () => {
     );
   });
 
-  test('the dirty list holds each changed record once with its latest value, then is empty', () => {
-    forAll([history], { numRuns: 100 }, (commands) => {
+  test('the dirty list holds each changed record once with its latest value, then is empty', async () => {
+    await forAll([history], { numRuns: 100 }, (commands) => {
       const { registry } = sessionOf(limits);
       for (const command of commands) registry.apply(command);
       const dirty = registry.takeDirty();

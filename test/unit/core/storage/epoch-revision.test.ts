@@ -8,7 +8,7 @@ const now = Date.UTC(2026, 10, 23);
 const day = 86_400_000;
 
 describe('the revisions of a new epoch', () => {
-  test('exceed those of every earlier epoch, whichever backup each started from', () => {
+  test('exceed those of every earlier epoch, whichever backup each started from', async () => {
     const step = fc.record({
       /**
        * The epoch's lifetime in days, its revisions per second, and the backup that the next epoch
@@ -18,7 +18,7 @@ describe('the revisions of a new epoch', () => {
       perSecond: fc.nat(1_000_000),
       backup: fc.nat(20),
     });
-    forAll([fc.array(step, { maxLength: 12 })], { numRuns: 100 }, (steps) => {
+    await forAll([fc.array(step, { maxLength: 12 })], { numRuns: 100 }, (steps) => {
       let clock = now;
       const backups = [5];
       let highest = 5;

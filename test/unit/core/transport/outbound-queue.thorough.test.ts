@@ -61,12 +61,12 @@ describe('the outbound queue', () => {
     expect(other.dequeue()?.bytes).toHaveLength(90);
   });
 
-  test('returns every accepted byte once and in order, and ends idle', () => {
+  test('returns every accepted byte once and in order, and ends idle', async () => {
     const step = fc.oneof(
       fc.record({ size: fc.integer({ min: 1, max: 60 }) }),
       fc.constantFrom('take' as const, 'flush' as const),
     );
-    forAll([fc.array(step, { maxLength: 60 })], { numRuns: 100 }, (steps) => {
+    await forAll([fc.array(step, { maxLength: 60 })], { numRuns: 100 }, (steps) => {
       const queue = new OutboundQueue(limits);
       const accepted: number[] = [];
       const emitted: number[] = [];

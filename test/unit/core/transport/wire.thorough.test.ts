@@ -140,11 +140,15 @@ describe('the wire format', () => {
     expect(decodeMessage(encodeRejection(refusal))).toEqual([{ kind: 'refusal', refusal }]);
   });
 
-  test('round-trips any frames in order', () => {
-    forAll([fc.array(peerFrame, { minLength: 1, maxLength: 6 })], { numRuns: 500 }, (frames) => {
-      const [message] = encodeFrames(frames, MAX_BYTES);
-      expect(decodeMessage(message ?? Buffer.alloc(0))).toEqual([{ kind: 'frames', frames }]);
-    });
+  test('round-trips any frames in order', async () => {
+    await forAll(
+      [fc.array(peerFrame, { minLength: 1, maxLength: 6 })],
+      { numRuns: 500 },
+      (frames) => {
+        const [message] = encodeFrames(frames, MAX_BYTES);
+        expect(decodeMessage(message ?? Buffer.alloc(0))).toEqual([{ kind: 'frames', frames }]);
+      },
+    );
   });
 
   test('conforms to proto/rollcall/peer/v1/peer.proto', () => {
@@ -283,14 +287,14 @@ describe('corrupt bytes', () => {
     expect(decodeMessage(messageOf(append(entry)))).toHaveLength(1);
   });
 
-  test('yield frames or a WireError after any mutation of a valid message', () => {
+  test('yield frames or a WireError after any mutation of a valid message', async () => {
     const edit = fc.tuple(
       fc.constantFrom('set', 'insert', 'remove', 'cut'),
       fc.nat(),
       fc.integer({ min: 0, max: 255 }),
     );
     let rejected = 0;
-    forAll(
+    await forAll(
       [peerFrame, fc.array(edit, { minLength: 1, maxLength: 4 })],
       { numRuns: 5000 },
       (frame, edits) => {
@@ -320,8 +324,8 @@ describe('corrupt bytes', () => {
     }
   });
 
-  test('yield frames or a WireError for random input', () => {
-    forAll([fc.uint8Array({ maxLength: 64 })], { numRuns: 5000 }, (noise) => {
+  test('yield frames or a WireError for random input', async () => {
+    await forAll([fc.uint8Array({ maxLength: 64 })], { numRuns: 5000 }, (noise) => {
       decodes(noise);
       decodes(Uint8Array.from([0x0a, noise.length, ...noise]));
     });

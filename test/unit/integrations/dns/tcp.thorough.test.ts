@@ -26,7 +26,7 @@ async function exchange(
 ): Promise<readonly ReturnType<typeof readResponse>[]> {
   const socket = connect({ port: dns.port, host: '127.0.0.1', allowHalfOpen: true });
   const parts: Buffer[] = [];
-  socket.on('data', (bytes) => parts.push(bytes));
+  socket.on('data', (bytes: Buffer) => parts.push(bytes));
   write(socket);
   await new Promise<void>((resolve, reject) => {
     socket.once('end', resolve);

@@ -17,8 +17,9 @@ test('a watch that does not reach a read moves to the node that served it', asyn
   const events: string[] = [];
   const watch = new FreshnessCheckedWatch(client, {
     selector: {},
-    onMessage: ({ reset, changes }) =>
-      void ((reset || changes.length > 0) && events.push(`${changes.length} instances`)),
+    onMessage: ({ reset, changes }) => {
+      if (reset || changes.length > 0) events.push(`${changes.length} instances`);
+    },
     onCurrent: (asOfMs) => void events.push(`current as of ${asOfMs}`),
     onError: ({ message }) => void events.push(message),
   });

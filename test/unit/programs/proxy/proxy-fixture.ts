@@ -91,7 +91,7 @@ export function bytesOf(socket: Socket): Promise<readonly Buffer[]> {
   const parts: Buffer[] = [];
   return new Promise((resolve, reject) => {
     socket.once('error', reject).once('end', () => resolve(parts));
-    socket.on('data', (bytes) => parts.push(bytes));
+    socket.on('data', (bytes: Buffer) => parts.push(bytes));
   });
 }
 

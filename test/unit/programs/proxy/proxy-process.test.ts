@@ -172,7 +172,7 @@ describe.concurrent('the proxy process', () => {
       `HTTP/1.1 101 Go\r\n${UPGRADE}\r\n`,
       'HTTP/1.1 100 Continue\r\n\r\n',
     );
-    const responses = fc.sample(fc.tuple(response, fc.boolean()), { seed: 1, numRuns: 500 });
+    const responses = await fc.sample(fc.tuple(response, fc.boolean()), { seed: 1, numRuns: 500 });
     let served = 0;
     await using server = await rawInstance((socket, head) => {
       if (head.includes('/last')) return void socket.end(OK);
@@ -183,9 +183,9 @@ describe.concurrent('the proxy process', () => {
       else socket.end();
     });
     await using env = await fixture(server, '--http');
-    const requests = fc
-      .sample(fc.tuple(request, fc.boolean()), { seed: 2, numRuns: 1000 })
-      .values();
+    const requests = (
+      await fc.sample(fc.tuple(request, fc.boolean()), { seed: 2, numRuns: 1000 })
+    ).values();
     const work = async (): Promise<void> => {
       for (const [text, isReset] of requests) {
         const client = env.send(text);

@@ -109,7 +109,7 @@ export function* scanAgent(
   max: number,
 ): Steps<readonly InstanceRecord[]> {
   const found: InstanceRecord[] = [];
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     let [count, bytes, isFull] = [0, 0, false];
     for (const record of registry.agents.instances(namespace, agent, after)) {
       if (test(record) && found.push(record) === max) return found;

@@ -34,7 +34,7 @@ const TOKEN = /([A-Za-z]\w*)|(-?\d+(?:\.\d+)?)|"((?:[^"\\]|\\.)*)"|`([^`]*)`|(==
 
 function tokenize(source: string): Token[] {
   const tokens: Token[] = [];
-  for (let offset = 0; offset < source.length; ) {
+  for (let offset = 0; offset < source.length;) {
     if (' \t\r\n'.includes(source.charAt(offset))) {
       offset++;
       continue;

@@ -91,7 +91,7 @@ test('pages have each row of each node once, in order', async () => {
     for (const id of [`n${1 + (at % 3)}`, `n${1 + (at % 2)}`])
       cluster.node(id).lookups.record(client(name), 'default', service);
   const found: string[] = [];
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     const { rows } = await list('n2', { after, limit: 7 });
     found.push(...rows.map(({ name }) => name));
     after = rows.map((row) => rowKey(row, clientKey(row))).at(-1);

@@ -41,7 +41,7 @@ async function read(
   pageSize = 7,
 ): Promise<readonly string[]> {
   const all: PastChange[] = [];
-  for (let below = Infinity; ; ) {
+  for (let below = Infinity; ;) {
     const page = cluster.node(at).history({ ...UNFILTERED, ...query }, below, pageSize);
     const { changes, more } = await cluster.finish(page);
     all.push(...changes);

@@ -154,12 +154,12 @@ class Audit {
   }
 }
 
-test('G7 to G9: on a host that pauses repeatedly, silent instances expire in time and live ones stay', () => {
+test('G7 to G9: on a host that pauses repeatedly, silent instances expire in time and live ones stay', async () => {
   const cycle = fc.record({
     runsMs: fc.integer({ min: 20, max: 300 }),
     stopsMs: fc.integer({ min: 60, max: 600 }),
   });
-  forAll([fc.array(cycle, { minLength: 1, maxLength: 8 })], { numRuns: 300 }, (cycles) => {
+  await forAll([fc.array(cycle, { minLength: 1, maxLength: 8 })], { numRuns: 300 }, (cycles) => {
     const env = new LeaseFixture();
     env.lead();
     for (const instance of ['silent', 'beating']) {
@@ -195,10 +195,10 @@ test('G7 to G9: on a host that pauses repeatedly, silent instances expire in tim
   });
 });
 
-test('G7, G9: under any schedule nothing expires within a TTL of an acknowledged heartbeat; G8: silent instances expire in time', () => {
+test('G7, G9: under any schedule nothing expires within a TTL of an acknowledged heartbeat; G8: silent instances expire in time', async () => {
   let expired = 0;
   let acknowledged = 0;
-  forAll([fc.array(step, { minLength: 60, maxLength: 160 })], { numRuns: 1500 }, (steps) => {
+  await forAll([fc.array(step, { minLength: 60, maxLength: 160 })], { numRuns: 1500 }, (steps) => {
     const audit = new Audit();
     audit.env.lead();
     for (const instance of IDS) audit.register(instance);

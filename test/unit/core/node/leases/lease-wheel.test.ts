@@ -50,13 +50,13 @@ describe('the lease wheel', () => {
     expect(visited(wheel, 100).toSorted((a, b) => a - b)).toEqual([0, 2]);
   });
 
-  test('matches a plain list of deadlines over random arms, disarms and times', () => {
+  test('matches a plain list of deadlines over random arms, disarms and times', async () => {
     const step = fc.oneof(
       fc.record({ kind: fc.constant('arm' as const), slot: fc.nat(9), inMs: fc.nat(700) }),
       fc.record({ kind: fc.constant('disarm' as const), slot: fc.nat(9) }),
       fc.record({ kind: fc.constant('advance' as const), byMs: fc.nat(900) }),
     );
-    forAll([fc.array(step, { maxLength: 60 })], { numRuns: 500 }, (steps) => {
+    await forAll([fc.array(step, { maxLength: 60 })], { numRuns: 500 }, (steps) => {
       const wheel = wheelOf(16);
       const armed = new Map<number, number>();
       let nowMs = 0;

@@ -75,7 +75,9 @@ function harness() {
         send({ message }) {
           trace.push(`send ${message.kind === 'readIndexRequest' ? message.context : '?'}`);
         },
-        committed: (entries) => void (entries.length > 0 && trace.push('committed')),
+        committed: (entries) => {
+          if (entries.length > 0) trace.push('committed');
+        },
       },
       core: {
         push: (input) =>

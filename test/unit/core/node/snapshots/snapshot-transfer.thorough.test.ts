@@ -357,7 +357,7 @@ describe('the source', () => {
     const first = await send('', 0);
     const view = await store.snapshot();
     const stage = await store.stage(view.header);
-    for (let after = '', done = false; !done; ) {
+    for (let after = '', done = false; !done;) {
       const part = await view.read(after, 1000);
       await stage.add(part.records);
       after = part.records.at(-1)?.key ?? after;

@@ -292,9 +292,9 @@ function sameView(
   return [...one].every(([key, value]) => other.get(key) === value);
 }
 
-test('G5, G6: every stream adds up to the state at its revisions, across backpressure, resumes and nodes', () => {
+test('G5, G6: every stream adds up to the state at its revisions, across backpressure, resumes and nodes', async () => {
   const reached = { exact: 0, merged: 0, resets: 0, snapshots: 0 };
-  forAll(
+  await forAll(
     [fc.array(step, { minLength: 30, maxLength: 120 }), fc.constantFrom(4, 12, 1000)],
     { numRuns: 400 },
     (steps, ringChanges) => {

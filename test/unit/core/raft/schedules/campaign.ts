@@ -1,8 +1,9 @@
 // Runs many random schedules and reports the results. Seed and path determine a schedule, so one
 // command reproduces a failure.
-import { check as checkProperty, property } from 'fast-check';
+import { property } from 'fast-check';
 import { InvariantError } from '../../../../../src/shared/lib/assert.ts';
 import { LostWritesError } from '../../../../../src/shared/lib/errors.ts';
+import { outcomeOf } from '../../../../support/properties.ts';
 import { arbitrarySchedule, type Schedule } from './action.ts';
 import { CheckFailure } from './check.ts';
 import { perform } from './perform.ts';
@@ -41,7 +42,7 @@ interface CampaignFailure {
 export const defaults = { count: 2500, seed: 20_140_619, actions: 240 } as const;
 
 /** Runs until the first failure, which is shrunk. */
-export function runCampaign(options: CampaignOptions): Campaign {
+export async function runCampaign(options: CampaignOptions): Promise<Campaign> {
   const hits = createBranchCounts();
   let steps = 0;
   let slowestRecoveryTicks = 0;
@@ -50,7 +51,7 @@ export function runCampaign(options: CampaignOptions): Campaign {
     steps += result.steps;
     slowestRecoveryTicks = Math.max(slowestRecoveryTicks, result.recoveryTicks);
   });
-  const details = checkProperty(everySchedule, {
+  const details = await outcomeOf(everySchedule, {
     seed: options.seed,
     numRuns: options.count,
     ...(options.path === undefined ? {} : { path: options.path }),

@@ -1,7 +1,13 @@
 // `npm run suite -- schedules --count N --seed S`: runs many random schedules, or replays a failing
 // one.
 import { parseArgs } from 'node:util';
-import { type CampaignOptions, defaults, runCampaign, runSchedule } from './campaign.ts';
+import {
+  type Campaign,
+  type CampaignOptions,
+  defaults,
+  runCampaign,
+  runSchedule,
+} from './campaign.ts';
 import { createBranchCounts, MIN_TIMES, printBranchCounts, rarelyTaken } from './branch-counts.ts';
 
 const USAGE = `usage: npm run suite -- schedules [--count N] [--seed S] [--actions N] [--path P] [--json]
@@ -11,7 +17,7 @@ const USAGE = `usage: npm run suite -- schedules [--count N] [--seed S] [--actio
   --path     run one failing schedule again, as its replay line says, and print every step of it
   --json     print the outcome as one line of JSON`;
 
-function main(): number {
+async function main(): Promise<number> {
   const { values } = parseArgs({
     options: {
       count: { type: 'string' },
@@ -32,7 +38,7 @@ function main(): number {
     actions: intOption('actions', values.actions, defaults.actions),
     path: values.path,
   };
-  const campaign = runCampaign(options);
+  const campaign = await runCampaign(options);
   const { failure } = campaign;
   if (values.json) {
     const { schedules, steps } = campaign;
@@ -62,7 +68,7 @@ function intOption(name: string, given: string | undefined, fallback: number): n
   return value;
 }
 
-function summarize(options: CampaignOptions, campaign: ReturnType<typeof runCampaign>): number {
+function summarize(options: CampaignOptions, campaign: Campaign): number {
   console.log(printBranchCounts(campaign.hits));
   console.log(
     `${campaign.schedules} schedules, ${campaign.steps} steps, seed ${options.seed}: no check failed; the slowest recovery took ${campaign.slowestRecoveryTicks} ticks`,
@@ -82,4 +88,4 @@ function replay(schedule: Parameters<typeof runSchedule>[0]): void {
   }
 }
 
-process.exitCode = main();
+process.exitCode = await main();

@@ -39,8 +39,8 @@ const step = fc.record({
   restart: fc.boolean(),
 });
 
-test('a service keeps its address until it has been empty for a day', () => {
-  forAll([fc.array(step, { maxLength: 80 })], { numRuns: 60 }, (steps) => {
+test('a service keeps its address until it has been empty for a day', async () => {
+  await forAll([fc.array(step, { maxLength: 80 })], { numRuns: 60 }, (steps) => {
     let session = sessionOf({}, undefined, 4);
     const steady = sessionOf({}, undefined, 4);
     const known = new Map<

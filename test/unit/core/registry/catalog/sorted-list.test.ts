@@ -26,9 +26,9 @@ function listOf(keys: Iterable<string>): SortedList<string> {
 }
 
 describe('a sorted list', () => {
-  test('iterates like a sorted array from any key, present or not', () => {
+  test('iterates like a sorted array from any key, present or not', async () => {
     const keys = fc.uniqueArray(fc.string({ maxLength: 3 }), { maxLength: 40 });
-    forAll(
+    await forAll(
       [keys, fc.string({ maxLength: 3 }), fc.boolean()],
       { numRuns: 100 },
       (given, from, exclusive) => {
@@ -72,7 +72,7 @@ describe('a sorted list', () => {
     const list = listOf([]);
     const model = new Set<string>();
     for (const count of [1, 3, 700, 5000, 20, 1, 3000, 40]) {
-      for (let n = 0; n < count; ) {
+      for (let n = 0; n < count;) {
         const key = `k${random.integer(0, 1_000_000)}`;
         if (model.has(key)) continue;
         insert(list, key);

@@ -51,15 +51,15 @@ function unpackOrFailure(stored: Uint8Array): unknown {
 }
 
 describe('a stored instance', () => {
-  test('round-trips through the in-place decoder', () => {
-    forAll([fields], { numRuns: 100 }, (values) => {
+  test('round-trips through the in-place decoder', async () => {
+    await forAll([fields], { numRuns: 100 }, (values) => {
       expect(plain(packedFields(pack(values)))).toEqual(plain(values));
     });
   });
 
-  test('that is corrupt is decoded as by msgpackr, or declined', () => {
+  test('that is corrupt is decoded as by msgpackr, or declined', async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), { maxLength: 3 });
-    forAll([fields, damage, fc.nat(4)], { numRuns: 5000 }, (values, changes, cut) => {
+    await forAll([fields, damage, fc.nat(4)], { numRuns: 5000 }, (values, changes, cut) => {
       const intact = pack(values);
       const stored = intact.slice(0, intact.length - (cut > 2 ? cut - 2 : 0));
       for (const [at, byte] of changes) stored[at % stored.length] = byte;

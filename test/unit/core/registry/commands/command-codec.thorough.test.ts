@@ -222,8 +222,8 @@ const result: fc.Arbitrary<ApplyResult> = fc.oneof(
 const levelIn = (given: Command): unknown => asList(unpack(encodeCommand(given)), 'command')[0];
 
 describe('a command', () => {
-  test('round-trips through a log entry', () => {
-    forAll([command], { numRuns: 500 }, (given) => {
+  test('round-trips through a log entry', async () => {
+    await forAll([command], { numRuns: 500 }, (given) => {
       expect(decodeCommand(encodeCommand(given))).toEqual(given);
     });
   });
@@ -277,20 +277,20 @@ describe('a command', () => {
 });
 
 describe('a command body sent between nodes', () => {
-  test('round-trips, also when nested in other MessagePack data', () => {
-    forAll([body], { numRuns: 500 }, (given) => {
+  test('round-trips, also when nested in other MessagePack data', async () => {
+    await forAll([body], { numRuns: 500 }, (given) => {
       expect(commandBodyCodec.decode(unpack(pack(commandBodyCodec.encode(given))))).toEqual(given);
     });
   });
 
-  test('throws a typed error for arbitrary garbage', () => {
-    forAll([fc.anything()], { numRuns: 500 }, (garbage) => {
+  test('throws a typed error for arbitrary garbage', async () => {
+    await forAll([fc.anything()], { numRuns: 500 }, (garbage) => {
       expect(() => commandBodyCodec.decode(garbage)).toThrow(MalformedArrayError);
     });
   });
 
-  test('throws a typed error for one corrupt field', () => {
-    forAll([body, fc.nat()], { numRuns: 100 }, (given, where) => {
+  test('throws a typed error for one corrupt field', async () => {
+    await forAll([body, fc.nat()], { numRuns: 100 }, (given, where) => {
       const array = [...commandBodyCodec.encode(given)];
       array[where % array.length] = Symbol.iterator;
       expect(() => commandBodyCodec.decode(array)).toThrow(MalformedArrayError);
@@ -303,17 +303,17 @@ describe('a command body sent between nodes', () => {
 });
 
 describe('a result sent between nodes', () => {
-  test('round-trips', () => {
-    forAll([result], { numRuns: 500 }, (given) => {
+  test('round-trips', async () => {
+    await forAll([result], { numRuns: 500 }, (given) => {
       expect(resultCodec.decode(unpack(pack(resultCodec.encode(given))))).toEqual(given);
     });
   });
 
-  test('throws a typed error for garbage', () => {
-    forAll([fc.anything()], { numRuns: 100 }, (garbage) => {
+  test('throws a typed error for garbage', async () => {
+    await forAll([fc.anything()], { numRuns: 100 }, (garbage) => {
       expect(() => resultCodec.decode(garbage)).toThrow(MalformedArrayError);
     });
-    forAll([result], { numRuns: 100 }, (given) => {
+    await forAll([result], { numRuns: 100 }, (given) => {
       const array = resultCodec.encode(given);
       expect(() => resultCodec.decode([...array, 1])).toThrow(MalformedArrayError);
       expect(() => resultCodec.decode(array.slice(0, -1))).toThrow(MalformedArrayError);
@@ -347,8 +347,8 @@ describe('the fingerprint', () => {
     expect(fingerprintOf({ ...fullPut, scan, memberLimit: 1 })).toBe(fingerprintOf(fullPut));
   });
 
-  test('is unchanged after the body passes through the log or a peer', () => {
-    forAll([command], { numRuns: 100 }, (given) => {
+  test('is unchanged after the body passes through the log or a peer', async () => {
+    await forAll([command], { numRuns: 100 }, (given) => {
       const { body: again } = decodeCommand(encodeCommand(given));
       expect(fingerprintOf(again)).toBe(fingerprintOf(given.body));
     });

@@ -161,7 +161,7 @@ const modelChecked = (): Session => {
   return { ...session, apply };
 };
 
-test('no request_id is applied twice with the same content, for any order of principals', () => {
+test('no request_id is applied twice with the same content, for any order of principals', async () => {
   const grants = {
     all: 'all:*',
     web: 'all:default/web',
@@ -180,7 +180,7 @@ test('no request_id is applied twice with the same content, for any order of pri
     requestId: fc.constantFrom('', 'r', 's'),
   });
   let retries = 0;
-  forAll(
+  await forAll(
     [fc.array(step, { minLength: 10, maxLength: 60, size: 'max' })],
     { numRuns: 200 },
     (steps) => {

@@ -140,15 +140,15 @@ function expectSameAsRebuilt(registry: Registry): void {
   expect(visible(registry)).toEqual(visible(rebuilt.registry));
 }
 
-test('incremental resolution equals a rebuild, on a replica that restarts too', () => {
+test('incremental resolution equals a rebuild, on a replica that restarts too', async () => {
   const steps = fc.array(step, { minLength: 10, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => void run(all, expectSameAsRebuilt)),
     { numRuns: 60 },
   );
 });
 
-test('replicas agree on which definition gets the last capacity', () => {
+test('replicas agree on which definition gets the last capacity', async () => {
   const filler = {
     tags: Array.from({ length: 120 }, (_, at) => String(at).padEnd(128)),
     serviceName: 'big',
@@ -169,7 +169,7 @@ test('replicas agree on which definition gets the last capacity', () => {
   let incomplete = 0;
   const count = ({ definitions }: Registry): void =>
     void (incomplete += definitions.incomplete().length);
-  const steps = fc.sample(step, { numRuns: 90, seed: 1 });
+  const steps = await fc.sample(step, { numRuns: 90, seed: 1 });
   const registry = run([...fill, ...steps], count, LEGACY_LEVEL);
   expect(
     registry.list(selectorOf({ services: ['full'] }), undefined, NO_LIMIT).records,

@@ -241,8 +241,8 @@ class Model {
   }
 }
 
-test('reports and agents match a model, and a node that restarts after every command (G12)', () => {
-  forAll([fc.array(step, { maxLength: 30, size: 'max' })], { numRuns: 60 }, (steps) => {
+test('reports and agents match a model, and a node that restarts after every command (G12)', async () => {
+  await forAll([fc.array(step, { maxLength: 30, size: 'max' })], { numRuns: 60 }, (steps) => {
     const model = new Model();
     const steady = atLevel();
     let restarting = atLevel();

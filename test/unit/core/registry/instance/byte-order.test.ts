@@ -7,7 +7,7 @@ import {
 } from '../../../../../src/core/registry/instance/byte-order.ts';
 import { forAll } from '../../../../support/properties.ts';
 
-test('strings sort by their UTF-8 bytes', () => {
+test('strings sort by their UTF-8 bytes', async () => {
   const encoder = new TextEncoder();
   const text = fc.string({
     unit: fc.oneof(
@@ -16,7 +16,7 @@ test('strings sort by their UTF-8 bytes', () => {
     ),
     maxLength: 4,
   });
-  forAll([text, text], { numRuns: 300 }, (left, right) => {
+  await forAll([text, text], { numRuns: 300 }, (left, right) => {
     const expected = Buffer.compare(encoder.encode(left), encoder.encode(right));
     expect(Math.sign(compareBytewise(left, right))).toBe(expected);
     const pair = [left, right];

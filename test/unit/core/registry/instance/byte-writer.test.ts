@@ -39,9 +39,9 @@ function write(writer: ByteWriter | protobuf.Writer, parts: readonly Part[]): vo
   }
 }
 
-test('matches protobufjs, with U+FFFD for lone surrogates, when reused for consecutive messages', () => {
+test('matches protobufjs, with U+FFFD for lone surrogates, when reused for consecutive messages', async () => {
   const writer = new ByteWriter();
-  forAll([fc.array(part, { maxLength: 12 })], { numRuns: 1000 }, (parts) => {
+  await forAll([fc.array(part, { maxLength: 12 })], { numRuns: 1000 }, (parts) => {
     const expected = protobuf.Writer.create();
     write(expected, parts);
     write(writer.begin(), parts);

@@ -158,15 +158,15 @@ function asProto(client: InstanceBody, server: RegistryFields): Record<string, u
 const UNROUTED = { copyOf: '', registeredWeight: 0, condition: '', subset: '' };
 
 describe('the encoded instance', () => {
-  test('decodes with the .proto file to the original fields', () => {
-    forAll([body, fields], { numRuns: 300 }, (client, server) => {
+  test('decodes with the .proto file to the original fields', async () => {
+    await forAll([body, fields], { numRuns: 300 }, (client, server) => {
       const encoded = encodeInstance(encodeBody(client), server);
       expect(decodeByProto(encoded)).toEqual({ ...asProto(client, server), ...UNROUTED });
     });
   });
 
-  test('round-trips every field', () => {
-    forAll([body, fields], { numRuns: 300 }, (client, server) => {
+  test('round-trips every field', async () => {
+    await forAll([body, fields], { numRuns: 300 }, (client, server) => {
       expect(decodeInstance(encodeInstance(encodeBody(client), server))).toEqual({
         ...client,
         ...server,
@@ -202,8 +202,8 @@ describe('the encoded instance', () => {
 });
 
 describe('the canonical body', () => {
-  test('does not depend on the insertion order of maps', () => {
-    forAll([body], { numRuns: 100 }, (client) => {
+  test('does not depend on the insertion order of maps', async () => {
+    await forAll([body], { numRuns: 100 }, (client) => {
       const reversed = {
         ...client,
         metadata: new Map([...client.metadata].toReversed()),

@@ -40,8 +40,8 @@ const fields = fc.record({
   lifecycle: fc.constantFrom('serving', 'starting', 'draining'),
 });
 
-test('a record matches the output of protobufjs and msgpackr', () => {
-  forAll(
+test('a record matches the output of protobufjs and msgpackr', async () => {
+  await forAll(
     [binary, fields, fc.option(binary, { nil: undefined })],
     { numRuns: 500 },
     (body, record, health) => {

@@ -22,7 +22,7 @@ test('sparse slabs are compacted without changing the records', () => {
   expect(memory()).toBeGreaterThanOrEqual(full - SLAB_BYTES);
 
   // One scrub pass finds the sparse slabs, and the next compacts them.
-  for (const from = registry.scrubPasses; registry.scrubPasses < from + 2; ) registry.scrub(7);
+  for (const from = registry.scrubPasses; registry.scrubPasses < from + 2;) registry.scrub(7);
 
   // Overhead: the slab being filled, and two compaction targets if the first was almost full.
   expect(memory()).toBeLessThanOrEqual(full / 20 + 3 * SLAB_BYTES);

@@ -72,16 +72,20 @@ const byMetadata = (key: string, value: string) =>
   selectorOf({ metadata: new Map([[key, value]]) });
 
 describe('matches', () => {
-  test('agrees with the reference implementation', () => {
+  test('agrees with the reference implementation', async () => {
     let hits = 0;
-    forAll([selector, item, fc.boolean()], { numRuns: 1_500 }, (given, fields, maintenance) => {
-      const record = recordOf(fields, maintenance);
-      const expected = naiveMatches(given, record);
-      if (expected) hits += 1;
-      expect(matches(given, record)).toBe(expected);
-      const anyHealth = { ...given, healthyOnly: false, statuses: [] };
-      expect(matches(anyHealth, record)).toBe(naiveMatches(anyHealth, record));
-    });
+    await forAll(
+      [selector, item, fc.boolean()],
+      { numRuns: 1_500 },
+      (given, fields, maintenance) => {
+        const record = recordOf(fields, maintenance);
+        const expected = naiveMatches(given, record);
+        if (expected) hits += 1;
+        expect(matches(given, record)).toBe(expected);
+        const anyHealth = { ...given, healthyOnly: false, statuses: [] };
+        expect(matches(anyHealth, record)).toBe(naiveMatches(anyHealth, record));
+      },
+    );
     expect(hits).toBeGreaterThan(50);
   });
 
@@ -144,8 +148,8 @@ describe('canonicalSelector', () => {
     expect(canonicalSelector(one)).toBe(canonicalSelector(other));
   });
 
-  test('differs for selectors that match different instances', () => {
-    forAll([selector, selector, item], { numRuns: 500 }, (left, right, fields) => {
+  test('differs for selectors that match different instances', async () => {
+    await forAll([selector, selector, item], { numRuns: 500 }, (left, right, fields) => {
       const record = recordOf(fields);
       if (matches(left, record) === matches(right, record)) return;
       expect(canonicalSelector(left)).not.toBe(canonicalSelector(right));

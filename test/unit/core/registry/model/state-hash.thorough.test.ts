@@ -99,16 +99,16 @@ describe('the hash of a stored state', () => {
     { selector: (record) => record.key, maxLength: 20 },
   );
 
-  test('does not depend on the order of the records', () => {
-    forAll([records], { numRuns: 100 }, (given) => {
+  test('does not depend on the order of the records', async () => {
+    await forAll([records], { numRuns: 100 }, (given) => {
       const hash = hashOfRecords(given, stampAt(3, 4));
       expect(hash).toMatch(/^[0-9a-f]{16}$/);
       expect(hashOfRecords(given.toReversed(), stampAt(3, 4))).toBe(hash);
     });
   });
 
-  test('depends on each record, on the revision and on the registry time', () => {
-    forAll([records, fc.nat()], { numRuns: 100 }, (given, where) => {
+  test('depends on each record, on the revision and on the registry time', async () => {
+    await forAll([records, fc.nat()], { numRuns: 100 }, (given, where) => {
       const hash = hashOfRecords(given, stampAt(3, 4));
       expect(hashOfRecords(given, stampAt(4, 4))).not.toBe(hash);
       expect(hashOfRecords(given, stampAt(3, 5))).not.toBe(hash);

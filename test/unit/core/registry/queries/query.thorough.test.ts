@@ -99,10 +99,10 @@ function allServices(
 describe('reads at any revision', () => {
   const view = fc.record({ selector, pageSize: fc.integer({ min: 1, max: 4 }), back: fc.nat() });
 
-  test('return the lists, pages, summaries and all_unhealthy observed at that revision', () => {
+  test('return the lists, pages, summaries and all_unhealthy observed at that revision', async () => {
     let older = 0;
     let found = 0;
-    forAll(
+    await forAll(
       [history, fc.array(view, { minLength: 4, maxLength: 8 })],
       { numRuns: 150 },
       (commands, views) => {
@@ -141,8 +141,8 @@ describe('reads at any revision', () => {
     expect(found).toBeGreaterThan(100);
   });
 
-  test('summaries have the right counts and the sorted union of tags', () => {
-    forAll([history], { numRuns: 50 }, (commands) => {
+  test('summaries have the right counts and the sorted union of tags', async () => {
+    await forAll([history], { numRuns: 50 }, (commands) => {
       const { registry } = sessionOf({ rememberAnswersMs: WINDOW_MS });
       for (const [index, command] of commands.entries()) {
         registry.apply(command);

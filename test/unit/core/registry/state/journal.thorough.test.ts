@@ -40,8 +40,8 @@ const expected = ({ groups }: Session) =>
   );
 
 describe('the journal', () => {
-  test('holds each change once and in order across any number of restarts', () => {
-    forAll([history, fc.array(fc.boolean())], { numRuns: 200 }, (commands, restarts) => {
+  test('holds each change once and in order across any number of restarts', async () => {
+    await forAll([history, fc.array(fc.boolean())], { numRuns: 200 }, (commands, restarts) => {
       const steady = sessionOf(limits, undefined, LEVEL);
       let restarting = sessionOf(limits, undefined, LEVEL);
       for (const [at, command] of commands.entries()) {

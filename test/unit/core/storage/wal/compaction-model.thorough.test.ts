@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../../src/shared/lib/random.ts';
 import { anyCompactingPlan, LogModel, type BatchPlan } from '../../../../support/log-batches.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { forAllAsync } from '../../../../support/properties.ts';
+import { forAll } from '../../../../support/properties.ts';
 import { expectEntries, expectLog, openOn } from '../../../../support/wal-fixtures.ts';
 import { runProcess, recoveredModel } from './crashing-process.ts';
 
@@ -23,7 +23,7 @@ describe('any history with compaction', () => {
       plans: fc.array(anyCompactingPlan, { minLength: 1, maxLength: 4 }),
       next: fc.constantFrom('nothing', 'read', 'restart', 'power cut'),
     });
-    await forAllAsync(
+    await forAll(
       [fc.array(step, { minLength: 1, maxLength: 30 })],
       { numRuns: 300 },
       async (history) => {
@@ -67,7 +67,7 @@ describe('any history with compaction', () => {
       power: fc.boolean(),
       keepChance: fc.constantFrom(0, 0.1, 0.5, 0.9, 1),
     });
-    await forAllAsync(
+    await forAll(
       [fc.array(anyRun, { minLength: 1, maxLength: 6 }), fc.nat()],
       { numRuns: 200 },
       async (runs, seed) => {

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { logIndex } from '../../../../../src/shared/lib/ids.ts';
 import { anyPlan, LogModel, type BatchPlan } from '../../../../support/log-batches.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { forAllAsync } from '../../../../support/properties.ts';
+import { forAll } from '../../../../support/properties.ts';
 import { expectEntries, expectLog, openOn } from '../../../../support/wal-fixtures.ts';
 
 /** A group of synchronous appends and the action that follows it. */
@@ -26,7 +26,7 @@ describe('any history', () => {
   test('the log equals the acknowledged batches after any restart (G1)', async () => {
     let rolls = 0;
     let restarts = 0;
-    await forAllAsync([steps], { numRuns: 300 }, async (history) => {
+    await forAll([steps], { numRuns: 300 }, async (history) => {
       const disk = new MemoryDisk();
       const model = new LogModel();
       let wal = await openOn(disk, options);
@@ -49,7 +49,7 @@ describe('any history', () => {
   });
 
   test('every range read matches the model', async () => {
-    await forAllAsync(
+    await forAll(
       [steps, fc.nat(), fc.nat(), fc.nat(4_000)],
       { numRuns: 300 },
       async (history, a, b, maxBytes) => {
@@ -76,8 +76,12 @@ describe('any history', () => {
   test('a torn write keeps all acknowledged batches and a prefix of complete pending ones', async () => {
     let cuts = 0;
     let kept = 0;
-    await forAllAsync(
-      [steps, fc.infiniteStream(fc.constantFrom(true, true, true, false)), fc.nat(60)],
+    await forAll(
+      [
+        steps,
+        fc.iterator(fc.constantFrom(true, true, true, false), { minLength: Infinity }),
+        fc.nat(60),
+      ],
       { numRuns: 400 },
       async (history, sectors, survive) => {
         const disk = new MemoryDisk();

@@ -48,13 +48,13 @@ describe('names', () => {
     expect(names.agentOfNode(AGENT)).not.toBe(AGENT);
   });
 
-  test('are valid for any text, and distinct for similar text', () => {
+  test('are valid for any text, and distinct for similar text', async () => {
     const text = fc.string({
       unit: fc.constantFrom(...'aB1-_.:/ é'.split('')),
       minLength: 1,
       size: 'large',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(text, (one) => {
         expect(names.serviceLabel(one)).toMatch(LABEL);
         expect(names.checkLabel(one, 'web')).toMatch(LABEL);

@@ -61,7 +61,7 @@ export class RawSession implements Disposable {
 
 function messagesIn(bytes: Buffer): readonly Buffer[] {
   const messages: Buffer[] = [];
-  for (let at = 0; at + 5 <= bytes.length; ) {
+  for (let at = 0; at + 5 <= bytes.length;) {
     const from = at + 5;
     at = from + bytes.readUInt32BE(at + 1);
     if (at <= bytes.length) messages.push(bytes.subarray(from, at));

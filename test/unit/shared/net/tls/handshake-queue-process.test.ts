@@ -102,6 +102,8 @@ test('a rejected client gets the alert, even if it responds before the listener 
       .on('close', () => parentPort.postMessage('closed without an alert'));`,
     { eval: true, workerData: { options, responded } },
   );
-  onTestFinished(async () => void (await client.terminate()));
+  onTestFinished(async () => {
+    await client.terminate();
+  });
   expect(String(await once(client, 'message'))).toContain('alert certificate required');
 });

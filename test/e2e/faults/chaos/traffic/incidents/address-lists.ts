@@ -107,7 +107,7 @@ export class AddressList {
   }
 
   async #follow(hosts: readonly string[], lookup: Lookup): Promise<void> {
-    for (let errors = 0; ; ) {
+    for (let errors = 0; ;) {
       const host = defined(hosts[errors % hosts.length], 'there is a node');
       try {
         const { addresses, validMs } = await lookup(host);
