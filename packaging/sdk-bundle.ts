@@ -79,6 +79,7 @@ export const sdkBundle: RolldownOptions = {
   // fastest-levenshtein is too small to be worth a dependency.
   external: /^(?!\.|\/|\0|msgpackr|fastest-levenshtein)/,
   resolve: { alias: { 'msgpackr/pack': resolve('node_modules/msgpackr/index.js') } },
+  // Applications' bundlers and test runners parse this code, and may not know `using`.
   transform: { target: 'es2023' },
   plugins: [requireTracing, minifyMsgpackr, shortenTestRegistry, packageFiles],
   logLevel: 'warn',

@@ -1,11 +1,6 @@
 // HTTP load balancing strategies to compare: the SDK's and common alternatives.
-import { execFileSync } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { fixed, type PolicyName } from '../../src/client/sdk.ts';
-import { repositoryRoot } from '../../test/support/repository-root.ts';
 
 /** Makes one request. Rejects if it fails. */
 export type SendRequest = () => Promise<unknown>;
@@ -39,30 +34,9 @@ export function dnsRoundRobin(ports: readonly number[]): SendRequest {
   };
 }
 
-interface Pool {
-  request(options: object): Promise<{
-    readonly statusCode: number;
-    readonly body: { text(): Promise<string> };
-  }>;
-}
-
-/** Uses a copy of undici under .tmp, because Node's built-in one does not export its pools. */
+/** Node does not export the pools of its built-in undici. */
 export async function balancedPool(ports: readonly number[]): Promise<SendRequest> {
-  const installDir = join(repositoryRoot(), '.tmp', 'undici');
-  const main = join(installDir, 'node_modules', 'undici', 'index.js');
-  const args = [
-    'install',
-    '--silent',
-    '--no-save',
-    '--no-audit',
-    '--prefix',
-    installDir,
-    'undici@7',
-  ];
-  if (!existsSync(main)) execFileSync('npm', args);
-  const { BalancedPool } = (await import(pathToFileURL(main).href)) as {
-    readonly BalancedPool: new (origins: readonly string[]) => Pool;
-  };
+  const { BalancedPool } = await import('undici');
   const pool = new BalancedPool(ports.map((port) => `http://127.0.0.1:${port}`));
   return async () => {
     const { statusCode, body } = await pool.request({

@@ -1,4 +1,4 @@
-// NestJS 11. In TypeScript, use the decorators @Get, @Post, @Controller and @Module instead.
+// NestJS 12. In TypeScript, use the decorators @Get, @Post, @Controller and @Module instead.
 import 'reflect-metadata';
 import { Controller, Get, Module, Post } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';

@@ -10,7 +10,7 @@ import { type Environment, PROGRAMS } from './environment.ts';
 
 const run = promisify(execFile);
 const TIMEOUT = { timeout: 60_000 };
-const SOCKET_IO = ['socket.io@4.8.1', 'socket.io-client@4.8.1'];
+const SOCKET_IO = ['socket.io@4.8.4', 'socket.io-client@4.8.4'];
 const JAVA = 'java';
 const SESSIONS = 20;
 const HELLO_HASH = createHash('sha256').update('hello').digest('hex');

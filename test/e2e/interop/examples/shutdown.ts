@@ -14,7 +14,7 @@ import { bodyOf, SpawnedProgram } from '../../../support/spawned-program.ts';
 export const SHUTDOWN_PACKAGES = [
   '@godaddy/terminus@4.12.1',
   'close-with-grace@2.5.0',
-  'pm2@7.0.4',
+  'pm2@7.1.5',
   'signal-exit@4.1.0',
 ];
 

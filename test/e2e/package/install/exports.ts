@@ -12,7 +12,7 @@ const run = promisify(execFile);
 const timeoutMs = 120_000;
 /** Pinned, so that new lint rules are adopted deliberately. */
 const publint = 'publint@0.3.25';
-const attw = '@arethetypeswrong/cli@0.18.5';
+const attw = '@arethetypeswrong/cli@0.18.6';
 
 const program = (name: string): string => `
 import { createServer } from 'node:http';

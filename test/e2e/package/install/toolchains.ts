@@ -9,7 +9,9 @@ import { installTimeoutMs } from './project.ts';
 
 const run = promisify(execFile);
 const TIMEOUT_MS = 120_000;
-const TOOLS = ['esbuild@0.28.2', '@vercel/ncc@0.45.0', 'jest@29.7.0', 'typescript@5.9.3'];
+/** TypeScript 5 is the oldest that the guide names. exports.ts uses the latest. */
+const TOOLS = ['esbuild@0.28.2', '@vercel/ncc@0.45.0', 'jest@30.5.2', 'typescript@5.9.3'];
+/** An application's dispatcher may be older than Node's `fetch`. The unit tests use the latest. */
 const UNDICI = 'undici@7.30.4';
 
 /** Registers a server, calls it and deregisters it. Resolves with `ok 0`. */

@@ -47,7 +47,7 @@ export class Registries implements Disposable {
         '--prefix=.',
         '--no-audit',
         '--ignore-scripts',
-        'verdaccio@6.2.4',
+        'verdaccio@6.10.4',
       ]),
     );
     const address = await freeAddress();
