@@ -6,10 +6,10 @@ import { defineConfig, type Plugin } from 'rolldown';
 import { sdkBundle } from './packaging/sdk-bundle.ts';
 
 /**
- * Dependencies stay external, except those of which only a small part is used, and those that
- * `require` would load differently: msgpackr with its native addon, and the ES module string-width.
+ * Dependencies stay external, except those of which only a small part is used, and msgpackr, which
+ * `require` would load with its native addon.
  */
-const BUNDLED = /^(?:zod|undici|msgpackr|string-width)(?:\/|$)/;
+const BUNDLED = /^(?:zod|undici|msgpackr)(?:\/|$)/;
 
 /** The imports of a bundled package are bundled with it. */
 const isExternal = (id: string, importer = ''): boolean =>
@@ -32,22 +32,6 @@ const packageFiles: Plugin = {
       const license = readdirSync(folder).find((name) => /^license/i.test(name)) ?? 'LICENSE';
       emit(`parts/${basename(folder)}.LICENSE`, readFileSync(join(folder, license), 'utf8'));
     }
-  },
-};
-
-/** Node 22.12 warns when `require` loads an ES module, so this one is built as a part. */
-const stringWidthAsPart: Plugin = {
-  name: 'string-width-as-part',
-  buildStart() {
-    this.emitFile({ type: 'chunk', id: 'string-width', fileName: 'parts/string-width.js' });
-  },
-  transform: {
-    filter: { id: /output.table\.ts$/ },
-    // No line moves, so the source map stays valid.
-    handler: (code) => ({
-      code: code.replace(")('string-width')", ")('./string-width.js')"),
-      map: null,
-    }),
   },
 };
 
@@ -84,8 +68,8 @@ export default defineConfig([
     treeshake: {
       moduleSideEffects: [{ test: /src.(?:client|core.\w+).index\.ts$/, sideEffects: false }],
     },
-    transform: { target: 'es2023' },
-    plugins: [packageFiles, stringWidthAsPart, wasmAsModule],
+    transform: { target: 'node26' },
+    plugins: [packageFiles, wasmAsModule],
     logLevel: 'warn',
     output: {
       dir: 'dist/cli',

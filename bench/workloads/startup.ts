@@ -47,7 +47,7 @@ export const startup: Workload = {
   peers: [],
   run: async (target, { inFlight: runs }) => {
     const main = defined(target.main, 'the target is a build of Rollcall');
-    // Node 20 parses that bundle at every start, which would inflate bare Node and hide the rest.
+    // Node parses that bundle at every start, which would inflate bare Node and hide the rest.
     delete process.env['NODE_EXTRA_CA_CERTS'];
     const cases = Object.entries({
       [BARE]: () => commandSeconds('-e', '0'),

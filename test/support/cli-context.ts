@@ -9,7 +9,6 @@ import type {
   RunningProgram,
 } from '../../src/programs/cli/run/program-host.ts';
 import type { Screen, ScreenEvents } from '../../src/programs/cli/top/screen.ts';
-import { deferred } from '../../src/shared/lib/deferred.ts';
 
 /** Monotonic time moves only by sleeping; wall time is real, because gRPC deadlines are. */
 export class FakeRuntime implements ClientRuntime {
@@ -47,7 +46,7 @@ class FakeHost implements ProgramHost {
   /** The signals sent to the program. */
   readonly killed: NodeJS.Signals[] = [];
   listens = true;
-  readonly #exit = deferred<number>();
+  readonly #exit = Promise.withResolvers<number>();
   #listener: (signal: HandledSignal) => void = () => undefined;
 
   start(args: readonly string[]): Promise<RunningProgram> {

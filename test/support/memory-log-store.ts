@@ -1,6 +1,5 @@
 // An in-memory LogStore for node tests and the simulator. It passes the conformance suite.
 import { assert } from '../../src/shared/lib/assert.ts';
-import { deferred, type Deferred } from '../../src/shared/lib/deferred.ts';
 import { logIndex, type LogIndex, term } from '../../src/shared/lib/ids.ts';
 import type { StoredLog, LogStore } from '../../src/core/ports/ports.ts';
 import {
@@ -39,7 +38,7 @@ export interface MemoryLogOptions {
 
 interface Queued {
   readonly batch: PersistBatch;
-  readonly done: Deferred<void>;
+  readonly done: PromiseWithResolvers<void>;
 }
 
 /** Use one store per process lifetime. After a crash, open a new one on the same MemoryLog. */
@@ -81,7 +80,7 @@ export class MemoryLogStore implements LogStore {
 
   append(batch: PersistBatch): Promise<void> {
     if (this.#ended !== undefined) return Promise.reject(this.#ended);
-    const done = deferred<void>();
+    const done = Promise.withResolvers<void>();
     this.#queue.push({ batch, done });
     this.#running ??= this.#run();
     return done.promise;

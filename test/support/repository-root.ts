@@ -1,11 +1,10 @@
 // Finds the repository root, from both source files and compiled files.
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
 /** The nearest directory above this file that holds package-lock.json, proto/ and dist/. */
 export function repositoryRoot(): string {
-  let directory = dirname(fileURLToPath(import.meta.url));
+  let directory = import.meta.dirname;
   while (!existsSync(join(directory, 'package-lock.json'))) {
     if (dirname(directory) === directory) throw new Error('no package-lock.json above this file');
     directory = dirname(directory);

@@ -13,13 +13,11 @@ const formerViews = new WeakMap<Grant, readonly (View | undefined)[]>();
 /** From the audit log, so that all nodes agree, also after a restart. */
 function formerViewsOf({ node }: CallContext, grant: Grant): readonly (View | undefined)[] {
   const query = { name: grant.name, sinceMs: 0, beforeRevision: Infinity, limit: MAX_CHANGES };
-  const views =
-    formerViews.get(grant) ??
+  return formerViews.getOrInsertComputed(grant, () =>
     node.registry.grants
       .changes(query)
-      .flatMap(({ before }) => (before?.number === grant.number ? [apiViewOf(before.rules)] : []));
-  formerViews.set(grant, views);
-  return views;
+      .flatMap(({ before }) => (before?.number === grant.number ? [apiViewOf(before.rules)] : [])),
+  );
 }
 
 interface Services {

@@ -238,8 +238,7 @@ const emptyResults = new WeakMap<Schema<unknown>, unknown>();
  * schema would cost more than the rest of the call.
  */
 function parseEmpty(schema: Schema<unknown>, empty?: object): unknown {
-  if (!emptyResults.has(schema)) emptyResults.set(schema, schema.parse(empty));
-  return emptyResults.get(schema);
+  return emptyResults.getOrInsertComputed(schema, () => schema.parse(empty));
 }
 
 export function headerOf(request: IncomingMessage, name: string): string {

@@ -42,7 +42,7 @@ const heartbeatBody = customSchema<HeartbeatBody>(
     };
     return {
       generation: readRevision('generation', fields.get('generation') ?? '0'),
-      record: [...fields.keys()].every((name) => BEAT_FIELDS.has(name)) ? undefined : body,
+      record: fields.keys().every((name) => BEAT_FIELDS.has(name)) ? undefined : body,
       instanceId: text('instance_id'),
       namespace: text('namespace'),
     };

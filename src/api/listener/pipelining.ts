@@ -29,8 +29,10 @@ export class Pipelines {
     if (response.socket !== null) return this.#handle(request, response);
     const { socket } = request;
     if (socket.destroyed) return;
-    const pipeline = this.#bySocket.get(socket) ?? new Pipeline(socket, this.#limit);
-    this.#bySocket.set(socket, pipeline);
+    const pipeline = this.#bySocket.getOrInsertComputed(
+      socket,
+      () => new Pipeline(socket, this.#limit),
+    );
     pipeline.add(response, () => this.#handle(request, response));
   };
 

@@ -40,14 +40,10 @@ export function honouringNoProxy(
   serviceOrigin: string,
   instanceOrigin: string,
 ): string | URL {
-  // undici 8 wraps its global dispatcher for the `fetch` of older Node versions.
-  const isWrapper =
-    dispatcher.constructor?.name === 'Dispatcher1Wrapper' &&
-    dispatcher === dispatcherAt(LEGACY_GLOBAL);
-  const agent = isWrapper ? dispatcherAt(CURRENT_GLOBAL) : dispatcher;
-  if (agent?.constructor?.name !== 'EnvHttpProxyAgent' || types.isProxy(agent))
+  if (dispatcher.constructor?.name !== 'EnvHttpProxyAgent' || types.isProxy(dispatcher))
     return instanceOrigin;
-  if (usesProxy(agent, serviceOrigin) || !usesProxy(agent, instanceOrigin)) return instanceOrigin;
+  if (usesProxy(dispatcher, serviceOrigin) || !usesProxy(dispatcher, instanceOrigin))
+    return instanceOrigin;
   const first = [serviceOrigin];
   return Object.assign(new URL(instanceOrigin), { toString: () => first.pop() ?? instanceOrigin });
 }

@@ -1,6 +1,6 @@
 // Applies the SDK's idle timeout to the connections that `fetch` has used for instances. They
 // belong to the application's dispatcher and are observed through undici's diagnostics channels.
-import { channel } from 'node:diagnostics_channel';
+import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { IDLE_TIMEOUT_MS } from './idle-timeout.ts';
@@ -16,24 +16,22 @@ interface UndiciEvent {
 const sockets = new WeakMap<object, Socket>();
 /** The latest request on each of those connections, which may be one of the application's. */
 const latest = new WeakMap<Socket, object>();
-/** Holds the channels, which Node 20 would otherwise garbage-collect. */
-let channels: readonly object[] | undefined;
+let isObserving = false;
 let isSending = false;
 
 /** Call from the handler of a request, when undici is about to send it. */
 export function closeWhenIdle(): void {
-  channels ??= [
-    observe('undici:client:sendHeaders', onSend),
-    observe('undici:request:headers', onResponse),
-    observe('undici:request:trailers', onEnd),
-  ];
+  if (!isObserving) {
+    observe('undici:client:sendHeaders', onSend);
+    observe('undici:request:headers', onResponse);
+    observe('undici:request:trailers', onEnd);
+  }
+  isObserving = true;
   isSending = true;
 }
 
-function observe(name: string, listener: (event: UndiciEvent) => void): object {
-  const observed = channel(name);
-  observed.subscribe((event) => listener(event as UndiciEvent));
-  return observed;
+function observe(name: string, listener: (event: UndiciEvent) => void): void {
+  subscribe(name, (event) => listener(event as UndiciEvent));
 }
 
 function onSend({ request, socket }: UndiciEvent): void {

@@ -109,9 +109,7 @@ async function send(
 function withTimeout(signal: AbortSignal | undefined, timeoutMs: number): AbortSignal | undefined {
   if (timeoutMs === 0) return signal;
   const timeout = AbortSignal.timeout(timeoutMs);
-  if (signal === undefined) return timeout;
-  // Node 20 garbage-collects a timeout signal to which only `AbortSignal.any` refers.
-  return Object.assign(AbortSignal.any([signal, timeout]), { timeout });
+  return signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
 }
 
 /** Matches a plain absolute path. It cannot change the origin, so it need not be parsed here. */

@@ -26,7 +26,7 @@ export function splitByZone(
     const { zone } = endpoint.instance;
     weights.set(zone, (weights.get(zone) ?? 0) + weight);
   }
-  const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
+  const total = weights.values().reduce((sum, weight) => sum + weight, 0);
   if (ownZone === undefined || total === 0) return { local: all, localShare: 1, remote: all, all };
   const shares = zoneShares(weights, ownZone);
   const isLocal = ({ endpoint }: WeightedEndpoint): boolean => endpoint.instance.zone === ownZone;

@@ -86,9 +86,7 @@ export class Channels {
   }
 
   to(endpoint: string): Stubs {
-    const stubs = this.#open.get(endpoint) ?? this.#create(endpoint);
-    this.#open.set(endpoint, stubs);
-    return stubs;
+    return this.#open.getOrInsertComputed(endpoint, () => this.#create(endpoint));
   }
 
   isConnected(endpoint: string): boolean {

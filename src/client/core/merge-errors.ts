@@ -8,13 +8,7 @@ interface EndpointError {
 
 /** Example: `a:1 refused the connection; same error for b:1 and c:1`. */
 export function mergeErrors(all: readonly EndpointError[]): string {
-  const byMessage = new Map<string, EndpointError[]>();
-  for (const error of all) {
-    const message = error.problem.split(error.endpoint).join('');
-    const group = byMessage.get(message);
-    if (group === undefined) byMessage.set(message, [error]);
-    else group.push(error);
-  }
+  const byMessage = Map.groupBy(all, ({ problem, endpoint }) => problem.replaceAll(endpoint, ''));
   return [...byMessage.values()]
     .flatMap(([first, ...others]) => {
       if (first === undefined) return [];

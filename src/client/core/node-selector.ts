@@ -133,11 +133,9 @@ export class NodeSelector {
 
   /** Finds and prefers a current node other than `suspect`. Resolves with undefined if there is none. */
   findCurrent(suspect: string): Promise<string | undefined> {
-    const search =
-      this.#searches.get(suspect) ??
-      this.#search(suspect).finally(() => this.#searches.delete(suspect));
-    this.#searches.set(suspect, search);
-    return search;
+    return this.#searches.getOrInsertComputed(suspect, () =>
+      this.#search(suspect).finally(() => this.#searches.delete(suspect)),
+    );
   }
 
   /**
@@ -152,10 +150,9 @@ export class NodeSelector {
   ): Promise<boolean> {
     await processRuntime.sleep(timeoutMs, done);
     while (!done.aborted && !this.#options.closed.aborted) {
-      const check =
-        this.#checks.get(endpoint) ??
-        this.#isUnresponsive(endpoint, timeoutMs).finally(() => this.#checks.delete(endpoint));
-      this.#checks.set(endpoint, check);
+      const check = this.#checks.getOrInsertComputed(endpoint, () =>
+        this.#isUnresponsive(endpoint, timeoutMs).finally(() => this.#checks.delete(endpoint)),
+      );
       if (await check) return !done.aborted;
     }
     return false;

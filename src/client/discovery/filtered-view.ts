@@ -171,9 +171,7 @@ export class FilteredView implements ServiceView {
   #withPort(instance: Instance): Instance {
     const port = portOf(instance, this.#filter.port);
     if (this.#filter.port === undefined || port === undefined) return instance;
-    const known = this.#remapped.get(instance) ?? { ...instance, port };
-    this.#remapped.set(instance, known);
-    return known;
+    return this.#remapped.getOrInsertComputed(instance, () => ({ ...instance, port }));
   }
 
   #choose(): readonly Instance[] {

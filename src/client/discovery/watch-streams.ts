@@ -219,13 +219,7 @@ export class WatchStreams {
     changes: readonly Change__Output[],
     snapshot: { readonly isFirst: boolean; readonly token: string } | undefined,
   ): void {
-    const byName = new Map<string, Change__Output[]>();
-    for (const change of changes) {
-      const name = change.instance?.service_name ?? '';
-      const others = byName.get(name);
-      if (others === undefined) byName.set(name, [change]);
-      else others.push(change);
-    }
+    const byName = Map.groupBy(changes, ({ instance }) => instance?.service_name ?? '');
     for (const service of stream.services) {
       // While two streams cover a service, one may lag behind the other. Only a later snapshot on
       // the same stream, or one from another cluster, may lower the revision.
@@ -290,7 +284,7 @@ export class WatchStreams {
 
   #merge(namespace: string): void {
     // One merge at a time.
-    if ([...this.#streams].some(({ replaces, isSynced }) => replaces.length > 0 && !isSynced))
+    if (this.#streams.values().some(({ replaces, isSynced }) => replaces.length > 0 && !isSynced))
       return;
     const merged: Stream[] = [];
     let count = 0;

@@ -25,7 +25,7 @@ export async function oldClusterWarning(
 /** A warning if an instance runs beside the holder. It stays the same while that instance does. */
 export function outsiderWarning({ lease, records }: ElectionView): string | undefined {
   if (lease === undefined || !isActiveLease(lease)) return undefined;
-  const outsider = [...records.values()].find(isOutsider);
+  const outsider = records.values().find(isOutsider);
   return (
     outsider &&
     `${outsider.instance_id} on ${outsider.host} runs outside the election, beside ${lease.instance_id}: stop it, or start it with run --single or runActive`

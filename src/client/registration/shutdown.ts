@@ -1,7 +1,6 @@
 // Graceful shutdown of one registration: deregister, drain, close the server (ADR 0037).
 import cluster from 'node:cluster';
 import type { Server } from 'node:net';
-import { deferred } from '../../shared/lib/deferred.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 import type { ClientEvent, EmitEvent } from '../core/events.ts';
 import { warnInvalidOption, warnUnknownOptions } from '../core/option-names.ts';
@@ -103,8 +102,8 @@ const now = (): number => processRuntime.now();
 export class Shutdown implements SignalParticipant, ServerRegistration {
   readonly #parts: ShutdownParts;
   readonly #server: TrackedServer;
-  readonly #deregistered = deferred<void>();
-  readonly #handedOver = deferred<void>();
+  readonly #deregistered = Promise.withResolvers<void>();
+  readonly #handedOver = Promise.withResolvers<void>();
   readonly #finishListeners: (() => void)[] = [];
   #timeouts: ShutdownOptions;
   /** True until the registry's drain has ended. */

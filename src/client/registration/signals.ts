@@ -1,7 +1,6 @@
 // SIGTERM and SIGINT for all registrations of the process: drain first, then either call the
 // application's own handlers or close the servers and exit (ADR 0037).
 import { constants } from 'node:os';
-import { deferred } from '../../shared/lib/deferred.ts';
 import type { ClientEvent } from '../core/events.ts';
 import { processRuntime, processSingleton } from '../core/process.ts';
 import { SignalGate } from './signal-gate.ts';
@@ -36,7 +35,7 @@ export function shutDownOnSignal(participant: SignalParticipant): () => void {
 class ProcessShutdown {
   readonly #participants = new Set<SignalParticipant>();
   readonly #gates = new Map<Signal, SignalGate>();
-  readonly #secondSignal = deferred<void>();
+  readonly #secondSignal = Promise.withResolvers<void>();
   #signalAtMs: number | undefined;
 
   add(participant: SignalParticipant): () => void {

@@ -28,8 +28,7 @@ export class TrackedServer {
   readonly #unhook: (() => void) | undefined;
 
   static attach(server: Server | OtherServer, registration: ServerRegistration): TrackedServer {
-    const tracked = trackedServers().get(server) ?? new TrackedServer(server);
-    trackedServers().set(server, tracked);
+    const tracked = trackedServers().getOrInsertComputed(server, () => new TrackedServer(server));
     tracked.add(registration);
     return tracked;
   }

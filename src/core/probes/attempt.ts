@@ -1,6 +1,5 @@
 // One probe in flight, from name resolution to its outcome. The first outcome wins; later events
 // are ignored.
-import { type Deferred, deferred } from '../../shared/lib/deferred.ts';
 import { isSelfConnection } from '../../shared/net/sockets/self-connection.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { ProbeOutcome } from '../ports/prober.ts';
@@ -23,7 +22,7 @@ export class Attempt {
   readonly #timeoutMs: number;
   readonly #dueMs: number;
   readonly #cancelTimer: () => void;
-  readonly #outcome: Deferred<AttemptOutcome> = deferred();
+  readonly #outcome: PromiseWithResolvers<AttemptOutcome> = Promise.withResolvers();
   #exchange: Exchange | undefined;
   /** The TCP connection was established. */
   #isReached = false;

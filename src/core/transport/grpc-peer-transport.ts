@@ -88,7 +88,7 @@ class GrpcPeerTransport implements PeerTransport {
       if (link.close() && wanted.has(peer)) moved.push(peer);
     }
     for (const [peer, address] of wanted) {
-      if (!this.#links.has(peer)) this.#links.set(peer, new PeerLink(peer, address, context));
+      this.#links.getOrInsertComputed(peer, () => new PeerLink(peer, address, context));
     }
     // Notify last, because a handler may re-enter the transport.
     for (const peer of moved) context.handlers.onBroken(peer);

@@ -194,6 +194,6 @@ function addNode(
   if (address !== undefined) offer(reverseKey(address), name);
   for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1)) {
     const parent = name.slice(dot + 1);
-    if (!addresses.has(parent)) addresses.set(parent, '');
+    addresses.getOrInsert(parent, '');
   }
 }

@@ -236,8 +236,7 @@ export class ServiceFeed {
       return true;
     }
     const { isGone } = (feed.filter ??= new ContainerFilter());
-    if (!isGone.has(id)) isGone.set(id, false);
-    return !isGone.get(id);
+    return !isGone.getOrInsert(id, false);
   }
 
   #markChanged(feed: Feed, instanceId: string): void {

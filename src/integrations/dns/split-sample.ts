@@ -1,6 +1,5 @@
 // Chooses the SRV records of a split service that does not fit in a response. The records of each
 // subset also carry the weight of its omitted instances, so the subset keeps its share.
-import { groupBy } from '../../shared/lib/group-by.ts';
 import type { Endpoint } from './endpoint.ts';
 import { MAX_SRV_WEIGHT } from './wire.ts';
 
@@ -25,7 +24,7 @@ export class SplitSample {
   readonly #slots: readonly { readonly subset: Subset; readonly index: number }[];
 
   constructor(endpoints: readonly Endpoint[], dataOf: (endpoint: Endpoint) => SrvData) {
-    this.#slots = [...groupBy(endpoints, ({ subset }) => subset).values()]
+    this.#slots = [...Map.groupBy(endpoints, ({ subset }) => subset).values()]
       .map((members) => ({ weight: weightOf(members), candidates: candidatesOf(members, dataOf) }))
       .toSorted((one, other) => other.weight - one.weight)
       .flatMap((subset) =>
@@ -48,7 +47,7 @@ export class SplitSample {
       chosen.push({ subset, data });
     }
     return withWholeWeights(
-      [...groupBy(chosen, ({ subset }) => subset)].flatMap(([subset, part]) => {
+      [...Map.groupBy(chosen, ({ subset }) => subset)].flatMap(([subset, part]) => {
         const factor = subset.weight / (weightOf(part.map(({ data }) => data)) || 1);
         return part.map(({ data }) => ({ ...data, weight: data.weight * factor }));
       }),

@@ -151,9 +151,11 @@ export class ContainerWatch {
   }
 
   #track(id: string): Tracked {
-    const tracked = this.#tracked.get(id) ?? { kills: new Map(), inspectedAtMs: 0, exits: 0 };
-    this.#tracked.set(id, tracked);
-    return tracked;
+    return this.#tracked.getOrInsertComputed(id, () => ({
+      kills: new Map(),
+      inspectedAtMs: 0,
+      exits: 0,
+    }));
   }
 
   #onEvent(event: ContainerEvent): void {

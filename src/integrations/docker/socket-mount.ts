@@ -1,9 +1,8 @@
 // An engine that restarts with live restore creates a new socket, and a container that mounts the
 // socket as a file keeps the old one. Only a restart of that container mounts the new one.
-import { getServers } from 'node:dns/promises';
+import { getServers, Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { errorCode } from '../../shared/lib/errors.ts';
-import { uncachedResolver } from '../../shared/net/sockets/uncached-resolver.ts';
 import { shortId } from './container.ts';
 import type { Engine } from './engine.ts';
 
@@ -15,13 +14,14 @@ const SHUTDOWN_MS = 15_000;
 
 export class SocketMount {
   readonly #engine: Engine;
-  readonly #query = uncachedResolver([ENGINE_DNS], { timeout: DNS_TIMEOUT_MS, tries: 1 });
+  readonly #resolver = new Resolver({ timeout: DNS_TIMEOUT_MS, tries: 1 });
   /** The id of the agent's container, if the engine would restart it. */
   #ownId: string | undefined;
   #shutdownEndMs: number | undefined;
 
   constructor(engine: Engine) {
     this.#engine = engine;
+    this.#resolver.setServers([ENGINE_DNS]);
   }
 
   /** Reads the agent's restart policy while that is possible. Never rejects. */
@@ -38,7 +38,7 @@ export class SocketMount {
   async needsRestart(nowMs: number): Promise<boolean> {
     if (this.#ownId === undefined) return false;
     const name = shortId(this.#ownId);
-    const responds = await this.#query((resolver) => resolver.resolve4(name)).then(
+    const responds = await this.#resolver.resolve4(name).then(
       () => true,
       (error: unknown) => !['ECONNREFUSED', 'ETIMEOUT'].includes(errorCode(error)),
     );

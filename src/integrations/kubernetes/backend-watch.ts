@@ -2,7 +2,6 @@
 // limits the watches of a connection, and replaces it without a gap when the services change.
 import { WatchReducer } from '../../shared/model/watch-reducer.ts';
 import { ClientError, type RegistryClient } from '../../client/index.ts';
-import { deferred } from '../../shared/lib/deferred.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { FreshnessCheckedWatch, readRevision } from '../mirror/freshness-checked-watch.ts';
 import { selectorFor, type ServicePattern } from '../mirror/service-pattern.ts';
@@ -42,7 +41,7 @@ const CHECK_MS = 2000;
 
 export class BackendWatch {
   readonly #options: BackendWatchOptions;
-  readonly #failure = deferred<void>();
+  readonly #failure = Promise.withResolvers<void>();
   #current: Subscription | undefined;
   /** Replaces the current one once it has caught up with it. */
   #next: Subscription | undefined;
@@ -65,7 +64,7 @@ export class BackendWatch {
   select(services: readonly ServicePattern[]): void {
     const keys = new Set(services.map(({ namespace, service }) => keyOf(namespace, service)));
     const before = (this.#next ?? this.#current)?.keys ?? new Set();
-    if (keys.size === before.size && [...keys].every((key) => before.has(key))) return;
+    if (keys.size === before.size && keys.isSubsetOf(before)) return;
     this.#next?.stop.abort();
     this.#next = keys.size === 0 ? undefined : this.#subscribe(services, keys);
     if (keys.size > 0) return;

@@ -39,8 +39,7 @@ export class DrainHolds implements InstancesInUse {
 
   /** Call it before the change is acknowledged. A copy `ID@SERVICE` is drained as `ID`. */
   hold(service: string, id: string): void {
-    const held = this.#unwritten.get(service) ?? new Map<string, number>();
-    this.#unwritten.set(service, held);
+    const held = this.#unwritten.getOrInsertComputed(service, () => new Map<string, number>());
     held.set(held.size >= MAX_IN_USE ? ALL_IN_USE : id.replace(/@.*/, ''), ++this.#sequence);
   }
 

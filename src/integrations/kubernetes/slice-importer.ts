@@ -2,7 +2,6 @@
 // in Rollcall. It writes nothing for a Service until it has the complete state of both sides.
 import { ClientError, type RegistryClient } from '../../client/index.ts';
 import { defined } from '../../shared/lib/assert.ts';
-import { deferred } from '../../shared/lib/deferred.ts';
 import { ALL_IN_USE } from '../../shared/model/instances-in-use.ts';
 import type { MirrorOptions } from '../mirror/options.ts';
 import { REMOVAL_HOLD_MS } from '../mirror/removal-guard.ts';
@@ -79,7 +78,7 @@ export class SliceImporter {
   #firstRound: Set<string> | undefined;
   #hasNewServices = false;
   #watchProblem = '';
-  #wake = deferred<void>();
+  #wake = Promise.withResolvers<void>();
 
   constructor(options: SliceImporterOptions) {
     this.#options = options;
@@ -125,7 +124,7 @@ export class SliceImporter {
   /** Why slices are behind Rollcall, or ''. */
   get problem(): string {
     const [failure] = this.#failures.values();
-    const gap = [...this.#gaps.values()].find(({ problem }) => problem !== '');
+    const gap = this.#gaps.values().find(({ problem }) => problem !== '');
     return this.#watchProblem || ((failure ?? gap)?.problem ?? '');
   }
 
@@ -151,7 +150,7 @@ export class SliceImporter {
 
   #wakeWorkers(): void {
     this.#wake.resolve();
-    this.#wake = deferred();
+    this.#wake = Promise.withResolvers();
   }
 
   #setService(service: Service, exists: boolean): void {
@@ -213,8 +212,8 @@ export class SliceImporter {
     }
     if (!this.reflectors.every(({ isCurrent }) => isCurrent)) return undefined;
     const isLoaded = (key: string): boolean => this.#backends.backendsOf(key) !== undefined;
-    if (this.#firstRound === undefined && [...this.#services.keys()].every(isLoaded)) {
-      this.#firstRound = new Set([...this.#dirty, ...this.#syncing]);
+    if (this.#firstRound === undefined && this.#services.keys().every(isLoaded)) {
+      this.#firstRound = this.#dirty.union(this.#syncing);
     }
     for (const key of this.#dirty) if (!this.#syncing.has(key)) return key;
     return undefined;

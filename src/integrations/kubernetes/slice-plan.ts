@@ -213,8 +213,7 @@ function distribute(
     kept.push(...remaining.splice(0, MAX_ENDPOINTS - kept.length));
   }
   for (let number = 0; remaining.length > 0; number++) {
-    if (!slices.has(prefix + number))
-      slices.set(prefix + number, remaining.splice(0, MAX_ENDPOINTS));
+    slices.getOrInsertComputed(prefix + number, () => remaining.splice(0, MAX_ENDPOINTS));
   }
   return slices;
 }
@@ -242,8 +241,8 @@ function writeOf(
     action: desired === undefined ? 'remove' : actual === undefined ? 'add' : 'update',
     name,
     content: desired ?? { addressType: '', ports: [], endpoints: [] },
-    adds: [...after].some((address) => !before.has(address)),
-    withdraws: [...before].some((address) => !after.has(address)),
+    adds: !after.isSubsetOf(before),
+    withdraws: !before.isSubsetOf(after),
   };
 }
 

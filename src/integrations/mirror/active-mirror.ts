@@ -1,7 +1,6 @@
 // A mirror while it holds the lease: follows the source and the local cluster, writes their
 // differences, renews the records and publishes its status.
 import { ClientError, type ClientRuntime } from '../../client/index.ts';
-import { deferred } from '../../shared/lib/deferred.ts';
 import type { MirrorState, MirrorStatus } from '../../shared/model/mirror-status.ts';
 import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import { Drains } from './drains.ts';
@@ -35,7 +34,7 @@ export class ActiveMirror {
   readonly #isPermanent: boolean;
   readonly #startedMs: number;
   readonly #maxProofAgeMs: number;
-  #wakeWriter = deferred<void>();
+  #wakeWriter = Promise.withResolvers<void>();
   /** The source's state as of this time has been received. */
   #confirmedMs = Number.NEGATIVE_INFINITY;
   #firstSnapshotMs: number | undefined;
@@ -174,7 +173,7 @@ export class ActiveMirror {
     while (!signal.aborted) {
       await this.#wakeWriter.promise;
       if (signal.aborted) return;
-      this.#wakeWriter = deferred();
+      this.#wakeWriter = Promise.withResolvers();
       const sinceMs = (this.#writingSinceMs ??= this.#markedMs ?? this.#runtime.now());
       this.#markedMs = undefined;
       const isFull = this.#table.isComplete && this.#isFresh && this.#isConfirmed;
@@ -222,7 +221,7 @@ export class ActiveMirror {
     const [table, guard] = [this.#table, this.#guard];
     if (this.#options.guardsRemovals !== true || !table.isComplete) return;
     const wasEngaged = guard.isEngaged;
-    if (!wasEngaged && ![...table.dirty].some((entry) => table.isMissing(entry))) return;
+    if (!wasEngaged && !table.dirty.values().some((entry) => table.isMissing(entry))) return;
     guard.update(...table.countMissing());
     if (wasEngaged && !guard.isEngaged) table.markAll();
     if (wasEngaged || !guard.isEngaged) return;

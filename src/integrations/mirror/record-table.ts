@@ -367,20 +367,15 @@ export class RecordTable {
 
   #entryOf(namespace: string, id: string): Entry {
     const key = keyOf(namespace, id);
-    let entry = this.#entries.get(key);
-    if (entry === undefined) {
-      entry = {
-        namespace,
-        id,
-        sourceId: undefined,
-        desired: undefined,
-        isRemoved: false,
-        actual: undefined,
-        revision: 0,
-      };
-      this.#entries.set(key, entry);
-    }
-    return entry;
+    return this.#entries.getOrInsertComputed(key, () => ({
+      namespace,
+      id,
+      sourceId: undefined,
+      desired: undefined,
+      isRemoved: false,
+      actual: undefined,
+      revision: 0,
+    }));
   }
 }
 

@@ -18,8 +18,10 @@ export class ClusterFeeds {
   /** Calls the listener whenever `names` has changed. */
   subscribe(view: View | undefined, listener: () => void): ClusterSubscription {
     const key = view?.key ?? '*';
-    const feed = this.#feeds.get(key) ?? new ClusterFeed(this.#context, this.#queue, view);
-    this.#feeds.set(key, feed);
+    const feed = this.#feeds.getOrInsertComputed(
+      key,
+      () => new ClusterFeed(this.#context, this.#queue, view),
+    );
     feed.listeners.add(listener);
     return {
       names: () => feed.names,

@@ -24,8 +24,9 @@ export function loadSchema(): protobuf.Root {
 const types = new Map<string, protobuf.Type>();
 
 export function encode(name: string, message: object): Buffer {
-  const type = types.get(name) ?? loadSchema().lookupType(`.rollcall.xds.${name}`);
-  types.set(name, type);
+  const type = types.getOrInsertComputed(name, () =>
+    loadSchema().lookupType(`.rollcall.xds.${name}`),
+  );
   return type.encode(message).finish() as Buffer;
 }
 

@@ -160,7 +160,7 @@ export class EndpointSubscriptions {
     const entries = this.#unacknowledged.splice(0);
     for (const entry of entries) {
       if (this.#entries.get(entry.name) !== entry) continue;
-      if (!this.#rejected.has(entry)) this.#rejected.set(entry, sentAtMs);
+      this.#rejected.getOrInsert(entry, sentAtMs);
       if (entries.length > 1) this.resend(entry.name);
     }
   }

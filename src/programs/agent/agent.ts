@@ -149,7 +149,7 @@ export class Agent {
       const { generations } = await register(client, instances, newRequestId()).catch(onError);
       for (const [at, { sync }] of planned.entries()) sync.generation = generations[at] ?? '0';
     }
-    if ([...records.values()].some((one) => one && nodeMaintenanceOf(one) !== undefined)) {
+    if (records.values().some((one) => one && nodeMaintenanceOf(one) !== undefined)) {
       const fix = 'to end it, run `consul maint -disable` on this host against Rollcall';
       log('warn', 'node-maintenance', `took over Consul's node maintenance: ${fix}`);
     }

@@ -8,7 +8,6 @@ export const identityOf = ({ id, generation, registeredAtMs, host, port }: Insta
 const indexes = new WeakMap<readonly Instance[], ReadonlySet<string>>();
 
 export function isListed(identity: string, instances: readonly Instance[]): boolean {
-  const index = indexes.get(instances) ?? new Set(instances.map(identityOf));
-  indexes.set(instances, index);
+  const index = indexes.getOrInsertComputed(instances, () => new Set(instances.map(identityOf)));
   return index.has(identity);
 }

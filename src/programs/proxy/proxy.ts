@@ -1,7 +1,6 @@
 // A load-balancing proxy that gives service discovery to clients without registry support.
 import type { Server } from 'node:net';
 import type { ClientRuntime, PolicyName, Rollcall } from '../../client/index.ts';
-import { deferred } from '../../shared/lib/deferred.ts';
 import { type Affinity, affinityOption } from './affinity.ts';
 import { Connections } from './connections.ts';
 import type { ListenAddress, RouteName, EmitEvent } from './events.ts';
@@ -44,7 +43,7 @@ export class Proxy {
   readonly #listeners = new Map<Listener, RouteStatus>();
   #hostRouter: HostRouter | undefined;
   /** Resolves once any listener accepts connections. */
-  readonly #opened = deferred<void>();
+  readonly #opened = Promise.withResolvers<void>();
 
   constructor(options: ProxyOptions) {
     this.#options = options;

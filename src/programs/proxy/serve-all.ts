@@ -1,6 +1,5 @@
 // Serves every service at its virtual address, for as long as it has one.
 import type { CacheFile, ClientRuntime, RegistryClient } from '../../client/index.ts';
-import { deferred } from '../../shared/lib/deferred.ts';
 import { ServiceTracker } from './service-tracker.ts';
 import type { Proxy } from './proxy.ts';
 import type { RouteName } from './events.ts';
@@ -33,7 +32,7 @@ export async function serveAll(
       only.some((one) => one.service === service && (one.port ?? port) === port),
     now: () => runtime.now(),
   });
-  const firstList = deferred<void>();
+  const firstList = Promise.withResolvers<void>();
   const tracker = new ServiceTracker({
     registry,
     runtime,

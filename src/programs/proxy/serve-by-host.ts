@@ -1,5 +1,4 @@
 // Serves every service on the same addresses, chosen by the host of each HTTP request.
-import { deferred } from '../../shared/lib/deferred.ts';
 import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
 import type { ListenAddress } from './events.ts';
 import type { Proxy } from './proxy.ts';
@@ -17,7 +16,7 @@ export async function serveByHost(
   signal: AbortSignal,
 ): Promise<void> {
   const router = proxy.routeByHost(options.namespace);
-  const firstList = deferred<void>();
+  const firstList = Promise.withResolvers<void>();
   const tracker = new ServiceTracker({
     ...options,
     services: [],

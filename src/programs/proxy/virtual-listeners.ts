@@ -79,7 +79,7 @@ function listenAddresses(service: VirtualService): readonly (readonly [string, R
   if (host === '') return [];
   const ports = new Map<number, string | undefined>([[virtual_port, undefined]]);
   for (const [name, port] of Object.entries(service.virtual_ports)) {
-    if (!ports.has(port)) ports.set(port, name);
+    ports.getOrInsert(port, name);
   }
   // Port 0 means that no instance has a main port. Listening on it would open a random port.
   ports.delete(0);

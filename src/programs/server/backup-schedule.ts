@@ -6,7 +6,7 @@ import { messageOf } from '../../shared/lib/errors.ts';
 import type { BackupState } from '../../core/ports/node-metrics.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
-import { freeSpaceReader } from '../../core/storage/data-dir/free-space.ts';
+import { freeSpace } from '../../core/storage/data-dir/free-space.ts';
 import { BackupSeries } from '../../core/storage/offline/backup-series.ts';
 import type { Logger } from '../../shared/telemetry/logger.ts';
 
@@ -30,7 +30,6 @@ const SLOW_ATTEMPT_MS = 600_000;
 
 export class BackupSchedule {
   readonly #options: BackupScheduleOptions;
-  readonly #freeSpace: () => Promise<number>;
   readonly #stopping = new AbortController();
   readonly #startedMs: number;
   #memberSinceMs: number;
@@ -47,7 +46,6 @@ export class BackupSchedule {
 
   constructor(options: BackupScheduleOptions) {
     this.#options = options;
-    this.#freeSpace = freeSpaceReader(options.directory);
     this.#startedMs = options.clock.now();
     this.#memberSinceMs = this.#startedMs;
   }
@@ -167,7 +165,7 @@ export class BackupSchedule {
     const { directory, dataDir, diskReserveBytes } = this.#options;
     const [backups, data] = await Promise.all([stat(directory), stat(dataDir)]);
     if (backups.dev !== data.dev) return Number.POSITIVE_INFINITY;
-    return (await this.#freeSpace()) - diskReserveBytes;
+    return (await freeSpace(this.#options.directory)) - diskReserveBytes;
   }
 
   #clearFailure(): void {

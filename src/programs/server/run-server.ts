@@ -16,7 +16,7 @@ import type { NodeOptions, RegistryNode, RetentionLimits } from '../../core/port
 import type { DataDir } from '../../core/storage/data-dir/data-dir.ts';
 import { componentLogger, createLogger, type Logger } from '../../shared/telemetry/logger.ts';
 import { writeFailureMarker } from '../../core/storage/data-dir/disk-failure-marker.ts';
-import { freeSpaceReader } from '../../core/storage/data-dir/free-space.ts';
+import { freeSpace } from '../../core/storage/data-dir/free-space.ts';
 import { readIdentity } from '../../core/storage/data-dir/identity.ts';
 import { createGrpcPeerTransport } from '../../core/transport/grpc-peer-transport.ts';
 import { tryConnect } from '../../core/transport/try-connect.ts';
@@ -220,7 +220,7 @@ async function startNode(
     stateStore,
     transport,
     markFormed: (uuid) => dataDir.markFormed(uuid),
-    freeSpace: freeSpaceReader(config.dataDir),
+    freeSpace: () => freeSpace(config.dataDir),
     tryConnect,
     certificates: trackValidity(tls),
     backupState: () => backups?.state(),

@@ -184,7 +184,7 @@ class YamlReader {
       const merged = Object.entries(source);
       // Nested merges copy the same keys many times, even without an alias.
       if (!this.#yaml.isAlias(node)) this.#expand(merged.length, offset);
-      for (const [key, value] of merged) if (!entries.has(key)) entries.set(key, value);
+      for (const [key, value] of merged) entries.getOrInsert(key, value);
     }
   }
 

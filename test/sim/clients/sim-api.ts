@@ -1,6 +1,5 @@
 // Simulated RPC between a client and a node. Calls have latency, the node may be down or crash
 // before responding, and the client may time out.
-import { deferred } from '../../../src/shared/lib/deferred.ts';
 import type { Random } from '../../../src/shared/lib/random.ts';
 import { RegistryError } from '../../../src/shared/model/registry-error.ts';
 import type { RegistryNode } from '../../../src/core/ports/registry-node.ts';
@@ -38,7 +37,7 @@ export class SimApi {
     run: (node: RegistryNode, process: Process) => Promise<T>,
   ): Promise<Reply<T>> {
     const { timeline } = this.#env;
-    const reply = deferred<Reply<T>>();
+    const reply = Promise.withResolvers<Reply<T>>();
     let isDone = false;
     const end = (outcome: Reply<T>): void => {
       if (isDone) return;

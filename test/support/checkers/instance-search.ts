@@ -1,7 +1,6 @@
 // Checker B: a per-instance linearizability search that ignores revisions (Wing and Gong, in Lowe's
 // just-in-time form). An operation may take effect at any time between its call and its response.
 // One without a response may take effect at any time after its call, or never.
-import { groupBy } from '../../../src/shared/lib/group-by.ts';
 import type { History, ReadRecord, Violation, WriteEffect, WriteRecord } from './history.ts';
 import type { WriteOutcome } from './write-outcomes.ts';
 
@@ -94,7 +93,7 @@ const UNBOUNDED: WriteOutcome = { happened: 'perhaps', byMs: Number.POSITIVE_INF
 
 function writesByInstance({ writes }: History): ReadonlyMap<string, readonly WriteRecord[]> {
   const withEffect = writes.filter(({ effect }) => effect !== undefined);
-  return groupBy(withEffect, ({ instanceId }) => instanceId);
+  return Map.groupBy(withEffect, ({ instanceId }) => instanceId);
 }
 
 /** Collects the linearizable reads of all instances and of single instances. */

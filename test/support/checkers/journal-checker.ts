@@ -1,5 +1,4 @@
 // Checks G21: each node's journal has every change exactly once, in order, and nothing else.
-import { groupBy } from '../../../src/shared/lib/group-by.ts';
 import type { ChangeRecord, History, JournalRecord, Violation } from './history.ts';
 import type { RevisionOrder } from './revision-order.ts';
 
@@ -50,7 +49,7 @@ export function checkJournals(
       const evidence = `the journal of ${node} has revision ${revisions[late]} after ${revisions[late - 1]}`;
       found.push({ guarantee: 'G21', evidence });
     }
-    const recorded = groupBy(journal, (record) => record.revision);
+    const recorded = Map.groupBy(journal, (record) => record.revision);
     // Some changes of the oldest revision may have been trimmed.
     const from = journalFrom ?? (revisions[0] ?? last) + 1;
     for (let at = from; at <= last && found.length < MAX_VIOLATIONS; at++) {

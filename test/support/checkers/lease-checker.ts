@@ -1,7 +1,6 @@
 // Checks lease expiry. No instance expires within a TTL of sending an acknowledged heartbeat (G7).
 // A stable leader detects missed heartbeats in time (G8). An instance that keeps sending heartbeats
 // never expires, whatever happens to the registry (G9).
-import { groupBy } from '../../../src/shared/lib/group-by.ts';
 import type {
   HeartbeatRecord,
   ChangeRecord,
@@ -53,8 +52,8 @@ export function checkLeases(history: History, order: RevisionOrder): readonly Vi
   const { leases } = history;
   if (leases === undefined) return [];
   const found: Violation[] = [];
-  const beatsOf = groupBy(leases.beats, (record) => record.instanceId);
-  const keepsOf = groupBy(leases.keeps, (record) => record.instanceId);
+  const beatsOf = Map.groupBy(leases.beats, (record) => record.instanceId);
+  const keepsOf = Map.groupBy(leases.keeps, (record) => record.instanceId);
   for (const registration of registrations(leases, order)) {
     const { instanceId, ttlMs, expired, end } = registration;
     found.push(...checkRemoved(registration, beatsOf.get(instanceId) ?? []));

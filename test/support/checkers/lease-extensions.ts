@@ -1,6 +1,5 @@
 // A model of lease rule 4 that shares no code with the nodes: until when the registry may have missed
 // an instance's heartbeat.
-import { groupBy } from '../../../src/shared/lib/group-by.ts';
 import type { Disruptions, HeartbeatRecord } from './history.ts';
 
 interface Lease {
@@ -16,7 +15,7 @@ export function reconnectedMs(
   beats: readonly HeartbeatRecord[],
   ttlMs: number,
 ): number {
-  const late = [...groupBy(beats, ({ instanceId }) => instanceId).values()]
+  const late = [...Map.groupBy(beats, ({ instanceId }) => instanceId).values()]
     .map((own) => own.find(({ endedAtMs }) => endedAtMs > electedMs)?.endedAtMs ?? Infinity)
     .filter((firstMs) => firstMs > electedMs + ttlMs / 2);
   if (late.length < 100) return 0;

@@ -3,7 +3,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { openInstanceList, openServiceList } from '../../../src/api/handlers/lists.ts';
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';
-import { deferred } from '../../../src/shared/lib/deferred.ts';
 import { revision } from '../../../src/shared/lib/ids.ts';
 import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import { itemOf } from '../core/registry/fixtures.ts';
@@ -45,7 +44,7 @@ async function startNode() {
   };
   /** Returns the function that lets the reads continue. */
   const delayReads = (): (() => void) => {
-    const { promise, resolve } = deferred<undefined>();
+    const { promise, resolve } = Promise.withResolvers<undefined>();
     disk = promise;
     return () => resolve(undefined);
   };

@@ -2,7 +2,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { watchGrantExpiry, RegistryClient, TokenSource } from '../../../src/client/index.ts';
 import { systemRuntime } from '../../../src/programs/server/system-clock.ts';
-import { type Deferred, deferred } from '../../../src/shared/lib/deferred.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { startFixture } from '../api/grpc/server-fixture.ts';
 import { pollUntil, until } from '../../support/poll.ts';
@@ -33,12 +32,12 @@ afterAll(() => admin.close());
 class DayClock {
   passed = 0;
   /** The pending sleeps and their durations. */
-  timer: { readonly ms: number; readonly done: Deferred<void> } | undefined;
+  timer: { readonly ms: number; readonly done: PromiseWithResolvers<void> } | undefined;
   readonly runtime = {
     ...systemRuntime,
     unixNow: (): number => Date.now() + this.passed * DAY_MS,
     sleep: (ms: number, signal?: AbortSignal): Promise<void> => {
-      const done = deferred<void>();
+      const done = Promise.withResolvers<void>();
       signal?.addEventListener('abort', () => done.resolve(), { once: true });
       this.timer = { ms, done };
       return done.promise;

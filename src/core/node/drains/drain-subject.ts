@@ -18,10 +18,10 @@ const originals = new WeakMap<ReadonlySet<string>, ReadonlySet<string>>();
 
 /** For each copy id in `ids`, returns the id of the instance that it is a copy of. */
 function originalsOf(ids: ReadonlySet<string>): ReadonlySet<string> {
-  const found =
-    originals.get(ids) ?? new Set([...ids].flatMap((id) => parseCopyId(id)?.originalId ?? []));
-  originals.set(ids, found);
-  return found;
+  return originals.getOrInsertComputed(
+    ids,
+    () => new Set([...ids].flatMap((id) => parseCopyId(id)?.originalId ?? [])),
+  );
 }
 
 /** An instance and its copies as of a revision at which it is out of rotation. */

@@ -79,13 +79,13 @@ export class InstanceHistory {
   /** Whether `view` covers every service that the instance may have been in. */
   isWithin(view: View | undefined): boolean {
     if (this.services.size === 0) return canSeeAllIn(view, this.#namespace);
-    return [...this.services].every((service) => canSee(view, this.#namespace, service));
+    return this.services.values().every((service) => canSee(view, this.#namespace, service));
   }
 
   /** Whether the instance was ever in a service visible in `view`, as far as is known. */
   isVisibleIn(view: View | undefined): boolean {
     if (this.services.size === 0) return canSeeAnyIn(view, this.#namespace);
-    return [...this.services].some((service) => canSee(view, this.#namespace, service));
+    return this.services.values().some((service) => canSee(view, this.#namespace, service));
   }
 }
 

@@ -66,13 +66,12 @@ export class PinnedWatchers implements Component {
 
   onReport(from: NodeId, count: number): void {
     const latest = { count, hello: this.#node.peers.helloOf(from) };
-    const remote = this.#remotes.get(from) ?? {
+    const remote = this.#remotes.getOrInsertComputed(from, () => ({
       complete: latest,
       latest,
       returnedMs: undefined,
       holder: unknownWatchers(`xDS clients that know only node ${from} have not reconnected`),
-    };
-    this.#remotes.set(from, remote);
+    }));
     remote.latest = latest;
     if (latest.hello === remote.complete.hello || count >= remote.complete.count)
       remote.complete = latest;

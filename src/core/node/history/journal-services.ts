@@ -68,11 +68,9 @@ export class JournalServices {
       const first = position - (position % BLOCK_CHANGES);
       const services = (first === openFrom ? open : this.#blocks.get(first))?.[position - first];
       if (services === undefined) return true;
-      const known = cache.get(services);
-      if (known !== undefined) return known;
-      const isVisible = services.names.some((name) => canSee(view, services.namespace, name));
-      cache.set(services, isVisible);
-      return isVisible;
+      return cache.getOrInsertComputed(services, () =>
+        services.names.some((name) => canSee(view, services.namespace, name)),
+      );
     };
   }
 

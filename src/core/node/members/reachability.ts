@@ -33,7 +33,7 @@ export class Reachability implements Component {
       if (!inactive.some((one) => one.peer === peer)) this.#inactiveSinceMs.delete(peer);
     }
     for (const { peer } of inactive) {
-      if (!this.#inactiveSinceMs.has(peer)) this.#inactiveSinceMs.set(peer, nowMs);
+      this.#inactiveSinceMs.getOrInsert(peer, nowMs);
     }
   }
 

@@ -70,13 +70,11 @@ export class StopDetector {
   }
 
   #absenceOf(peer: NodeId): Absence {
-    const absence = this.#absences.get(peer) ?? {
+    return this.#absences.getOrInsertComputed(peer, () => ({
       announcedUntilMs: Infinity,
       refusedUntilMs: Infinity,
       nextDialMs: -Infinity,
-    };
-    this.#absences.set(peer, absence);
-    return absence;
+    }));
   }
 
   async #dial({ nodeId, clientAddress }: Member, absence: Absence): Promise<void> {

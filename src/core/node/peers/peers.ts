@@ -249,7 +249,7 @@ export class Peers {
   /** Whether a peer reported a cluster in its handshake, or rejected this node as a non-member. */
   get reportCluster(): boolean {
     return (
-      [...this.#connected.values()].some(({ clusterUuid }) => clusterUuid !== '') ||
+      this.#connected.values().some(({ clusterUuid }) => clusterUuid !== '') ||
       this.#recentRejections().some(
         ([, { reason }]) => reason === 'otherIncarnation' || reason === 'notAMember',
       )

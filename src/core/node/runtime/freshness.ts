@@ -156,8 +156,8 @@ export class Freshness implements Component {
   #exchangeWith(peer: NodeId): Exchange | undefined {
     const hello = this.#node.peers.helloOf(peer);
     if (hello === undefined || (hello.newestFrame ?? 0) < FRESHNESS_REPORT) return undefined;
-    const exchange = this.#exchanges.get(hello) ?? { sentAtMs: Number.NEGATIVE_INFINITY };
-    this.#exchanges.set(hello, exchange);
-    return exchange;
+    return this.#exchanges.getOrInsertComputed(hello, () => ({
+      sentAtMs: Number.NEGATIVE_INFINITY,
+    }));
   }
 }

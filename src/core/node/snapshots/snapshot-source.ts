@@ -82,11 +82,11 @@ export class SnapshotSource implements Component {
 
   serve(from: NodeId, request: SnapshotRequest, reply: Reply): void {
     if (this.#stopped) return;
-    let client = this.#clients.get(from);
-    if (client === undefined) {
-      client = { transfer: undefined, queue: [], working: false };
-      this.#clients.set(from, client);
-    }
+    const client = this.#clients.getOrInsertComputed(from, () => ({
+      transfer: undefined,
+      queue: [],
+      working: false,
+    }));
     const queuedAt = client.queue.findIndex(
       ({ request: { chunk, snapshotId } }) =>
         chunk === request.chunk && snapshotId === request.snapshotId,

@@ -6,7 +6,6 @@
 // not have yet, and a state ahead of the log would be mistaken for a lost log. The dirty set holds
 // each record once, so it is bounded by the registry's size and applying never waits for the store.
 import { assert } from '../../../shared/lib/assert.ts';
-import { deferred } from '../../../shared/lib/deferred.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import type { LogIndex } from '../../../shared/lib/ids.ts';
 import { OutOfSpace } from '../../../shared/lib/errors.ts';
@@ -110,7 +109,7 @@ export class StateFlusher {
   async replace(index: LogIndex, install: () => Promise<void>): Promise<void> {
     assert(index > this.#flushedIndex, 'a snapshot is newer than the state on disk');
     assert(this.#replacing === undefined, 'one snapshot is installed at a time');
-    const replaced = deferred<void>();
+    const replaced = Promise.withResolvers<void>();
     this.#replacing = replaced.promise;
     this.#staged = undefined;
     try {

@@ -143,11 +143,10 @@ export class WatchRing implements RecentChanges {
   }
 
   #addRemoval({ namespace, instanceId }: InstanceRecord, at: Revision): void {
-    const removals = this.#removals.get(namespace) ?? {
+    const removals = this.#removals.getOrInsertComputed(namespace, () => ({
       revisions: new Map<string, Revision>(),
       copies: new SetMap<string, string>(),
-    };
-    this.#removals.set(namespace, removals);
+    }));
     removals.revisions.set(instanceId, at);
     const copy = parseCopyId(instanceId);
     if (copy !== undefined) removals.copies.add(copy.originalId, instanceId);

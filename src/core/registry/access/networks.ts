@@ -27,8 +27,7 @@ export function networkGrant(
 ): Grant | undefined {
   const list = grants.networks;
   if (list.length === 0) return undefined;
-  const networks = cache.get(list) ?? parseNetworks(list);
-  cache.set(list, networks);
+  const networks = cache.getOrInsertComputed(list, () => parseNetworks(list));
   const valid = networks.find(
     ({ contains, grant }) => !isExpired(grant, unixMs) && contains(address),
   );

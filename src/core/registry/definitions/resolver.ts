@@ -159,11 +159,10 @@ export class Resolver {
 
   #sourcesWith(candidates: Candidates): FailoverSources {
     const key = JSON.stringify(candidates);
-    const sources =
-      this.#lastResortSources.get(key) ??
-      new FailoverSources(this.#state, lastResortView(candidates));
-    this.#lastResortSources.set(key, sources);
-    return sources;
+    return this.#lastResortSources.getOrInsertComputed(
+      key,
+      () => new FailoverSources(this.#state, lastResortView(candidates)),
+    );
   }
 
   /** A restored split is confirmed if it works once the instances have had time to register. */

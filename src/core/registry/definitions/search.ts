@@ -101,8 +101,7 @@ export class Search {
       }
       return [...matches.entries];
     }
-    const all = this.#matches.get(namespace) ?? this.#matchAll(service);
-    this.#matches.set(namespace, all);
+    const all = this.#matches.getOrInsertComputed(namespace, () => this.#matchAll(service));
     return [...(all.get(service)?.entries ?? [])];
   }
 
@@ -123,8 +122,10 @@ export class Search {
         this.#budget.spend(namespace, tests / CONDITIONS_PER_UNIT);
         // The matches are not copied yet, so they are counted here against the fan-out.
         for (const service of items.slice(0, freeFanOut(state, entry.record, true))) {
-          const matches = all.get(service) ?? new Matches(state, service.stored.definition);
-          all.set(service, matches);
+          const matches = all.getOrInsertComputed(
+            service,
+            () => new Matches(state, service.stored.definition),
+          );
           matches.add(entry);
           this.#budget.spend(namespace, complexityOf(service) / MATCHES_PER_UNIT);
         }

@@ -40,9 +40,9 @@ export function isUnverifiedClaim(
   const isForeign = groupsAt(state, body).some(
     (entries) =>
       entries.size > MAX_AT_ADDRESS ||
-      [...entries].some(
-        ({ record }) => !allows(grant, 'register', record.namespace, resourceOf(record)),
-      ),
+      entries
+        .values()
+        .some(({ record }) => !allows(grant, 'register', record.namespace, resourceOf(record))),
   );
   return isForeign && claimedPorts(state, body).length > 0 && hostOf(body) !== header.from;
 }

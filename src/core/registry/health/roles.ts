@@ -46,8 +46,7 @@ export function timeAsPrimaryIn({ catalog }: RegistryState): TimeAsPrimary {
       const old = before.health?.checks.find(({ name }) => name === check.name);
       if (response === undefined || old === undefined || response === responseOf(old)) return 0;
       const service = findService(catalog, before.namespace, before.serviceName);
-      const standbys = scanned.get(service) ?? findStandbys(service);
-      scanned.set(service, standbys);
+      const standbys = scanned.getOrInsertComputed(service, () => findStandbys(service));
       const passingSinceMs = isFailing(old) ? 0 : (old.result?.sinceMs ?? Infinity);
       const fromMs = Math.max(passingSinceMs, standbys.get(response) ?? Infinity);
       return (check.result?.sinceMs ?? 0) - fromMs;

@@ -144,8 +144,10 @@ function emptinessTest(
     const sinceMs = activeLastResort(state, stored.definition)?.stored.sinceMs ?? Infinity;
     const withFailed = lastResortView({ sinceMs });
     const view: StatusView = (entry) => (leaving.has(entry) ? 'unhealthy' : withFailed(entry));
-    const sources = bySince.get(sinceMs) ?? new FailoverSources(state, view, proposed);
-    bySince.set(sinceMs, sources);
+    const sources = bySince.getOrInsertComputed(
+      sinceMs,
+      () => new FailoverSources(state, view, proposed),
+    );
     const collected = sources.examined;
     const input = { stored, sources, allowance: 0, isBrief: true };
     const membership = new Membership(state, input, candidates);

@@ -12,9 +12,9 @@ export const getsTraffic = (
   counts: (service: string) => boolean = () => true,
 ): boolean =>
   isLastResort(record) ||
-  [...copiesOf(catalog, record.namespace, record.instanceId)].some(
-    (copy) => isLastResort(copy.record) && counts(copy.record.serviceName),
-  );
+  copiesOf(catalog, record.namespace, record.instanceId)
+    .values()
+    .some((copy) => isLastResort(copy.record) && counts(copy.record.serviceName));
 
 /** Whether the instance can still become a last resort. */
 export function isEligible(state: RegistryState, record: InstanceRecord): boolean {

@@ -39,9 +39,7 @@ export class FailoverSources {
 
   of(namespace: string, name: string): Source {
     const key = `${namespace}/${name}`;
-    const source = this.#sources.get(key) ?? this.#collect(namespace, name);
-    this.#sources.set(key, source);
-    return source;
+    return this.#sources.getOrInsertComputed(key, () => this.#collect(namespace, name));
   }
 
   #collect(namespace: string, name: string): Source {

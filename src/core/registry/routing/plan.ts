@@ -4,7 +4,6 @@ import {
   PROTECTION_LEVEL,
   STABLE_WEIGHTS_LEVEL,
 } from '../../../shared/model/command-levels.ts';
-import { groupBy } from '../../../shared/lib/group-by.ts';
 import { recordCost } from '../catalog/catalog.ts';
 import { type FailoverSources, type Source, subsetIn } from './failover-sources.ts';
 import {
@@ -117,20 +116,20 @@ function groupsOf({ members, percent }: Share, sources: FailoverSources): readon
       role === 'failover' ? sources.of(record.namespace, record.serviceName) : undefined;
     return source !== undefined && source.subsets.length > 1 ? source : undefined;
   };
-  return [...groupBy(members, splitSourceOf)].flatMap(([source, copies]) => {
+  return [...Map.groupBy(members, splitSourceOf)].flatMap(([source, copies]) => {
     if (source === undefined) {
       const nameOf = ({ record, remoteSubset }: Member): string =>
         remoteSubset === '' ? name : `${name}/${record.serviceName}/${remoteSubset}`;
-      return Array.from(groupBy(copies, nameOf), ([partName, part]) => ({
+      return Array.from(Map.groupBy(copies, nameOf), ([partName, part]) => ({
         name: partName,
         percent: percentOf(part),
         members: part,
       }));
     }
-    const parts = [...groupBy(copies, (member) => subsetIn(source, member))];
+    const parts = [...Map.groupBy(copies, (member) => subsetIn(source, member))];
     const unit = percentOf(copies) / sum(parts.map(([at]) => source.shares[at] ?? 0));
     return parts.map(([at, part]) => ({
-      name: `${name}/${part[0].record.serviceName}/${at + 1}`,
+      name: `${name}/${part[0]?.record.serviceName}/${at + 1}`,
       percent: unit * (source.shares[at] ?? 0),
       members: part,
     }));
@@ -170,7 +169,7 @@ function takeShare(all: readonly (readonly Write[])[], allowance: number): Omit<
   if (total <= allowance) return { writes: all.flat(), isDeferred: false };
   // Members also leave their former subsets evenly.
   const lists = all.flatMap((list) => [
-    ...groupBy(list, ({ member }) => member.listing?.subset).values(),
+    ...Map.groupBy(list, ({ member }) => member.listing?.subset).values(),
   ]);
   const writes = lists.flatMap((list) => {
     let remaining = (allowance * sum(list.map(costOf))) / total;

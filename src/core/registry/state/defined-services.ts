@@ -183,7 +183,7 @@ function addService(
     stored,
     ...track(key),
   };
-  const namespace = definitions.namespaces.get(definition.namespace) ?? {
+  const namespace = definitions.namespaces.getOrInsertComputed(definition.namespace, () => ({
     services: new Map(),
     memberships: new Map(),
     dependents: new Map(),
@@ -191,8 +191,7 @@ function addService(
     flagged: undefined,
     sorted: undefined,
     selectors: undefined,
-  };
-  definitions.namespaces.set(definition.namespace, namespace);
+  }));
   namespace.services.set(definition.name, service);
   namespace.sorted = undefined;
   if (stored.marksNamespace) namespace.flagged = service;

@@ -79,9 +79,7 @@ export class SelectorIndex<T extends Indexed> {
       const { anyOf, allOf } = item.conditions;
       const others = allOf.toSorted(byRarity);
       for (const hash of anyOf.length > 0 ? anyOf : others.splice(0, 1)) {
-        const filed = this.#byHash.get(hash);
-        if (filed === undefined) this.#byHash.set(hash, [{ item, others }]);
-        else filed.push({ item, others });
+        this.#byHash.getOrInsertComputed(hash, () => []).push({ item, others });
       }
     }
   }

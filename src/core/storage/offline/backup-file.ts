@@ -137,12 +137,8 @@ export async function verifyBackup(
   signal?: AbortSignal,
   purpose: Purpose = 'restore',
 ): Promise<BackupSummary> {
-  const file = await open(path, 'r');
-  try {
-    return await verifyContents(path, fileReader(file), () => signal?.throwIfAborted(), purpose);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, 'r');
+  return await verifyContents(path, fileReader(file), () => signal?.throwIfAborted(), purpose);
 }
 
 /**

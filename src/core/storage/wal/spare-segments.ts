@@ -9,7 +9,6 @@ import {
   type Preparation,
   type Segment,
 } from './segment.ts';
-import { type Deferred, deferred } from '../../../shared/lib/deferred.ts';
 import { isShortage } from '../errors.ts';
 import { sectorBytes } from './frame.ts';
 import type { WalFiles } from './wal-files.ts';
@@ -44,7 +43,7 @@ export class SpareSegments {
   /** The log is closing, so a rollover fails instead of waiting for disk space. */
   #isClosing = false;
   /** Set while a rollover is waiting for disk space; resolves when it should retry. */
-  #spaceFreed: Deferred<void> | undefined;
+  #spaceFreed: PromiseWithResolvers<void> | undefined;
   #reused = 0;
 
   /** `ready` is the id of the next segment if it already exists and is zeroed. */
@@ -141,7 +140,7 @@ export class SpareSegments {
   }
 
   async #waitForSpace(): Promise<void> {
-    this.#spaceFreed = deferred<void>();
+    this.#spaceFreed = Promise.withResolvers<void>();
     await this.#spaceFreed.promise;
     this.#spaceFreed = undefined;
   }

@@ -2,7 +2,6 @@
 // batches that arrive meanwhile form the next group (one frame, one device write, one sync).
 // Segments below the compaction point are freed in the background.
 import { assert, InvariantError, defined } from '../../../shared/lib/assert.ts';
-import { deferred, type Deferred } from '../../../shared/lib/deferred.ts';
 import { toError } from '../../../shared/lib/errors.ts';
 import type { LogIndex } from '../../../shared/lib/ids.ts';
 import type { StoredLog, LogStore } from '../../ports/ports.ts';
@@ -63,7 +62,7 @@ interface QueuedPiece {
   readonly piece: BatchPiece;
   readonly bytes: number;
   /** Set only on the last piece of a batch. */
-  readonly done: Deferred<void> | undefined;
+  readonly done: PromiseWithResolvers<void> | undefined;
 }
 
 const maxBatchesPerFrame = 0xffff;
@@ -184,7 +183,7 @@ export class WriteAheadLog implements LogStore {
       const bytes = pieceSize(piece);
       const limit = largestBody(segmentBytes);
       assert(bytes <= limit, `an entry fits into a segment: ${bytes} bytes, limit ${limit}`);
-      const done = at === pieces.length - 1 ? deferred<void>() : undefined;
+      const done = at === pieces.length - 1 ? Promise.withResolvers<void>() : undefined;
       this.#queue.push({ piece, bytes, done });
     });
   }

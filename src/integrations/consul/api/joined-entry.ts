@@ -30,8 +30,7 @@ export function joinedEntry(
 ): HealthEntry {
   const isOnNode = record.health?.checks.some(({ name }) => name === NODE_CHECK) === true;
   if (!isOnNode) return formatted(record, format);
-  if (!nodes.has(record)) nodes.set(record, registry.agents.nodeOf(record));
-  const node = nodes.get(record);
+  const node = nodes.getOrInsertComputed(record, () => registry.agents.nodeOf(record));
   return formatted(record, format, node && nodeEntry(node, format));
 }
 

@@ -2,7 +2,6 @@
 import { plural } from '../../../shared/text/plural.ts';
 import { isProgress } from '../../../shared/model/watch-reducer.ts';
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
-import { deferred } from '../../../shared/lib/deferred.ts';
 import type { WatchResponse__Output } from '../../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { MirrorOptions } from '../../mirror/options.ts';
 import type { MirrorSource, SourceSink } from '../../mirror/source.ts';
@@ -59,7 +58,7 @@ export class ConsulSource implements MirrorSource {
   /** Why copies are kept although Consul does not list them, or ''. */
   #heldProblem = '';
   #filtered: readonly string[] = [];
-  #wake = deferred<void>();
+  #wake = Promise.withResolvers<void>();
   /** When the current round of reads and writes began. */
   #busySinceMs: number | undefined;
 
@@ -189,7 +188,7 @@ export class ConsulSource implements MirrorSource {
     const { client, exports, storesNodes } = this.#options;
     signal.addEventListener('abort', () => this.#wake.resolve());
     while (!signal.aborted) {
-      this.#wake = deferred();
+      this.#wake = Promise.withResolvers();
       this.#busySinceMs = client.runtime.now();
       importer.deliver(await catalog.refresh(signal));
       this.#reportFiltering(catalog, importer);

@@ -217,9 +217,7 @@ export class Exporter {
   }
 
   #viewOf(instances: readonly CatalogInstance[]): ServiceView {
-    let view = this.#views.get(instances);
-    if (view === undefined) this.#views.set(instances, (view = viewOf(instances)));
-    return view;
+    return this.#views.getOrInsertComputed(instances, () => viewOf(instances));
   }
 }
 

@@ -11,7 +11,6 @@ import {
   SERF_CHECK_ID,
 } from '../../../shared/model/consul/names.ts';
 import { nodeRegistration } from '../format/stored-node.ts';
-import { groupBy } from '../../../shared/lib/group-by.ts';
 import { canonicalIp } from '../../../shared/model/endpoint.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { nodeRecordId } from '../../../shared/model/stored-node.ts';
@@ -148,7 +147,7 @@ export class NodeImporter {
     const statuses = new Map(serf.map(({ node, status }) => [node, status]));
     const originals = [...nodes.values()].filter((node) => !isFromRollcall(node));
     const assigned = new Map<string, CatalogNode>();
-    for (const [address, group] of groupBy(originals, (node) => canonicalIp(node.address))) {
+    for (const [address, group] of Map.groupBy(originals, (node) => canonicalIp(node.address))) {
       const live = group.filter(({ name }) => statuses.get(name) === 'passing');
       const stored = address && this.#options.local.nodes.get(nodeRecordId(address));
       const bound =

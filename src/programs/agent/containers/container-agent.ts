@@ -113,8 +113,10 @@ export class ContainerAgent {
       onAlive: async (container, kills, isCurrent) => {
         const record = await recordOf(container, this.#recordSettings());
         if (signal.aborted || !isCurrent()) return;
-        const sync = this.#containers.get(container.id) ?? new ContainerSync(this.#context);
-        this.#containers.set(container.id, sync);
+        const sync = this.#containers.getOrInsertComputed(
+          container.id,
+          () => new ContainerSync(this.#context),
+        );
         sync.update({ container, record, kills });
         wake();
       },
@@ -194,7 +196,7 @@ export class ContainerAgent {
     let isComplete = true;
     for await (const one of eachInstance(this.#context.client, selector)) {
       const isOf = (id: string): boolean => one.instance_id.endsWith(shortId(id));
-      const sync = this.#containers.get([...this.#containers.keys()].find(isOf) ?? '');
+      const sync = this.#containers.get(this.#containers.keys().find(isOf) ?? '');
       if (configDirOf(one) !== JSON.stringify(owner) || sync?.service) continue;
       if (!sync?.isObserved && this.#watch.listed.some(isOf)) isComplete = false;
       else await deregister(this.#context, one, one.generation, 'container is gone');

@@ -6,7 +6,6 @@ import { parseAddress } from '../../../shared/config/address.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { hidesConsulZone } from '../../../shared/config/consul-settings.ts';
 import type { NodeConfig } from '../../../shared/config/load-config.ts';
-import { deferred } from '../../../shared/lib/deferred.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
@@ -168,7 +167,7 @@ async function announceWritable(
   // There is no timeout: if the cluster cannot form, the nodes report that themselves.
   if ((await waitUntilWritable(client, Number.POSITIVE_INFINITY, signal)) !== undefined) return;
   // A node may accept writes before all its listeners are open.
-  const stopped = deferred<void>();
+  const stopped = Promise.withResolvers<void>();
   signal.addEventListener('abort', () => stopped.resolve(), { once: true });
   if (!signal.aborted) await Promise.race([cluster.started, stopped.promise]);
   if (signal.aborted) return;
@@ -223,7 +222,7 @@ class DevCluster {
   readonly #nodes: readonly NodeProcess[];
   /** Nodes that have neither become ready nor exited yet. */
   readonly #starting: Set<string>;
-  readonly #started = deferred<void>();
+  readonly #started = Promise.withResolvers<void>();
   readonly #context: CliContext;
   #finish: ((code: number) => void) | undefined;
 

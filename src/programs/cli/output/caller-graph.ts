@@ -17,10 +17,7 @@ export function callerGraph(callers: readonly Caller[], notes: readonly string[]
   const rows = callers.filter(({ service_name: name }) => name !== '*');
   const services = new Set(rows.map((row) => qualified(row.namespace, row.service_name)));
   const ids = new Map<string, string>();
-  const idOf = (label: string): string => {
-    if (!ids.has(label)) ids.set(label, `n${ids.size}`);
-    return ids.get(label) ?? '';
-  };
+  const idOf = (label: string): string => ids.getOrInsertComputed(label, () => `n${ids.size}`);
   const isGuessed = new Map<string, boolean>();
   for (const row of rows) {
     const name = row.declared_name || row.guessed_name || row.principal || row.address;

@@ -1,6 +1,5 @@
 // Derives from the history when failovers began and ended. The registry records no such event: a
 // failover is active while the service has at least one copy that was added by failover.
-import { groupBy } from '../../../shared/lib/group-by.ts';
 import { fetchAllPages, type RegistryClient } from '../../../client/index.ts';
 import type { HistoryEntry__Output as Entry } from '../../../shared/schema/gen/rollcall/v1/HistoryEntry.ts';
 import type { Instance__Output as Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
@@ -62,10 +61,7 @@ export async function failoverEvents(
     return copy?.copy_of ? [{ index, entry, copy }] : [];
   });
   const events: FailoverEvent[] = [];
-  for (const [, group] of groupBy(
-    changes,
-    ({ copy }) => `${copy.namespace}/${copy.service_name}`,
-  )) {
+  for (const group of groupsOf(changes, ({ copy }) => `${copy.namespace}/${copy.service_name}`)) {
     if (!group.some(mayChangeFailover)) continue;
     events.push(...((await bestEffort(() => eventsOfService(reader, group))) ?? []));
   }
@@ -77,11 +73,15 @@ const mayChangeFailover = ({ entry }: CopyChange): boolean =>
 
 type Group = readonly [CopyChange, ...CopyChange[]];
 
+/** No group is empty, which the type of `Map.groupBy` does not state. */
+const groupsOf = (changes: readonly CopyChange[], keyOf: (change: CopyChange) => string) =>
+  Map.groupBy(changes, keyOf).values() as Iterable<[CopyChange, ...CopyChange[]]>;
+
 async function eventsOfService(reader: Reader, changes: Group): Promise<readonly FailoverEvent[]> {
   const { namespace, service_name } = changes[0].copy;
   const { serviceOf, activeOriginals } = await currentFailover(reader, changes[0].copy);
   const periodsOf = new Map<string, readonly Period[]>();
-  for (const [, ofCopy] of groupBy(changes, ({ copy }) => copy.copy_of)) {
+  for (const ofCopy of groupsOf(changes, ({ copy }) => copy.copy_of)) {
     if (!ofCopy.some(mayChangeFailover)) continue;
     periodsOf.set(ofCopy[0].copy.copy_of, failoverPeriods(await historyOfCopy(reader, ofCopy)));
   }
@@ -90,7 +90,7 @@ async function eventsOfService(reader: Reader, changes: Group): Promise<readonly
   const all = [...periodsOf.values()].flat();
   const isActive = (at: number): boolean => all.some(({ from, to }) => from <= at && at < to);
   const events: FailoverEvent[] = [];
-  for (const [, group] of groupBy(changes, ({ entry }) => entry.revision)) {
+  for (const group of groupsOf(changes, ({ entry }) => entry.revision)) {
     const { revision, at_ms } = group[0].entry;
     const at = Number(revision);
     if (isActive(at) === isActive(at - 1)) continue;

@@ -110,8 +110,10 @@ export class ProcessTree {
     }
     for (const orphan of orphans(processes)) {
       if (this.#signalled.has(orphan.pid)) continue;
-      const dueAtMs = this.#dueAtMs.get(orphan.pid) ?? performance.now() + ORPHAN_DELAY_MS;
-      this.#dueAtMs.set(orphan.pid, dueAtMs);
+      const dueAtMs = this.#dueAtMs.getOrInsertComputed(
+        orphan.pid,
+        () => performance.now() + ORPHAN_DELAY_MS,
+      );
       if (dueAtMs <= performance.now()) this.#signal(orphan, signal, processes);
     }
   }

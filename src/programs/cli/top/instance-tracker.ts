@@ -119,13 +119,7 @@ export class InstanceTracker {
 
   /** Summarizes the instances per service, sorted by name. */
   services(instances: Iterable<Instance__Output>): readonly ServiceRow[] {
-    const found = new Map<string, Instance__Output[]>();
-    for (const instance of instances) {
-      const key = `${instance.service_name}/${instance.namespace}`;
-      const others = found.get(key);
-      if (others === undefined) found.set(key, [instance]);
-      else others.push(instance);
-    }
+    const found = Map.groupBy(instances, (one) => `${one.service_name}/${one.namespace}`);
     const names = [...found.keys()].toSorted();
     return names.flatMap((name) => summarize(found.get(name) ?? []));
   }

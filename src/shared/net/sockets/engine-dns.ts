@@ -1,10 +1,9 @@
 // Queries Docker's embedded DNS server, which resolves the short id of each running container in
 // the client's user-defined networks.
-import { getServers } from 'node:dns/promises';
+import { getServers, Resolver } from 'node:dns/promises';
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { rangeMatcher } from '../address/address-range.ts';
-import { uncachedResolver } from './uncached-resolver.ts';
 
 /**
  * - `resolves`: the container has the address.
@@ -27,17 +26,18 @@ export const systemEngineDns = (): EngineDns | undefined =>
   getServers().includes(EMBEDDED_DNS) ? createEngineDns(EMBEDDED_DNS) : undefined;
 
 export function createEngineDns(server: string): EngineDns {
-  const query = uncachedResolver([server], { tries: 1, timeout: 1000 });
+  const resolver = new Resolver({ tries: 1, timeout: 1000 });
+  resolver.setServers([server]);
   /** `CONTAINER.NETWORK`. `Resolver.reverse` would read the hosts file first. */
   const nameAt = async (address: string): Promise<string | undefined> => {
     const name = `${address.split('.').toReversed().join('.')}.in-addr.arpa`;
-    return (await recordsOf(query((resolver) => resolver.resolvePtr(name))))[0];
+    return (await recordsOf(resolver.resolvePtr(name)))[0];
   };
 
   return async (containerId, address) => {
     if (!isIPv4(address)) return 'foreign';
     const resolves = async (name: string): Promise<boolean> =>
-      (await recordsOf(query((resolver) => resolver.resolve4(name)))).includes(address);
+      (await recordsOf(resolver.resolve4(name))).includes(address);
     if (await resolves(containerId)) return 'resolves';
     const own = ownAddressBeside(address);
     if (own === undefined) return 'foreign';

@@ -69,12 +69,8 @@ export async function storeRenewal(path: string, next: X509Certificate): Promise
   }
   // Windows cannot sync a directory.
   if (process.platform === 'win32') return;
-  const directory = await open(dirname(target));
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
+  await using directory = await open(dirname(target));
+  await directory.sync();
 }
 
 /** Completes the handshake of a new connection, and closes it. */

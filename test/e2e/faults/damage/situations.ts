@@ -2,7 +2,6 @@
 import { rmSync, statSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import { decodeMeta, metaKey } from '../../../../src/core/storage/state/keys.ts';
 import { writeFailureMarker } from '../../../../src/core/storage/data-dir/disk-failure-marker.ts';
 import { readIdentity } from '../../../../src/core/storage/data-dir/identity.ts';
@@ -204,7 +203,7 @@ const stagedLog = /^state\.incoming\/\d+\.log$/;
 
 /** Kills the node as soon as part or all of a snapshot is on its disk. */
 async function killInTransfer(env: DamageFixture, node: ProcessNode): Promise<void> {
-  const { promise: started, resolve } = deferred<void>();
+  const { promise: started, resolve } = Promise.withResolvers<void>();
   const watcher = watch(node.dataDir, (_, name) => {
     if (name === 'state.incoming') resolve();
   });

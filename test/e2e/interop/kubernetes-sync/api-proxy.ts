@@ -3,7 +3,6 @@
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { request } from 'node:https';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import { listenLocally } from '../../../support/free-ports.ts';
 import type { KubernetesCluster } from '../../../support/kubernetes.ts';
 
@@ -54,7 +53,7 @@ export async function startApiProxy(
     address: `127.0.0.1:${await listenLocally(server)}`,
     gone: () => gone,
     pauseWatches() {
-      const pause = deferred<void>();
+      const pause = Promise.withResolvers<void>();
       resumed = pause.promise;
       for (const end of watches) end();
       watches.clear();

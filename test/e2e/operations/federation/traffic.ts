@@ -4,7 +4,6 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { rollcall } from '../../../../src/client/sdk.ts';
 import { assert } from '../../../../src/shared/lib/assert.ts';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import type { SpawnedProgram } from '../../../support/spawned-program.ts';
 import type { Federation, Site } from './federation.ts';
 
@@ -84,7 +83,7 @@ export async function drainWaitsForClient(federation: Federation, sdk: string): 
 /** A drain in west lasts exactly as long as a request from a client in east. */
 export async function drainWaitsForRequest(federation: Federation): Promise<string> {
   const { east, west } = federation;
-  let request = deferred<ServerResponse>();
+  let request = Promise.withResolvers<ServerResponse>();
   const server = createServer((_request, response) => request.resolve(response));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const client = rollcall({ endpoints: east.cluster.endpoints });
@@ -102,7 +101,7 @@ export async function drainWaitsForRequest(federation: Federation): Promise<stri
       await west.put(name, name, (server.address() as AddressInfo).port);
       const service = client.service(called);
       await service.ready();
-      request = deferred();
+      request = Promise.withResolvers();
       const body = service.fetch('/').then((response) => response.text());
       const response = await Promise.race([request.promise, body]);
       assert(typeof response !== 'string', `${called} was served by another server`);

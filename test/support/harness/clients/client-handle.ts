@@ -1,6 +1,5 @@
 // The harness's handle on a client process: starts it, sends commands and receives progress.
 import { type ChildProcess, fork } from 'node:child_process';
-import { type Deferred, deferred } from '../../../../src/shared/lib/deferred.ts';
 import { compiled } from '../../repository-root.ts';
 import type { ClientResponse, ClientCommand, ClientProgress, ProcessSettings } from './event.ts';
 
@@ -48,7 +47,7 @@ class ClientProcess implements ClientHandle {
   readonly exited: Promise<void>;
   readonly #name: string;
   readonly #child: ChildProcess;
-  readonly #expected = new Map<Reply, Deferred<void>[]>();
+  readonly #expected = new Map<Reply, PromiseWithResolvers<void>[]>();
   #progress = noProgress;
   #endRequested = false;
   #exitError: Error | undefined;
@@ -94,7 +93,7 @@ class ClientProcess implements ClientHandle {
 
   #expect(reply: Reply): Promise<void> {
     if (this.#exitError !== undefined) return Promise.reject(this.#exitError);
-    const expected = deferred<void>();
+    const expected = Promise.withResolvers<void>();
     this.#expected.set(reply, [...(this.#expected.get(reply) ?? []), expected]);
     return expected.promise;
   }

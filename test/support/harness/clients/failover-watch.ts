@@ -1,6 +1,5 @@
 // A watch with failover: when its stream ends, it resumes at the next endpoint with its last token.
 import { defined } from '../../../../src/shared/lib/assert.ts';
-import { type Deferred, deferred } from '../../../../src/shared/lib/deferred.ts';
 import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { type OpenWatch, openOverGrpc, type WatchCall } from './watch-call.ts';
 
@@ -40,7 +39,7 @@ export class FailoverWatch {
   #token = '';
   #call: WatchCall | undefined;
   /** Set while reading is paused. */
-  #paused: Deferred<void> | undefined;
+  #paused: PromiseWithResolvers<void> | undefined;
   #reopenMs = REOPEN_MS;
   #closed = false;
 
@@ -69,7 +68,7 @@ export class FailoverWatch {
 
   /** Stops reading but keeps the stream open. */
   pause(): void {
-    this.#paused ??= deferred();
+    this.#paused ??= Promise.withResolvers();
   }
 
   resume(): void {

@@ -4,7 +4,6 @@ import { request, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { rollcall, type Rollcall, type Service } from '../../../../src/client/sdk.ts';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import { MAX_IN_USE } from '../../../../src/shared/model/instances-in-use.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
@@ -49,7 +48,7 @@ async function expectHeld(service: Service, id: string): Promise<void> {
 }
 
 test('a drain waits for the last byte of a response', async () => {
-  const started = deferred<ServerResponse>();
+  const started = Promise.withResolvers<ServerResponse>();
   await using server = await serve((_request, response) => {
     response.write('first ');
     started.resolve(response);
@@ -65,7 +64,7 @@ test('a drain waits for the last byte of a response', async () => {
 });
 
 test('a drain waits for a request that followed a redirect', async () => {
-  const started = deferred<ServerResponse>();
+  const started = Promise.withResolvers<ServerResponse>();
   await using server = await serve(({ url }, response) => {
     if (url === '/old') response.writeHead(302, { location: '/new' }).end();
     else started.resolve(response);

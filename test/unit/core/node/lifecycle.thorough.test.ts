@@ -1,7 +1,6 @@
 // The node lifecycle: restart and replay, fatal errors, graceful shutdown and reported health.
 import { describe, expect, test } from 'vitest';
 import { InvariantError } from '../../../../src/shared/lib/assert.ts';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import { logIndex, revision } from '../../../../src/shared/lib/ids.ts';
 import { electedCluster } from '../../../support/elected-cluster.ts';
 import { LINEARIZABLE, MemoryCluster, registration } from '../../../support/memory-cluster.ts';
@@ -234,7 +233,7 @@ describe('a node with a fatal error', () => {
 
 describe('graceful shutdown', () => {
   test('rejects new requests, finishes those in flight, flushes the state, and the others elect immediately', async () => {
-    const slow = deferred<void>();
+    const slow = Promise.withResolvers<void>();
     let hold = false;
     const { cluster, leader } = await electedCluster({
       log: () => ({ beforeDurable: () => (hold ? slow.promise : Promise.resolve()) }),

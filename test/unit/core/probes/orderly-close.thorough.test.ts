@@ -9,7 +9,6 @@ import { createServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import { EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET } from '../../../../src/core/registry/index.ts';
 import { cert, key } from './certificate.ts';
 import { listening } from './instances.ts';
@@ -17,8 +16,8 @@ import { probe } from './probe.ts';
 
 /** A server whose side of the one connection is scripted by the test. */
 async function scriptedServer(tls: boolean) {
-  const accepted = deferred<Socket>();
-  const closed = deferred<string>();
+  const accepted = Promise.withResolvers<Socket>();
+  const closed = Promise.withResolvers<string>();
   const accept = (socket: Socket): void => {
     let ending = 'closed without a FIN';
     socket.on('end', () => (ending = 'FIN'));
@@ -137,7 +136,7 @@ describe.for([false, true])('a gRPC check (TLS: %s)', (tls) => {
   async function healthServer(responds: boolean) {
     const server = tls ? createSecureServer({ key, cert }) : createHttp2Server();
     const events: string[] = [];
-    const closed = deferred<readonly string[]>();
+    const closed = Promise.withResolvers<readonly string[]>();
     server.on('session', (session) => {
       session.once('goaway', (code) => events.push(`GOAWAY ${code}`));
       session.on('error', (error) => events.push(error.message));

@@ -42,18 +42,7 @@ const withCode = (code: string): Error => Object.assign(new Error(`${code}: refu
 const levelError = (message: string): Error =>
   new Error('Database failed to open', { cause: new Error(`IO error: /d/000005.ldb: ${message}`) });
 
-/** Why this process cannot drop root; some builds of Node 20 forbid it. */
-const CANNOT_DROP_ROOT = ((): string | undefined => {
-  try {
-    if (process.getuid?.() === 0) process.seteuid?.(0);
-    return undefined;
-  } catch (error) {
-    return `the tests of permissions are skipped: ${String(error)}`;
-  }
-})();
-if (CANNOT_DROP_ROOT !== undefined) process.stderr.write(`${CANNOT_DROP_ROOT}\n`);
-
-describe.skipIf(CANNOT_DROP_ROOT !== undefined)('permissions', () => {
+describe('permissions', () => {
   test('works under a parent directory that is traversable but not readable (mode 0711)', async () => {
     const parent = join(root, 'srv');
     await withoutPrivileges(async () => {

@@ -1,7 +1,6 @@
 // The mirror engine with a scripted source, and a real local node behind a fault-injecting proxy.
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import type { MirrorOptions } from '../../../../src/integrations/mirror/options.ts';
 import type { MirrorSource, SourceSink } from '../../../../src/integrations/mirror/source.ts';
 import { systemRuntime } from '../../../../src/programs/server/system-clock.ts';
@@ -21,12 +20,12 @@ async function startScripted(options: Partial<MirrorOptions> = {}, maxInstances 
     ...systemRuntime,
     now: () => systemRuntime.now() + clock.offsetMs,
     sleep(ms: number, signal?: AbortSignal) {
-      const woken = deferred<void>();
+      const woken = Promise.withResolvers<void>();
       clock.sleeps.push({ ms, wake: () => woken.resolve() });
       return Promise.race([systemRuntime.sleep(ms, signal), woken.promise]);
     },
   };
-  const started = deferred<SourceSink>();
+  const started = Promise.withResolvers<SourceSink>();
   const follows: AbortSignal[] = [];
   const source: MirrorSource = {
     description: 'script',

@@ -1,7 +1,6 @@
 // Test fixture: two real in-process clusters, and mirrors from `west` into `east`.
 import { randomUUID } from 'node:crypto';
 import { type RegistryClient, watch } from '../../../../src/client/index.ts';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import { listMirrors } from '../../../../src/integrations/mirror/administration.ts';
 import { runMirror } from '../../../../src/integrations/mirror/mirror.ts';
 import type { MirrorOptions } from '../../../../src/integrations/mirror/options.ts';
@@ -103,7 +102,7 @@ export function startMirror(from: Address, to: Address, options: StartOptions = 
 export async function useInstance(site: Address, service: string, id: string) {
   const client = clientFor([site.address]);
   const stop = new AbortController();
-  const started = deferred<void>();
+  const started = Promise.withResolvers<void>();
   const inUse = { ids: () => [id], onChange: () => () => undefined };
   const options = { selector: { services: [service] }, resumeToken: '', acknowledges: true, inUse };
   const watching = (async () => {

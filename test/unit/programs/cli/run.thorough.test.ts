@@ -7,7 +7,6 @@ import { describe, expect, test } from 'vitest';
 import { runProgram } from '../../../../src/programs/cli/program.ts';
 import { systemRuntime } from '../../../../src/programs/server/system-clock.ts';
 import { watch } from '../../../../src/client/index.ts';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
@@ -79,7 +78,7 @@ describe('rollcall run', () => {
     await run.logged('registered polite at 127.0.0.1:8080');
     expect(run.host.started).toEqual([['node', 'server.js', '--file=~/x']]);
     expect(registered('polite')).toMatchObject({ ttlMs: 30_000 });
-    const act = deferred<void>();
+    const act = Promise.withResolvers<void>();
     await using caller = watcher(() => act.promise);
     await pollUntil(() => caller.seen.has('polite'), { what: 'a caller', timeoutMs: 5000 });
     run.host.signal('SIGTERM');

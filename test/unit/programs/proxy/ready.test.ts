@@ -3,14 +3,13 @@ import { createServer } from 'node:net';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { processRuntime } from '../../../../src/client/core/process.ts';
-import { deferred } from '../../../../src/shared/lib/deferred.ts';
 import { listenLocally } from '../../../support/free-ports.ts';
 import { proxyFixture } from './proxy-fixture.ts';
 
 test('a proxy whose addresses are all in use becomes ready once it binds one', async () => {
   const other = createServer();
   const port = await listenLocally(other);
-  const wake = deferred<void>();
+  const wake = Promise.withResolvers<void>();
   const runtime = { ...processRuntime, sleep: () => wake.promise };
   const at = { host: '127.0.0.1', port };
   await using env = await proxyFixture(() => undefined, { runtime }, at);

@@ -1,7 +1,6 @@
 // A member whose state is behind runs no checks, because it does not know the newer instances.
 import { expect, test } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { compacted, SMALL } from '../snapshots/snapshot-cluster.ts';
 import { addressOf, checkCluster } from './check-cluster.ts';
 
@@ -19,7 +18,7 @@ test('the others check all instances until a restarted member has installed a sn
   for (let port = 8002; port < 8062; port++) ids.push(await env.add(port));
   await compacted(cluster);
 
-  const transfer = deferred<undefined>();
+  const transfer = Promise.withResolvers<undefined>();
   disk = transfer.promise;
   await cluster.startNode(lagging);
   await clock.advance(2000);

@@ -1,7 +1,6 @@
 // deregister_after_ms: which failing instances are removed, and which get more time.
 import { describe, expect, test } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { decodeCommand } from '../../../../../src/core/registry/index.ts';
 import { setStatus } from '../../registry/fixtures.ts';
 import { type CheckCluster, checkCluster } from './check-cluster.ts';
@@ -73,7 +72,7 @@ test('an instance that re-registers unchanged while its removal is being written
   const { cluster } = env;
   const id = await nearRemoval(env, 5000);
   const leader = defined(cluster.leader(), 'a leader');
-  const { promise, resolve } = deferred<void>();
+  const { promise, resolve } = Promise.withResolvers<void>();
   const isInLog = (): boolean =>
     cluster
       .disk(leader)

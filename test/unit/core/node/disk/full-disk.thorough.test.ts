@@ -2,7 +2,6 @@
 // (docs/adr/0019).
 import { describe, expect, test } from 'vitest';
 import { createMetrics } from '../../../../../src/api/http/metrics.ts';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
 import { OutOfSpace } from '../../../../../src/shared/lib/errors.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
@@ -131,7 +130,7 @@ describe('full disks on a majority', () => {
         beforeDurable: () => (disks.slow.has(id) ? disks.written : Promise.resolve()),
       }),
     });
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     Object.assign(disks, { slow: new Set([one, other]), written: promise });
     const first = cluster.write(leader, registration('a'), 'r1');
     await fill(cluster, free, one, other);
@@ -178,7 +177,7 @@ describe('a log that waits for space', () => {
       ...options,
       log: (id) => ({ beforeDurable: () => gates.get(id) ?? Promise.resolve() }),
     });
-    const gate = deferred<void>();
+    const gate = Promise.withResolvers<void>();
     gates.set(old, gate.promise);
     const store = cluster.running(old).logStore;
     store.outOfSpace = 'appends';

@@ -1,7 +1,6 @@
 // Journal reads: equal on every node, whether blocks are in memory or on disk, and complete after
 // restarts and snapshots.
 import { afterEach, describe, expect, test } from 'vitest';
-import { type Deferred, deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { EXIT } from '../../../../../src/shared/lib/exit-codes.ts';
 import { serviceHash } from '../../../../../src/core/registry/codec/journal-codec.ts';
 import type { JournalQuery, PastChange } from '../../../../../src/core/registry/index.ts';
@@ -109,12 +108,12 @@ describe('the history', () => {
   });
 
   test('is complete and equal on every node before a flush, after it and after a restart', async () => {
-    let hold: Deferred<void> | undefined;
+    let hold: PromiseWithResolvers<void> | undefined;
     const state = (id: string) => ({
       beforeDurable: () => (id === 'n3' && hold !== undefined ? hold.promise : Promise.resolve()),
     });
     const cluster = await start({ state });
-    hold = deferred<void>();
+    hold = Promise.withResolvers<void>();
     await change(cluster, 300);
     const lines = await read(cluster, 'n1');
     expect(lines.length).toBeGreaterThan(250);

@@ -1,7 +1,6 @@
 // The TTL of reported checks, on an in-memory cluster.
 import { expect, test } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { type CommandBody, decodeCommand } from '../../../../../src/core/registry/index.ts';
 import { register, report, reportedCheck } from '../../registry/fixtures.ts';
 import { type CheckCluster, checkCluster } from '../checks/check-cluster.ts';
@@ -84,7 +83,7 @@ test('a report that arrives while the expiry is being written prevails', async (
   const { cluster } = env;
   await send(env, registration);
   const leader = leaderOf(env);
-  const { promise, resolve } = deferred<void>();
+  const { promise, resolve } = Promise.withResolvers<void>();
   await cluster.clock.advance(TTL_MS - 200);
   Object.assign(disks, { slow: new Set(cluster.followers()), written: promise });
   await cluster.clock.until(() => loggedKinds(env).includes('recordChecks'), 'the expiry');

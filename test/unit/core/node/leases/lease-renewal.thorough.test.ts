@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
 import { MemoryCluster, registration } from '../../../../support/memory-cluster.ts';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
 
 const TTL_MS = 2000;
@@ -83,7 +82,7 @@ describe('a registration', () => {
       }),
     });
     await cluster.register(leader, 'a', { ttlMs: TTL_MS });
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     Object.assign(disks, { slow: new Set(cluster.followers()), written: promise });
     const again = cluster.write(leader, registration('a', { ttlMs: TTL_MS }), 'again');
     await cluster.clock.advance(GONE_BY_MS);

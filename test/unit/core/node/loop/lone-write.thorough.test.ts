@@ -1,6 +1,5 @@
 // A lone write waits for nothing, keeps its deadlines, and does not prevent batching (docs/adr/0056).
 import { expect, test } from 'vitest';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
 import { registration } from '../../../../support/memory-cluster.ts';
 
@@ -9,7 +8,7 @@ async function withStalledDisks() {
   let stall: Promise<void> | undefined;
   const env = await electedCluster({ log: () => ({ beforeDurable: async () => stall }) });
   await env.cluster.clock.advance(5000);
-  stall = deferred<void>().promise;
+  stall = Promise.withResolvers<void>().promise;
   return env;
 }
 

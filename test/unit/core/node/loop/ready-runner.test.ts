@@ -5,7 +5,6 @@ import { ReadyRunner } from '../../../../../src/core/node/loop/ready-runner.ts';
 import { MARKER_WRITE_FAILED } from '../../../../../src/core/node/members/membership-marker.ts';
 import type { Envelope, PersistBatch, Ready } from '../../../../../src/core/raft/index.ts';
 import { MemoryLogStore } from '../../../../support/memory-log-store.ts';
-import { deferred, type Deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { nodeOf } from '../node-of.ts';
 
 const batch = (sequence: number): PersistBatch => ({
@@ -40,15 +39,15 @@ const ready = (parts: Partial<Ready>): Ready => ({
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Makes a write durable and lets the runner react. */
-function complete(write: Deferred<void> | undefined): Promise<void> {
+function complete(write: PromiseWithResolvers<void> | undefined): Promise<void> {
   write?.resolve();
   return settle();
 }
 
 function harness() {
   const trace: string[] = [];
-  const writes: Deferred<void>[] = [];
-  const membership = { needsWrite: false, noteWrite: deferred<void>() };
+  const writes: PromiseWithResolvers<void>[] = [];
+  const membership = { needsWrite: false, noteWrite: Promise.withResolvers<void>() };
   const runner = new ReadyRunner(
     nodeOf({
       clock: { now: () => 0 },
@@ -56,7 +55,7 @@ function harness() {
         atOpen: new MemoryLogStore().atOpen,
         append({ sequence }) {
           trace.push(`append ${sequence}`);
-          const write = deferred<void>();
+          const write = Promise.withResolvers<void>();
           writes.push(write);
           return write.promise;
         },

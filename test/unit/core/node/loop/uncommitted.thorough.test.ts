@@ -1,6 +1,5 @@
 // Retries and conflicting requests while slow disks keep an earlier entry uncommitted.
 import { describe, expect, test } from 'vitest';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import {
   MemoryCluster,
   type MemoryClusterOptions,
@@ -20,7 +19,7 @@ async function clusterOf(options: MemoryClusterOptions = {}) {
     }),
   });
   const stall = (): void => {
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     Object.assign(disks, { slow: new Set(cluster.followers()), written: promise });
     cluster.clock.after(500, resolve);
   };

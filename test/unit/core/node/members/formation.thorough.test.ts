@@ -1,7 +1,6 @@
 // Cluster bootstrap (docs/adr/0006): no node forms a cluster by default or unilaterally, and all
 // write the same bootstrap entry.
 import { describe, expect, test } from 'vitest';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
 import { decodeClusterRecord } from '../../../../../src/core/ports/cluster-record.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
@@ -107,7 +106,7 @@ describe('formation', () => {
 
   test('proposes no second record while writing one, so that two clusters cannot form (G14)', async () => {
     let hold = true;
-    const written = deferred<void>();
+    const written = Promise.withResolvers<void>();
     const cluster = await MemoryCluster.start({
       log: () => ({ beforeDurable: () => (hold ? written.promise : Promise.resolve()) }),
     });

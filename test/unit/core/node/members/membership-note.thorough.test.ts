@@ -1,7 +1,6 @@
 // A new member does not act as one until its data directory records the membership. Until then, the
 // directory may lose everything and start over under the same incarnation (G14).
 import { expect, test } from 'vitest';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { nodeId } from '../../../../../src/shared/lib/ids.ts';
 import type { PeerFrame } from '../../../../../src/core/ports/peer-protocol.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
@@ -35,7 +34,7 @@ test.for([
 ] as const)(
   'a node %s acknowledges no membership while its identity cannot be written, and gets no vote (G14)',
   async ([, retention]) => {
-    const identity = deferred<void>();
+    const identity = Promise.withResolvers<void>();
     const { cluster, leader } = await electedCluster({
       retention,
       identity: async (id) => {
@@ -85,7 +84,7 @@ test('a node that cannot write its identity exits with code 10', async () => {
 });
 
 test('a node that cannot write its identity on restart also exits with code 10, without blaming its log', async () => {
-  const writes = [deferred<void>().promise, Promise.reject(new Error('EIO'))];
+  const writes = [Promise.withResolvers<void>().promise, Promise.reject(new Error('EIO'))];
   for (const write of writes) write.catch(() => undefined);
   const cluster = await MemoryCluster.elected({
     identity: async (id) => {
@@ -99,8 +98,8 @@ test('a node that cannot write its identity on restart also exits with code 10, 
 });
 
 test('a node that crashed before recording its membership records it on restart, before sending anything (G14)', async () => {
-  const never = deferred<void>();
-  const second = deferred<void>();
+  const never = Promise.withResolvers<void>();
+  const second = Promise.withResolvers<void>();
   const writes: Promise<void>[] = [never.promise, second.promise];
   const { cluster, leader } = await electedCluster({
     identity: async (id) => {

@@ -1,6 +1,5 @@
 // The state on disk follows the log on disk and is never ahead of it.
 import { describe, expect, test } from 'vitest';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { logIndex, revision, term } from '../../../../../src/shared/lib/ids.ts';
 import { OutOfSpace } from '../../../../../src/shared/lib/errors.ts';
 import { nothingApplied } from '../../../../../src/core/node/state/applier.ts';
@@ -90,8 +89,8 @@ const shape = (batches: readonly StateBatch[]) =>
 describe('a snapshot that replaces the state on disk', () => {
   test('waits for the batch that is being written, and no older state is written after it', async () => {
     const { flusher, position, batches, apply, holdWrites, advance } = harness();
-    const write = deferred<void>();
-    const install = deferred<void>();
+    const write = Promise.withResolvers<void>();
+    const install = Promise.withResolvers<void>();
     holdWrites(write.promise);
     apply('a');
     position.persisted = 10;
@@ -150,7 +149,7 @@ describe('a snapshot that replaces the state on disk', () => {
 
   test('is awaited by a flush', async () => {
     const { flusher } = harness();
-    const install = deferred<void>();
+    const install = Promise.withResolvers<void>();
     const trace: string[] = [];
     void flusher.replace(logIndex(9), () => install.promise).then(() => trace.push('installed'));
     void flusher.flush().then(() => trace.push('flushed'));
@@ -180,7 +179,7 @@ describe('the state flusher', () => {
   test('combines all changes since the last batch, and writes one batch at a time', async () => {
     const { position, batches, apply, advance, holdWrites } = harness();
     position.persisted = 100;
-    const slow = deferred<void>();
+    const slow = Promise.withResolvers<void>();
     apply('a');
     holdWrites(slow.promise);
     await advance(10);
@@ -225,7 +224,7 @@ describe('the state flusher', () => {
   test('stops after a failure, which it reports once', async () => {
     const { position, failures, batches, apply, advance, holdWrites } = harness();
     position.persisted = 100;
-    const disk = deferred<void>();
+    const disk = Promise.withResolvers<void>();
     holdWrites(disk.promise);
     apply('a');
     await advance(50);

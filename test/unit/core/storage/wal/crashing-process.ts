@@ -1,7 +1,6 @@
 // Simulates a process that writes a log to an in-memory disk and crashes at a chosen disk
 // operation. In-flight operations and unsynced data may or may not survive.
 import { expect } from 'vitest';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { logIndex } from '../../../../../src/shared/lib/ids.ts';
 import type { Random } from '../../../../../src/shared/lib/random.ts';
 import type { LogStore } from '../../../../../src/core/ports/ports.ts';
@@ -95,7 +94,7 @@ const configText = ({ index, payload }: Configuration): string => `${index}=${he
 function attach(disk: MemoryDisk, random: Random, after: number): Operations {
   const inFlight: DiskCall[] = [];
   const resolvers = new Map<DiskCall, () => void>();
-  const crashed = deferred<undefined>();
+  const crashed = Promise.withResolvers<undefined>();
   let count = 0;
   let pumping: Promise<void> | undefined;
   const pump = async (): Promise<void> => {

@@ -1,7 +1,6 @@
 // Segment freeing and recycling after compaction: when segments are freed, that in-flight reads
 // complete, and that old data in a recycled segment is never accepted as new.
 import { describe, expect, test } from 'vitest';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { logIndex } from '../../../../../src/shared/lib/ids.ts';
 import { DamagedLogError, DiskError } from '../../../../../src/core/storage/errors.ts';
 import { LogModel, payload, type BatchPlan } from '../../../../support/log-batches.ts';
@@ -90,8 +89,8 @@ describe('freeing segments', () => {
 
   test('frees nothing until the compaction point is durable', async () => {
     const { disk, model, wal } = await filled(4);
-    const entered = deferred<void>();
-    const gate = deferred<void>();
+    const entered = Promise.withResolvers<void>();
+    const gate = Promise.withResolvers<void>();
     disk.fault = async ({ action }) => {
       if (action !== 'write') return;
       entered.resolve();
@@ -203,7 +202,7 @@ describe('freeing segments', () => {
 describe('a read in flight during compaction', () => {
   test('returns its entries, and its segments are kept until it finishes', async () => {
     const { disk, model, wal } = await filled(4);
-    const gate = deferred<void>();
+    const gate = Promise.withResolvers<void>();
     disk.fault = ({ action }) => (action === 'open' ? gate.promise : undefined);
     const reading = wal.read(logIndex(1), logIndex(8), 1 << 20);
     const expected = model.range(1, 8).map(({ payload: bytes }) => Buffer.from(bytes));
@@ -220,7 +219,7 @@ describe('a read in flight during compaction', () => {
 
   test('does not block freeing if it fails', async () => {
     const { disk, model, wal } = await filled(3);
-    const gate = deferred<void>();
+    const gate = Promise.withResolvers<void>();
     disk.fault = async ({ action }) => {
       if (action !== 'read') return;
       await gate.promise;

@@ -2,7 +2,6 @@
 // permanent.
 import { describe, expect, test } from 'vitest';
 import { InvariantError } from '../../../../../src/shared/lib/assert.ts';
-import { deferred } from '../../../../../src/shared/lib/deferred.ts';
 import { DiskError } from '../../../../../src/core/storage/errors.ts';
 import { LogModel, payload } from '../../../../support/log-batches.ts';
 import { MemoryDisk, type DiskCall } from '../../../../support/memory-disk.ts';
@@ -31,8 +30,8 @@ describe('group commit', () => {
 
   test('appends during a write form the next write, and are acknowledged only after it', async () => {
     const { disk, model, wal } = await openEmpty({ segmentBytes: 65_536 });
-    const entered = deferred<void>();
-    const gate = deferred<void>();
+    const entered = Promise.withResolvers<void>();
+    const gate = Promise.withResolvers<void>();
     disk.fault = (call) => {
       if (call.action !== 'write') return;
       entered.resolve();

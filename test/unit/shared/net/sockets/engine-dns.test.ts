@@ -56,7 +56,6 @@ test.for<[string, Zone, Reply, string, string?]>([
   await expect.poll(() => lookUp(ID, address), { timeout: 20_000 }).toBe(expected);
 });
 
-// Node 22.12 caches answers: test/e2e/package/node-versions/run.sh 22.12
 test.for([1, 20])('no answer is cached, with %i overlapping clients', async (clients) => {
   const zone: Record<string, string> = { ...IN_USE, [ID]: ADDRESS };
   const lookUp = createEngineDns(await startServer(zone, NXDOMAIN));
