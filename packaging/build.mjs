@@ -3,6 +3,7 @@
 import { execSync } from 'node:child_process';
 import { chmodSync, existsSync, rmSync } from 'node:fs';
 
+const MIN_NODE = 26;
 const LAUNCHER = 'dist/cli/rollcall.cjs';
 const GENERATED = 'src/shared/schema/gen';
 /** Inputs of every step. The lock file stands for node_modules. */
@@ -75,6 +76,13 @@ async function buildTools() {
 }
 
 const [script] = process.argv.slice(2);
+// npm only warns about `engines`, and not at all for `npm start` or `npm test`.
+if (Number.parseInt(process.versions.node, 10) < MIN_NODE) {
+  process.stderr.write(
+    `Rollcall needs Node ${MIN_NODE} or newer, but ${process.execPath} is ${process.version}: upgrade Node\n`,
+  );
+  process.exit(2);
+}
 if (script === 'prepack') {
   // `prepare` follows, and builds from scratch.
   rmSync('dist', { recursive: true, force: true });
