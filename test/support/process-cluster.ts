@@ -25,6 +25,8 @@ export interface ProcessClusterOptions {
   readonly directory?: string;
   /** The program to run, such as the build of another commit. Default: this repository's build. */
   readonly main?: string;
+  /** The Node.js executable. Default: that of this process. */
+  readonly execPath?: string | undefined;
   /** Flags for Node.js. The default enables source maps, which use some memory. */
   readonly nodeFlags?: readonly string[];
   /** Further flags for every server. */
@@ -153,8 +155,9 @@ export function serverCommand(
   { id, clientAddress, peerAddress, dataDir }: Omit<NodeAddresses, 'logFile'>,
   main = join(repositoryRoot(), 'dist', 'cli', 'main.js'),
   nodeFlags: readonly string[] = ['--enable-source-maps'],
+  execPath = process.execPath,
 ): readonly string[] {
-  const program = [process.execPath, ...nodeFlags, main, 'server'];
+  const program = [execPath, ...nodeFlags, main, 'server'];
   const listeners = ['--listen-client', clientAddress, '--listen-peer', peerAddress];
   return [...program, '--node-id', id, '--data-dir', dataDir, ...listeners];
 }
@@ -192,7 +195,7 @@ export class ProcessCluster {
     const members = ids
       .map((id, position) => `${id}=${relays.get(id)?.address ?? address(count + position)}`)
       .join(',');
-    const { main, nodeFlags, flags = [], environment = {}, certificates } = options;
+    const { main, nodeFlags, execPath, flags = [], environment = {}, certificates } = options;
     const nodes = ids.map((id, position) => {
       const addresses = {
         id,
@@ -207,7 +210,7 @@ export class ProcessCluster {
       const relay = relays.get(id);
       const advertised = relay === undefined ? [] : ['--advertise-peer', relay.address];
       const args = ['--initial-members', members, ...advertised, ...tls, ...flags, ...own];
-      const server = [...serverCommand(addresses, main, nodeFlags), ...args];
+      const server = [...serverCommand(addresses, main, nodeFlags, execPath), ...args];
       const command = [...wrap, ...server];
       return new ProcessNode(addresses, { command, wrapped: wrap.length > 0, environment });
     });

@@ -9,10 +9,12 @@ import { repositoryRoot } from '../../support/repository-root.ts';
 import { installCallers } from '../faults/chaos/traffic/incidents/installation.ts';
 import { installClientTools } from '../interop/clients/installation.ts';
 import { installApplications } from '../interop/spring/application.ts';
+import { installOlderNode } from '../operations/upgrade/older-node.ts';
 
 const INSTALLERS: Readonly<Record<string, () => unknown>> = {
   traffic: () => installCallers(join(repositoryRoot(), 'dist/cli/main.js')),
   readme: installGrpcurl,
+  upgrade: installOlderNode,
   clients: installClientTools,
   spring: installApplications,
   'consul-clients': installConsul,

@@ -12,11 +12,11 @@ export const timeoutMs = 240_000;
 
 /** The same node, with its name, addresses and data, running another build. */
 function asBuild(cluster: ProcessCluster, node: ProcessNode, build: Build): ProcessNode {
-  const { main, held, flagsOf } = build;
+  const { main, execPath, held, flagsOf } = build;
   const members = cluster.nodes.map(({ id, peerAddress }) => `${id}=${peerAddress}`).join(',');
   const flags = ['--initial-members', members, ...(flagsOf?.(node.id) ?? [])];
   return new ProcessNode(node, {
-    command: [...serverCommand(node, main), ...flags],
+    command: [...serverCommand(node, main, undefined, execPath), ...flags],
     // Builds that lack this setting log a warning.
     environment: held === true ? { ROLLCALL_HOLD_COMMAND_LEVEL: 'true' } : {},
   });
@@ -55,6 +55,8 @@ export async function switchNode(cluster: ProcessCluster, id: string, build: Bui
 export interface Build {
   readonly name: string;
   readonly main: string;
+  /** The Node.js executable. Default: that of this process. */
+  readonly execPath?: string | undefined;
   /** Whether the nodes hold the command level. */
   readonly held?: boolean;
   /** Further flags of a node. */
@@ -77,6 +79,7 @@ export async function rollUpgrade(plan: UpgradePlan): Promise<string> {
   const { from, builds, order, seed, certificates } = plan;
   await using cluster = await ProcessCluster.start({
     main: from.main,
+    execPath: from.execPath,
     startWithinMs: timeoutMs,
     ...(certificates && { certificates }),
   });
@@ -108,7 +111,11 @@ export async function levelOf(node: ProcessNode): Promise<number> {
  * same data again.
  */
 export async function raiseLevel(from: Build, to: Build): Promise<string> {
-  await using cluster = await ProcessCluster.start({ main: from.main, startWithinMs: timeoutMs });
+  await using cluster = await ProcessCluster.start({
+    main: from.main,
+    execPath: from.execPath,
+    startWithinMs: timeoutMs,
+  });
   const ids = cluster.nodes.map(({ id }) => id);
   const last = ids.at(-1) ?? '';
   const isAt = async (level: number): Promise<boolean> => {

@@ -12,6 +12,7 @@ import { handOverAcrossVersions, takeOverOnEarlierNodes } from './active-instanc
 import { saveWithEarlier } from './backups.ts';
 import { Builds } from './builds.ts';
 import { enableDefinitions, keepZonePreference } from './definitions.ts';
+import { installOlderNode, reportsOlderNode } from './older-node.ts';
 import { rejectsCompacted } from './refusal.ts';
 import { type Build, raiseLevel, rollUpgrade } from './roll.ts';
 
@@ -26,11 +27,19 @@ interface Earlier {
   readonly hasSdk?: true;
   /** Its highest command level, if that may also be this version's. */
   readonly level?: number;
+  /** Installs the Node that it runs on. Default: that of this process. */
+  readonly installNode?: () => string;
 }
 
 /** Newest first. */
 const earlierBuilds: readonly Earlier[] = [
-  { commit: 'e60c0173', what: 'release 0.7.0', canRollBack: true, level: 22 },
+  {
+    commit: 'e60c0173',
+    what: 'release 0.7.0 on Node 24',
+    canRollBack: true,
+    level: 22,
+    installNode: installOlderNode,
+  },
   { commit: '6e9394ed', what: 'release 0.6.0', canRollBack: true, level: 21 },
   { commit: 'e4e68b3', what: 'release 0.5.0', canRollBack: true, level: 20 },
   { commit: 'c66c229', what: 'release 0.4.0', canRollBack: true, level: 19 },
@@ -88,9 +97,13 @@ const current: Build = {
 };
 
 for (const [age, entry] of earlierBuilds.entries()) {
-  const { commit, what, canRollBack, secure, hasSdk, level } = entry;
+  const { commit, what, canRollBack, secure, hasSdk, level, installNode } = entry;
   const named = (name: string): string => `${commit} (${what}): ${name}`;
-  const build = (): Build => ({ name: commit, main: earlier.mainOf(commit) });
+  const build = (): Build => ({
+    name: commit,
+    main: earlier.mainOf(commit),
+    execPath: installNode?.(),
+  });
   for (const [at, order] of ordersOf(TEST_SEED + age).entries()) {
     const roll = (): Promise<string> => {
       const [from, seed] = [build(), TEST_SEED + at * 1000];
@@ -113,6 +126,8 @@ for (const [age, entry] of earlierBuilds.entries()) {
   if (hasSdk)
     scenario(named('service definitions'), () => enableDefinitions(build(), current), FULL);
 }
+
+scenario('on an older Node, the commands name the required version', reportsOlderNode);
 
 scenario(
   '6e9394ed (release 0.6.0): handovers between candidates of both versions',
