@@ -59,7 +59,7 @@ services:
       context: .
       dockerfile: cluster/Dockerfile
       args:
-        BASE: ${ROLLCALL_BASE_IMAGE:-node:24-bookworm-slim}
+        BASE: ${ROLLCALL_BASE_IMAGE:-node:26-bookworm-slim}
     hostname: n1
     command: ["server", "--config", "/etc/rollcall/n1.yaml"]
     environment: {ROLLCALL_ENDPOINTS: "127.0.0.1:7400"}

@@ -120,9 +120,6 @@ apt_install() {
     'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@"' sh "$@"
 }
 
-# python_venv: installs Python with its venv module, which Debian packages separately.
-python_venv() { python3 -c 'import ensurepip, venv' 2>/dev/null || apt_install python3-venv; }
-
 # conda PROGRAM VERSION [PACKAGE]: installs the program from conda-forge, and puts it on the PATH.
 conda() {
   local prefix=$PWD/.tmp/$1-$2
@@ -141,8 +138,11 @@ has_docker() {
   return 1
 }
 
-install_packages() { step 8 npm ci --no-audit --no-fund && step 5 npm run --silent build:tools; }
-stage_setup() { install_packages; }
+stage_setup() {
+  step 1 .ci/check-toolchains &&
+    step 8 npm ci --no-audit --no-fund &&
+    step 5 npm run --silent build:tools
+}
 
 install_tools() {
   for stage; do

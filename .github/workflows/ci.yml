@@ -22,12 +22,9 @@ jobs:
         with:
           # The upgrade stage builds earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 24
-      - uses: mamba-org/setup-micromamba@v3
+      - uses: ./.github/actions/toolchains
       # Fault injection needs root.
-      - run: sudo env "PATH=$PATH" CI=true .ci/run ${{ matrix.stage }}
+      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" CI=true .ci/run ${{ matrix.stage }}
 
   macos:
     runs-on: macos-15
@@ -36,7 +33,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version-file: .nvmrc
       - run: npm ci
       - run: npm test
       - run: npm run chaos -- --faults killLeader --kills 2

@@ -26,9 +26,6 @@ jobs:
         with:
           # Some shards build earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 24
-      - uses: mamba-org/setup-micromamba@v3
+      - uses: ./.github/actions/toolchains
       # Fault injection needs root. The log ends with the line for .ci/shard-results.tsv.
-      - run: sudo env "PATH=$PATH" CI=true .ci/extended ${{ matrix.stage }}
+      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" CI=true .ci/extended ${{ matrix.stage }}

@@ -23,14 +23,11 @@ jobs:
           - {arch: arm64, runner: ubuntu-24.04-arm, parts: linux image, files: '*-arm64.*'}
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 24
-      - uses: mamba-org/setup-micromamba@v3
+      - uses: ./.github/actions/toolchains
       - name: Check that the tag is the version
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
       - run: npm ci && npm run release ${{ matrix.parts }}
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.arch }}
           path: build/release/${{ matrix.files }}
@@ -44,17 +41,14 @@ jobs:
     permissions:
       contents: write # the tag's release
       packages: write # ghcr.io
-      id-token: write # npm's trusted publishing, which needs npm 11.5.1 or newer
+      id-token: write # npm's trusted publishing
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 24
-      - uses: mamba-org/setup-micromamba@v3
+      - uses: ./.github/actions/toolchains
       - run: npm ci --ignore-scripts
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           path: build/release
           merge-multiple: true

@@ -114,3 +114,18 @@ test('SIGTERM ends the steps of the lanes', () => {
   expect(stdout).not.toMatch(/^survived/m);
   expect(status).toBe(130);
 });
+
+test.for([
+  ['go1.27', 'Go 1.27\n'],
+  ['go1.100.1', 'Go 1.100.1\n'],
+  ['go1.9.7', "Go 1.27 or newer is required, but 'go version' reports 1.9.7"],
+  ['unknown', "Go 1.27 or newer is required, but 'go version' reports none"],
+] as const)('the check of the toolchains compares %s with the minimum', ([version, message]) => {
+  const script = `for name in node python3 javac mvn; do eval "$name() { false; }"; done
+    go() { echo 'go version ${version} linux/amd64'; }
+    source .ci/check-toolchains 2>&1`;
+  const options = { cwd: repositoryRoot(), encoding: 'utf8' } as const;
+  const { status, stdout } = spawnSync('bash', ['-c', script], options);
+  expect(stdout).toContain(message);
+  expect(status).toBe(1);
+});

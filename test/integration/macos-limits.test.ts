@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { tempDir } from '../support/disposable.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
-const SCRIPT = join(repositoryRoot(), 'test/e2e/package/node-versions/macos-limits.sh');
+const SCRIPT = join(repositoryRoot(), '.ci/macos-limits');
 const PROBE = `process.exitCode = 7;
   console.log('proc', fs.existsSync('/proc/self/stat'));
   console.log('flock', child_process.spawnSync('flock').error?.code);

@@ -88,10 +88,10 @@ test.each([
 });
 
 test('a Node past its end of life causes a warning', () => {
-  const now = new Date('2026-12-01');
-  expect(unmaintainedNode('20.20.2', now)).toContain('Node 20.20.2');
-  for (const version of ['22.12.0', '99.0.0'])
-    expect(unmaintainedNode(version, now)).toBeUndefined();
+  const [before, after] = [new Date('2029-04-29'), new Date('2029-05-01')];
+  expect(unmaintainedNode('26.15.1', after)).toContain('Node 26.15.1');
+  expect(unmaintainedNode('26.15.1', before)).toBeUndefined();
+  expect(unmaintainedNode('99.0.0', after)).toBeUndefined();
 });
 
 test.each([

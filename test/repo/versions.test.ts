@@ -1,4 +1,4 @@
-// Every release artifact has the version of package.json.
+// Every release artifact has the version of package.json, and requires the same Node.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -27,4 +27,15 @@ test('the lock file, the chart and the clients have the version of the server', 
     expect(/\d+\.\d+\.\d+[\w-]*(?=<\/version>|`)/.exec(read(path))?.[0], path).toBe(
       version.replace('-dev', '-SNAPSHOT'),
     );
+});
+
+test.for([
+  ['src/programs/cli/rollcall.cts', /MIN_NODE = (\d+)/],
+  ['packaging/build.mjs', /MIN_NODE = (\d+)/],
+  ['.ci/check-toolchains', /require Node (\d+)/],
+  ['cluster/Dockerfile', /BASE=node:(\d+)/],
+  ['docker-compose.cluster.yml', /BASE_IMAGE:-node:(\d+)/],
+  ['README.md', /Node (\d+) or newer/],
+] as const)('%s has the Node version of .nvmrc', ([path, pattern]) => {
+  expect(pattern.exec(read(path))?.[1]).toBe(read('.nvmrc').trim());
 });

@@ -1,5 +1,5 @@
 // Whether all of 127.0.0.0/8 can be bound, as on Linux but not on macOS. It is probed, so that the
-// tests also run under test/e2e/package/node-versions/macos-limits.sh.
+// tests also run under .ci/macos-limits.
 import { createServer } from 'node:net';
 
 export const hasLoopbackRange = await new Promise<boolean>((resolve) => {

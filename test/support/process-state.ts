@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 
-/** False on macOS, and under test/e2e/package/node-versions/macos-limits.sh. */
+/** False on macOS, and under .ci/macos-limits. */
 export const hasProc = existsSync('/proc/self/stat');
 
 /** One letter: T is stopped, Z a zombie. undefined: there is no such process. */

@@ -21,7 +21,7 @@ const mebibytes = (bytes: number): number => Math.round(bytes / 1024 / 1024);
 export async function buildImage({ cluster, print, metrics }: Trial): Promise<void> {
   const beganMs = performance.now();
   await cluster.run(containerCommands('build'));
-  const base = process.env['ROLLCALL_BASE_IMAGE'] ?? 'node:24-bookworm-slim';
+  const base = process.env['ROLLCALL_BASE_IMAGE'] ?? 'node:26-bookworm-slim';
   const size = async (image: string): Promise<number> =>
     mebibytes(Number(await cluster.docker('image', 'inspect', '-f', '{{.Size}}', image)));
   const [total, baseSize] = [await size(images.local), await size(base)];
