@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
+/** The version behind the figures of docs/reference/benchmarks.md. It also selects grpc-go. */
 export const ETCD_VERSION = '3.7.1';
 
 export interface GoProgram {

@@ -137,7 +137,7 @@ func (a *attempt) hasAlternative() bool {
 }
 
 func (a *attempt) outcomeOf(ctx context.Context, err error) outcome {
-	var op *net.OpError
+	op, isOp := errors.AsType[*net.OpError](err)
 	switch {
 	case err == nil:
 		return succeeded
@@ -145,7 +145,7 @@ func (a *attempt) outcomeOf(ctx context.Context, err error) outcome {
 		return failed
 	case ctx.Err() == context.Canceled:
 		return cancelled
-	case ctx.Err() == nil && errors.As(err, &op) && op.Op == "dial":
+	case ctx.Err() == nil && isOp && op.Op == "dial":
 		// A failure to reach something else is not a reason to retry.
 		if to, ok := op.Addr.(*net.TCPAddr); !ok || to.Port == a.instance.Port {
 			return unreachable

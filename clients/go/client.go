@@ -37,7 +37,7 @@ type Client struct {
 	cache       *cache
 	watchCtx    context.Context
 	stopWatch   context.CancelFunc
-	watches     sync.WaitGroup
+	watches     sync.WaitGroup // The goroutines that Close waits for.
 	close       func() error
 
 	mu            sync.Mutex
@@ -68,18 +68,9 @@ func New(config Config) (*Client, error) {
 	c.close = sync.OnceValue(c.shutdown)
 	if config.CacheFile != "" {
 		c.cache = &cache{path: config.CacheFile, log: c.log, wake: make(chan struct{}, 1), pending: map[string]*view{}}
-		c.spawn(func() { c.cache.run(c.watchCtx) })
+		c.watches.Go(func() { c.cache.run(c.watchCtx) })
 	}
 	return c, nil
-}
-
-// spawn starts a goroutine that Close waits for.
-func (c *Client) spawn(run func()) {
-	c.watches.Add(1)
-	go func() {
-		defer c.watches.Done()
-		run()
-	}()
 }
 
 // Close deregisters and drains the remaining instances, for at most 15 s, and ends all watches.

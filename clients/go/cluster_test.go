@@ -48,15 +48,13 @@ func underLoad(t *testing.T, request func() error, change func()) {
 	var isOver atomic.Bool
 	var callers sync.WaitGroup
 	for range 4 {
-		callers.Add(1)
-		go func() {
-			defer callers.Done()
+		callers.Go(func() {
 			for ; !isOver.Load(); sent.Add(1) {
 				if err := request(); err != nil && failures.Add(1) == 1 {
 					t.Error(err)
 				}
 			}
-		}()
+		})
 	}
 	defer func() {
 		isOver.Store(true)

@@ -93,8 +93,8 @@ func httpOutcomes(transport http.RoundTripper) map[string]string {
 	outcomes["cancellation"] = textOf(response, nil)
 	web.Timeout = 50 * time.Millisecond
 	_, err := web.Get("https://pay/hang")
-	var timeout net.Error
-	outcomes["timeout"] = fmt.Sprint(errors.As(err, &timeout) && timeout.Timeout())
+	timeout, isNetError := errors.AsType[net.Error](err)
+	outcomes["timeout"] = fmt.Sprint(isNetError && timeout.Timeout())
 	return outcomes
 }
 

@@ -57,7 +57,7 @@ func (c *Client) Watch(query Query) *Service {
 			Tags: slices.Clone(query.Tags), Metadata: maps.Clone(query.Metadata),
 		}}
 		if c.watchCtx.Err() == nil {
-			c.spawn(w.run)
+			c.watches.Go(w.run)
 		}
 	}
 	v.users++

@@ -11,7 +11,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -127,9 +126,6 @@ func TestTruncatedResponsesEjectTheInstance(t *testing.T) {
 }
 
 func TestReverseProxyForwardsHalfClose(t *testing.T) {
-	if runtime.Version() < "go1.25" {
-		t.Skip("net/http forwards a half-close from Go 1.25")
-	}
 	const upgrade = "Connection: Upgrade\r\nUpgrade: echo\r\n\r\n"
 	registry := rollcalltest.New(t)
 	registry.Serve("pay", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

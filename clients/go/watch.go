@@ -241,7 +241,7 @@ func (w *watch) open(c *conn) *stream {
 	}
 	ctx, cancel := context.WithCancel(v.ctx)
 	next := &stream{conn: c, cancel: cancel, messages: make(chan *wire.WatchResponse)}
-	w.client.spawn(func() {
+	w.client.watches.Go(func() {
 		defer c.release()
 		defer cancel()
 		defer close(next.messages)

@@ -1,5 +1,5 @@
 module caller
 
-go 1.26.0
+go 1.27
 
-require google.golang.org/grpc v1.85.0
+require google.golang.org/grpc v1.86.0

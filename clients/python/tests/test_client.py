@@ -82,7 +82,7 @@ class ClientTest(unittest.TestCase):
                 self.assertEqual(sum("watch" in one.name for one in threading.enumerate()), 1)
 
     def test_grpcio_is_installed_with_the_client_but_not_needed(self) -> None:
-        self.assertIn("grpcio>=1.49.1", requires("rollcall-client") or [])
+        self.assertIn("grpcio>=1.86.1", requires("rollcall-client") or [])
         program = (
             "import sys; sys.modules['grpc'] = None\n"
             "from rollcall_client._status import StatusCode\n"

@@ -59,8 +59,9 @@ class DifferentialTest(ServerTest):
                     self.assertEqual(await anext(chunks), b"first")
                     with self.assertRaises(httpx.PoolTimeout):
                         await web.get(origin, timeout=httpx.Timeout(60, pool=0.01))
-                    with self.assertRaises(asyncio.TimeoutError):
-                        await asyncio.wait_for(anext(chunks), 0.01)
+                    with self.assertRaises(TimeoutError):
+                        async with asyncio.timeout(0.01):
+                            await anext(chunks)
                 self.assertEqual((await web.get(origin, timeout=60)).status_code, 200)
 
         self.provide(self.serve())

@@ -84,7 +84,7 @@ class RulesTest(unittest.TestCase):
         with FakeClient() as client:
             for seconds in (-1, 10_000, float("nan"), "10s"):
                 with self.assertRaisesRegex((ValueError, TypeError), "restart_timeout: .*seconds"):
-                    client.register("payment", 1, restart_timeout=seconds)  # type: ignore[arg-type]
+                    client.register("payment", 1, restart_timeout=seconds)
 
     def test_wait_healthy_waits_for_checks_but_not_for_an_operator(self) -> None:
         with FakeClient() as client, ThreadPoolExecutor() as pool:

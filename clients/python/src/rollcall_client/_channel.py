@@ -3,8 +3,6 @@
 The channel has no thread: one of the callers that wait for a message reads for all of them.
 """
 
-from __future__ import annotations
-
 import os
 import selectors
 import socket
@@ -16,7 +14,6 @@ import weakref
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import TypeVar
 from urllib.parse import unquote
 
 from google.protobuf.message import DecodeError, Message
@@ -52,8 +49,7 @@ _RESET_CODES: dict[int, StatusCode] = {
     ErrorCodes.INADEQUATE_SECURITY: StatusCode.PERMISSION_DENIED,
 }
 
-Response = TypeVar("Response", bound=Message)
-Metadata = Sequence[tuple[str, str]]
+type Metadata = Sequence[tuple[str, str]]
 
 _channels: weakref.WeakSet[Channel] = weakref.WeakSet()
 
@@ -128,7 +124,7 @@ class Channel:
                 self._read()
             return not (self._failure or self._is_closing)
 
-    def unary(
+    def unary[Response: Message](
         self, method: str, request: Message, kind: type[Response], timeout: float, meta: Metadata
     ) -> Response:
         limit = ("grpc-timeout", f"{max(1, round(timeout * 1000))}m")
@@ -170,7 +166,9 @@ class Channel:
             if self._unsent:
                 self._wake()
 
-    def receive(self, call: Call, kind: type[Response], timeout: float) -> Response | None:
+    def receive[Response: Message](
+        self, call: Call, kind: type[Response], timeout: float
+    ) -> Response | None:
         """Returns None after the timeout or ``interrupt``. Raises once the call has ended."""
         deadline = time.monotonic() + timeout
         self._wait(lambda: bool(call.messages or call.end or call.interrupted), deadline)
@@ -277,7 +275,7 @@ class Channel:
     def _handle_goaway(self, payload: bytes) -> None:
         """Accepted calls continue. h2 must not see this frame, or it rejects all that follow."""
         self._is_closing = True
-        last_accepted = int.from_bytes(payload[:4], "big") & 0x7FFFFFFF
+        last_accepted = int.from_bytes(payload[:4]) & 0x7FFFFFFF
         for stream_id in [one for one in self._calls if one > last_accepted]:
             self._calls.pop(stream_id).end = connect_error(self.address, _CLOSING)
         if payload[4:8] != bytes(4):  # The error code.
@@ -325,7 +323,7 @@ class Channel:
 
 
 def _take_frame(received: bytearray) -> bytes | None:
-    end = _FRAME_HEADER_BYTES + int.from_bytes(received[:3], "big")
+    end = _FRAME_HEADER_BYTES + int.from_bytes(received[:3])
     if len(received) < end:
         return None
     frame = bytes(received[:end])

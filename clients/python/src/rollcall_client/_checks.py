@@ -105,7 +105,7 @@ _MESSAGES = {
 }
 
 
-def parse_check_status(name: str, status: CheckStatus) -> "wire.CheckStatus":
+def parse_check_status(name: str, status: CheckStatus) -> wire.CheckStatus:
     if status not in _STATUSES:
         raise ValueError(f"{name}: invalid value {status!r}: use passing, warning or critical")
     return _STATUSES[status]

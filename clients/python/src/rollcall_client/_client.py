@@ -1,14 +1,12 @@
 """The entry point of the library."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import signal
 import socket
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Literal
+from typing import Literal, Self
 
 from . import _wire_pb2 as wire
 from ._cache import CacheFile
@@ -214,13 +212,13 @@ class Client:
     async def aclose(self, timeout: float = DRAIN_TIMEOUT) -> None:
         await asyncio.to_thread(self.close, timeout)
 
-    def __enter__(self) -> Client:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    async def __aenter__(self) -> Client:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *_: object) -> None:

@@ -10,9 +10,7 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, TypeVar
-
-Built = TypeVar("Built")
+from typing import Any
 
 _DEV_ENDPOINTS = "127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420"
 _ENDPOINT = re.compile(r"(?:\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})", re.ASCII)
@@ -35,7 +33,7 @@ _EXPECTED = {
 rng = random.SystemRandom()
 
 
-def build(kind: Callable[..., Built], prefix: str = "", /, **fields: Any) -> Built:
+def build[Built](kind: Callable[..., Built], prefix: str = "", /, **fields: Any) -> Built:
     """Creates a message. Unlike protobuf, it names the argument that has an invalid value."""
     for name, value in fields.items():
         try:

@@ -59,7 +59,7 @@ class Endpoints:
         try:
             host, port = split_address(endpoint)
             ips = list({str(address[0]) for *_, address in socket.getaddrinfo(host, port)})
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return [None]
         self.addresses = max(self.addresses, len(ips))
         return [join_address(ip, port) for ip in rng.sample(ips, len(ips))]

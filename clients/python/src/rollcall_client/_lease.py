@@ -102,7 +102,7 @@ class Lease:
         log.warning("registered %s again, because the registry had lost it", self.id)
 
     def set_status(
-        self, status: "wire.Status", lifecycle: "wire.Instance.Lifecycle", deadline: float
+        self, status: wire.Status, lifecycle: wire.Instance.Lifecycle, deadline: float
     ) -> bool:
         """Returns False if the instance must be registered first, or has been fenced."""
         with self._lock:

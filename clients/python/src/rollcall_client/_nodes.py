@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from google.protobuf.message import Message
 
 from . import _wire_pb2 as wire
-from ._channel import Channel, Metadata, Response
+from ._channel import Channel, Metadata
 from ._client_name import client_header
 from ._config import TLS, Token, load_tls, rng
 from ._endpoints import Endpoints
@@ -130,7 +130,7 @@ class Nodes:
     def close(self) -> None:
         self.fail_over(self._current)
 
-    def call(
+    def call[Response: Message](
         self,
         method: str,
         request: Message,
@@ -191,7 +191,7 @@ class Nodes:
                 self._current.users += 1
             return self._current
 
-    def _attempt(
+    def _attempt[Response: Message](
         self, method: str, request: Message, kind: type[Response], timeout: float
     ) -> Response:
         began = time.monotonic()

@@ -4,12 +4,9 @@ import os
 import sys
 import threading
 from collections.abc import Callable
-from typing import Generic, TypeVar
-
-Value = TypeVar("Value")
 
 
-class PerProcess(Generic[Value]):
+class PerProcess[Value]:
     """Creates its value on first use in each process.
 
     A fork hook would not do: uWSGI runs none by default, and gunicorn's gevent worker replaces the

@@ -1,13 +1,11 @@
 """The application's handle on a registration, and the thread that renews it."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Literal
+from typing import Literal, Self
 
 from . import _wire_pb2 as wire
 from ._checks import CheckStatus
@@ -181,7 +179,7 @@ class Registration:
     async def aderegister(self, timeout: float = DRAIN_TIMEOUT) -> bool:
         return await asyncio.to_thread(self.deregister, timeout)
 
-    def __enter__(self) -> Registration:
+    def __enter__(self) -> Self:
         try:
             self.ready(_OUTAGE_TIMEOUT)
         except BaseException:
@@ -192,7 +190,7 @@ class Registration:
     def __exit__(self, *_: object) -> None:
         self.deregister()
 
-    async def __aenter__(self) -> Registration:
+    async def __aenter__(self) -> Self:
         try:
             await self.aready(_OUTAGE_TIMEOUT)
         except BaseException:
@@ -283,7 +281,7 @@ class Registration:
 
 
 def deregister_all(registrations: Sequence[Registration], timeout: float) -> bool:
-    """Overlaps the drains without new threads, which cannot be started at interpreter exit."""
+    """Overlaps the drains without a thread for each."""
     began = time.monotonic()
     for registration in registrations:
         registration._end(ClosedError("the instance was deregistered"))

@@ -1,7 +1,5 @@
 """The connection, watches and registrations that a client has in one process."""
 
-from __future__ import annotations
-
 import hashlib
 import threading
 import time

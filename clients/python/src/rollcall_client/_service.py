@@ -1,7 +1,5 @@
 """Service discovery and load balancing."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Callable, Collection, Iterator

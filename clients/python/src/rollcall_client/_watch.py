@@ -125,8 +125,7 @@ class Watch:
             if not self._thread and not is_uwsgi_master():
                 name = f"rollcall-watch-{self._selector.services[0]}"
                 thread = background_thread(name, self._run)
-                # Python 3.12 starts no thread once the main thread has returned.
-                with suppress(RuntimeError):
+                with suppress(RuntimeError):  # The process is at its limit of threads.
                     thread.start()
                     self._thread = thread
             if self._thread:

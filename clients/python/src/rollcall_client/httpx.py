@@ -3,7 +3,7 @@
 import weakref
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple, Self
 from urllib.request import getproxies, proxy_bypass
 
 import httpx
@@ -31,8 +31,6 @@ _DEFAULT_TIMEOUTS = [{}, httpx.Timeout(5).as_dict(), httpx.Timeout(None).as_dict
 _CONNECT_ERRORS = (httpx.ConnectError, httpx.ConnectTimeout)
 _LOCAL_ERRORS = (httpx.PoolTimeout, httpx.LocalProtocolError, httpx.UnsupportedProtocol)
 
-Pool = TypeVar("Pool")
-
 
 class _PoolKey(NamedTuple):
     view: View
@@ -44,7 +42,7 @@ class _PoolKey(NamedTuple):
         return self.view.is_retired or is_replaced
 
 
-class _Routing(Generic[Pool]):
+class _Routing[Pool]:
     _create_pool: Callable[..., Pool]
 
     def __init__(self, client: Client, *services: Service, **options: Any) -> None:
@@ -159,7 +157,7 @@ class _Exchange:
         self._has_begun = False
         self.list_timeout = self._timeouts.get("connect") if self._has_own_timeout else LIST_TIMEOUT
 
-    def __enter__(self) -> "_Exchange":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:

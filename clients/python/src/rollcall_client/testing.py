@@ -10,7 +10,6 @@ from typing import Any
 from google.protobuf.message import Message
 
 from . import _wire_pb2 as wire
-from ._channel import Response
 from ._checks import reported_checks
 from ._client import Client
 from ._config import split_address
@@ -66,7 +65,9 @@ class _MemoryNodes(Nodes):
     def addresses(self, stop: threading.Event) -> list[str]:
         return []
 
-    def call(self, method: str, request: Message, response: type[Response], **_: Any) -> Response:
+    def call[Response: Message](
+        self, method: str, request: Message, response: type[Response], **_: Any
+    ) -> Response:
         return response(**self._apply(request))
 
 

@@ -44,7 +44,7 @@ describe.concurrent('checks without a cluster', () => {
       ruff check --no-cache --config pyproject.toml "$@" "${python.SERVERS}"
       ruff format --no-cache --config pyproject.toml --diff "$@" "${python.SERVERS}"
       mypy --cache-dir /dev/null "$@"`,
-      setup.python.newest,
+      setup.python,
     ));
 
   test('the generated code matches clients/wire.proto', async () => {
@@ -97,7 +97,7 @@ const THIS_RELEASE = Object.entries({
 
 // One group, because vitest finishes a group before it starts the next.
 describe.concurrent('this release', () => {
-  test('Go: go test passes with the oldest grpc-go', () => go.ownTests(setup));
+  test('Go: go test passes', () => go.ownTests(setup));
   for (const feature of Object.keys(FEATURES))
     test(`support table: ${feature}`, () => verifyRow(feature, setup));
   test('support table: has one row for each feature', () =>
@@ -119,11 +119,6 @@ describe.concurrent('this release', () => {
   javaTest('Java: unused watches end, and start again', FULL, () => java.unusedWatches(setup));
 });
 
-describe('other Go versions', FULL, () => {
-  test('go test passes with the newest grpc-go', () => go.newestGrpc(setup));
-  test('go test passes with the oldest Go', () => go.oldestGo(setup));
-});
-
 describe('release 0.3.0', FULL, () => {
   const builds = new Builds();
   afterAll(() => builds.remove());
@@ -132,10 +127,6 @@ describe('release 0.3.0', FULL, () => {
 });
 
 describe('Python servers', FULL, () => {
-  let servers: Installation;
-  beforeAll(async () => {
-    servers = await python.withServers(setup);
-  });
   for (const [name, run] of Object.entries(python.SERVER_SCENARIOS))
-    test.concurrent(name, () => run(servers));
+    test.concurrent(name, () => run(setup));
 });

@@ -9,7 +9,7 @@ import { bodyOf, SpawnedProgram } from '../../../support/spawned-program.ts';
 import { Driver } from './driver.ts';
 import { Fixture, type Scenario, type Setup } from './fixture.ts';
 import { codeBlock, PROGRAMS } from './installation.ts';
-import { protocPlugins, shell } from './toolchain.ts';
+import { installProtoc, shell } from './toolchain.ts';
 
 async function compile({ goModule }: Setup, name: string, code: string): Promise<string[]> {
   const directory = join(goModule, name);
@@ -31,7 +31,7 @@ export const guides: Scenario = async (setup) => {
   const env = { ...fixture.env, PORT: String(port) };
   const code = (page: string, text: string): string =>
     codeBlock(`guides/${page}.md`, text).replaceAll('8080', env.PORT);
-  const python = join(setup.python.newest, 'python');
+  const python = join(setup.python, 'python');
   const callers = [
     await compile(setup, 'caller', code('go', 'Transport(')),
     [python, '-c', code('python', 'watch(')],
@@ -64,17 +64,12 @@ export const stubs: Scenario = async (setup) => {
   const { goModule, python } = setup;
   const code = (text: string): string =>
     codeBlock('reference/grpc.md', text).replace('127.0.0.1:7400', fixture.first.clientAddress);
-  await shell(
-    goModule,
-    code('--go_out') + code('grpc_tools'),
-    await protocPlugins(),
-    python.newest,
-  );
+  await shell(goModule, code('--go_out') + code('grpc_tools'), ...(await installProtoc()), python);
   // The stubs must load beside the client's own messages.
   const go = code('package main').replace('import (', 'import (\n_ "rollcall.local/rollcall"');
   const programs = [
     await compile(setup, 'stubs', go),
-    [join(python.newest, 'python'), '-c', `import rollcall_client\n${code('import grpc')}`],
+    [join(python, 'python'), '-c', `import rollcall_client\n${code('import grpc')}`],
   ];
   for (const program of [...programs, ...programs]) {
     await outputOf(program, { PYTHONPATH: goModule });
@@ -87,7 +82,7 @@ export const gunicorn: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
   const [port = 0] = await freePorts(1);
   const args = codeBlock('guides/python.md', 'gunicorn').replace('rollcall ', '').trim();
-  const PATH = `${setup.python.newest}:${process.env['PATH']}`;
+  const PATH = `${setup.python}:${process.env['PATH']}`;
   using server = new SpawnedProgram(cliCommand(args.replaceAll('8080', String(port))), {
     cwd: PROGRAMS,
     env: { ...fixture.env, PATH, HOME: fixture.cluster.directory, PYTHONDONTWRITEBYTECODE: '1' },

@@ -1,12 +1,11 @@
 // Installs the clients outside the checkout, with the documented commands.
 import { copyFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { condaInstall } from '../../../support/conda.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { cached, digestOf } from '../install.ts';
 import { codeBlock } from './code-block.ts';
 import { buildJavaDriver, installGson, installJava } from './java.ts';
-import { CLIENTS, protocPlugins, shell, toolchain } from './toolchain.ts';
+import { CLIENTS, installProtoc, shell } from './toolchain.ts';
 
 const HERE = 'test/e2e/interop/clients';
 export const PROGRAMS = join(repositoryRoot(), HERE, 'programs');
@@ -14,8 +13,8 @@ export const PROGRAMS = join(repositoryRoot(), HERE, 'programs');
 export interface Installation {
   /** A Go module that depends on the client. */
   readonly goModule: string;
-  /** The programs of two virtual environments, at both ends of the supported versions. */
-  readonly python: { readonly oldest: string; readonly newest: string };
+  /** The programs of a virtual environment that has the client. */
+  readonly python: string;
   /** The command of each client's driver. */
   readonly drivers: Readonly<Record<string, readonly string[]>>;
 }
@@ -47,10 +46,9 @@ export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Pr
 }
 
 /** Resolves with the programs of a virtual environment that has the client's current sources. */
-async function installPython(name: 'oldest' | 'newest'): Promise<string> {
-  const interpreter = name === 'oldest' ? toolchain() : condaInstall('python=3.14.8');
+async function installPython(): Promise<string> {
   const [pipInstall] = codeBlock('guides/clients-from-checkout.md', 'pip install').split('\n');
-  const pins = `${HERE}/requirements-${name}.txt`;
+  const pins = `${HERE}/requirements.txt`;
   const client = readdirSync(join(CLIENTS, 'python/src'), { recursive: true, encoding: 'utf8' })
     .filter((path) => /\.(pyi?|typed)$/.test(path))
     .map((path) => `clients/python/src/${path}`);
@@ -60,9 +58,9 @@ async function installPython(name: 'oldest' | 'newest'): Promise<string> {
     'clients/python/pyproject.toml',
     ...client.toSorted(),
   ];
-  const venv = await cached(`python-${name}-${digestOf(repositoryRoot(), ...inputs)}`, (cwd) => {
+  const venv = await cached(`python-client-${digestOf(repositoryRoot(), ...inputs)}`, (cwd) => {
     const options = `-q --no-compile -r "${join(repositoryRoot(), pins)}"`;
-    return shell(cwd, `python -m venv .; bin/${pipInstall} ${options}`, interpreter);
+    return shell(cwd, `python3 -m venv .; bin/${pipInstall} ${options}`);
   });
   return join(venv, 'bin');
 }
@@ -70,8 +68,8 @@ async function installPython(name: 'oldest' | 'newest'): Promise<string> {
 /** Fills the caches that `clients --quick` reads, so that it can run ahead of the suite. */
 export async function installClientTools(): Promise<void> {
   await Promise.all([
-    shell(join(CLIENTS, 'go'), 'go build ./...').then(protocPlugins),
-    installPython('oldest').then(() => installPython('newest')),
+    shell(join(CLIENTS, 'go'), 'go build ./...').then(installProtoc),
+    installPython(),
     installJava().then(installGson),
   ]);
 }
@@ -79,18 +77,17 @@ export async function installClientTools(): Promise<void> {
 export async function install(directory: string): Promise<Installation> {
   const goModule = join(directory, 'go');
   const needsJava = SELECTED?.includes('java') ?? true;
-  const [java, , oldest, newest] = await Promise.all([
+  const [java, , python] = await Promise.all([
     needsJava ? buildJavaDriver(join(directory, 'java'), PROGRAMS) : [],
     buildGoDriver(goModule),
-    installPython('oldest'),
-    installPython('newest'),
+    installPython(),
   ]);
   const drivers = {
     java,
     node: [process.execPath, join(repositoryRoot(), 'build', HERE, 'programs/driver.js')],
     go: [join(goModule, 'driver')],
-    python: [join(oldest, 'python'), join(PROGRAMS, 'driver.py')],
-    asyncio: [join(newest, 'python'), join(PROGRAMS, 'driver.py'), '--asyncio'],
+    python: [join(python, 'python'), join(PROGRAMS, 'driver.py')],
+    asyncio: [join(python, 'python'), join(PROGRAMS, 'driver.py'), '--asyncio'],
   };
-  return { goModule, python: { oldest, newest }, drivers: only(drivers, SELECTED) };
+  return { goModule, python, drivers: only(drivers, SELECTED) };
 }

@@ -7,46 +7,27 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { Certificates } from '../../../support/certificates.ts';
-import { condaInstall } from '../../../support/conda.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { childrenOf, processState, threadsAccepting } from '../../../support/process-state.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { bodyOf, SpawnedProgram } from '../../../support/spawned-program.ts';
-import { cached, digestOf } from '../install.ts';
 import { Driver } from './driver.ts';
-import { Fixture, type Scenario, type Setup } from './fixture.ts';
+import { Fixture, type Scenario } from './fixture.ts';
 import { codeBlock, PROGRAMS } from './installation.ts';
 import { CLIENTS, shell } from './toolchain.ts';
 
 export const SERVERS = join(PROGRAMS, '../python-servers');
-/** This version starts no thread once the main thread has returned. */
-const VERSION = '3.12.1';
 const CRASH = /Traceback|SIGKILL|SIGABRT|SIGSEGV|NO MERCY/;
 const GUNICORN = 'gunicorn flask_app:app --bind 127.0.0.1:$PORT --workers 2 --config guide.py';
 const UWSGI =
   'pyuwsgi --module flask_app:app --http-socket 127.0.0.1:$PORT --master --processes 2 --die-on-term --disable-logging';
 
-/**
- * Replaces the newest Python with a third one, which has every server. The first call blocks the
- * event loop, and with it the relays of any scenario that is running.
- */
-export async function withServers(setup: Setup): Promise<Setup> {
-  const venv = await cached(`python-${VERSION}-${digestOf(SERVERS, 'requirements.txt')}`, (cwd) =>
-    shell(
-      cwd,
-      `python -m venv .; bin/pip install -q --no-compile -r "${SERVERS}/requirements.txt"`,
-      condaInstall(`python=${VERSION}`),
-    ),
-  );
-  return { ...setup, python: { ...setup.python, newest: join(venv, 'bin') } };
-}
-
 function start(fixture: Fixture, command: string, env: NodeJS.ProcessEnv = {}): SpawnedProgram {
-  const programs = fixture.setup.python.newest;
+  const programs = fixture.setup.python;
   const cwd = fixture.cluster.directory;
   const paths = {
     HOME: cwd,
-    PYTHONPATH: `${SERVERS}:${CLIENTS}/python/src`,
+    PYTHONPATH: SERVERS,
     PYTHONPYCACHEPREFIX: join(programs, '../bytecode'),
   };
   return new SpawnedProgram(['sh', '-c', `exec "${programs}"/${command}`], {
@@ -143,7 +124,7 @@ const servesDuringDrain =
     await using _ = await payment(fixture, 'ok');
     const port = await saveGuide(fixture, text);
     using server = start(fixture, command, { PORT: String(port) });
-    const driver = [join(setup.python.oldest, 'python'), join(PROGRAMS, 'driver.py')];
+    const driver = [join(setup.python, 'python'), join(PROGRAMS, 'driver.py')];
     using watcher = new Driver('python', driver, fixture.env);
     await watcher.send('watch', { service: 'shop' });
     await server.until('an instance', async () => (await watcher.send('list')).length === 1);
@@ -184,13 +165,11 @@ const django: Scenario = async (setup) => {
 
 const forks: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
-  for (const programs of Object.values(setup.python)) {
-    const command = [join(programs, 'python'), join(PROGRAMS, 'forking.py')];
-    using program = new SpawnedProgram(command, { env: fixture.env });
-    await exitsCleanly(program);
-    for (const service of ['forking', 'child'])
-      assert.deepEqual(await fixture.instances(service), []);
-  }
+  const command = [join(setup.python, 'python'), join(PROGRAMS, 'forking.py')];
+  using program = new SpawnedProgram(command, { env: fixture.env });
+  await exitsCleanly(program);
+  for (const service of ['forking', 'child'])
+    assert.deepEqual(await fixture.instances(service), []);
 };
 
 const forkInOutage: Scenario = async (setup) => {
@@ -269,33 +248,26 @@ const unitTests: Scenario = async ({ python }) => {
   using certificates = new Certificates();
   certificates.issue('payment', { hosts: ['payment', 'localhost'] });
   writeFileSync(certificates.path('guide.py'), codeBlock('guides/python.md', 'import FakeClient'));
-  for (const programs of Object.values(python))
-    await shell(
-      certificates.directory,
-      `python guide.py; python -B -m unittest discover -s "${CLIENTS}/python/tests"`,
-      programs,
-    );
-};
-
-/** These run on the newest Python, and on the third. */
-const ON_BOTH = {
-  'Python: a child that is forked in an outage calls a service': forkInOutage,
-  'Python: every check field arrives, and a report survives a lost registration': checks,
-  'Python: preloaded gunicorn workers follow changes': workersFollow(`${GUNICORN} --preload`),
-  'Python: gevent workers follow changes': workersFollow(`${GUNICORN} -k gevent`),
+  await shell(
+    certificates.directory,
+    `python guide.py; python -B -m unittest discover -s "${CLIENTS}/python/tests"`,
+    python,
+  );
 };
 
 export const SCENARIOS = {
   'Python: the tests of the adapters, the fake and invalid input pass': unitTests,
   'Python: forked children connect, and leave the parent alone': forks,
   'Python: without probation, an expired instance is not listed': noProbation,
-  ...ON_BOTH,
+  'Python: a child that is forked in an outage calls a service': forkInOutage,
+  'Python: every check field arrives, and a report survives a lost registration': checks,
+  'Python: preloaded gunicorn workers follow changes': workersFollow(`${GUNICORN} --preload`),
+  'Python: gevent workers follow changes': workersFollow(`${GUNICORN} -k gevent`),
 };
 
-/** These need the setup of `withServers`. */
+/** `--quick` omits these. */
 export const SERVER_SCENARIOS = {
-  ...ON_BOTH,
-  'Python: a watch outlives the main thread': mainReturns,
+  'Python: a watch outlives the main thread, and works where no thread can start': mainReturns,
   'Python: Flask serves during its drain': servesDuringDrain('app.run(', 'python guide.py'),
   'Python: Django gets its name from checks, requests and httpx': django,
   'Python: replaced Celery children call a service': celery,

@@ -1,4 +1,4 @@
-// The pinned compilers of the Go and Python clients, and their code generation.
+// Runs the host's Go and Python, and generates the code of their clients.
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { condaInstall } from '../../../support/conda.ts';
@@ -8,28 +8,28 @@ import { build, cached } from '../install.ts';
 
 export const CLIENTS = join(repositoryRoot(), 'clients');
 
-/** Go, protoc and the oldest supported Python. A newer protoc would raise the minimum protobuf. */
-export const toolchain = (): string =>
-  condaInstall('go-nocgo=1.26.3', 'libprotobuf=3.21.12', 'python=3.10.22');
+const protoc = (): string => condaInstall('libprotobuf=7.35.1');
 
-/** Runs a shell script with `programs` and the toolchain on the PATH. */
+/** Runs a shell script with the directories `programs` first on the PATH. */
 export const shell = (cwd: string, script: string, ...programs: readonly string[]): Promise<void> =>
   build(cwd, ['sh', '-ec', script], {
-    PATH: [...programs, toolchain(), process.env['PATH']].join(delimiter),
-    GOROOT: undefined,
+    PATH: [...programs, process.env['PATH']].join(delimiter),
     GOTOOLCHAIN: 'local',
     GOFLAGS: '-buildvcs=false',
   });
 
-export const protocPlugins = (): Promise<string> =>
-  cached('protoc-gen-go-1.36.11-grpc-1.6.2', (cwd) =>
+/** Resolves with the directories of protoc and of its Go plugins. */
+export async function installProtoc(): Promise<readonly string[]> {
+  const plugins = await cached('protoc-gen-go-1.36.12-grpc-1.6.2', (cwd) =>
     shell(
       cwd,
       `export GOBIN="$PWD"
-      go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.11
+      go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.12
       go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2`,
     ),
   );
+  return [protoc(), plugins];
+}
 
 /** Generates code from clients/wire.proto. Returns the paths of the files below `target`. */
 export async function generate(target: string): Promise<readonly string[]> {
@@ -40,7 +40,7 @@ export async function generate(target: string): Promise<readonly string[]> {
     `mkdir rollcall_client
     cp "${CLIENTS}/wire.proto" rollcall_client/_wire.proto
     protoc --go_out=paths=source_relative:. --python_out=. --pyi_out=. rollcall_client/_wire.proto`,
-    await protocPlugins(),
+    ...(await installProtoc()),
   );
   const files = {
     '_wire.pb.go': 'go/internal/wire/wire.pb.go',

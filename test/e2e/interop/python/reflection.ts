@@ -7,7 +7,7 @@ import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { pythonWith } from './environment.ts';
 
-const packages = ['grpcio==1.85.1', 'grpcio-reflection==1.85.1'];
+const packages = ['grpcio==1.86.1', 'grpcio-reflection==1.86.1'];
 
 export async function reflectionClient(): Promise<void> {
   const interpreter = pythonWith(packages);

@@ -6,7 +6,7 @@ import { build, CACHE, cached, digestOf, goProgram, pipInstall } from '../instal
 import { installExamples } from './examples.ts';
 
 const PROGRAMS = join(repositoryRoot(), 'test/e2e/interop/xds/programs');
-export const GRPCIO = '1.85.1';
+export const GRPCIO = '1.86.1';
 export const PYTHON_CLIENT = join(PROGRAMS, 'python-client.py');
 const GRPC_JAVA = '1.85.1';
 /** Neither Debian nor conda-forge has Envoy, so this is a third party's wheel. */

@@ -1,11 +1,9 @@
 // Users of the Python, Go and Java clients. Each installs its client with the published instructions,
 // and then calls a server that it has registered.
-import { delimiter } from 'node:path';
 import { expect } from 'vitest';
 import { freePorts } from '../../../support/free-ports.ts';
 import { codeBlock } from '../../interop/clients/code-block.ts';
 import { JAVA } from '../../interop/clients/java.ts';
-import { toolchain } from '../../interop/clients/toolchain.ts';
 import type { Terminal } from './terminal.ts';
 
 const PYTHON_PROGRAM = `
@@ -39,8 +37,6 @@ export async function usePython(user: Terminal, install: string): Promise<string
 }
 
 export const goEnvironment = (): NodeJS.ProcessEnv => ({
-  PATH: [toolchain(), process.env['PATH']].join(delimiter),
-  GOROOT: undefined,
   GOPROXY: undefined,
 });
 

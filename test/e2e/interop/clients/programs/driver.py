@@ -78,9 +78,8 @@ class Driver:
         timeout = timeoutMs / 1000 or None
         url, body = f"http://{service}/{path.lstrip('/')}", "x" if method == "POST" else None
         if ASYNC:
-            response = await asyncio.wait_for(
-                self.session.request(method, url, content=body), timeout
-            )
+            async with asyncio.timeout(timeout):
+                response = await self.session.request(method, url, content=body)
         else:
             response = self.session.request(method, url, data=body, timeout=timeout)
         return {"status": response.status_code, "body": response.text}

@@ -6,7 +6,7 @@ import warnings
 
 from rollcall_client import Client
 
-# Python 3.12 and later warn about any fork beside a thread.
+# Python warns about any fork beside a thread.
 warnings.filterwarnings("ignore", ".*multi-threaded")
 
 with Client() as closed:

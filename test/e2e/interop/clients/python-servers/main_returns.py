@@ -1,4 +1,4 @@
-"""Prints lists after the main thread has returned, when Python 3.12.1 starts no more threads."""
+"""Prints lists after the main thread has returned, and while no thread can start."""
 
 import sys
 import threading
@@ -11,6 +11,7 @@ early.ready()
 
 def serve() -> None:
     threading.main_thread().join()
+    threading.stack_size(1 << 60)  # Larger than the address space.
     for line in sys.stdin:
         for service in (early, late):
             next(ones for ones in service.updates() if [one.id for one in ones] == line.split())

@@ -3,12 +3,10 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildGoDriver, PROGRAMS } from '../../../../interop/clients/installation.ts';
-import { shell } from '../../../../interop/clients/toolchain.ts';
-import { cached, digestOf } from '../../../../interop/install.ts';
+import { cached, digestOf, pipInstall } from '../../../../interop/install.ts';
 import { envoy, GRPCIO, PYTHON_CLIENT } from '../../../../interop/xds/installation.ts';
 
-const PROTOBUF = '7.37.1';
-const LIBRARIES = ['h2==4.4.1', 'requests==2.34.2'];
+const LIBRARIES = [`grpcio==${GRPCIO}`, 'protobuf==7.37.1', 'h2==4.4.1', 'requests==2.34.2'];
 
 export type Commands = Readonly<Record<'go' | 'python' | 'grpc' | 'envoy', readonly string[]>>;
 
@@ -22,14 +20,7 @@ function goDriver(checkout: string): Promise<string> {
 }
 
 const venv = (): Promise<string> =>
-  cached(
-    `grpcio-${GRPCIO}-protobuf-${PROTOBUF}-${LIBRARIES.join('-').replaceAll('==', '-')}`,
-    (cwd) =>
-      shell(
-        cwd,
-        `python -m venv .; bin/pip install -q grpcio==${GRPCIO} protobuf==${PROTOBUF} ${LIBRARIES.join(' ')}`,
-      ),
-  );
+  cached(LIBRARIES.join('-').replaceAll('==', '-'), (cwd) => pipInstall(cwd, ...LIBRARIES));
 
 /** `main` is the dist/cli/main.js of a checkout. */
 export async function installCallers(main: string): Promise<Commands> {

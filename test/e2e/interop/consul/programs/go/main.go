@@ -38,8 +38,7 @@ func equal(actual, expected any) {
 }
 
 func failsWith(code int, err error) {
-	var status api.StatusError
-	if !errors.As(err, &status) || status.Code != code {
+	if status, ok := errors.AsType[api.StatusError](err); !ok || status.Code != code {
 		panic(fmt.Sprintf("%v, expected status %d", err, code))
 	}
 }
