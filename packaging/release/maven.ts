@@ -11,7 +11,7 @@ const MODULES = {
   client: 'rollcall-client',
   starter: 'rollcall-spring-boot-starter',
 };
-const DEPLOY = 'org.apache.maven.plugins:maven-deploy-plugin:3.1.4:deploy-file';
+const DEPLOY = 'org.apache.maven.plugins:maven-deploy-plugin:3.2.0:deploy-file';
 const SIGN_AND_DEPLOY = 'org.apache.maven.plugins:maven-gpg-plugin:3.2.8:sign-and-deploy-file';
 
 export const mavenVersion = (version: string): string => version.replace('-dev', '-SNAPSHOT');

@@ -10,8 +10,8 @@
   <name>Rollcall client</name>
   <description>Registers and discovers services in a Rollcall registry</description>
   <properties>
-    <grpc.version>1.85.1</grpc.version>
-    <protobuf.version>4.36.2</protobuf.version>
+    <grpc.version>1.86.0</grpc.version>
+    <protobuf.version>4.37.1</protobuf.version>
   </properties>
   <!-- The jar contains relocated copies, so applications inherit none of these. -->
   <dependencies>
@@ -26,6 +26,12 @@
       <artifactId>grpc-protobuf-lite</artifactId>
       <version>${grpc.version}</version>
       <optional>true</optional>
+      <exclusions>
+        <exclusion>
+          <groupId>com.google.protobuf</groupId>
+          <artifactId>protobuf-javalite</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>
@@ -33,16 +39,17 @@
       <version>${grpc.version}</version>
       <optional>true</optional>
     </dependency>
+    <!-- The lite runtime depends on sun.misc.Unsafe, about which the JVM warns. -->
     <dependency>
       <groupId>com.google.protobuf</groupId>
-      <artifactId>protobuf-javalite</artifactId>
+      <artifactId>protobuf-java</artifactId>
       <version>${protobuf.version}</version>
       <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
-      <version>2.14.0</version>
+      <version>2.15.0</version>
       <optional>true</optional>
     </dependency>
   </dependencies>
@@ -58,10 +65,9 @@
       <plugin>
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
-        <version>3.10.3</version>
+        <version>5.1.14</version>
         <configuration>
-          <protocVersion>${protobuf.version}</protocVersion>
-          <liteOnly>true</liteOnly>
+          <protoc>${protobuf.version}</protoc>
           <ignoreProjectDependencies>true</ignoreProjectDependencies>
           <embedSourcesInClassOutputs>false</embedSourcesInClassOutputs>
           <sourceDirectories>
@@ -92,11 +98,14 @@
             </excludes>
           </artifactSet>
           <filters>
-            <!-- Without its native libraries, Netty uses the JDK's sockets and TLS. -->
+            <!-- Without its native libraries, Netty uses the JDK's sockets and TLS. Their classes
+                 must go too, because the JVM warns about an attempt to load a library. -->
             <filter>
               <artifact>*:*</artifact>
               <excludes>
                 <exclude>META-INF/native*/**</exclude>
+                <exclude>**/netty/channel/epoll/**</exclude>
+                <exclude>**/netty/internal/tcnative/**</exclude>
                 <exclude>META-INF/versions/**</exclude>
                 <exclude>META-INF/services/reactor.*</exclude>
                 <exclude>META-INF/*.properties</exclude>

@@ -9,20 +9,20 @@
   <artifactId>rollcall-spring-boot-starter</artifactId>
   <name>Rollcall Spring Boot starter</name>
   <description>Spring Cloud service registration and discovery with Rollcall</description>
-  <!-- The oldest supported releases. An application's own dependency management overrides them. -->
+  <!-- An application's own dependency management overrides these. -->
   <dependencyManagement>
     <dependencies>
       <dependency>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-dependencies</artifactId>
-        <version>3.5.16</version>
+        <version>4.2.1</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
       <dependency>
         <groupId>org.springframework.cloud</groupId>
         <artifactId>spring-cloud-dependencies</artifactId>
-        <version>2025.0.0</version>
+        <version>2026.0.1</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -49,12 +49,6 @@
       <optional>true</optional>
     </dependency>
     <dependency>
-      <groupId>com.squareup.okhttp3</groupId>
-      <artifactId>okhttp</artifactId>
-      <version>4.12.0</version>
-      <optional>true</optional>
-    </dependency>
-    <dependency>
       <groupId>io.github.openfeign</groupId>
       <artifactId>feign-core</artifactId>
       <optional>true</optional>
@@ -72,7 +66,7 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.cloud</groupId>
-      <artifactId>spring-cloud-gateway-server</artifactId>
+      <artifactId>spring-cloud-gateway-server-webflux</artifactId>
       <optional>true</optional>
       <exclusions>
         <exclusion>

@@ -50,4 +50,5 @@ export const guide: Scenario = async (setup) => {
   payment.kill('SIGTERM');
   await payment.exited();
   assert.deepEqual(await fixture.instances('payment'), []);
+  assert.doesNotMatch(payment.output + shop.output, /sun\.misc\.Unsafe|restricted method/);
 };

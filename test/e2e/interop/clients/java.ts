@@ -55,7 +55,7 @@ export const installGson = (): Promise<string> =>
   cached('gson-2.15.0', (directory) =>
     maven(
       directory,
-      'mvn org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy -Dartifact=com.google.code.gson:gson:2.15.0 -DoutputDirectory=.',
+      'mvn org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy -Dartifact=com.google.code.gson:gson:2.15.0 -DoutputDirectory=.',
     ),
   );
 

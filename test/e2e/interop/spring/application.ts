@@ -32,7 +32,9 @@ export type Profile =
   | 'retry'
   | 'config';
 
-export const NEWEST: Release = { boot: '4.0.10', cloud: '2025.1.5' };
+export const NEWEST: Release = { boot: '4.2.1', cloud: '2026.0.1' };
+/** The starter is not built for this release, but its applications can use it. */
+export const OLDEST: Release = { boot: '3.5.16', cloud: '2025.0.0' };
 
 /** The applications of `spring --quick`. */
 export const APPLICATIONS = {
@@ -89,7 +91,7 @@ export async function buildApplication(
     writeFileSync(join(cwd, 'pom.xml'), pom);
     // Rollcall's own jars come from the current sources, so a change to them needs no new build.
     const path = '-Dmdep.outputFile=classpath -DexcludeGroupIds=local.rollcall';
-    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath';
+    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath';
     return maven(cwd, `mvn -P${profiles.join()} compile ${goal} ${path}`);
   });
   const libraries = readFileSync(join(directory, 'classpath'), 'utf8');

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { describe } from 'vitest';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import { eventually, TIMEOUT_MS } from '../eventually.ts';
-import { type Application, NEWEST, post, propertiesIn } from './application.ts';
+import { type Application, NEWEST, OLDEST, post, propertiesIn } from './application.ts';
 import {
   DEFAULT_TIMINGS,
   EurekaDeployment,
@@ -268,7 +268,7 @@ const warnings: Scenario = async (deployment) => {
 
 const RELEASES = [
   { release: NEWEST, timings: DEFAULT_TIMINGS },
-  { release: { boot: '3.5.16', cloud: '2025.0.0' }, timings: SHORT_TIMINGS },
+  { release: OLDEST, timings: SHORT_TIMINGS },
 ];
 
 for (const { release, timings } of RELEASES) {
@@ -284,7 +284,7 @@ for (const { release, timings } of RELEASES) {
     add('without the property, a moved service is cut off', withoutProperty);
     add("a provider outlasts the caches of Eureka's callers", shutdownDelay);
     add('either registry may be unavailable', outages);
-    add('the config server is found in either registry', configServer);
+    if (release === NEWEST) add('the config server is found in either registry', configServer);
     add('a property that applies to one registry has a warning', warnings);
     add('the migration and its rollback fail no request', migration, timings);
   });

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { tempDir } from '../../../support/disposable.ts';
-import { eventually } from '../eventually.ts';
+import { eventually, TIMEOUT_MS } from '../eventually.ts';
 import { APPLICATIONS, post, propertiesIn } from './application.ts';
 import type { Deployment, Scenario } from './deployment.ts';
 
@@ -121,4 +121,24 @@ export const configServer: Scenario = async (deployment) => {
   assert.match(await post(`${application.url}/actuator/refresh`), /remote\.weight/);
   await deployment.admin.deregister({ instance_id: `${server.port}` });
   return 'the instance has its weight from the config server';
+};
+
+export const configServerByUri: Scenario = async (deployment) => {
+  const source = { 'rollcall.instance.weight': '7' };
+  using server = await serveJson({ name: 'pay', propertySources: [{ name: 'test', source }] });
+  const launch = (...properties: string[]) =>
+    deployment.launch(
+      [...APPLICATIONS.provider, 'config'],
+      ['spring.application.name=pay', ...properties],
+    );
+  const discovering = await launch(...propertiesIn(GUIDE, 'configserver:'));
+  assert.equal(await discovering.exited(TIMEOUT_MS), 1, discovering.output);
+  assert.match(
+    discovering.output,
+    /ConfigServerInstanceProvider\$Function has not been registered/,
+  );
+  const direct = await launch(`spring.config.import=configserver:http://127.0.0.1:${server.port}`);
+  await (await direct.started()).prints('registered pay');
+  assert.equal((await instancesOf(deployment))[0]?.weight, 7);
+  return 'a lookup fails the startup, and a URI works';
 };

@@ -11,7 +11,7 @@ import { offer, serve } from './exchange.ts';
 
 export const PROFILES = ['rollcall', 'web', 'factories'] as const;
 
-const AGENT_VERSION = '2.20.1';
+const AGENT_VERSION = '2.34.0';
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736';
 const TIMED_OUT =
   'java.net.SocketTimeoutException: the call has exceeded the timeout of its call policy';
@@ -20,7 +20,7 @@ const TIMED_OUT =
 async function agentOptions(): Promise<string> {
   const name = `opentelemetry-javaagent-${AGENT_VERSION}`;
   const artifact = `io.opentelemetry.javaagent:opentelemetry-javaagent:${AGENT_VERSION}`;
-  const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy';
+  const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy';
   const directory = await cached(name, (cwd) =>
     maven(cwd, `mvn ${goal} -Dartifact=${artifact} -DoutputDirectory=.`),
   );

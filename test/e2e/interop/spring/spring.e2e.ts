@@ -8,6 +8,7 @@ import {
   APPLICATIONS,
   installApplications,
   NEWEST,
+  OLDEST,
   propertiesIn,
   type Release,
 } from './application.ts';
@@ -25,7 +26,7 @@ import * as traffic from './traffic.ts';
 
 const RELEASES = [
   { ...NEWEST, options: {} },
-  { boot: '3.5.16', cloud: '2025.0.0', options: FULL },
+  { ...OLDEST, options: FULL },
 ];
 
 const SHOP = 'spring.application.name=shop';
@@ -144,7 +145,9 @@ for (const release of RELEASES) {
     add('a switch of an absent starter has a warning', existing.leftoverSwitches);
     add('the Registration bean describes the instance', existing.registrationBean);
     add('a monitor lists unhealthy instances, and calls none', existing.monitor);
-    add('the config server is found through the registry', existing.configServer);
+    if (release.boot === OLDEST.boot)
+      add('the config server needs its URI', existing.configServerByUri);
+    else add('the config server is found through the registry', existing.configServer);
   });
 
   describe(`Boot ${release.boot}, Spring Cloud Consul`, FULL, () => {

@@ -8,7 +8,7 @@ import { installExamples } from './examples.ts';
 const PROGRAMS = join(repositoryRoot(), 'test/e2e/interop/xds/programs');
 export const GRPCIO = '1.86.1';
 export const PYTHON_CLIENT = join(PROGRAMS, 'python-client.py');
-const GRPC_JAVA = '1.85.1';
+const GRPC_JAVA = '1.86.0';
 /** Neither Debian nor conda-forge has Envoy, so this is a third party's wheel. */
 const ENVOY = '1.40.0';
 

@@ -80,7 +80,7 @@ export async function useMaven(
   user.write('spring.xml', pom.replace('rollcall-client', 'rollcall-spring-boot-starter'));
   for (const name of ['Payment', 'Shop'])
     user.write(`${name}.java`, codeBlock('guides/java.md', `class ${name}`));
-  const copy = `mvn -B -q --strict-checksums -Dmaven.repo.local=repository org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies`;
+  const copy = `mvn -B -q --strict-checksums -Dmaven.repo.local=repository org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies`;
   const starter = `${copy} -f spring.xml -DincludeGroupIds=test.company -DoutputDirectory=more`;
   const classifiers = hasSources ? ['sources', 'javadoc'] : [''];
   const listed = await user.run(`${copy} -DoutputDirectory=lib

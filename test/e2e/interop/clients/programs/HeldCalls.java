@@ -53,7 +53,7 @@ final class HeldCalls {
     List<CompletableFuture<Boolean>> held =
         Stream.generate(() -> pay.call().successor()).limit(10_000).toList();
     require(pay.held() == 10_000 && !pay.call().successor().getNow(true), "the limit applies");
-    held.get(0).cancel(false);
+    held.getFirst().cancel(false);
     require(pay.held() == 9_999, "a cancelled call leaves");
     Thread.currentThread().interrupt();
     require(codeOf(pay.call()::pick).equals("CANCELLED") && Thread.interrupted(), "interrupt");

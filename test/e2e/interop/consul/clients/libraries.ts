@@ -66,8 +66,8 @@ export const orbitz: Scenario = {
     const directory = await cached(`orbitz-${ORBITZ_VERSION}`, (cwd) => {
       cpSync(join(PROGRAMS, 'orbitz', 'pom.xml'), join(cwd, 'pom.xml'));
       const maven = 'mvn --batch-mode --quiet -Dmaven.repo.local=repository'.split(' ');
-      const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
-      return build(cwd, [...maven, `-Dclient.version=${ORBITZ_VERSION}`, goal]);
+      const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
+      return build(cwd, [...maven, `-Dclient.version=${ORBITZ_VERSION}`, 'validate', goal]);
     });
     const libraries = join(directory, 'target', 'dependency', '*');
     const command = ['java', '-cp', libraries, join(PROGRAMS, 'orbitz', 'Client.java')];

@@ -11,6 +11,9 @@
   <groupId>interop</groupId>
   <artifactId>pay</artifactId>
   <version>1</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <dependencyManagement>
     <dependencies>
       <dependency>
@@ -22,6 +25,33 @@
       </dependency>
     </dependencies>
   </dependencyManagement>
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.8.0</version>
+        <executions>
+          <execution>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireJavaVersion>
+                  <version>25</version>
+                  <message>Rollcall needs JDK 25 or newer: set JAVA_HOME</message>
+                </requireJavaVersion>
+                <requireMavenVersion>
+                  <version>3.10</version>
+                  <message>Rollcall needs Maven 3.10 or newer, but this is ${maven.version}: upgrade Maven</message>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
   <profiles>
     <profile>
       <id>rollcall</id>
@@ -97,11 +127,6 @@
           <groupId>io.projectreactor.netty</groupId>
           <artifactId>reactor-netty-http</artifactId>
         </dependency>
-        <dependency>
-          <groupId>com.squareup.okhttp3</groupId>
-          <artifactId>okhttp</artifactId>
-          <version>4.12.0</version>
-        </dependency>
       </dependencies>
     </profile>
     <profile>
@@ -153,7 +178,7 @@
         <dependency>
           <groupId>org.springframework.retry</groupId>
           <artifactId>spring-retry</artifactId>
-          <version>2.0.12</version>
+          <version>2.0.13</version>
         </dependency>
       </dependencies>
     </profile>

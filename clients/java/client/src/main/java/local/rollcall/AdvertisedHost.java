@@ -66,7 +66,7 @@ final class AdvertisedHost {
         () -> {
           try {
             return members(nodes, PREDICTION_MS);
-          } catch (RollcallException e) {
+          } catch (RollcallException _) {
             return List.of();
           }
         });
@@ -81,7 +81,7 @@ final class AdvertisedHost {
     try (DatagramSocket socket = new DatagramSocket()) {
       socket.connect(new InetSocketAddress(address.getHost(), address.getPort()));
       return socket.getLocalAddress();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return null;
     }
   }

@@ -45,11 +45,10 @@ final class Cache {
 
   <T> Optional<Saved<T>> load(String key, Class<T[]> type) {
     return Optional.ofNullable(isEnabled() ? read().get(key) : null)
-        .map(
-            entry ->
-                new Saved<>(
-                    Instant.ofEpochMilli(entry.confirmedAtMs()),
-                    List.of(CacheFile.JSON.fromJson(entry.value(), type))));
+        .map(entry ->
+            new Saved<>(
+                Instant.ofEpochMilli(entry.confirmedAtMs()),
+                List.of(CacheFile.JSON.fromJson(entry.value(), type))));
   }
 
   /** Merges the pending lists with those that other processes have written. */

@@ -111,7 +111,7 @@ public final class Call {
       }
       Instance drawn = service.choose(all);
       List<List<Instance>> better = alternatives(drawn);
-      return service.use(better.isEmpty() ? drawn : service.choose(better.get(0)));
+      return service.use(better.isEmpty() ? drawn : service.choose(better.getFirst()));
     }
   }
 
@@ -121,9 +121,9 @@ public final class Call {
       if (successor.get(timeoutMs, TimeUnit.MILLISECONDS)) {
         return;
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       throw RollcallException.interrupted();
-    } catch (ExecutionException | TimeoutException e) {
+    } catch (ExecutionException | TimeoutException _) {
       // The error is that of any call without an instance.
     } finally {
       successor.cancel(false);

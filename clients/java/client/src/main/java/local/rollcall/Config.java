@@ -88,7 +88,7 @@ public final class Config {
     try {
       HostAndPort address = HostAndPort.fromString(text);
       return address.getHost().matches("[\\w.:%-]+") && address.getPortOrDefault(0) > 0;
-    } catch (IllegalArgumentException e) {
+    } catch (IllegalArgumentException _) {
       return false;
     }
   }

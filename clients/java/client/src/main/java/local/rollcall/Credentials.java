@@ -49,7 +49,7 @@ final class Credentials {
     if (token != null) {
       try {
         token = readToken();
-      } catch (IllegalArgumentException e) {
+      } catch (IllegalArgumentException _) {
         // The file may be partly written. The last token stays in use.
       }
       headers.put(AUTHORIZATION, "Bearer " + token);
@@ -68,7 +68,7 @@ final class Credentials {
       InputStream privateKey = pem("TLS_KEY", key);
       try {
         builder.keyManager(chain, privateKey);
-      } catch (IllegalArgumentException e) {
+      } catch (IllegalArgumentException _) {
         throw Config.invalid(
             "TLS_KEY",
             "must be the PKCS #8 key of the PEM certificate in ROLLCALL_TLS_CERT:"

@@ -116,6 +116,6 @@ public final class Definition {
 
   /** Maps a duration that is out of range to one that the registry rejects; 0 would mean unset. */
   static int millis(Duration duration) {
-    return (int) Math.max(1, Math.min(0xffffffffL, Tasks.toMs(duration)));
+    return (int) Math.clamp(Tasks.toMs(duration), 1, 0xffffffffL);
   }
 }

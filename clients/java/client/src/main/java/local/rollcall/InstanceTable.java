@@ -136,15 +136,14 @@ final class InstanceTable {
     notHealthy.clear();
     Map<String, Entry> missing = new HashMap<>(entries);
     state.forEach(change -> missing.remove(change.getInstance().getInstanceId()));
-    missing.forEach(
-        (id, entry) -> {
-          if (hasLostState && !entry.isOnProbation()) {
-            entries.put(id, new Entry(entry.instance, entry.endpoint, State.LOST, connectedMs));
-          } else if (!hasLostState && entry.state != State.EXPIRED && entry.state != State.LOST) {
-            entries.remove(id);
-            depart(entry);
-          }
-        });
+    missing.forEach((id, entry) -> {
+      if (hasLostState && !entry.isOnProbation()) {
+        entries.put(id, new Entry(entry.instance, entry.endpoint, State.LOST, connectedMs));
+      } else if (!hasLostState && entry.state != State.EXPIRED && entry.state != State.LOST) {
+        entries.remove(id);
+        depart(entry);
+      }
+    });
     listed = null;
   }
 

@@ -49,7 +49,7 @@ final class Lease {
             Wire.HeartbeatRequest.newBuilder().addBeats(beat).build(),
             Wire.HeartbeatResponse.getDefaultInstance());
     // Allows for WAN latency, but leaves a frozen node within a short TTL.
-    long attemptMs = Math.min(Nodes.ATTEMPT_MS, Math.max(1000, intervalMs));
+    long attemptMs = Math.clamp(intervalMs, 1000, Nodes.ATTEMPT_MS);
     for (var failure : nodes.call(rpc, Tasks.FOREVER_MS, attemptMs).getFailuresList()) {
       fenced = failure.getReason() == Wire.BeatFailure.Reason.FENCED;
       if (!fenced) {
@@ -130,7 +130,7 @@ final class Lease {
           }
         }
       }
-    } catch (RollcallException e) {
+    } catch (RollcallException _) {
       // Without the journal, the last status that this process has set applies.
     }
   }
@@ -213,7 +213,7 @@ final class Lease {
         // A node that shuts down responds early.
         Tasks.sleep(250);
       }
-    } catch (RollcallException e) {
+    } catch (RollcallException _) {
       if (!blockers.isEmpty()) {
         Rollcall.LOG.log(
             Level.WARNING, "the drain of " + record.getInstanceId() + " timed out: " + blockers);

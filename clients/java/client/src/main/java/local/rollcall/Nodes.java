@@ -69,7 +69,7 @@ final class Nodes {
 
   <R extends MessageLite> R call(Rpc<R> rpc, long timeoutMs) {
     // Leaves time for a second node.
-    return call(rpc, timeoutMs, Math.min(ATTEMPT_MS, Math.max(1000, timeoutMs / 2)));
+    return call(rpc, timeoutMs, Math.clamp(timeoutMs / 2, 1000, ATTEMPT_MS));
   }
 
   /** Retries on one node after another, until one accepts or rejects the call. */
@@ -123,9 +123,9 @@ final class Nodes {
       return connection().get(timeoutMs, TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {
       throw new RollcallException(Code.UNAVAILABLE, e.getCause().getMessage());
-    } catch (TimeoutException e) {
+    } catch (TimeoutException _) {
       throw new RollcallException(Code.DEADLINE_EXCEEDED, "no connection to " + configured);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       throw RollcallException.interrupted();
     }
   }
@@ -190,7 +190,7 @@ final class Nodes {
       Collections.shuffle(untried);
       addressesPerName = Math.max(addressesPerName, untried.size());
     }
-    return new InetSocketAddress(untried.remove(0), HostAndPort.fromString(endpoint).getPort());
+    return new InetSocketAddress(untried.removeFirst(), HostAndPort.fromString(endpoint).getPort());
   }
 
   /** Sends new calls to the next node, unless they have left this one. Open calls continue. */
@@ -219,7 +219,7 @@ final class Nodes {
       Wire.StatusResponse status =
           Rpc.STATUS.attempt(node.channel, credentials.headers(), ATTEMPT_MS);
       members.updateAndGet(known -> known.update(status, configured.contains(node.endpoint)));
-    } catch (RollcallException e) {
+    } catch (RollcallException _) {
       // The next message causes a retry.
       reporter.membershipIndex.set(0);
     }
@@ -236,7 +236,7 @@ final class Nodes {
       for (ManagedChannel channel : channels) {
         channel.awaitTermination(deadlineMs - Tasks.nowMs(), TimeUnit.MILLISECONDS);
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     channels.forEach(ManagedChannel::shutdownNow);

@@ -90,12 +90,11 @@ final class RestartWait {
     }
     var request = new CompletableFuture<Boolean>();
     held.add(request);
-    request.whenComplete(
-        (result, error) -> {
-          synchronized (service) {
-            held.remove(request);
-          }
-        });
+    request.whenComplete((_, _) -> {
+      synchronized (service) {
+        held.remove(request);
+      }
+    });
     return request;
   }
 }

@@ -129,7 +129,7 @@ public final class Rollcall implements AutoCloseable {
         throw e;
       }
       var saved = shared.cache().load(key, String[].class).orElseThrow(() -> e);
-      return Maps.toMap(saved.list(), name -> 0L);
+      return Maps.toMap(saved.list(), _ -> 0L);
     }
   }
 

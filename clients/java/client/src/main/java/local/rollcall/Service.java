@@ -59,8 +59,8 @@ public final class Service {
   /**
    * Returns the list, sorted by id. Blocks only until the first list has arrived.
    *
-   * @throws RollcallException if the registry rejects the watch, or has sent no list 10 s after
-   *     its start
+   * @throws RollcallException if the registry rejects the watch, or has sent no list 10 s after its
+   *     start
    */
   public synchronized List<Instance> instances() {
     touch();
@@ -84,7 +84,7 @@ public final class Service {
 
   /** Returns {@link #registered} without blocking; empty while {@link #peek} is. */
   public synchronized Optional<Map<Instance, Boolean>> peekRegistered() {
-    return peek().map(list -> table.registered());
+    return peek().map(_ -> table.registered());
   }
 
   /** Starts a request that avoids failing instances. Blocks only until the first list. */
@@ -298,7 +298,7 @@ public final class Service {
   }
 
   synchronized void release(Instance instance) {
-    if (inFlight.compute(instance, (key, count) -> count == 1 ? null : count - 1) == null
+    if (inFlight.compute(instance, (_, count) -> count == 1 ? null : count - 1) == null
         && !table.contains(instance)) {
       acknowledge();
     }

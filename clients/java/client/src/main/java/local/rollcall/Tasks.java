@@ -14,9 +14,7 @@ final class Tasks {
   private Tasks() {}
 
   static Thread daemon(String name, Runnable task) {
-    Thread thread = new Thread(task, "rollcall-" + name);
-    thread.setDaemon(true);
-    return thread;
+    return Thread.ofPlatform().name("rollcall-" + name).daemon().unstarted(task);
   }
 
   static void later(String name, long delayMs, Runnable task) {
@@ -40,7 +38,7 @@ final class Tasks {
   static void sleep(long ms) {
     try {
       Thread.sleep(Math.max(0, ms));
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       throw RollcallException.interrupted();
     }
   }
@@ -55,7 +53,7 @@ final class Tasks {
       }
       try {
         monitor.wait(leftMs);
-      } catch (InterruptedException e) {
+      } catch (InterruptedException _) {
         throw RollcallException.interrupted();
       }
     }

@@ -101,7 +101,7 @@ final class Watch {
           service.suspendIfUnused();
         }
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       // The client was closed.
     } finally {
       shared.running.decrementAndGet();
@@ -289,7 +289,7 @@ final class Watch {
   private static String clusterOf(String token) {
     try {
       return HexFormat.of().formatHex(Base64.getUrlDecoder().decode(token), 1, 17);
-    } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
+    } catch (IllegalArgumentException | IndexOutOfBoundsException _) {
       return "";
     }
   }

@@ -25,9 +25,7 @@ final class Background {
             THREADS.release();
           }
         };
-    Thread thread = new Thread(counted, "rollcall-close");
-    thread.setDaemon(true);
-    thread.start();
+    Thread.ofPlatform().name("rollcall-close").daemon().start(counted);
     return task;
   }
 }

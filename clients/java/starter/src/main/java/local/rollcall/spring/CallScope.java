@@ -23,7 +23,7 @@ import reactor.core.scheduler.Schedulers;
  * load balancer finds it in the thread or in the Reactor context.
  */
 final class CallScope {
-  static final ThreadLocal<CallScope> CURRENT = new ThreadLocal<>();
+  private static final ScopedValue<CallScope> CURRENT = ScopedValue.newInstance();
   static final String TIMED_OUT = "the call has exceeded the timeout of its call policy";
 
   interface Attempt<T> {
@@ -40,17 +40,20 @@ final class CallScope {
   private volatile long holdLimitMs = Long.MAX_VALUE;
   private volatile long heldMs;
 
+  /** Returns the blocking request that this thread is sending. */
+  static Optional<CallScope> current() {
+    return CURRENT.isBound() ? Optional.of(CURRENT.get()) : Optional.empty();
+  }
+
   static <T extends Closeable> T blocking(boolean repeatable, Attempt<T> attempt)
       throws IOException {
-    CallScope outer = CURRENT.get();
     CallScope scope = new CallScope();
     scope.isBlocking = true;
-    CURRENT.set(scope);
     try {
       while (true) {
         T response;
         try {
-          response = attempt.send(scope);
+          response = ScopedValue.where(CURRENT, scope).call(() -> attempt.send(scope));
         } catch (IOException | RuntimeException e) {
           if (Thread.currentThread().isInterrupted() || !scope.shouldRetry(repeatable).join()) {
             throw e;
@@ -64,7 +67,6 @@ final class CallScope {
         Background.run(() -> discard(response));
       }
     } finally {
-      CURRENT.set(outer);
       scope.close();
     }
   }
@@ -89,19 +91,17 @@ final class CallScope {
   <T> Mono<T> retrying(boolean repeatable, Mono<T> attempt, Consumer<T> discard) {
     return attempt
         .materialize()
-        .flatMap(
-            signal ->
-                Mono.fromFuture(shouldRetry(repeatable), true)
-                    .flatMap(
-                        retries -> {
-                          if (!retries) {
-                            return signal.isOnError()
-                                ? Mono.error(signal.getThrowable())
-                                : Mono.justOrEmpty(signal.get());
-                          }
-                          discard.accept(signal.get());
-                          return retrying(repeatable, attempt, discard);
-                        }));
+        .flatMap(signal ->
+            Mono.fromFuture(shouldRetry(repeatable), true)
+                .flatMap(retries -> {
+                  if (!retries) {
+                    return signal.isOnError()
+                        ? Mono.error(signal.getThrowable())
+                        : Mono.justOrEmpty(signal.get());
+                  }
+                  discard.accept(signal.get());
+                  return retrying(repeatable, attempt, discard);
+                }));
   }
 
   /** Applies the timeout of the call policy, which is known once an instance is chosen. */
@@ -111,12 +111,11 @@ final class CallScope {
             .flatMap(known -> known.remaining().map(Mono::delay).orElse(Mono.never()));
     return request.timeout(
         expiry,
-        Mono.error(
-            () -> {
-              TimeoutException error = new TimeoutException(TIMED_OUT);
-              call.join().fail(error);
-              return toError.apply(error);
-            }));
+        Mono.error(() -> {
+          TimeoutException error = new TimeoutException(TIMED_OUT);
+          call.join().fail(error);
+          return toError.apply(error);
+        }));
   }
 
   /** Emits whether the service has an instance, after a wait if its last one is restarting. */
@@ -129,11 +128,10 @@ final class CallScope {
     Mono<Boolean> held =
         Mono.fromFuture(successor.completeOnTimeout(false, holdLimitMs - heldMs, MILLISECONDS))
             .elapsed()
-            .map(
-                timed -> {
-                  heldMs += timed.getT1();
-                  return timed.getT2();
-                });
+            .map(timed -> {
+              heldMs += timed.getT1();
+              return timed.getT2();
+            });
     // Suppliers may read the state of a blocking caller's thread.
     return isBlocking && !Schedulers.isInNonBlockingThread()
         ? Mono.just(held.block())

@@ -13,14 +13,14 @@ import org.springframework.cloud.client.ServiceInstance;
  * act as if those had left the registry: zone preference, for example, moves to another zone.
  */
 record Candidates(Service service, Set<String> ids) {
-  private static final ThreadLocal<Candidates> CURRENT = new ThreadLocal<>();
+  private static final ScopedValue<Candidates> CURRENT = ScopedValue.newInstance();
 
   static Candidates of(Service service, List<Instance> group) {
     return new Candidates(service, group.stream().map(Instance::id).collect(Collectors.toSet()));
   }
 
   static boolean areRestricted() {
-    return CURRENT.get() != null;
+    return CURRENT.isBound();
   }
 
   static List<ServiceInstance> among(List<ServiceInstance> all) {
@@ -35,11 +35,6 @@ record Candidates(Service service, Set<String> ids) {
   }
 
   <T> T during(Supplier<T> choice) {
-    CURRENT.set(this);
-    try {
-      return choice.get();
-    } finally {
-      CURRENT.remove();
-    }
+    return ScopedValue.where(CURRENT, this).call(choice::get);
   }
 }

@@ -5,6 +5,8 @@ import java.util.function.Supplier;
 import local.rollcall.Rollcall;
 import local.rollcall.RollcallException;
 import org.apache.commons.logging.Log;
+import org.springframework.boot.bootstrap.BootstrapRegistry.InstanceSupplier;
+import org.springframework.boot.bootstrap.ConfigurableBootstrapContext;
 import org.springframework.boot.context.properties.bind.AbstractBindHandler;
 import org.springframework.boot.context.properties.bind.BindContext;
 import org.springframework.boot.context.properties.bind.BindHandler;
@@ -14,6 +16,7 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyN
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.config.client.ConfigServerInstanceProvider;
 import org.springframework.context.ApplicationContext;
+import org.springframework.util.ClassUtils;
 
 /** Finds the config servers. The context is null until the application has started. */
 record ConfigServerLookup(Supplier<ApplicationContext> context)
@@ -51,9 +54,20 @@ record ConfigServerLookup(Supplier<ApplicationContext> context)
         .toList();
   }
 
-  /** Combines this with Eureka's lookup, whose type the caller must not load. */
-  Object before(Object eureka) {
-    return new WithEureka(this, (ConfigServerInstanceProvider.Function) eureka);
+  /** Combines this with Eureka's lookup, and leaves that of any other starter in place. */
+  void register(ConfigurableBootstrapContext registry) {
+    var type = ConfigServerInstanceProvider.Function.class;
+    var earlier = registry.getRegisteredInstanceSupplier(type);
+    if (earlier == null) {
+      registry.register(type, InstanceSupplier.of(this));
+    } else if (ClassUtils.isPresent(OtherProperties.EUREKA_STARTER, null)) {
+      InstanceSupplier<ConfigServerInstanceProvider.Function> both =
+          bootstrap -> {
+            var eureka = earlier.get(bootstrap);
+            return eureka == null ? null : new WithEureka(this, eureka);
+          };
+      registry.register(type, both.withScope(earlier.getScope()));
+    }
   }
 
   /** Uses the registry that is enabled. During a migration, it prefers Rollcall. */

@@ -43,15 +43,19 @@ class EurekaConfiguration {
     return new BeanPostProcessor() {
       @Override
       public Object postProcessAfterInitialization(Object bean, String name) {
-        if (bean instanceof EurekaInstanceConfig own) {
-          own.getMetadataMap().put(EurekaProperties.PROCESS_KEY, EurekaProperties.PROCESS);
-        } else if (bean instanceof EurekaDiscoveryClient) {
-          return withInstances(bean, id -> merged.obtain().getInstances(id));
-        } else if (bean instanceof EurekaReactiveDiscoveryClient) {
-          return withInstances(
-              bean, id -> new RollcallReactiveDiscoveryClient(merged.obtain()).getInstances(id));
-        }
-        return bean;
+        return switch (bean) {
+          case EurekaInstanceConfig own -> {
+            own.getMetadataMap().put(EurekaProperties.PROCESS_KEY, EurekaProperties.PROCESS);
+            yield bean;
+          }
+          case EurekaDiscoveryClient _ ->
+              withInstances(bean, id -> merged.obtain().getInstances(id));
+          case EurekaReactiveDiscoveryClient _ ->
+              withInstances(
+                  bean,
+                  id -> new RollcallReactiveDiscoveryClient(merged.obtain()).getInstances(id));
+          default -> bean;
+        };
       }
     };
   }

@@ -89,12 +89,12 @@ final class EurekaRegistry implements OtherRegistry {
     Map<String, Sighting> stored =
         processes.compute(
             RollcallDiscoveryClient.toLabel(serviceId),
-            (name, before) -> {
+            (_, before) -> {
               Map<String, Sighting> known = new HashMap<>(before == null ? Map.of() : before);
               for (Instance one : registered) {
                 known.compute(
                     processOf(one.metadata()),
-                    (process, last) -> new Sighting(nowNs, last != null && last.wasInEureka));
+                    (_, last) -> new Sighting(nowNs, last != null && last.wasInEureka));
               }
               known.remove("");
               listed.forEach(process -> known.replace(process, new Sighting(nowNs, true)));

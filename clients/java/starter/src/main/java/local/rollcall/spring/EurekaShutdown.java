@@ -60,14 +60,14 @@ final class EurekaShutdown implements SmartLifecycle, ApplicationListener<Contex
       return;
     }
     // Eureka's starter has set DOWN, but a health check handler would report UP again.
-    eureka.registerHealthCheck(status -> InstanceStatus.DOWN);
+    eureka.registerHealthCheck(_ -> InstanceStatus.DOWN);
     LogFactory.getLog(EurekaShutdown.class)
         .info(
             "serving Eureka's callers for another %d ms (rollcall.eureka.shutdown-delay)"
                 .formatted(delay.toMillis()));
     try {
       Thread.sleep(delay.toMillis());
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

@@ -38,7 +38,7 @@ record GatewayAdapter(GlobalFilter balancer, RetrySettings settings) implements 
     URI url = exchange.getAttribute(GATEWAY_REQUEST_URL_ATTR);
     HttpHeaders headers = exchange.getRequest().getHeaders();
     if (url == null || "websocket".equalsIgnoreCase(headers.getUpgrade())) {
-      return CallScope.reactive(scope -> balancer.filter(exchange, chain));
+      return CallScope.reactive(_ -> balancer.filter(exchange, chain));
     }
     String method = exchange.getRequest().getMethod().name();
     boolean repeatable =
@@ -46,14 +46,13 @@ record GatewayAdapter(GlobalFilter balancer, RetrySettings settings) implements 
             && hasNoBody(exchange.getRequest());
     Map<String, List<String>> own = new HashMap<>();
     exchange.getResponse().getHeaders().forEach((name, all) -> own.put(name, new ArrayList<>(all)));
-    return CallScope.reactive(
-        scope ->
-            scope.limit(
-                scope.retrying(
-                    repeatable, attempt(scope, exchange, chain), none -> reset(exchange, url, own)),
-                timeout ->
-                    new ResponseStatusException(
-                        HttpStatus.GATEWAY_TIMEOUT, timeout.getMessage(), timeout)));
+    return CallScope.reactive(scope ->
+        scope.limit(
+            scope.retrying(
+                repeatable, attempt(scope, exchange, chain), _ -> reset(exchange, url, own)),
+            timeout ->
+                new ResponseStatusException(
+                    HttpStatus.GATEWAY_TIMEOUT, timeout.getMessage(), timeout)));
   }
 
   /** A later filter may read the body or write a response. Neither can be done twice. */
@@ -62,16 +61,15 @@ record GatewayAdapter(GlobalFilter balancer, RetrySettings settings) implements 
         new ServerHttpRequestDecorator(exchange.getRequest()) {
           @Override
           public Flux<DataBuffer> getBody() {
-            return super.getBody().doOnNext(buffer -> scope.forbidRetries());
+            return super.getBody().doOnNext(_ -> scope.forbidRetries());
           }
         };
     return Mono.defer(() -> balancer.filter(exchange.mutate().request(request).build(), next))
-        .doOnTerminate(
-            () -> {
-              if (exchange.getResponse().isCommitted()) {
-                scope.forbidRetries();
-              }
-            });
+        .doOnTerminate(() -> {
+          if (exchange.getResponse().isCommitted()) {
+            scope.forbidRetries();
+          }
+        });
   }
 
   private static boolean hasNoBody(ServerHttpRequest request) {

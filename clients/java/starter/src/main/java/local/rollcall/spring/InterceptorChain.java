@@ -42,16 +42,16 @@ record InterceptorChain(List<ClientHttpRequestInterceptor> rest, ClientHttpReque
   public ClientHttpResponse execute(HttpRequest request, byte[] body) throws IOException {
     if (!rest.isEmpty()) {
       var next = new InterceptorChain(rest.subList(1, rest.size()), network);
-      return rest.get(0).intercept(request, body, next);
+      return rest.getFirst().intercept(request, body, next);
     }
-    Optional<Duration> timeout =
-        Optional.ofNullable(CallScope.CURRENT.get()).flatMap(CallScope::remaining);
+    Optional<Duration> timeout = CallScope.current().flatMap(CallScope::remaining);
     return timeout.isPresent()
         ? BlockingExchange.sendWithin(timeout.get(), network, request, body)
         : BlockingExchange.send(network, request, body);
   }
 
   /** Finds the end of the interceptors of load-balanced clients. */
+  @SuppressWarnings("removal") // Applications still use RestTemplate.
   static final class Installer implements BeanPostProcessor {
     private static final ClientHttpRequestInitializer OBSERVER = BlockingExchange::observe;
 
@@ -72,7 +72,7 @@ record InterceptorChain(List<ClientHttpRequestInterceptor> rest, ClientHttpReque
 
     private static void mark(RestTemplate template, ClientHttpRequest request) {
       List<ClientHttpRequestInterceptor> all = template.getInterceptors();
-      if (!all.isEmpty() && isBalancer(all.get(all.size() - 1))) {
+      if (!all.isEmpty() && isBalancer(all.getLast())) {
         request.getAttributes().put(ENDS_WITH_BALANCER, true);
         BlockingExchange.observe(request);
       }
@@ -98,13 +98,12 @@ record InterceptorChain(List<ClientHttpRequestInterceptor> rest, ClientHttpReque
     private static Object chaining(RestClient.Builder builder) {
       return proxy(
           builder,
-          call -> {
-            String method = call.getMethod().getName();
-            if (method.equals("build")) {
-              return build(builder);
-            }
-            return method.equals("clone") ? chaining(builder.clone()) : call.proceed();
-          });
+          call ->
+              switch (call.getMethod().getName()) {
+                case "build" -> build(builder);
+                case "clone" -> chaining(builder.clone());
+                default -> call.proceed();
+              });
     }
 
     private static Object build(RestClient.Builder builder) {

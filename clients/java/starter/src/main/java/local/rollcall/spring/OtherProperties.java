@@ -82,17 +82,16 @@ final class OtherProperties {
           EurekaProperties.ENABLED
               + " is ignored: remove it, or add spring-cloud-starter-netflix-eureka-client");
     }
-    SWITCHES.forEach(
-        (name, starter) -> {
-          if (!isOff(Binder.get(environment), name)) {
-            return;
-          }
-          if (!ClassUtils.isPresent(starter, null)) {
-            warn(name + "=false is ignored: use rollcall.enabled=false");
-          } else if (hasEureka && starter.equals(EUREKA_STARTER)) {
-            warn(name + "=false applies only to Eureka: also set rollcall.enabled=false");
-          }
-        });
+    SWITCHES.forEach((name, starter) -> {
+      if (!isOff(Binder.get(environment), name)) {
+        return;
+      }
+      if (!ClassUtils.isPresent(starter, null)) {
+        warn(name + "=false is ignored: use rollcall.enabled=false");
+      } else if (hasEureka && starter.equals(EUREKA_STARTER)) {
+        warn(name + "=false applies only to Eureka: also set rollcall.enabled=false");
+      }
+    });
     Set<String> own = below(environment, "rollcall");
     for (String prefix : REPLACED) {
       Set<String> names = below(environment, prefix);

@@ -25,8 +25,8 @@ final class ReadinessGate extends ApplicationAvailabilityBean {
       isPresent("jakarta.servlet.http.HttpServletRequest")
           && isPresent("org.springframework.web.context.request.RequestContextHolder");
 
-  /** Is set while a thread works on a check in a reactive server. */
-  private static final ThreadLocal<Boolean> IN_CHECK = new ThreadLocal<>();
+  /** Is bound while a thread works on a check in a reactive server. */
+  private static final ScopedValue<Boolean> IN_CHECK = ScopedValue.newInstance();
 
   private volatile boolean isOpen;
   private volatile AvailabilityChangeEvent<?> early;
@@ -34,7 +34,7 @@ final class ReadinessGate extends ApplicationAvailabilityBean {
   /** Takes the event now, because the order of listeners varies and the registration blocks it. */
   void showToChecks(AvailabilityChangeEvent<?> event) {
     // A reactive server calls its health indicators on other threads.
-    Schedulers.onScheduleHook(HOOK, work -> IN_CHECK.get() == null ? work : inCheck(work));
+    Schedulers.onScheduleHook(HOOK, work -> IN_CHECK.isBound() ? inCheck(work) : work);
     onApplicationEvent(event);
     early = event;
   }
@@ -61,7 +61,7 @@ final class ReadinessGate extends ApplicationAvailabilityBean {
   }
 
   private static boolean isInCheck() {
-    return IN_CHECK.get() != null || (HAS_SERVLETS && isCheck(Servlets.userAgent()));
+    return IN_CHECK.isBound() || (HAS_SERVLETS && isCheck(Servlets.userAgent()));
   }
 
   private static boolean isCheck(String userAgent) {
@@ -69,14 +69,7 @@ final class ReadinessGate extends ApplicationAvailabilityBean {
   }
 
   private static Runnable inCheck(Runnable work) {
-    return () -> {
-      IN_CHECK.set(true);
-      try {
-        work.run();
-      } finally {
-        IN_CHECK.remove();
-      }
-    };
+    return () -> ScopedValue.where(IN_CHECK, true).run(work);
   }
 
   private static boolean isPresent(String name) {

@@ -134,10 +134,10 @@ final class RegistrationLifecycle
     }
     LOG.warn("registration continues in the background: " + failure.getMessage());
     Flux.interval(Duration.ofSeconds(1), Schedulers.boundedElastic())
-        .takeWhile(tick -> running)
-        .filter(tick -> created.generation() != 0)
+        .takeWhile(_ -> running)
+        .filter(_ -> created.generation() != 0)
         .next()
-        .subscribe(tick -> announce(created));
+        .subscribe(_ -> announce(created));
   }
 
   /** Returns null once the instance is registered. */

@@ -47,7 +47,7 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
 
   @Override
   public Mono<Response<ServiceInstance>> choose(Request request) {
-    CallScope blocking = CallScope.CURRENT.get();
+    CallScope blocking = CallScope.current().orElse(null);
     return Mono.deferContextual(
             context -> choose(request, context.getOrDefault(CallScope.class, blocking), 1))
         .doOnNext(this::warnIfEmpty);
@@ -56,25 +56,23 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
   private Mono<Response<ServiceInstance>> choose(Request request, CallScope outer, int round) {
     return delegate
         .choose(request)
-        .flatMap(
-            response -> {
-              if (!response.hasServer() && outer != null && round < MAX_CHOICES) {
-                return awaitSuccessor(outer)
-                    .flatMap(
-                        isListed ->
-                            isListed ? choose(request, outer, round + 1) : Mono.just(response));
-              }
-              if (!(response.getServer() instanceof RollcallServiceInstance first)) {
-                return Mono.just(response);
-              }
-              var scope = outer != null && outer.owns(first.service) ? outer : new CallScope();
-              Call call = scope.callOf(first.service, newCall);
-              return Flux.fromIterable(call.alternatives(first.instance))
-                  .concatMap(group -> chooseAmong(request, Candidates.of(first.service, group)))
-                  .next()
-                  .defaultIfEmpty(first)
-                  .flatMap(chosen -> reserve(request, scope, chosen, round));
-            });
+        .flatMap(response -> {
+          if (!response.hasServer() && outer != null && round < MAX_CHOICES) {
+            return awaitSuccessor(outer)
+                .flatMap(
+                    isListed -> isListed ? choose(request, outer, round + 1) : Mono.just(response));
+          }
+          if (!(response.getServer() instanceof RollcallServiceInstance first)) {
+            return Mono.just(response);
+          }
+          var scope = outer != null && outer.owns(first.service) ? outer : new CallScope();
+          Call call = scope.callOf(first.service, newCall);
+          return Flux.fromIterable(call.alternatives(first.instance))
+              .concatMap(group -> chooseAmong(request, Candidates.of(first.service, group)))
+              .next()
+              .defaultIfEmpty(first)
+              .flatMap(chosen -> reserve(request, scope, chosen, round));
+        });
   }
 
   /** Starts like the warning of Spring's own load balancer, which alerts may match. */
@@ -99,10 +97,9 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
 
   /** The future subscribes at once, and keeps what follows the choice out of the restriction. */
   private Mono<RollcallServiceInstance> chooseAmong(Request request, Candidates group) {
-    return Mono.deferContextual(
-            context ->
-                Mono.fromFuture(
-                    group.during(() -> delegate.choose(request).contextWrite(context).toFuture())))
+    return Mono.deferContextual(context ->
+            Mono.fromFuture(
+                group.during(() -> delegate.choose(request).contextWrite(context).toFuture())))
         .mapNotNull(Response::getServer)
         .ofType(RollcallServiceInstance.class)
         .filter(group::include)
@@ -117,18 +114,17 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
     // Suppliers and later filters may read the state of the caller's thread.
     boolean blocks = !Schedulers.isInNonBlockingThread();
     return (blocks ? Mono.just(selected.join()) : Mono.fromFuture(selected, true))
-        .flatMap(
-            isReachable -> {
-              if (!isReachable) {
-                return choose(request, scope, round);
-              }
-              Choice choice = new Choice(chosen, call);
-              if (!choice.reserve() && round < MAX_CHOICES) {
-                choice.cancel();
-                return choose(request, scope, round + 1);
-              }
-              scope.add(choice);
-              return Mono.just(new DefaultResponse(choice));
-            });
+        .flatMap(isReachable -> {
+          if (!isReachable) {
+            return choose(request, scope, round);
+          }
+          Choice choice = new Choice(chosen, call);
+          if (!choice.reserve() && round < MAX_CHOICES) {
+            choice.cancel();
+            return choose(request, scope, round + 1);
+          }
+          scope.add(choice);
+          return Mono.just(new DefaultResponse(choice));
+        });
   }
 }

@@ -135,20 +135,18 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
   private List<ServiceInstance> wrap(
       String serviceId, Service service, Map<Instance, Boolean> registered) {
     List<ServiceInstance> instances = new ArrayList<>();
-    registered.forEach(
-        (one, isListed) -> {
-          if (isListed) {
-            instances.add(new RollcallServiceInstance(serviceId, service, one));
-          } else if (includeUnhealthy) {
-            instances.add(new RollcallServiceInstance.Unlisted(serviceId, service, one));
-          }
-        });
+    registered.forEach((one, isListed) -> {
+      if (isListed) {
+        instances.add(new RollcallServiceInstance(serviceId, service, one));
+      } else if (includeUnhealthy) {
+        instances.add(new RollcallServiceInstance.Unlisted(serviceId, service, one));
+      }
+    });
     return instances;
   }
 
   private List<ServiceInstance> offer(String name, Service service, List<ServiceInstance> all) {
-    watched.compute(
-        name, (key, before) -> !all.isEmpty() || exists(name, service) ? service : null);
+    watched.compute(name, (_, _) -> !all.isEmpty() || exists(name, service) ? service : null);
     return Candidates.among(all);
   }
 
@@ -178,7 +176,7 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
           Flux.interval(REFRESH)
               .onBackpressureDrop()
               .publishOn(Schedulers.boundedElastic(), 1)
-              .doOnNext(tick -> refresh())
+              .doOnNext(_ -> refresh())
               .doOnError(error -> LOG.warn("a listener of HeartbeatEvent has failed", error))
               .retry()
               .subscribe();
@@ -202,7 +200,7 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
 
   private List<Map<Instance, Boolean>> monitored() {
     return watched.values().stream()
-        .filter(service -> includeUnhealthy)
+        .filter(_ -> includeUnhealthy)
         .flatMap(service -> service.peekRegistered().stream())
         .toList();
   }

@@ -193,11 +193,10 @@ record RollcallProperties(
   private static boolean usesTls(Binder binder, String prefix, boolean fallback) {
     return binder
         .bind(prefix + ".enabled", Boolean.class)
-        .orElseGet(
-            () ->
-                fallback
-                    || List.of(".bundle", ".key-store", ".certificate").stream()
-                        .anyMatch(key -> binder.bind(prefix + key, String.class).isBound()));
+        .orElseGet(() ->
+            fallback
+                || List.of(".bundle", ".key-store", ".certificate").stream()
+                    .anyMatch(key -> binder.bind(prefix + key, String.class).isBound()));
   }
 
   /** Omits the token and the private key. */

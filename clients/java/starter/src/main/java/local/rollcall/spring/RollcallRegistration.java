@@ -24,10 +24,9 @@ final class RollcallRegistration implements Registration {
     this.environment = environment;
     this.lifecycle = lifecycle;
     expectedHost =
-        SingletonSupplier.of(
-            () ->
-                client.advertisedHost(
-                    properties.instance().host(), RollcallProperties.boundAddress(environment)));
+        SingletonSupplier.of(() ->
+            client.advertisedHost(
+                properties.instance().host(), RollcallProperties.boundAddress(environment)));
   }
 
   /** The fallback is Spring's own, for an application that has neither a name nor a port. */

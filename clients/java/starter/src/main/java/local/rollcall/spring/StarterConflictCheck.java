@@ -34,13 +34,11 @@ record StarterConflictCheck(boolean allowsEureka) implements BeanFactoryPostProc
           "spring-cloud-starter-netflix-eureka-client also provides service discovery: remove it,"
               + " or set rollcall.enabled=false, or set rollcall.eureka.enabled=true to use both");
     }
-    STARTERS.forEach(
-        (prefix, starter) -> {
-          if (configurationClass.startsWith(prefix)) {
-            throw new IllegalStateException(
-                starter
-                    + " also provides service discovery: remove it, or set rollcall.enabled=false");
-          }
-        });
+    STARTERS.forEach((prefix, starter) -> {
+      if (configurationClass.startsWith(prefix)) {
+        throw new IllegalStateException(
+            starter + " also provides service discovery: remove it, or set rollcall.enabled=false");
+      }
+    });
   }
 }

@@ -31,8 +31,7 @@ record StreamDetector(BodyInserter.Context own, Runnable onStream) implements Bo
   @Override
   public List<HttpMessageWriter<?>> messageWriters() {
     List<HttpMessageWriter<?>> writers = new ArrayList<>(own.messageWriters());
-    writers.add(
-        0,
+    writers.addFirst(
         new EncoderHttpMessageWriter<>(new ByteArrayEncoder()) {
           @Override
           public boolean canWrite(ResolvableType type, MediaType mediaType) {

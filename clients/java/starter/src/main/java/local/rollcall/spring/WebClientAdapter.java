@@ -28,17 +28,16 @@ record WebClientAdapter(ExchangeFilterFunction balancer, RetrySettings settings)
             && (request.body().equals(BodyInserters.empty())
                 || VALUE_BODY.isInstance(request.body()));
     boolean repeatsValue = repeatable && VALUE_BODY.isInstance(request.body());
-    return CallScope.reactive(
-        scope -> {
-          ClientRequest sent =
-              repeatsValue ? StreamDetector.observe(request, scope::forbidRetries) : request;
-          Mono<ClientResponse> attempt = Mono.defer(() -> balancer.filter(sent, next));
-          return scope.limit(
-              scope.retrying(repeatable, attempt, WebClientAdapter::discard),
-              timeout ->
-                  new WebClientRequestException(
-                      timeout, request.method(), request.url(), request.headers()));
-        });
+    return CallScope.reactive(scope -> {
+      ClientRequest sent =
+          repeatsValue ? StreamDetector.observe(request, scope::forbidRetries) : request;
+      Mono<ClientResponse> attempt = Mono.defer(() -> balancer.filter(sent, next));
+      return scope.limit(
+          scope.retrying(repeatable, attempt, WebClientAdapter::discard),
+          timeout ->
+              new WebClientRequestException(
+                  timeout, request.method(), request.url(), request.headers()));
+    });
   }
 
   private static void discard(ClientResponse response) {

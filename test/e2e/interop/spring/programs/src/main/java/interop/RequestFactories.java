@@ -29,13 +29,10 @@ class RequestFactories {
 
   RequestFactories(ApplicationContext context) {
     this.context = context;
-    for (String name : Set.of("Simple", "Jdk", "HttpComponents", "Jetty", "Reactor", "OkHttp3")) {
+    for (String name : Set.of("Simple", "Jdk", "HttpComponents", "Jetty", "Reactor")) {
       String type = "org.springframework.http.client." + name + "ClientHttpRequestFactory";
-      // Spring Framework 7 has none for OkHttp.
-      if (ClassUtils.isPresent(type, null)) {
-        Object factory = BeanUtils.instantiateClass(ClassUtils.resolveClassName(type, null));
-        factories.put(name, (ClientHttpRequestFactory) factory);
-      }
+      Object factory = BeanUtils.instantiateClass(ClassUtils.resolveClassName(type, null));
+      factories.put(name, (ClientHttpRequestFactory) factory);
     }
     factories.put("Buffering", new BufferingClientHttpRequestFactory(factories.get("Simple")));
   }
