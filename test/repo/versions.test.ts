@@ -30,6 +30,7 @@ test('the lock file, the chart and the clients have the version of the server', 
 });
 
 test.for([
+  ['package.json', /"node": ">=(\d+)/],
   ['src/programs/cli/rollcall.cts', /MIN_NODE = (\d+)/],
   ['packaging/build.mjs', /MIN_NODE = (\d+)/],
   ['.ci/check-toolchains', /require Node (\d+)/],
