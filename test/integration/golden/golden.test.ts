@@ -1,7 +1,7 @@
 // Golden file tests: data written by any version opens with the same content in every later one
 // (docs/reference/compatibility.md). Each version directory was written once by `npm run suite --
 // golden` and never changes.
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
@@ -27,26 +27,14 @@ import { recoverSurvivor } from '../../../src/core/storage/offline/recover.ts';
 import { inspectLog } from '../../../src/core/storage/wal/inspect.ts';
 import { openWal } from '../../../src/core/storage/wal/open-wal.ts';
 import { tempDirForAll } from '../../support/hooks.ts';
-import { repositoryRoot } from '../../support/repository-root.ts';
 import { instancesOf, weightsOf } from '../../unit/core/registry/definitions/definition-fixture.ts';
 import { commandOf, deregister } from '../../unit/core/registry/fixtures.ts';
-import type { GoldenManifest } from './manifest.ts';
-import { unpack } from './pack.ts';
+import { dataDirs, golden, unpackDataDir, versions } from './golden-files.ts';
 import { describeDataDir, describeBackup } from './description.ts';
 import { samples, samplesInHex } from './samples.ts';
 
-const golden = join(repositoryRoot(), 'test/integration/golden');
 const root = tempDirForAll('golden');
 
-const versions = readdirSync(golden, { withFileTypes: true })
-  .filter((entry) => entry.isDirectory())
-  .map(({ name }) => ({
-    name,
-    manifest: JSON.parse(readFileSync(join(golden, name, 'book.json'), 'utf8')) as GoldenManifest,
-  }));
-const dataDirs = versions.flatMap(({ name, manifest }) =>
-  Object.entries(manifest.dataDirs).map(([which, expected]) => ({ name, which, expected })),
-);
 const quarantined = versions.flatMap(({ name, manifest }) =>
   Object.entries(manifest.givenUp ?? {}).map(([which, expected]) => ({ name, which, expected })),
 );
@@ -101,11 +89,7 @@ test('golden files exist for the first version, the first release and the curren
   expect(texts.length).toBeGreaterThanOrEqual(33);
 });
 
-function unpacked(name: string, which: string): string {
-  const directory = mkdtempSync(join(root, `${which}-`));
-  unpack(readFileSync(join(golden, name, `${which}.data-dir.br`)), directory);
-  return directory;
-}
+const unpacked = (name: string, which: string): string => unpackDataDir(root, name, which);
 
 describe.for(dataDirs)('the data-dir "$which" of $name', ({ name, which, expected }) => {
   test('is intact and has the recorded content and state hash', async () => {

@@ -42,6 +42,7 @@ import {
 import { ruleOutCandidates } from './ruled-out.ts';
 import { samplesInHex } from './samples.ts';
 import { makeSealedDir } from './sealed-dir.ts';
+import { stopWithUncommittedTail } from './uncommitted-tail.ts';
 
 interface Workspace {
   readonly main: string;
@@ -329,6 +330,14 @@ async function runRejoin({ main, scratch }: Workspace): Promise<string> {
   return directory;
 }
 
+async function writeTail(workspace: Workspace): Promise<void> {
+  const { main, scratch } = workspace;
+  const directory = join(scratch, 'tail');
+  await using cluster = await ProcessCluster.start({ main, directory, startWithinMs: 60_000 });
+  await write(cluster, 40);
+  await saveDataDir(workspace, 'tail', await stopWithUncommittedTail(cluster));
+}
+
 /** Writes the files that only the current build can produce. */
 async function writeThisFormat(
   workspace: Workspace,
@@ -351,16 +360,22 @@ async function writeThisFormat(
   return samplesInHex();
 }
 
-/** For another commit's build, writes only its data directory. */
-async function writeAll(
+/** Resolves with the samples. For another commit's build, writes only its data directory. */
+async function writeFiles(
   workspace: Workspace,
-  main: string | undefined,
+  { main, onlySamples, onlyTail }: Options,
 ): Promise<Readonly<Record<string, string>>> {
+  if (onlySamples) return samplesInHex();
+  if (onlyTail) {
+    await writeTail(workspace);
+    return {};
+  }
   const stopped = await runCluster(workspace, 'stopped', 40);
   return main === undefined ? writeThisFormat(workspace, stopped) : {};
 }
 
-async function writeGolden({ name, main, onlySamples = false }: Options): Promise<void> {
+async function writeGolden(options: Options): Promise<void> {
+  const { name, main } = options;
   const root = repositoryRoot();
   const folder = join(root, 'test/integration/golden', name);
   if (existsSync(folder)) throw new Error(`${folder} exists: golden files are never rewritten`);
@@ -375,7 +390,7 @@ async function writeGolden({ name, main, onlySamples = false }: Options): Promis
   const workspace: Workspace = { main: program, hasGrants, folder, scratch, ...descriptions };
   mkdirSync(folder);
   try {
-    const encoded = onlySamples ? await samplesInHex() : await writeAll(workspace, main);
+    const encoded = await writeFiles(workspace, options);
     const manifest: GoldenManifest = { writtenBy: commit, ...descriptions, samples: encoded };
     const manifestFile = join(folder, 'book.json');
     writeFileSync(manifestFile, `${JSON.stringify(manifest, undefined, 2)}\n`);
@@ -393,6 +408,7 @@ interface Options {
   readonly name: string;
   readonly main?: string;
   readonly onlySamples?: boolean;
+  readonly onlyTail?: boolean;
 }
 
 await new Command('npm run suite -- golden')
@@ -402,5 +418,6 @@ await new Command('npm run suite -- golden')
   .requiredOption('--name <name>', 'v2, v3, … for this build, or the commit hash for another build')
   .option('--main <path>', 'dist/cli/main.js of another build; writes only its data-dir')
   .option('--only-samples', 'write only the small format samples')
+  .option('--only-tail', 'write only a data-dir whose log ends with uncommitted entries')
   .action((options: Options) => writeGolden(options))
   .parseAsync();
