@@ -1,6 +1,6 @@
 # One node of Rollcall. Build from the root of the repository:
 #   docker build -f cluster/Dockerfile -t rollcall:local .
-# The base must be glibc and have Node 26 or newer; classic-level's prebuilt binary needs no compiler.
+# The base must be glibc and have Node 26.1 or newer; classic-level's prebuilt binary needs no compiler.
 ARG BASE=node:26-bookworm-slim
 
 # Prune intermediate images with: docker image prune --filter label=rollcall.stage

@@ -3,7 +3,7 @@
 import { execSync } from 'node:child_process';
 import { chmodSync, existsSync, rmSync } from 'node:fs';
 
-const MIN_NODE = 26;
+const MIN_NODE = { major: 26, minor: 1 };
 const LAUNCHER = 'dist/cli/rollcall.cjs';
 const GENERATED = 'src/shared/schema/gen';
 /** Inputs of every step. The lock file stands for node_modules. */
@@ -77,9 +77,10 @@ async function buildTools() {
 
 const [script] = process.argv.slice(2);
 // npm only warns about `engines`, and not at all for `npm start` or `npm test`.
-if (Number.parseInt(process.versions.node, 10) < MIN_NODE) {
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+if (major < MIN_NODE.major || (major === MIN_NODE.major && minor < MIN_NODE.minor)) {
   process.stderr.write(
-    `Rollcall needs Node ${MIN_NODE} or newer, but ${process.execPath} is ${process.version}: upgrade Node\n`,
+    `Rollcall needs Node ${MIN_NODE.major}.${MIN_NODE.minor} or newer, but ${process.execPath} is ${process.version}: upgrade Node\n`,
   );
   process.exit(2);
 }

@@ -29,14 +29,17 @@ test('the lock file, the chart and the clients have the version of the server', 
     );
 });
 
+const [, minNode = ''] = /"node": ">=([\d.]+)"/.exec(read('package.json')) ?? [];
+const [major, minor] = minNode.split('.');
+
 test.for([
-  ['package.json', /"node": ">=(\d+)/],
-  ['src/programs/cli/rollcall.cts', /MIN_NODE = (\d+)/],
-  ['packaging/build.mjs', /MIN_NODE = (\d+)/],
-  ['.ci/check-toolchains', /require Node (\d+)/],
-  ['cluster/Dockerfile', /BASE=node:(\d+)/],
-  ['docker-compose.cluster.yml', /BASE_IMAGE:-node:(\d+)/],
-  ['README.md', /Node (\d+) or newer/],
-] as const)('%s has the Node version of .nvmrc', ([path, pattern]) => {
-  expect(pattern.exec(read(path))?.[1]).toBe(read('.nvmrc').trim());
+  ['src/programs/cli/rollcall.cts', `{ major: ${major}, minor: ${minor} }`],
+  ['packaging/build.mjs', `{ major: ${major}, minor: ${minor} }`],
+  ['.ci/check-toolchains', `require Node ${minNode} `],
+  ['README.md', `Node ${minNode} or newer`],
+  ['.nvmrc', `${major}\n`],
+  ['cluster/Dockerfile', `BASE=node:${major}-`],
+  ['docker-compose.cluster.yml', `BASE_IMAGE:-node:${major}-`],
+] as const)('%s has the Node version of package.json', ([path, text]) => {
+  expect(read(path)).toContain(text);
 });

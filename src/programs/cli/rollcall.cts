@@ -1,10 +1,11 @@
 #!/usr/bin/env node
-// The entry point. An older Node must be able to parse it, to learn which version is required.
-const MIN_NODE = 26;
+// The entry point. It reports an older Node, so that Node must be able to parse it.
+const MIN_NODE = { major: 26, minor: 1 };
 
-if (Number.parseInt(process.versions.node, 10) < MIN_NODE) {
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+if (major < MIN_NODE.major || (major === MIN_NODE.major && minor < MIN_NODE.minor)) {
   process.stderr.write(
-    `rollcall needs Node ${MIN_NODE} or newer, but ${process.execPath} is ${process.version}: upgrade Node\n`,
+    `rollcall needs Node ${MIN_NODE.major}.${MIN_NODE.minor} or newer, but ${process.execPath} is ${process.version}: upgrade Node\n`,
   );
   // EXIT.usage, after which the systemd unit does not restart a node.
   process.exitCode = 2;

@@ -15,7 +15,7 @@ export function reportsOlderNode(): Promise<string> {
   const commands = ['dist/cli/rollcall.cjs --version', 'npm run prestart', 'npm run pretest'];
   for (const command of commands) {
     const { status, stderr } = spawnSync('sh', ['-c', command], options);
-    assert.match(String(stderr), /needs Node 26 or newer, but \S+ is v24\./, command);
+    assert.match(String(stderr), /needs Node 26\.1 or newer, but \S+ is v24\./, command);
     assert.equal(status, EXIT.usage, command);
   }
   return Promise.resolve(`${commands.length} commands name the version`);
