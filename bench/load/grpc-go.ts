@@ -12,6 +12,8 @@ import { percentile } from './closed-loop.ts';
 import { cpuSeconds } from './process-cpu.ts';
 import { type Changes, connectionsFor, type FanOut } from './watchers.ts';
 
+const UPGRADES = ['google.golang.org/grpc@v1.86.0', 'google.golang.org/protobuf@v1.36.12'];
+
 const sourceOf = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
 
 const digestOf = (source: string): string =>
@@ -33,9 +35,10 @@ export function buildClient(...files: readonly string[]): string {
   const sources = [...files, 'credentials.go'].map((file) => sourceOf(`bench/grpc-go/${file}`));
   const [main = '', ...others] = sources;
   return buildGo({
-    name: `grpc-go-client-${digestOf(sources.join(''))}`,
+    name: `grpc-go-client-${digestOf([...sources, ...UPGRADES].join(''))}`,
     module: 'go.etcd.io/etcd/client/v3',
     version: ETCD_VERSION,
+    upgrades: UPGRADES,
     main,
     others,
     generator: {

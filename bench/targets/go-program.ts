@@ -4,13 +4,15 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** The version behind the figures of docs/reference/benchmarks.md. It also selects grpc-go. */
+/** The version behind the figures of docs/reference/benchmarks.md. */
 export const ETCD_VERSION = '3.7.1';
 
 export interface GoProgram {
   readonly name: string;
   readonly module: string;
   readonly version: string;
+  /** `MODULE@VERSION` of libraries that replace the versions which `module` requires. */
+  readonly upgrades?: readonly string[];
   /** The content of main.go. */
   readonly main: string;
   /** The content of further files of its package. */
@@ -25,7 +27,7 @@ export interface GoProgram {
 
 /** Returns the path of the executable. */
 export function buildGo(program: GoProgram): string {
-  const { name, module, version, main, others = [], generator } = program;
+  const { name, module, version, upgrades = [], main, others = [], generator } = program;
   const built = join(tmpdir(), 'rollcall-peers', `${name}-${version}`);
   if (existsSync(built)) return built;
   process.stderr.write(`building ${name} ${version}; the first time takes minutes\n`);
@@ -39,7 +41,7 @@ export function buildGo(program: GoProgram): string {
   };
   try {
     go('mod', 'init', 'peer');
-    go('get', `${module}@v${version}`);
+    go('get', `${module}@v${version}`, ...upgrades);
     if (generator !== undefined) {
       mkdirSync(join(directory, 'generator'));
       writeFileSync(join(directory, 'generator', 'main.go'), generator.main);
