@@ -15,9 +15,9 @@ const VERSION = '2.2.1';
 /** h2spec has no go.mod, so this pins the libraries that it imports. */
 const MODULES = [
   `github.com/summerwind/h2spec@v${VERSION}+incompatible`,
-  'github.com/fatih/color@v1.18.0',
-  'github.com/spf13/cobra@v1.9.1',
-  'golang.org/x/net@v0.40.0',
+  'github.com/fatih/color@v1.19.0',
+  'github.com/spf13/cobra@v1.10.2',
+  'golang.org/x/net@v0.65.0',
 ];
 
 async function install(cwd: string): Promise<void> {
