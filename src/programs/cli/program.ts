@@ -103,6 +103,8 @@ function withAdvice(error: unknown, program: Command, args: readonly string[]): 
     return misspelledOptionError(program, args) ?? error;
   if (error.code === 'commander.unknownCommand') return withSynonymHint(error, program, args);
   if (error.code !== 'commander.excessArguments') return error;
+  // Commander lists the arguments, and one of them may be a secret.
+  error.message = error.message.replace(/(?<=but got \d+): .*/s, '.');
   return shellGlobError(args) ?? withServiceHint(error, program);
 }
 
