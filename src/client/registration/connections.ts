@@ -32,6 +32,7 @@ export class Connections {
   readonly #server: Server & { closeIdleConnections?(): void; closeAllConnections?(): void };
   /** Open sockets, each with its unfinished HTTP/1 responses (several with pipelining). */
   readonly #sockets = new Map<Socket, Set<ServerResponse>>();
+  readonly #openedAtMs = new WeakMap<Socket, number>();
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #streams = new Set<ServerHttp2Stream>();
   /** Sockets that were open when the drain began. Sockets opened later serve one request each. */
@@ -71,11 +72,18 @@ export class Connections {
   }
 
   /**
-   * True while a response has ended but is not yet written out. Node counts its connection as idle,
-   * so `closeIdleConnections()` and `close()` would truncate it.
+   * True while a response has ended but is not yet written out, or a new connection's first request
+   * is still to be read. Node counts both connections as idle, so `closeIdleConnections()` and
+   * `close()` would fail their requests.
    */
-  get isFlushing(): boolean {
-    return this.#responses.some((response) => response.writableEnded);
+  get onlySeemsIdle(): boolean {
+    const sinceMs = processRuntime.now() - QUIET_MS;
+    const isNew = (socket: Socket): boolean =>
+      socket.bytesRead === 0 && (this.#openedAtMs.get(socket) ?? sinceMs) > sinceMs;
+    return (
+      this.#responses.some((response) => response.writableEnded) ||
+      (this.isHttp && this.#sockets.keys().some(isNew))
+    );
   }
 
   /** True when, in a drain, no client is expected to reuse a keep-alive connection. */
@@ -137,11 +145,11 @@ export class Connections {
   }
 
   #closeIdle(): void {
-    if (!this.isHttp || !this.isQuiet || this.isFlushing) return;
+    if (!this.isHttp || !this.isQuiet || this.onlySeemsIdle) return;
     const quietForMs = processRuntime.now() - this.#quietAtMs + QUIET_MS;
     if (quietForMs < MAX_POSTPONE_MS && this.#awaitsWatchers()) return;
     this.#server.closeIdleConnections?.();
-    // Node does not count a connection as idle before its first request.
+    // That leaves out the connections that have not begun their TLS handshake.
     for (const socket of this.#preDrainSockets) if (socket.bytesRead === 0) socket.destroy();
   }
 
@@ -150,6 +158,7 @@ export class Connections {
     if (known !== undefined) return known;
     const responses = new Set<ServerResponse>();
     this.#sockets.set(socket, responses);
+    this.#openedAtMs.set(socket, processRuntime.now());
     socket.once('close', () => {
       this.#sockets.delete(socket);
       this.#preDrainSockets.delete(socket);

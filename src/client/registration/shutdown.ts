@@ -366,7 +366,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     const { connections } = this.#server;
     const { server } = this.#parts;
     if (connections === undefined || !isServer(server)) return;
-    const isIdle = (): boolean => connections.isQuiet && !connections.isFlushing;
+    const isIdle = (): boolean => connections.isQuiet && !connections.onlySeemsIdle;
     do {
       await this.#waitUntil(isIdle);
       await untilAcceptQueueIsEmpty(server, this.#drainDeadlineMs);

@@ -2,8 +2,9 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import http2 from 'node:http2';
-import { connect, type Socket } from 'node:net';
+import { type AddressInfo, connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, test } from 'vitest';
+import { Connections } from '../../../../src/client/registration/connections.ts';
 import { type RegisterOptions, rollcall, type Rollcall } from '../../../../src/client/sdk.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { startFixture } from '../../api/grpc/server-fixture.ts';
@@ -116,6 +117,22 @@ describe.concurrent('a request', () => {
     await Promise.all([once(socket, 'close'), once(unused, 'close')]);
     expect(socket.bytesRead).toBeGreaterThan(sizeBytes);
     expect(await left).toEqual({ pending: 0 });
+  });
+
+  test('that follows its connection after a delay is served', async ({ expect }) => {
+    await using server = createServer((_request, response) => response.end()).listen(
+      0,
+      '127.0.0.1',
+    );
+    await once(server, 'listening');
+    const connections = new Connections(server);
+    connections.drain(() => false);
+    const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    // The drain closes idle connections several times in between.
+    setTimeout(() => socket.write(GET), 200);
+    const response = String(await socket.toArray());
+    connections.dispose();
+    expect(response).toContain('200 OK');
   });
 
   test('is served for minDrainMs after the deregistration', async ({ expect }) => {
