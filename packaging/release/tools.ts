@@ -9,8 +9,6 @@ import type { Release } from './part.ts';
 const CONDA_PACKAGES: Readonly<Record<string, readonly string[]>> = {
   gh: ['gh=2.102.0'],
   helm: ['kubernetes-helm=4.2.0'],
-  mvn: ['maven=3.9.16', 'openjdk=17'],
-  python3: ['python=3.14.8'],
   syft: ['syft=1.44.0'],
   zip: ['zip=3.0'],
 };
