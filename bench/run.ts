@@ -64,6 +64,7 @@ const BASELINE = 'commit ';
 interface BenchOptions {
   readonly peer?: Peer;
   readonly against?: string;
+  readonly againstNode?: string;
   readonly secure?: true;
   readonly security?: Security;
   readonly grpcJs?: true;
@@ -140,7 +141,8 @@ async function startTargets(
   const start = async (own: RollcallOptions): Promise<void> =>
     void targets.push(await startRollcall({ nodes, flags, nodeFlags, tokens, security, ...own }));
   await start({});
-  if (baseline !== undefined) await start({ name: BASELINE + against, checkout: baseline });
+  if (baseline !== undefined)
+    await start({ name: BASELINE + against, checkout: baseline, execPath: options.againstNode });
   if (grpcJs === true) await start({ name: 'grpc-js', flags: [...flags, '--grpc-server=grpc-js'] });
   if (secure === true) {
     await start({ name: 'with TLS', security: 'mtls' });
@@ -230,6 +232,7 @@ await new Command('npm run bench --')
     ]),
   )
   .option('--against <commit>', 'also run the workload on a build of this commit')
+  .option('--against-node <path>', 'the Node executable for that build')
   .option('--secure', 'also run the workload with TLS, and with TLS and access tokens')
   .addOption(
     new Option(

@@ -135,6 +135,8 @@ export interface RollcallOptions {
   readonly name?: string;
   /** A built checkout. Default: this one. */
   readonly checkout?: string;
+  /** The Node.js executable. Default: that of this process. */
+  readonly execPath?: string | undefined;
   readonly nodes?: number;
   /** Additional flags for every server. */
   readonly flags?: readonly string[];
@@ -153,6 +155,7 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
   const cluster = await ProcessCluster.start({
     nodes,
     main,
+    execPath: options.execPath,
     nodeFlags: options.nodeFlags ?? [],
     flags: security === 'init' ? [...flags, '--tls-client-auth=token'] : flags,
     ...(certificates && { certificates }),
