@@ -28,7 +28,6 @@ export interface ConfigOptions extends NodeFlags {
   readonly namespace: string;
   readonly ttlMs: number;
   readonly allowsCommands: boolean;
-  readonly rejectsWritableFiles?: boolean;
   /** Overrides the address in the files. */
   readonly host?: string | undefined;
   readonly warn: (line: string) => void;
@@ -216,11 +215,11 @@ export async function configAt(
 
 /** Covers the files without a command too, because a command can be added before the next reload. */
 async function checkPermissions(
-  { configDirs, allowsCommands, rejectsWritableFiles, warn }: ConfigOptions,
+  { configDirs, allowsCommands }: ConfigOptions,
   texts: readonly FileText[],
   services: readonly HostService[],
 ): Promise<void> {
-  if (!allowsCommands && !rejectsWritableFiles) return;
+  if (!allowsCommands) return;
   const programs = services.flatMap(({ file, checks }) =>
     checks.flatMap(({ command = [] }) =>
       programsOf(command).map((one): TrustedPath => [one, file]),
@@ -230,8 +229,6 @@ async function checkPermissions(
   const directories = configDirs.map(
     (one): TrustedPath => [one, texts.find(([file]) => dirname(file) === one)?.[0] ?? one],
   );
-  for (const problem of await worldWritable([...files, ...directories, ...programs])) {
-    if (rejectsWritableFiles) throw new ConfigError(problem);
-    warn(problem);
-  }
+  const [problem] = await worldWritable([...files, ...directories, ...programs]);
+  if (problem !== undefined) throw new ConfigError(problem);
 }

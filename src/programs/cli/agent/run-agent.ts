@@ -36,7 +36,6 @@ import { notifyStarted } from '../../server/systemd-notify.ts';
 export interface AgentFlags extends ClientFlags, NodeFlags, DockerFlags {
   readonly configDir?: readonly string[];
   readonly enableCommandChecks?: true;
-  readonly rejectWritableFiles?: true;
   readonly deregisterOnExit?: true;
   readonly dryRun?: true;
   readonly clusterLimit?: Partial<Limits>;
@@ -72,7 +71,6 @@ export async function runAgent(flags: AgentFlags, context: CliContext): Promise<
     nodeMeta: flags.nodeMeta,
     namespace: flags.namespace ?? '',
     allowsCommands: flags.enableCommandChecks === true,
-    rejectsWritableFiles: flags.rejectWritableFiles === true,
     host: flags.host,
     warn: (line) => log('warn', 'file-warning', line),
   };

@@ -15,6 +15,7 @@ import {
   normalizeName,
 } from '../options/client-options.ts';
 import { addOutputOptions, withOutputFormat } from '../options/output-option.ts';
+import { addRemovedOptions } from '../options/removed-options.ts';
 import { patternsArg } from '../options/service-patterns.ts';
 
 export function addOnlyAgent(program: Command, context: CliContext): void {
@@ -66,10 +67,6 @@ export function addAgent(program: Command, context: CliContext): void {
     )
     .option('--enable-command-checks', 'allow the checks in the files to run commands')
     .option(
-      '--reject-writable-files',
-      'reject world-writable files, directories and check programs, instead of warning',
-    )
-    .option(
       '--ttl-ms <n>',
       'time until the services of a dead host leave rotation',
       durationArg('milliseconds', 500, 86_400_000),
@@ -82,6 +79,7 @@ export function addAgent(program: Command, context: CliContext): void {
       'for --dry-run: a limit of the cluster that is not the default, as in checks=16; may be repeated',
       limitArg,
     );
+  addRemovedOptions(command, 'agent', context);
   addClientOptions(command, { namespace: true }).action(async (flags: AgentFlags) => {
     const { runAgent } = await import('../agent/run-agent.ts');
     await runAgent(flags, context);

@@ -74,7 +74,7 @@ test.each([
   ['linked', 0o777, 'b.json'],
   ['program', 0o777, 'a.json'],
   ['script', 0o777, 'b.json'],
-])('warns if "%s" has the mode %d, and an option rejects it', async (name, mode, file) => {
+])('rejects the files if "%s" has the mode %d', async (name, mode, file) => {
   const host = hostWith({});
   mkdirSync(host.path('linked'), { mode: 0o755 });
   for (const one of ['program', 'script', 'conf/c.json']) host.write(one, {});
@@ -84,15 +84,19 @@ test.each([
     service: { name: 'b', check: { script: `${host.path('script')} -v`, interval: '1s' } },
   });
   symlinkSync(host.path('linked/b.json'), host.path('conf/b.json'));
-  const strict = ['--enable-command-checks', '--reject-writable-files'];
-  expect(await host.dryRun(...strict)).toMatchObject({ exitCode: 0, err: '' });
+  expect(await host.dryRun('--enable-command-checks')).toMatchObject({ exitCode: 0, err: '' });
   chmodSync(host.path(name), mode);
   const err = expect.stringMatching(`${file}.*world-writable.*chmod o-w ${host.path(name)}$`);
-  expect(await host.dryRun('--enable-command-checks')).toMatchObject({ exitCode: 0, err });
-  expect(await host.dryRun(...strict)).toMatchObject({ exitCode: 2, err });
+  expect(await host.dryRun('--enable-command-checks')).toMatchObject({ exitCode: 2, err });
 });
 
-test('does not warn of permissions while commands are disabled', async () => {
+test('--reject-writable-files is no longer needed', async () => {
+  const host = hostWith({ service: { name: 'a' } });
+  const err = '--reject-writable-files is no longer needed: remove it.';
+  expect(await host.dryRun('--reject-writable-files')).toMatchObject({ exitCode: 0, err });
+});
+
+test('ignores permissions while commands are disabled', async () => {
   const host = hostWith({ service: { name: 'a' } });
   chmodSync(host.path('conf/a.json'), 0o666);
   expect(await host.dryRun()).toMatchObject({ exitCode: 0, err: '' });

@@ -1,0 +1,48 @@
+// Options that only chose between the right behaviour and a wrong one. A value that asks for the
+// right one is ignored with a warning, and any other is an error that names the upgrade step.
+import { ConfigError } from './config-error.ts';
+
+export interface RemovedOption {
+  /** The options of `server` are also variables, and keys of the configuration file. */
+  readonly command: 'agent' | 'proxy' | 'server';
+  readonly flag: string;
+  /** The values that ask for today's behaviour. A flag without a value is `true`. */
+  readonly accepted: readonly string[];
+  /** Today's behaviour, and what to do besides removing the option. */
+  readonly step: string;
+}
+
+const REMOVED_OPTIONS: readonly RemovedOption[] = [
+  {
+    command: 'agent',
+    flag: '--reject-writable-files',
+    accepted: ['true'],
+    step: 'with command checks, the agent rejects world-writable files, so run chmod o-w on them',
+  },
+  {
+    command: 'server',
+    flag: '--consul-when-outdated',
+    accepted: ['fail'],
+    step: 'an outdated node returns 500, so use a load balancer over all nodes, or read with ?stale',
+  },
+  {
+    command: 'server',
+    flag: '--dns-when-outdated',
+    accepted: ['fail'],
+    step: 'an outdated node returns SERVFAIL, so list all nodes in each resolver',
+  },
+];
+
+export const removedOptionsOf = (command: RemovedOption['command']): readonly RemovedOption[] =>
+  REMOVED_OPTIONS.filter((option) => option.command === command);
+
+/** Returns a warning, or throws ConfigError. `name` is the option as the user wrote it. */
+export function checkRemovedOption(
+  { accepted, step }: RemovedOption,
+  name: string,
+  value: unknown,
+): string {
+  if (accepted.includes(String(value).toLowerCase()))
+    return `${name} is no longer needed: remove it.`;
+  throw new ConfigError(`${name}: no longer exists: ${step}. Then remove the option`);
+}
