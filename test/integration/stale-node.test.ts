@@ -21,14 +21,12 @@ const DEADLINE_MS = 60_000;
 const quiet = { info: (): void => undefined, warn: (): void => undefined };
 
 /** Three nodes. The first also serves HTTP, DNS and the Consul API, and has the instance `a`. */
-async function start(whenOutdated: 'serve' | 'fail' = 'fail') {
+async function start() {
   const [http, consul, dns = 0] = await freePorts(3);
   const listeners = Object.entries({ http, consul, dns }).map(
     ([name, port]) => `--listen-${name}=127.0.0.1:${port}`,
   );
-  const settings = ['dns', 'consul'].map((api) => `--${api}-when-outdated=${whenOutdated}`);
-  const ownFlags = (id: string): readonly string[] =>
-    id === 'n1' ? [...listeners, ...settings] : [];
+  const ownFlags = (id: string): readonly string[] => (id === 'n1' ? listeners : []);
   const cluster = await ProcessCluster.start({ relaysPeers: true, ownFlags });
   const [first, second, third] = cluster.nodes as readonly [ProcessNode, ProcessNode, ProcessNode];
   const majority = clientFor([second.clientAddress], { timeoutMs: DEADLINE_MS });
@@ -140,14 +138,14 @@ test('G24: clients leave an isolated node, and its probes fail until it has caug
   });
 });
 
-test('G19: an outdated node serves DNS, but not from the state that it had before a restart', async () => {
-  await using env = await start('serve');
+test('G19: an outdated node serves no DNS, also after a restart, until no member is current', async () => {
+  await using env = await start();
   const { cluster, first } = env;
   const outdated = { ready: 503, current: 503, consul: 200 };
   await eventually(env.responses).toMatchObject({ current: 200 });
   cluster.relayTo(first).partition();
-  await eventually(env.responses).toEqual({ ...outdated, dns: 'NOERROR' });
-  expect((await env.getConsul('')).status).toBe(200);
+  await eventually(env.responses).toEqual({ ...outdated, dns: 'SERVFAIL' });
+  expect((await env.getConsul('')).status).toBe(500);
 
   await first.kill();
   first.start();

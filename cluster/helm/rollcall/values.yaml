@@ -31,8 +31,7 @@ ipv6:
 consul:
   enabled: false
 # Further server settings, with the keys of the configuration file, as in `log_level: debug`.
-# In production, set `protect_services: true`, `dns_when_outdated: fail` and
-# `consul_when_outdated: fail`.
+# In production, set `protect_services: true`.
 config: {}
 
 tls:

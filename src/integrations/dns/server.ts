@@ -3,7 +3,6 @@
 import type { Logger } from 'pino';
 import type { ConsulDnsSettings } from '../../shared/config/consul-settings.ts';
 import type { Address } from '../../shared/net/address/address.ts';
-import { UNKNOWN_AGE_MS } from '../../shared/model/freshness.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import { isServing } from '../../api/handlers/health.ts';
@@ -27,11 +26,6 @@ export interface DnsListenerOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly zone: string;
-  /**
-   * Responds with SERVFAIL while only other members are current, and just after a pause. Default:
-   * only in the first case, if this node has not been current since it started.
-   */
-  readonly failsWhenOutdated?: boolean;
   /** Refuses clients without a network grant even while access control is off. Default: false. */
   readonly requiresGrant?: boolean;
   /** The datacenter of the `consul.` zone. Undefined disables that zone. */
@@ -119,7 +113,6 @@ class DnsServer implements DnsListener {
       zone,
       consulDatacenter,
       consulDns,
-      failsWhenOutdated: this.#options.failsWhenOutdated,
       connections,
       counters: counters.memory,
     });
@@ -213,11 +206,8 @@ class DnsServer implements DnsListener {
   }
 
   #sendHealth(): void {
-    const { node, failsWhenOutdated } = this.#options;
-    const status = node.status();
-    // A state from before a restart can be of any age, and drains may not have waited for it.
-    const avoidsOutdated = failsWhenOutdated === true || status.ageMs === UNKNOWN_AGE_MS;
-    const serving = isServing(status) && !(avoidsOutdated && status.outdated);
+    const status = this.#options.node.status();
+    const serving = isServing(status) && !status.outdated;
     this.#thread?.postMessage({ kind: 'serving', serving }, []);
   }
 }

@@ -29,8 +29,6 @@ export interface ThreadData {
   /** The datacenter of the `consul.` zone. Undefined disables that zone. */
   readonly consulDatacenter?: string | undefined;
   readonly consulDns?: ConsulDnsSettings | undefined;
-  /** Responds with SERVFAIL just after a pause, when the node may be outdated without knowing it. */
-  readonly failsWhenOutdated?: boolean | undefined;
   /** The maximum number of concurrent TCP connections per listening address. */
   readonly connections: number;
   readonly counters: SharedArrayBuffer;
@@ -60,7 +58,7 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
   const clients = new DnsClients();
   const onPartial = (name: string): void => warn('dns_answer_cut', name);
   const { consulDatacenter, consulDns } = data;
-  const pauses = data.failsWhenOutdated === true ? new PauseDetector(clock) : undefined;
+  const pauses = new PauseDetector(clock);
   const responder = new Responder({
     clock,
     zone,
@@ -98,7 +96,7 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
         return;
       case 'stop':
         services.queried.stop();
-        pauses?.stop();
+        pauses.stop();
         void listeners.close().finally(() => port.close());
     }
   });

@@ -111,7 +111,6 @@ export const LISTENERS = {
           clock: context.clock,
           log: componentLogger(context.log, 'dns'),
           zone: config.dnsZone,
-          failsWhenOutdated: config.dnsWhenOutdated === 'fail',
           requiresGrant: config.dnsRequireGrant,
           consulDatacenter: config.listenConsul && config.consul.datacenter,
           consulDns: config.consulDns,

@@ -20,8 +20,6 @@ export interface ConsulSettings {
   readonly version: string;
   /** What a KV read returns without an upstream: 404 or 501. */
   readonly kvReads: 'empty' | 'fail';
-  /** Whether an outdated node serves reads without `stale`. */
-  readonly whenOutdated: 'serve' | 'fail';
   readonly datacenter: string;
   /** Whether X-Consul-Namespace selects the namespace. */
   readonly namespaceHeader: 'use' | 'ignore';
@@ -144,14 +142,6 @@ export const consulFields = {
     'word',
     'empty, fail',
     'result of Consul KV reads without --consul-upstream: empty (404) or fail (501)',
-  ),
-  consul_when_outdated: withHelp(
-    oneOf(['serve', 'fail']).prefault('serve'),
-    'WORD',
-    'word',
-    'serve, fail',
-    'result of Consul reads without ?stale while other members are current and this node is not: ' +
-      'the local state, or 500 No cluster leader',
   ),
   consul_namespace_header: withHelp(
     oneOf(['use', 'ignore']).prefault('use'),

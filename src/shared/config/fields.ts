@@ -1,6 +1,7 @@
 // The names and help text of each setting, derived from the schema.
 import { z } from 'zod';
 import type { FieldHelp } from './field-help.ts';
+import { removedOptionsOf } from './removed-options.ts';
 import { configSchema, limitFields } from './schema.ts';
 
 export interface Field {
@@ -23,13 +24,23 @@ export const fields: readonly Field[] = [
   ),
 ];
 
+/** The removed options of `server`, with the names that they had as fields. */
+export const removedFields = removedOptionsOf('server').map((option) => {
+  const key = option.flag.slice('--'.length).replaceAll('-', '_');
+  return { ...option, key, variable: variableOf(key) };
+});
+
+function variableOf(baseName: string): string {
+  return `ROLLCALL_${baseName.toUpperCase()}`;
+}
+
 /** `baseName` is the snake_case name from which the flag and the variable are derived. */
 function describe(key: string, baseName: string, schema: z.ZodType): Field {
   const defaultText = schema instanceof z.ZodPrefault ? schema.def.defaultValue : undefined;
   return {
     key,
     flag: `--${baseName.replaceAll('_', '-')}`,
-    variable: `ROLLCALL_${baseName.toUpperCase()}`,
+    variable: variableOf(baseName),
     defaultText:
       defaultText === undefined ? undefined : `${defaultText as string | number | boolean}`,
     notes: schema.meta() as unknown as FieldHelp,

@@ -15,7 +15,8 @@ import { limitNames, type Limits } from './limits.ts';
 import type { InitialMember } from './address-lists.ts';
 import type { TlsPaths } from '../net/tls/tls-files.ts';
 import { nearestWord } from '../text/nearest-word.ts';
-import { fields } from './fields.ts';
+import { fields, removedFields } from './fields.ts';
+import { checkRemovedOption } from './removed-options.ts';
 import { configSchema, type ParsedConfig, snakeCase } from './schema.ts';
 import { expandPath, tlsPathsOf } from './path-settings.ts';
 import { type Setting, settingName, toConfigError } from './setting-errors.ts';
@@ -38,7 +39,6 @@ export interface NodeConfig {
   readonly listenDns: Address | undefined;
   /** DNS domain suffix, such as cluster.local. */
   readonly dnsZone: string;
-  readonly dnsWhenOutdated: 'serve' | 'fail';
   readonly dnsRequireGrant: boolean;
   /** Undefined if the Consul-compatible API is disabled. */
   readonly listenConsul: Address | undefined;
@@ -126,6 +126,8 @@ const OTHER_VARIABLES = new Set(
   ].map((name) => `ROLLCALL_${name}`),
 );
 
+const knownFields = [...fields, ...removedFields];
+
 /** Throws ConfigError naming the field, variable or flag. */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const { settings: fromVariables, warnings } = readVariables(sources.environment);
@@ -136,11 +138,22 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
       ? readConfigFile(configPath, sources.readFile)
       : new Map<string, Setting>();
   const settings = new Map([...withoutOverriddenJoin(inFile, overrides), ...overrides]);
+  const removals = takeRemoved(settings);
   // Generating a parser takes longer than the one parse that it would speed up.
   const parsed = configSchema.safeParse(nestSettings(settings), { jitless: true });
   if (!parsed.success) throw toConfigError(parsed.error, settings);
   const config = buildConfig(parsed.data, settings, sources.environment['HOME']);
-  return { config, settings: effectiveSettings(parsed.data, settings), warnings };
+  const effective = effectiveSettings(parsed.data, settings);
+  return { config, settings: effective, warnings: [...warnings, ...removals] };
+}
+
+/** Deletes the removed options from `settings`, and returns a warning for each. */
+function takeRemoved(settings: Map<string, Setting>): readonly string[] {
+  return removedFields.flatMap((field) => {
+    const setting = settings.get(field.key);
+    settings.delete(field.key);
+    return setting ? checkRemovedOption(field, setting.sourceName, setting.value) : [];
+  });
 }
 
 /**
@@ -201,7 +214,7 @@ function readVariables(environment: ConfigSources['environment']): {
   readonly settings: ReadonlyMap<string, Setting>;
   readonly warnings: readonly string[];
 } {
-  const byVariable = new Map(fields.map((field) => [field.variable, field.key]));
+  const byVariable = new Map(knownFields.map((field) => [field.variable, field.key]));
   const settings = new Map<string, Setting>();
   const warnings: string[] = [];
   for (const [variable, value] of Object.entries(environment)) {
@@ -216,7 +229,7 @@ function readVariables(environment: ConfigSources['environment']): {
 }
 
 function readFlags(flags: ConfigSources['flags']): ReadonlyMap<string, Setting> {
-  const byFlag = new Map(fields.map((field) => [field.flag, field.key]));
+  const byFlag = new Map(knownFields.map((field) => [field.flag, field.key]));
   const settings = new Map<string, Setting>();
   for (const [flag, value] of flags) {
     if (flag === 'config') continue;
@@ -233,11 +246,11 @@ function readConfigFile(
 ): ReadonlyMap<string, Setting> {
   const content = parseFile(path, readFile);
   const settings = new Map<string, Setting>();
-  const known = new Set(fields.map((field) => field.key));
+  const keys = fields.map((field) => field.key);
   const add = (name: string, value: unknown): void => {
     const key = releasedName(name);
-    if (!known.has(key)) {
-      const match = nearestWord(key, known);
+    if (!knownFields.some((field) => field.key === key)) {
+      const match = nearestWord(key, keys);
       const advice = match === undefined ? '' : `: use ${match}`;
       throw new ConfigError(`${path}: ${key}: no such field${advice}`);
     }
@@ -284,7 +297,6 @@ function buildConfig(
     advertiseHttp: canonical(parsed.advertise_http),
     listenDns: parsed.listen_dns === OFF ? undefined : listenAddress(parsed.listen_dns),
     dnsZone: parsed.dns_zone,
-    dnsWhenOutdated: parsed.dns_when_outdated,
     dnsRequireGrant: parsed.dns_require_grant,
     listenConsul: parsed.listen_consul === OFF ? undefined : listenAddress(parsed.listen_consul),
     consul: consulSettingsOf(parsed),
@@ -334,7 +346,6 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
   datacenter: parsed.consul_datacenter,
   version: parsed.consul_version,
   kvReads: parsed.consul_kv_reads,
-  whenOutdated: parsed.consul_when_outdated,
   namespaceHeader: parsed.consul_namespace_header,
   emptyTaggedAddresses: parsed.consul_empty_tagged_addresses,
   proxies: parsed.consul_proxies ?? [],

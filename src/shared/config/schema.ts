@@ -337,14 +337,6 @@ export const configSchema = z.strictObject({
     `at most ${MAX_ZONE_LENGTH} characters`,
     'DNS domain of service names, as in payment.default.svc.cluster.local; use the same value on all nodes',
   ),
-  dns_when_outdated: withHelp(
-    oneOf(['serve', 'fail']).prefault('serve'),
-    'WORD',
-    'word',
-    'serve, fail',
-    'what DNS does while other members are current and this node no longer is: serve the local state, ' +
-      'or respond with SERVFAIL so that a resolver that knows several nodes tries the next',
-  ),
   dns_require_grant: withHelp(
     flag().prefault(false),
     'BOOL',

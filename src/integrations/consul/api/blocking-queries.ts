@@ -136,8 +136,7 @@ export class BlockingQueries {
 
   /** Closes the connection too, so that a load balancer can send the retry to another node. */
   #rejectIfOutdated({ consistency }: Request): void {
-    const { node, settings } = this.#context;
-    if (settings.whenOutdated === 'fail' && consistency !== 'stale' && node.isOutdated)
+    if (consistency !== 'stale' && this.#context.node.isOutdated)
       throw noLeader({ connection: 'close' });
   }
 

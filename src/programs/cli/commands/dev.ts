@@ -5,6 +5,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { runDev } from '../dev/run-dev.ts';
 import { sharedFields } from '../dev/shared-settings.ts';
 import { explicitFlags } from '../options/explicit-flags.ts';
+import { addRemovedOptions } from '../options/removed-options.ts';
 
 interface DevFlags {
   readonly nodes: number;
@@ -42,6 +43,7 @@ export function addDev(program: Command, context: CliContext): void {
     )
     .option('--verbose', 'also print the node logs');
   for (const { flag } of sharedFields) command.addOption(new Option(`${flag} [value]`).hideHelp());
+  addRemovedOptions(command, 'server', context);
   command.action(async (flags: DevFlags) => {
     const { nodes, basePort, dataDir, secure = false, verbose = false } = flags;
     const shared = new Set(sharedFields.map(({ flag }) => flag));

@@ -1,7 +1,7 @@
 // `rollcall server`: runs a node. The flags are generated from the configuration schema.
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { loadConfig, type LoadedConfig } from '../../../shared/config/load-config.ts';
-import { type Field, fields } from '../../../shared/config/fields.ts';
+import { type Field, fields, removedFields } from '../../../shared/config/fields.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { explicitFlags } from '../options/explicit-flags.ts';
 import { groupOptions, SERVER_GROUPS } from '../options/help-groups.ts';
@@ -34,6 +34,7 @@ export function addServer(program: Command, context: CliContext): void {
     const value = placeholder === 'bool' ? ' [bool]' : ` <${placeholder}>`;
     command.option(`${field.flag}${value}`, describeField(field));
   }
+  for (const { flag } of removedFields) command.addOption(new Option(`${flag} [value]`).hideHelp());
   groupOptions(command, SERVER_GROUPS).action(async () => {
     const flags = explicitFlags(command);
     const load = (): LoadedConfig =>

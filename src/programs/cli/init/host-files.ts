@@ -80,9 +80,6 @@ tls_client_auth: token
 dns_require_grant: true
 # Lets the operator run that command from another host. It has no effect afterwards.
 allow_remote_admin: true
-# A node that is cut off from the others returns errors instead of instances that may have stopped.
-dns_when_outdated: fail
-consul_when_outdated: fail
 # The last instances of a service stay in use when all fail. Change it with rollcall protect --all.
 protect_services: true
 # No namespace can use up the instances or the virtual addresses of the cluster.

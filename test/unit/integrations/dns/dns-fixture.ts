@@ -55,7 +55,6 @@ function startThread(data: ThreadData, clock: Clock, stops: (() => void)[]): Dns
 
 interface DnsOptions extends FixtureOptions {
   readonly dnsConnections?: number;
-  readonly failsWhenOutdated?: boolean;
   /** Enables the `consul.` zone. */
   readonly consulDatacenter?: string;
   readonly consulDns?: ConsulDnsSettings;
@@ -79,7 +78,6 @@ export async function startDnsFixture(options: DnsOptions = {}): Promise<DnsFixt
     zone: 'cluster.local',
     consulDatacenter: options.consulDatacenter,
     consulDns: options.consulDns,
-    failsWhenOutdated: options.failsWhenOutdated ?? false,
     connections: options.dnsConnections ?? 100,
     counters,
     startThread: (data) => startThread(data, clock, stops),

@@ -5,14 +5,14 @@ import type { Clock } from '../../../../src/core/ports/ports.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { startDnsFixture } from './dns-fixture.ts';
 
-async function start(failsWhenOutdated: boolean) {
+async function start() {
   const time = new FakeClock();
   const clock: Clock = {
     ...systemClock,
     now: () => time.now(),
     after: (delayMs, callback) => time.after(delayMs, callback),
   };
-  const dns = await startDnsFixture({ clock, failsWhenOutdated });
+  const dns = await startDnsFixture({ clock });
   await dns.register('a', { host: '127.0.0.1' });
   const rcode = async (): Promise<string> =>
     (await dns.query('payment.default.svc.cluster.local', 'A')).rcode;
@@ -21,7 +21,7 @@ async function start(failsWhenOutdated: boolean) {
 }
 
 test('a time without queries, or a short pause, fails no query', async () => {
-  await using dns = await start(true);
+  await using dns = await start();
   await dns.time.advance(60_000);
   expect(await dns.rcode()).toBe('NOERROR');
   await dns.time.jump(3000);
@@ -31,7 +31,7 @@ test('a time without queries, or a short pause, fails no query', async () => {
 test.for(['spend', 'jump'] as const)(
   'queries fail for 3 s after a longer pause, whether they precede the timer or not: %s',
   async (pause) => {
-    await using dns = await start(true);
+    await using dns = await start();
     await dns.time[pause](3001);
     expect(await dns.rcode()).toBe('SERVFAIL');
     await dns.time.advance(2999);
@@ -40,9 +40,3 @@ test.for(['spend', 'jump'] as const)(
     expect(await dns.rcode()).toBe('NOERROR');
   },
 );
-
-test('by default, a node serves its local state after a pause', async () => {
-  await using dns = await start(false);
-  await dns.time.jump(60_000);
-  expect(await dns.rcode()).toBe('NOERROR');
-});

@@ -18,8 +18,8 @@ test('names, IPv4 and IPv6 addresses give valid files, without the key of the CA
     const files = { 'node.yaml': read(`${host}/rollcall.yaml`) };
     expect(await runAt('', 'validate node.yaml', { files })).toMatchObject({
       exitCode: 0,
+      err: expect.not.stringContaining('no longer'),
     });
-    expect(files['node.yaml']).toContain('dns_when_outdated: fail\nconsul_when_outdated: fail\n');
     const keys = readdirSync(join(dir, host)).filter((file) => file.endsWith('.key'));
     expect(keys.map((key) => statSync(join(dir, host, key)).mode & 0o777)).toEqual([0o600]);
   }

@@ -13,7 +13,6 @@ export const consulSettings: ConsulSettings = {
   datacenter: 'dc1',
   version: '1.22.0',
   kvReads: 'empty',
-  whenOutdated: 'serve',
   namespaceHeader: 'use',
   emptyTaggedAddresses: 'consul',
   proxies: parseCidrs(['127.0.0.1']),
