@@ -79,6 +79,12 @@ export default defineConfig([
       exports: 'named',
       chunkFileNames: 'parts/[name].js',
       comments: false,
+      // V8 keeps a file's text in memory, with two bytes per character unless it is ASCII.
+      minify: {
+        compress: false,
+        mangle: false,
+        codegen: { removeWhitespace: false, asciiOnly: true },
+      },
       sourcemap: true,
       sourcemapExcludeSources: true,
     },

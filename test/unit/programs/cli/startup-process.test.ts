@@ -1,6 +1,7 @@
 // The built program loads only the code that a command needs (ADR 0102).
+import { isAscii } from 'node:buffer';
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
@@ -75,4 +76,10 @@ test("a client command and a node load neither each other's code nor unused pack
     expect(commandsOf(node)).toEqual(['server']);
     for (const name of [...unused, '@grpc/grpc-js']) expect(node.packages).not.toContain(name);
   }
+});
+
+test('the bundle is ASCII, which V8 keeps in memory with one byte per character', () => {
+  const files = globSync(built('**/*.js'));
+  expect(files).toContain(built('main.js'));
+  expect(files.filter((file) => !isAscii(readFileSync(file)))).toEqual([]);
 });
