@@ -11,7 +11,7 @@ export interface Thread<Out, In> {
   onEnd(listener: (error: Error | undefined) => void): void;
 }
 
-/** The threads' objects are short-lived, and the default would take 32 MB for each thread. */
+/** The threads' objects are short-lived, and the default would take 60 MB for each thread. */
 const resourceLimits = { maxYoungGenerationSizeMb: 6 };
 
 /** `file` is the name of an entry point that rolldown.config.ts builds into dist/cli/server. */

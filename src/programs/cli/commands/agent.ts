@@ -19,7 +19,7 @@ import { addRemovedOptions } from '../options/removed-options.ts';
 import { patternsArg } from '../options/service-patterns.ts';
 
 export function addOnlyAgent(program: Command, context: CliContext): void {
-  // The agent allocates in short bursts, for which V8 would grow its heap by 30 MB.
+  // The agent allocates in short bursts, for which V8 would grow its heap by 20 to 30 MB.
   setFlagsFromString('--optimize-for-size');
   addAgent(program, withOutputFormat(program, context));
   addOutputOptions(program);

@@ -21,7 +21,7 @@ const warmUpSeconds = 15;
 const stalledSeconds = 60;
 const allowedKibPerReader = 1024;
 /**
- * On Node 24, V8 enlarges the young generation in steps of up to 50 MiB, also without watchers. A
+ * V8 enlarges the young generation in steps of up to 50 MiB, also without watchers. A
  * step on only one of the two followers would outweigh or hide the cost of all watchers.
  */
 const nodeFlags = ['--min-semi-space-size=16', '--max-semi-space-size=16'];

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Installs what the differential suite needs, where it is missing: Debian's haproxy, nginx-light,
-# python3, curl and a JDK. Needs root.
+# Installs what the differential suite needs, where it is missing: Debian's haproxy, nginx-light
+# and curl. Needs root.
 set -eu
 wanted=''
-for pair in haproxy:haproxy nginx:nginx-light python3:python3 curl:curl javac:default-jdk-headless; do
+for pair in haproxy:haproxy nginx:nginx-light curl:curl; do
   PATH="$PATH:/usr/sbin:/sbin" command -v "${pair%%:*}" >/dev/null || wanted="$wanted ${pair##*:}"
 done
 [ -n "$wanted" ] || exit 0

@@ -8,6 +8,7 @@ import { cached, build, goProgram, pipInstall } from '../../install.ts';
 import { TIMEOUT_MS } from '../../eventually.ts';
 import { PROGRAMS, type Scenario } from '../scenario.ts';
 
+// These stand for the unchanged clients of existing applications, so they keep their versions.
 const NPM_VERSION = '2.0.1';
 const ORBITZ_VERSION = '1.5.3';
 const PYTHON_VERSION = '1.8.0';
