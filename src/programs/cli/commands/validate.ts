@@ -109,9 +109,7 @@ async function checkFiles(
   // Imported lazily: no other client command needs the node's validation.
   const checks = await import('../validate/file-checks.ts');
   const environment =
-    flags.env === true
-      ? { ...context.environment, ROLLCALL_NAMESPACE: undefined }
-      : { HOME: context.environment['HOME'] };
+    flags.env === true ? context.environment : { HOME: context.environment['HOME'] };
   let limits: Limits | undefined;
   const configsFirst = reports.toSorted(
     (one, other) => Number(other.type === 'config') - Number(one.type === 'config'),

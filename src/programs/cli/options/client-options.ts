@@ -96,7 +96,7 @@ export function addClientOptions(
   );
   const namespace = new Option(
     '-n, --namespace <name>',
-    'namespace (variable ROLLCALL_CLI_NAMESPACE, default: default)',
+    'namespace (variable ROLLCALL_NAMESPACE, default: default)',
   ).argParser((text) => unquote(withoutEquals(text)) || text);
   // Cluster commands have no namespace, but accept the flag so that an alias can always pass it.
   command.addOption(namespace.hideHelp(options.namespace === false));

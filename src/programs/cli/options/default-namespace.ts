@@ -1,26 +1,35 @@
-// The namespace of a command without --namespace: ROLLCALL_CLI_NAMESPACE, or else `default`.
-// Released scripts rely on commands ignoring ROLLCALL_NAMESPACE, so that variable gets a warning.
+// The namespace of a command without --namespace: ROLLCALL_NAMESPACE, or else `default`.
 import { validNamespace } from '../../../client/core/names.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { Command } from 'commander';
 import { unquote } from '../../../shared/text/unquote.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { printable } from '../../../shared/text/printable.ts';
 import { inputName } from './input-name.ts';
 import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { CliContext } from '../context.ts';
 
-/** Returns '' if the variable is not set. Call it only if a namespace is missing, as it may warn. */
+/** Returns '' if the variable is not set. Call it only if a namespace is missing, as it may throw. */
 function defaultNamespace(context: CliContext): string {
-  const namespace = unquote(context.environment['ROLLCALL_CLI_NAMESPACE'] ?? '');
+  const namespace = unquote(context.environment['ROLLCALL_NAMESPACE'] ?? '');
+  checkRemovedVariable(namespace || DEFAULT_NAMESPACE, context);
   try {
-    if (namespace !== '') return validNamespace(namespace);
+    return namespace && validNamespace(namespace);
   } catch (error) {
-    throw new ConfigError(`ROLLCALL_CLI_NAMESPACE: ${messageOf(error)}`);
+    throw new ConfigError(`ROLLCALL_NAMESPACE: ${messageOf(error)}`);
   }
-  warnOfIgnoredNamespace(context);
-  return '';
+}
+
+/** Ignoring the variable would make a command change another namespace than the one it names. */
+function checkRemovedVariable(namespace: string, context: CliContext): void {
+  const value = unquote(context.environment['ROLLCALL_CLI_NAMESPACE'] ?? '');
+  if (value === '') return;
+  if (value !== namespace) {
+    throw new ConfigError(
+      `ROLLCALL_CLI_NAMESPACE: no longer exists, and the command would use namespace ${namespace}: set ROLLCALL_NAMESPACE=${value}, or pass --namespace ${value}. Then remove the variable`,
+    );
+  }
+  context.warn('rollcall: warning: ROLLCALL_CLI_NAMESPACE is no longer needed: remove it.');
 }
 
 /** For the entries of a file. Those that name a namespace keep it. */
@@ -48,16 +57,6 @@ export function inNamespace<T extends Instance>(
   const name = instance.instance_id ?? instance.service_name;
   throw new ConfigError(
     `--namespace: ${namespace} conflicts with ${inputName(path)}, which sets namespace ${declared} for ${name}: remove one of them`,
-  );
-}
-
-function warnOfIgnoredNamespace(context: CliContext): void {
-  const ignored = unquote(context.environment['ROLLCALL_NAMESPACE'] ?? '');
-  if (ignored === '' || ignored === DEFAULT_NAMESPACE) return;
-  context.warn(
-    printable(
-      `rollcall: warning: using namespace ${DEFAULT_NAMESPACE}, because commands ignore ROLLCALL_NAMESPACE: pass --namespace ${ignored}, or set ROLLCALL_CLI_NAMESPACE`,
-    ),
   );
 }
 

@@ -1,11 +1,8 @@
-// Input that once had a surprising effect without a warning: a missing id, weight 0, and
-// ROLLCALL_NAMESPACE.
+// Input that could have a surprising effect: a missing id, weight 0, and ROLLCALL_NAMESPACE.
 import { describe, expect, test } from 'vitest';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { newestLevel } from '../../api/grpc/server-fixture.ts';
 import { startHttpFixture } from '../../api/http/http-fixture.ts';
-import { FakeContext } from '../../../support/cli-context.ts';
-import { run } from '../../../support/cli-run.ts';
 import { runAt } from './live-cli.ts';
 
 const http = disposeAfterAll(await startHttpFixture());
@@ -78,60 +75,18 @@ describe('weight 0', () => {
 });
 
 describe('ROLLCALL_NAMESPACE', () => {
-  const STAGING = { ROLLCALL_NAMESPACE: 'staging' };
-  const WARNING = /warning: using namespace default, .* pass --namespace staging/;
+  const TEAM = { ROLLCALL_NAMESPACE: '"team"\r' };
 
-  test('does not change the namespace of a command, which warns', async () => {
-    await rollcall('register --file f', definition('ns', { instance_id: 'x' }));
-    const { out, err } = await rollcall('deregister x', {}, STAGING);
-    expect([out, err]).toEqual([
-      expect.stringMatching(/^deregistered x/),
-      expect.stringMatching(WARNING),
-    ]);
+  test('keeps deregister, split and register --file away from the namespace default', async () => {
+    const mail = definition('mail', { instance_id: 'mail-1', version: 'v2' });
+    await rollcall('register --file f', mail);
+    const before = await instancesOf('mail');
+    for (const line of ['register --file f', 'split mail v2=0', 'deregister mail-1'])
+      expect((await rollcall(line, { ...mail, port: 2 }, TEAM)).exitCode).toBe(0);
+    expect(await instancesOf('mail')).toEqual(before);
+    expect((await rollcall('definitions team/mail')).out).toContain('version v2: 0%');
+    expect((await rollcall('get mail-1 -n default', {}, TEAM)).exitCode).toBe(0);
   });
-
-  test.for([
-    'services',
-    'instances s',
-    'get x',
-    'explain x',
-    'history',
-    'watch s',
-    'top',
-    'heartbeat x',
-    'set-status x healthy',
-    'maintenance on x',
-    'register --service s --host h --port 1',
-    'run --service s --port 1 -- true',
-    'proxy --service s --listen 127.0.0.1:0',
-  ])('gets one warning from %s', async (line) => {
-    const context = new FakeContext();
-    // The invalid endpoint ends each command before it does anything.
-    Object.assign(context.environment, STAGING, { ROLLCALL_ENDPOINTS: 'nowhere' });
-    await run(line, context);
-    expect(context.err.filter((text) => WARNING.test(text))).toHaveLength(1);
-  });
-
-  test('gets a warning for a file only if an instance names no namespace', async () => {
-    const named = definition('ns', { namespace: 'prod' });
-    expect((await rollcall('register --file f', named, STAGING)).err).toBe('');
-    const mixed = await rollcall('register --file f', [named, definition('ns')], STAGING);
-    expect(mixed.err).toMatch(WARNING);
-  });
-
-  test.for([
-    ['services --namespace default', 'staging'],
-    ['--namespace staging services', 'staging'],
-    ['members', 'staging'],
-    ['services', 'default'],
-  ] as const)('gets no warning from %s if it is %s', async ([line, namespace]) => {
-    const { exitCode, err } = await rollcall(line, {}, { ROLLCALL_NAMESPACE: namespace });
-    expect([exitCode, err.includes('warning')]).toEqual([0, false]);
-  });
-});
-
-describe('ROLLCALL_CLI_NAMESPACE', () => {
-  const TEAM = { ROLLCALL_NAMESPACE: 'team', ROLLCALL_CLI_NAMESPACE: '"team"\r' };
 
   test('applies wherever no flag, id or file names a namespace', async () => {
     const file = [
@@ -158,7 +113,30 @@ describe('ROLLCALL_CLI_NAMESPACE', () => {
   });
 
   test('is named in the error for an invalid value', async () => {
-    const result = await rollcall('services', {}, { ROLLCALL_CLI_NAMESPACE: 'a team' });
-    expect(result).toMatchObject({ exitCode: 2, err: expect.stringContaining('_CLI_NAMESPACE: ') });
+    const result = await rollcall('services', {}, { ROLLCALL_NAMESPACE: 'a team' });
+    expect(result).toMatchObject({ exitCode: 2, err: expect.stringContaining('L_NAMESPACE: ') });
+  });
+});
+
+describe('ROLLCALL_CLI_NAMESPACE', () => {
+  test.for([
+    ['', 'team'],
+    ['other', 'team'],
+    ['team', 'default'],
+  ] as const)('is an error if ROLLCALL_NAMESPACE is "%s" and it is %s', async ([kept, removed]) => {
+    const environment = { ROLLCALL_NAMESPACE: kept, ROLLCALL_CLI_NAMESPACE: removed };
+    const err = expect.stringContaining(`set ROLLCALL_NAMESPACE=${removed}, or pass --namespace`);
+    for (const line of ['deregister x', 'register --file f', 'deregister --file f'])
+      expect(await rollcall(line, definition('old'), environment)).toEqual({ exitCode: 2, out: '', err });
+    for (const line of ['services -n team', 'members'])
+      expect((await rollcall(line, {}, environment)).exitCode).toBe(0);
+  });
+
+  test('gets a warning if it changes nothing', async () => {
+    const environment = { ROLLCALL_NAMESPACE: 'team', ROLLCALL_CLI_NAMESPACE: 'team' };
+    expect(await rollcall('services', {}, environment)).toMatchObject({
+      exitCode: 0,
+      err: expect.stringContaining('ROLLCALL_CLI_NAMESPACE is no longer needed'),
+    });
   });
 });
