@@ -26,7 +26,8 @@ type Instance struct {
 	Port int
 	// Ports are additional named ports.
 	Ports map[string]int
-	// Weight is the relative share of traffic; 0 means 100. In a watch, it reflects traffic splits.
+	// Weight is the relative share of traffic. The zero value means 100, and does not stop traffic.
+	// In a watch, it reflects traffic splits.
 	Weight                int
 	Version, Region, Zone string
 	Tags                  []string

@@ -13,6 +13,7 @@ import { futureRevisionError } from './discovery/queries.ts';
 import { parseEndpoints } from './core/names.ts';
 import type { RegistryApi } from './core/registry-api.ts';
 import { warnUnknownOptions } from './core/option-names.ts';
+import { parseWeight } from './core/number-field.ts';
 import { processRuntime } from './core/process.ts';
 import { Rollcall } from './rollcall.ts';
 import { DEFAULT_WEIGHT } from '../shared/model/instance/defaults.ts';
@@ -65,7 +66,7 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
     tags: [...tags],
     metadata: { ...metadata },
     zone,
-    weight,
+    weight: parseWeight(weight),
     generation: '1',
     revision: '1',
   };

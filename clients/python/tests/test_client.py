@@ -49,6 +49,8 @@ class ClientTest(unittest.TestCase):
                 self.client.register(**{"service": "a", "port": 1, name: value})
         with self.assertRaisesRegex(ValueError, r"^check\.interval: "):
             self.client.register("a", 1, check=HttpCheck(interval=-1))
+        with self.assertRaisesRegex(ValueError, r"^weight: 0 is not allowed"):
+            self.client.register("a", 1, weight=0)
         number: Any = 8080
         with self.assertRaisesRegex(TypeError, r"^port: must be the name"):
             self.client.watch("a", port=number)

@@ -25,7 +25,7 @@ export const originRules = (node: RegistryNode, allowed: readonly string[]): Ori
 export const CROSS_ORIGIN_HEADERS = {
   'access-control-allow-methods': 'GET, POST, PUT, DELETE',
   'access-control-allow-headers': 'authorization, content-type, idempotency-key, last-event-id',
-  'access-control-expose-headers': 'link, retry-after, x-rollcall-revision, x-rollcall-warning',
+  'access-control-expose-headers': 'link, retry-after, x-rollcall-revision',
   'access-control-max-age': '600',
 };
 

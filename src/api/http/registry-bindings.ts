@@ -1,7 +1,5 @@
 // HTTP parameters of the Registry calls that differ from their request messages.
 import { mapInSteps } from '../../shared/scheduling/time-slicing.ts';
-import { ZERO_WEIGHT_WARNING } from '../../shared/model/zero-weight.ts';
-import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import { readMilliseconds } from '../../shared/model/values/duration.ts';
 import {
@@ -15,7 +13,7 @@ import { isRawMap } from '../../shared/input/raw-value.ts';
 import { parseDrain } from '../handlers/drains.ts';
 import { checkCount } from '../../shared/model/values/text.ts';
 import { bind, type Bindings } from './binding.ts';
-import type { HandlerContext, RouteResponse } from './call.ts';
+import type { HandlerContext } from './call.ts';
 import { withNamespace, STATUS_NAMES } from './decode.ts';
 import { readBatchItem, batchBody, instanceBody } from './instance-body.ts';
 import {
@@ -32,11 +30,6 @@ import {
 import { objectSchema } from './schema.ts';
 
 const MIB = 1024 * 1024;
-
-const warningHeaders = (instances: readonly Instance[]): Pick<RouteResponse, 'headers'> =>
-  instances.some(({ weight }) => weight === 0)
-    ? { headers: { 'x-rollcall-warning': `weight: ${ZERO_WEIGHT_WARNING}` } }
-    : {};
 
 const drainOf = (timeoutMs: number | undefined) =>
   timeoutMs === undefined ? undefined : { timeout_ms: timeoutMs };
@@ -115,7 +108,7 @@ export const registryBindings: Bindings = {
       async handle(call) {
         const { query, body } = call;
         const instance = withNamespace(body, query.namespace);
-        return { ...(await invoke(call, { instance, ...query })), ...warningHeaders([body]) };
+        return await invoke(call, { instance, ...query });
       },
     }),
   RegisterBatch: (invoke, { limits, node }) =>
@@ -130,7 +123,7 @@ export const registryBindings: Bindings = {
         const instances = await node.slicer.run(
           mapInSteps(definitions, (one) => withNamespace(one, query.namespace)),
         );
-        return { ...(await invoke(call, { instances })), ...warningHeaders(definitions) };
+        return await invoke(call, { instances });
       },
     }),
   Deregister: (invoke, context) =>

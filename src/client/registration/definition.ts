@@ -2,18 +2,13 @@
 import { Server as TlsServer } from 'node:tls';
 import { isWildcard } from '../../shared/net/address/address.ts';
 import { MAX_RESTART_TIMEOUT_MS, withRestartTimeout } from '../../shared/model/restart-timeout.ts';
-import { ZERO_WEIGHT_WARNING } from '../../shared/model/zero-weight.ts';
 import { validService } from '../core/names.ts';
 import type { InstanceSpec } from './registration.ts';
-import { parseInteger, parsePort } from '../core/number-field.ts';
+import { parseInteger, parsePort, parseWeight } from '../core/number-field.ts';
 import { warnInvalidOption } from '../core/option-names.ts';
 import { type Check, toCheckProto } from './check.ts';
 import type { BoundAddress } from './server-address.ts';
-import {
-  DEFAULT_TTL_MS,
-  defaultInstanceId,
-  MAX_WEIGHT,
-} from '../../shared/model/instance/defaults.ts';
+import { DEFAULT_TTL_MS, defaultInstanceId } from '../../shared/model/instance/defaults.ts';
 import { TEXT_FIELDS } from '../../shared/model/instance/instance-fields.ts';
 
 export type { Check };
@@ -39,7 +34,7 @@ export interface Definition {
   readonly version?: string;
   readonly region?: string;
   readonly zone?: string;
-  /** The relative load-balancing weight. Default: 100. A weight of 0 also means 100. */
+  /** The relative load-balancing weight, 1 to 65535. Default: 100. */
   readonly weight?: number;
   /** Additional named ports. */
   readonly ports?: Readonly<Record<string, number>>;
@@ -93,12 +88,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
   const { host = bound.host } = definition;
   const port = parsePort('port', definition.port ?? bound.port);
   const address = { service_name: validService(service), host, port };
-  const { check = [], status, metadata = {}, tags = [], weight = 0, ports = {} } = definition;
-  if (definition.weight === 0) {
-    process.emitWarning(`rollcall: weight: ${ZERO_WEIGHT_WARNING}`, {
-      code: 'ROLLCALL_ZERO_WEIGHT',
-    });
-  }
+  const { check = [], status, metadata = {}, tags = [], weight, ports = {} } = definition;
   const named = Object.entries(ports).map(([name, one]) => [name, parsePort(`ports.${name}`, one)]);
   const checks = (Array.isArray(check) ? check : [check]) as readonly (string | Check)[];
   const target = { host, port, tls: input.server instanceof TlsServer && port === bound.port };
@@ -109,7 +99,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
     host,
     port,
     ...Object.fromEntries(TEXT_FIELDS.map(({ name, key }) => [name, definition[key] ?? ''])),
-    weight: parseInteger('weight', weight, 0, MAX_WEIGHT),
+    weight: weight === undefined ? 0 : parseWeight(weight),
     metadata: { ...metadata },
     tags: [...tags],
     ports: Object.fromEntries(named),

@@ -32,6 +32,8 @@ import {
 } from './named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-value.ts';
 import { MAX_WEIGHT } from '../model/instance/defaults.ts';
+import { ZERO_WEIGHT_PROBLEM } from '../model/zero-weight.ts';
+import { parseWholeNumber } from '../model/values/whole-number.ts';
 import { recordLimitSpecs } from '../model/instance/record-limits.ts';
 import { INSTANCE_FIELDS } from '../model/instance/instance-fields.ts';
 
@@ -92,9 +94,17 @@ const READER_BY_TYPE = {
   origin: readOrigin,
 };
 
-export const INSTANCE_READERS: MappingSpec['readers'] = Object.fromEntries(
-  INSTANCE_FIELDS.map(({ name, type }) => [name, READER_BY_TYPE[type]]),
-);
+const WEIGHT = integerReader(1, MAX_WEIGHT);
+
+const readWeight = reader(WEIGHT.schema ?? {}, (path, value) => {
+  if (parseWholeNumber(readText(path, value)) !== 0) return WEIGHT(path, value);
+  throw new InputError(path, ZERO_WEIGHT_PROBLEM);
+});
+
+export const INSTANCE_READERS: MappingSpec['readers'] = {
+  ...Object.fromEntries(INSTANCE_FIELDS.map(({ name, type }) => [name, READER_BY_TYPE[type]])),
+  weight: readWeight,
+};
 
 const readRestartTimeout = reader({}, (path, value) => {
   const timeoutMs = readMilliseconds(path, value);

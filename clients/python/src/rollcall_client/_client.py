@@ -96,7 +96,7 @@ class Client:
         ttl: float = 30,
         check: str | Check | Sequence[str | Check] | None = None,
         status: Status = "healthy",
-        weight: int = 0,
+        weight: int | None = None,
         version: str = "",
         region: str = "",
         zone: str = "",
@@ -117,7 +117,7 @@ class Client:
             host: Default, also for a wildcard: this host's address on the route to the registry.
             ttl: The time without a heartbeat after which the instance expires.
             check: An HTTP path, ``tcp``, ``grpc``, an object such as HttpCheck, or a list of these.
-            weight: The relative share of traffic; 0 means 100.
+            weight: The relative share of traffic, 1 to 65535. Default: 100.
             ports: Additional named ports.
             restart_timeout: How long callers hold their requests for a successor, if this is the
                 last instance when it drains or deregisters. At most 3600. Default: 0.
@@ -127,6 +127,11 @@ class Client:
             raise ValueError("ttl: must be a positive number of seconds")
         if ttl >= _SUSPECT_TTL and ttl % 1000 == 0:
             log.warning("ttl is in seconds: for %g milliseconds, pass ttl=%g", ttl, ttl / 1000)
+        if weight == 0:
+            raise ValueError(
+                "weight: 0 is not allowed: omit it for the default of 100; "
+                "to stop traffic, set the status to draining or starting"
+            )
         bound = None
         if hasattr(port, "getsockname"):
             address = port.getsockname()
@@ -143,7 +148,7 @@ class Client:
             ttl_ms=ttl_ms,
             checks=parse_checks(check),
             lifecycle=parse_status(status)[1],
-            weight=weight,
+            weight=0 if weight is None else weight,
             version=version,
             region=region,
             zone=zone,

@@ -9,7 +9,6 @@ import { checkFirstInstances, MAX_FILE_INSTANCES } from '../../../shared/input/i
 import { inputName } from './input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import { ZERO_WEIGHT_WARNING } from '../../../shared/model/zero-weight.ts';
 import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { InputError } from '../../../shared/model/values/input-error.ts';
 import { cleanHost } from '../../../shared/model/values/host.ts';
@@ -140,20 +139,7 @@ export function instancesFromFile(
     instances.map((item) => inNamespace(path, namespace, item)),
     context,
   );
-  warnOfZeroWeights(path, scoped, context);
   return scoped.map((one) => ({ ...one, instance_id: one.instance_id ?? idOf(one) }));
-}
-
-function warnOfZeroWeights(
-  path: string,
-  instances: readonly Instance[],
-  context: CliContext,
-): void {
-  const [first, ...others] = instances.flatMap(({ weight }, at) => (weight === 0 ? [at] : []));
-  if (first === undefined) return;
-  const field = instances.length === 1 ? 'weight' : `instances[${first}].weight`;
-  const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
-  context.warn(printable(`rollcall: warning: ${path}: ${field}${more}: ${ZERO_WEIGHT_WARNING}`));
 }
 
 function readFile(path: string, context: CliContext): readonly InstanceDefinition[] {

@@ -137,6 +137,7 @@ export const failedStartups: Scenario = async (deployment) => {
     [['consul'], consulAddress(deployment), 'spring-cloud-starter-consul-discovery also provides'],
     [[], ['rollcall.endpoints=localhost'], 'endpoints (ROLLCALL_ENDPOINTS): invalid address'],
     [[], ['rollcall.instance.ttl=1ms'], 'ttl_ms'],
+    [[], ['rollcall.instance.weight=0'], 'weight: 0 is not allowed'],
   ] as const;
   for (const [profiles, properties, message] of cases) {
     const all = ['spring.application.name=pay', ...properties];

@@ -112,10 +112,17 @@ test.for([
   [{ check: { http: '/', tcp: true } }, 'check.tcp is ignored if check.http is set'],
   [{ check: { tcp: true, tls: true } }, 'check.tls is ignored: it does not apply to a tcp check'],
   [{ check: 'http://other.example/up' }, "must target the instance's host"],
-  [{ weight: 0 }, 'weight: 0 means the default weight of 100'],
 ] as const)('%o gets a warning', async ([definition, message]) => {
   const warned = once(process, 'warning');
   const bound = { host: '10.0.0.7', port: 8080 };
   buildInstance({ namespace: 'default', service: 'shop', definition, bound }, '0000000a');
   expect(String(await warned)).toContain(message);
+});
+
+test.for([0, '0'])('the weight %j is rejected', (weight) => {
+  const definition = { weight: weight as number };
+  const bound = { host: '10.0.0.7', port: 8080 };
+  expect(() =>
+    buildInstance({ namespace: 'default', service: 'shop', definition, bound }, '0000000a'),
+  ).toThrow('weight: 0 is not allowed: omit it');
 });

@@ -46,15 +46,16 @@ describe('an instance with a check and no id', () => {
 });
 
 describe('weight 0', () => {
-  const WARNING = /weight.*: 0 means the default weight of 100; to stop traffic, .*draining/;
+  const PROBLEM = /weight: 0 is not allowed: omit it .*; to stop traffic, .*draining/;
 
-  test('in a file is 100, with a warning that names the field', async () => {
+  test('in a file is rejected, with the name of the field', async () => {
     const file = [{ weight: 5 }, { weight: 0 }].map((fields) => definition('zero', fields));
     const { exitCode, err } = await rollcall('register --file f', file);
-    expect({ exitCode, err }).toEqual({ exitCode: 0, err: expect.stringMatching(WARNING) });
+    expect({ exitCode, err }).toEqual({ exitCode: 2, err: expect.stringMatching(PROBLEM) });
     expect(err).toContain('f: instances[1].weight');
-    expect(await instancesOf('zero')).toContainEqual(expect.objectContaining({ weight: 100 }));
-    expect((await rollcall('register --file f', definition('zero'))).err).toBe('');
+    expect((await rollcall('validate f', file)).exitCode).toBe(2);
+    await rollcall('register --file f', definition('zero'));
+    expect(await instancesOf('zero')).toMatchObject([{ weight: 100 }]);
   });
 
   test('as a flag is rejected with the alternative', async () => {
@@ -62,15 +63,12 @@ describe('weight 0', () => {
     expect({ exitCode, err }).toEqual({ exitCode: 2, err: expect.stringContaining('draining') });
   });
 
-  test.for(['/v1/register', '/v1/register/batch'])('at %s gets a warning header', async (path) => {
-    const warningFor = async (weight: number): Promise<string | null> => {
-      const body = [definition('header', { instance_id: 'header', weight })];
-      return (await http.send('POST', path, body)).headers.get('x-rollcall-warning');
-    };
-    expect([await warningFor(0), await warningFor(1)]).toEqual([
-      expect.stringMatching(WARNING),
-      null,
-    ]);
+  test.for(['/v1/register', '/v1/register/batch'])('at %s is rejected', async (path) => {
+    const send = (weight: number) =>
+      http.send('POST', path, [definition('http', { instance_id: 'http', weight })]);
+    const rejected = await send(0);
+    expect([rejected.status, rejected.text]).toEqual([400, expect.stringMatching(PROBLEM)]);
+    expect((await send(1)).status).toBe(200);
   });
 });
 
@@ -127,7 +125,11 @@ describe('ROLLCALL_CLI_NAMESPACE', () => {
     const environment = { ROLLCALL_NAMESPACE: kept, ROLLCALL_CLI_NAMESPACE: removed };
     const err = expect.stringContaining(`set ROLLCALL_NAMESPACE=${removed}, or pass --namespace`);
     for (const line of ['deregister x', 'register --file f', 'deregister --file f'])
-      expect(await rollcall(line, definition('old'), environment)).toEqual({ exitCode: 2, out: '', err });
+      expect(await rollcall(line, definition('old'), environment)).toEqual({
+        exitCode: 2,
+        out: '',
+        err,
+      });
     for (const line of ['services -n team', 'members'])
       expect((await rollcall(line, {}, environment)).exitCode).toBe(0);
   });

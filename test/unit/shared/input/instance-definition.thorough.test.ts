@@ -149,7 +149,10 @@ describe('an instance', () => {
   });
 });
 
-test.for(['weight', 'registered_weight'])('the error for %s names its real range', (field) => {
+test.for([
+  ['weight', 1],
+  ['registered_weight', 0],
+] as const)('the error for %s names its real range', ([field, min]) => {
   const text = `{service_name: s, host: h, port: 1, ${field}: 1.5}`;
-  expect(() => readInstanceDefinitions(text)).toThrow('0 to 65535');
+  expect(() => readInstanceDefinitions(text)).toThrow(`${min} to 65535`);
 });

@@ -45,8 +45,17 @@ public final class Definition {
     return this;
   }
 
-  /** Sets the relative share of traffic. Default, also for 0: 100. */
+  /**
+   * Sets the relative share of traffic. Default: 100.
+   *
+   * @throws IllegalArgumentException for 0, which would not stop traffic
+   */
   public Definition weight(int weight) {
+    if (weight == 0) {
+      throw new IllegalArgumentException(
+          "weight: 0 is not allowed: omit it for the default of 100;"
+              + " to stop traffic, set the status to DRAINING or STARTING");
+    }
     record.setWeight(weight);
     return this;
   }
