@@ -16,6 +16,18 @@ export type InstanceReference =
 const STRUCTURED = /^\s*(?:[[{]|-\s|---|[^\s#]+:(?:\s|$))/m;
 const ID_FIELDS = new Set(['id', 'instance_id']);
 
+/** A YAML syntax tree takes more than 1 KB for each line, or each item within a line. */
+const MAX_YAML_ITEMS = 100_000;
+
+function checkYamlSize(text: string): void {
+  const beyondLimit = text.matchAll(/[\n,]/g).drop(MAX_YAML_ITEMS).next();
+  if (beyondLimit.done === true) return;
+  throw new InputError(
+    '',
+    `has more than ${MAX_YAML_ITEMS} lines or items of YAML: split it, or use one JSON document or one id on each line`,
+  );
+}
+
 /** Throws InputError, or an Error with the position if the text is invalid YAML or JSON. */
 export function readInstanceReferences(
   text: string,
@@ -23,7 +35,8 @@ export function readInstanceReferences(
 ): readonly InstanceReference[] {
   if (!STRUCTURED.test(text)) return readLines(text);
   // A sequence of JSON objects, as jq prints it, becomes YAML documents.
-  const documents = parseRawDocuments(text.replaceAll(/(?<=\}\r?\n)(?=\{)/g, '---\n'));
+  const separated = text.replaceAll(/(?<=\}\r?\n)(?=\{)/g, '---\n');
+  const documents = parseRawDocuments(separated, undefined, checkYamlSize);
   return documents.flatMap((document): readonly InstanceReference[] =>
     isConsulFile(document) && (document['instances'] ?? document['instance']) === undefined
       ? readConsulFile(document)

@@ -14,14 +14,21 @@ const keepText = (text: string): string => text;
 
 /**
  * Parses all documents in the text, trying JSON first because it is faster. Throws a one-line Error
- * with the position.
+ * with the position. `checkYaml` can reject a text before the YAML parser gets it.
  */
-export function parseRawDocuments(text: string, skips?: SkipsType): readonly RawValue[] {
+export function parseRawDocuments(
+  text: string,
+  skips?: SkipsType,
+  checkYaml?: (text: string) => void,
+): readonly RawValue[] {
   if (text.length > MAX_CHARACTERS) {
     throw new Error(`it has ${text.length} characters, limit ${MAX_CHARACTERS}`);
   }
   const lines = withLineFeeds(text);
-  return jsonDocument(lines) ?? yamlDocuments(lines, skips);
+  const json = jsonDocument(lines);
+  if (json !== undefined) return json;
+  checkYaml?.(lines);
+  return yamlDocuments(lines, skips);
 }
 
 /**

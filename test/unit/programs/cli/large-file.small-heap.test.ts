@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { readInstanceReferences } from '../../../../src/shared/input/instance-references.ts';
 import { tempDirForEach } from '../../../support/hooks.ts';
 import { runAt } from './live-cli.ts';
 
@@ -24,9 +25,19 @@ test.for([
     ['register --file f', 'instances, limit 1000'],
     ['validate f', 'instances, limit 1000'],
     [`agent --config-dir ${directory} --dry-run`, 'instances, limit 900'],
+    ['deregister --file f', 'more than 100000 lines or items'],
     ['define --file f', 'lists instances'],
   ] as const) {
     const { exitCode, out, err } = await runAt('127.0.0.1:1', line, { files });
     expect([exitCode, out + err]).toEqual([2, expect.stringContaining(problem)]);
   }
+});
+
+test.for([
+  ['YAML at the limit', () => each((at) => (at < 25_000 ? `- ${block(at, '  ')}` : ''))],
+  ['JSON', () => `[${each((at) => `{"service_name":"s","id":"i${at}"},`).slice(0, -1)}]`],
+  ['ids', () => each((at) => `i${at}\n`)],
+] as const)('a large file of %s names its instances', ([kind, content]) => {
+  const references = readInstanceReferences(content(), () => []);
+  expect(references).toHaveLength(kind.startsWith('YAML') ? 25_000 : 110_000);
 });
