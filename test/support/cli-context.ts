@@ -86,7 +86,6 @@ export class FakeContext implements CliContext {
   readonly runtime = new FakeRuntime();
   readonly host = new FakeHost();
   isTerminal = false;
-  isInteractive = false;
   readonly command = 'rollcall';
   readonly files = new Map<string, string>();
   /** The printed lines, without line endings. */

@@ -10,8 +10,6 @@ export interface CliContext {
   readonly runtime: ClientRuntime;
   /** True when standard output is a terminal. */
   readonly isTerminal: boolean;
-  /** True when all standard streams are terminals, so that a prompt reaches an operator. */
-  readonly isInteractive: boolean;
   /** Shell command that starts this program from any directory. */
   readonly command: string;
   /** Starts and supervises child programs. */

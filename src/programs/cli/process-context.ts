@@ -4,7 +4,6 @@ import { lookup } from 'node:dns/promises';
 import { createReadStream, fstatSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { maskTokens } from '../../shared/model/token-text.ts';
-import { isatty } from 'node:tty';
 import { readTextFile } from '../../shared/input/text-file.ts';
 import { expandHome } from '../../shared/input/home-path.ts';
 import type { CliContext } from './context.ts';
@@ -33,7 +32,6 @@ export function processContext(): CliContext {
     platform: process.platform,
     runtime: systemRuntime,
     isTerminal: process.stdout.isTTY,
-    isInteractive: isatty(0) && isatty(1) && isatty(2),
     command: launchCommand(process.argv[1] ?? 'rollcall', process.env['PATH']),
     host: processHost,
     openScreen,

@@ -51,10 +51,10 @@ export async function rollBack(rollback: Rollback, context: CliContext): Promise
     const options = { dryRun: true, force: true, newRequestId: () => newRequestId(context) };
     const preview = await updateDefinition(client, update, options);
     await warnOfEmptyService(rollback, preview, client, context);
-    await confirmDirection(rollback, preview, client, context);
+    if (!flags.force) await checkDirection(rollback, preview, client);
     const isChanged =
       JSON.stringify(stored.split) !== JSON.stringify(preview.response.definition?.split);
-    undo = isChanged ? splitCommand({ ...stored, name }, command, context) : '';
+    undo = isChanged ? splitCommand({ ...stored, name }, command, context, versions) : '';
   };
   await applyUpdates([{ ...update, check }], flags, context);
   if (undo === '' || flags.dryRun) return;
@@ -100,24 +100,17 @@ async function warnOfEmptyService(
   }
 }
 
-/** A script may stop an older version on purpose, so only an operator at a terminal is asked. */
-async function confirmDirection(
+async function checkDirection(
   rollback: Rollback,
   { traffic }: UpdateResult,
   client: RegistryClient,
-  context: CliContext,
 ): Promise<void> {
-  const { versions, flags } = rollback;
   const gains = traffic.filter(({ version, before, after }) => version !== '' && after > before);
   for (const { version: gaining, before, after } of gains) {
-    for (const stopped of versions) {
+    for (const stopped of rollback.versions) {
       if (!(await isOlderVersion(client, serviceOf(rollback), stopped, gaining))) continue;
-      const warning = `--rollback names the version to stop. Stopping ${stopped} raises the newer ${gaining} from ${shareText(before)} to ${shareText(after)}. To go back to ${stopped}, use --rollback ${gaining}`;
-      context.warn(printable(`rollcall: warning: ${labelOf(rollback)}: ${warning}`));
-      if (!context.isInteractive || flags.force || flags.dryRun || flags.json) return;
-      const reply = await context.prompt(printable(`Stop the traffic to ${stopped}? [y/N] `));
-      if (/^y(?:es)?$/i.test(reply.trim())) return;
-      throw new CommandFailed('--rollback: cancelled, so nothing was changed', EXIT.failed);
+      const problem = `--rollback: names the version to stop, and stopping ${stopped} would raise the newer ${gaining} from ${shareText(before)} to ${shareText(after)}: use --rollback ${gaining}, or add --force`;
+      throw new CommandFailed(printable(problem), EXIT.failed);
     }
   }
 }

@@ -35,16 +35,22 @@ function scopeOf(running: Command): string {
   return words.join('');
 }
 
-/** `running` is the command that the operator has typed. */
+/**
+ * `running` is the command that the operator has typed. `stopped` are versions that are at 0% now,
+ * where percentages that do not name them would leave them.
+ */
 export function splitCommand(
   definition: Definition,
   running: Command,
   context: CliContext,
+  stopped: readonly string[] = [],
 ): string {
   const scope = scopeOf(running);
   const { name = '', split = [] } = definition;
   const shares = split.map((subset) => `${onlyVersionOf(subset) ?? ''}=${subset.percent ?? 0}`);
-  if (shares.every((share) => /^\w[\w.:/+-]*=\d+$/.test(share)))
+  const named = split.map(onlyVersionOf);
+  const isComplete = split.length === 0 || stopped.every((version) => named.includes(version));
+  if (isComplete && shares.every((share) => /^\w[\w.:/+-]*=\d+$/.test(share)))
     return `${context.command} split ${shellWord(name)} ${shares.join(' ') || '--off'}${scope}`;
   const file = JSON.stringify({ ...definition, version: null, status: null }, withoutDefaults);
   return `printf %s ${shellWord(file)} | ${context.command} define --file -${scope}`;

@@ -211,9 +211,10 @@ test('a part that matches nothing gets a warning', async () => {
     ['split web v3=10', 'no healthy instance matches version v3, so its 10% goes to the others'],
     ['split web v3=0', 'no instance matches version v3'],
     ['split web v1=0 v2=0', 'version v1 has 0%, and no other instance is healthy'],
-    ['split web v2=0', 'version v1 had 0% of the traffic, and will get 100%'],
-    ['split web v2=0', ''],
-    ['split web V2=0', 'v2 had 0% and is no longer in the split, so it shares the remaining 100%'],
+    ['split web v1=100', 'version v1 had 0% of the traffic, and will get 100%'],
+    ['split web v1=100', ''],
+    ['split web v2=10', 'version v2 had 0% of the traffic, and will get 10%'],
+    ['split web V2=0', 'v2 had 10% and is no longer in the split, so it shares the remaining 100%'],
     ['split pai v2=10', 'registered under its name. Did you mean pay?'],
     [
       'define kubernetes --port 443',

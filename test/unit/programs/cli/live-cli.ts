@@ -14,8 +14,6 @@ class LiveContext extends FakeContext {
 interface RunOptions {
   readonly files?: Readonly<Record<string, string>>;
   readonly environment?: Readonly<Record<string, string>>;
-  /** Makes the command interactive, with these replies to its prompts. */
-  readonly answers?: readonly string[];
   /** The addresses of host names. */
   readonly hosts?: Readonly<Record<string, readonly string[] | string>>;
 }
@@ -23,14 +21,12 @@ interface RunOptions {
 export function runAt(
   endpoint: string,
   line: string | readonly string[],
-  { files = {}, environment, hosts = {}, answers }: RunOptions = {},
+  { files = {}, environment, hosts = {} }: RunOptions = {},
 ): ReturnType<typeof run> {
   const context = new LiveContext();
   Object.assign(context, { runtime: systemRuntime });
   Object.assign(context.environment, { ROLLCALL_ENDPOINTS: endpoint }, environment);
   for (const [name, text] of Object.entries(files)) context.files.set(name, text);
   for (const [name, addresses] of Object.entries(hosts)) context.hosts.set(name, addresses);
-  context.isInteractive = answers !== undefined;
-  context.answers.push(...(answers ?? []));
   return run(line, context);
 }

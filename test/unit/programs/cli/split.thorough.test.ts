@@ -20,7 +20,6 @@ async function setup(versions = ['v1', 'v1', 'v2']) {
       (100 * weightOf(healthy.filter((one) => one.version === version))) / weightOf(healthy),
     );
   }
-  const typed = (line: string, reply: string) => runAt(env.address, line, { answers: [reply] });
   /** Runs the command that a message suggests, as a shell would. */
   async function follow(message: string): Promise<void> {
     const [, file, line = ''] = /run: (?:printf %s '(.*)' \| )?rollcall (.*)/.exec(message) ?? [];
@@ -31,7 +30,6 @@ async function setup(versions = ['v1', 'v1', 'v2']) {
   return {
     cli,
     share,
-    typed,
     follow,
     address: env.address,
     [Symbol.asyncDispose]: () => env[Symbol.asyncDispose](),
@@ -43,13 +41,7 @@ const weightOf = (instances: readonly Instance__Output[]): number =>
 
 test('every command that ends a rollback names the version, also in a dry run', async () => {
   await using env = await setup();
-  for (const line of [
-    'split cart --off',
-    'undefine cart',
-    'split cart v3=5',
-    'split cart v1=80',
-    'define --file f',
-  ]) {
+  for (const line of ['split cart --off', 'undefine cart', 'split cart v2=5', 'define --file f']) {
     await env.cli('split cart v2=0');
     const file = 'name: cart\nfailover: [other]';
     const results = [await env.cli(`${line} --dry-run`, file), await env.cli(line, file)];
@@ -61,6 +53,33 @@ test('every command that ends a rollback names the version, also in a dry run', 
       expect(err).toContain(`version v2 had 0% of the traffic, and will get ${after}%`);
     }
   }
+});
+
+test('a rolled-back version stays at 0% while it runs, until a command names it', async () => {
+  await using env = await setup();
+  await env.cli('split cart v2=10');
+  await env.cli('split cart --rollback v2');
+  for (const line of ['split cart v3=0', 'split cart v3=5', 'split cart v1=80']) {
+    const { exitCode, out } = await env.cli(line);
+    expect([line, exitCode, await env.share('v2')]).toEqual([line, 0, 0]);
+    expect(out).toContain('version v2: 0%, out of rotation');
+  }
+  await env.cli('split cart v3=0');
+  expect((await env.cli('split cart v4=0')).out).not.toContain('version v3');
+  await env.cli('split cart v2=10');
+  expect(await env.share('v2')).toBe(10);
+});
+
+test('a split fails if a version that stays at 0% would leave no instance', async () => {
+  await using env = await setup();
+  await env.cli('split cart v2=0');
+  expect(await env.cli('split cart v1=0')).toMatchObject({
+    exitCode: 1,
+    err: expect.stringContaining('add v2=100, or use --force'),
+  });
+  expect(await env.share('v1')).toBe(100);
+  await env.cli('split cart v1=0 v2=100');
+  expect(await env.share('v2')).toBe(100);
 });
 
 test.for(['V2', '2'])(
@@ -104,30 +123,24 @@ test.for([
   ['1.9.0', '1.10.0'],
   ['blue', 'green'],
   ['9f3c2ab', '12e4f0d'],
-] as const)('stopping %s in favour of %s warns, and one command undoes it', async ([old, next]) => {
+] as const)('stopping %s for %s needs --force, and one command undoes it', async ([old, next]) => {
   await using env = await setup([old, old, next]);
   await env.cli(`split cart ${old}=90 ${next}=10`);
-  const { exitCode, out, err } = await env.cli(`split cart --rollback ${old}`);
-  expect([exitCode, await env.share(next)]).toEqual([0, 100]);
-  expect(err).toContain(`raises the newer ${next} from 10% to 100%`);
+  const { exitCode, err } = await env.cli(`split cart --rollback ${old}`);
+  expect([exitCode, await env.share(next)]).toEqual([1, 10]);
+  expect(err).toContain(`raise the newer ${next} from 10% to 100%`);
+  const { out } = await env.cli(`split cart --rollback ${old} --force`);
+  expect(await env.share(next)).toBe(100);
   expect(out).toContain(`To undo this rollback, run: rollcall split cart ${old}=90 ${next}=10`);
   await env.follow(out);
   expect(await env.share(next)).toBe(10);
-  expect(await env.typed(`split cart --rollback ${next}`, 'no')).toMatchObject({
-    exitCode: 0,
-    err: '',
-  });
+  expect(await env.cli(`split cart --rollback ${next}`)).toMatchObject({ exitCode: 0, err: '' });
 });
 
-test('in a terminal, stopping the older version needs a yes, even if it was started later', async () => {
+test('without a split, stopping the older version fails, even if it was started later', async () => {
   await using env = await setup(['v2', 'v1']);
-  await env.cli('split cart v1=90 v2=10');
-  for (const reply of ['', 'n']) {
-    expect((await env.typed('split cart --rollback v1', reply)).exitCode).toBe(1);
-    expect(await env.share('v2')).toBe(10);
-  }
-  expect((await env.typed('split cart --rollback v1', 'y')).exitCode).toBe(0);
-  expect(await env.share('v2')).toBe(100);
+  expect((await env.cli('split cart --rollback v1')).exitCode).toBe(1);
+  expect(await env.share('v2')).toBe(50);
 });
 
 test.for([
@@ -137,7 +150,7 @@ test.for([
   await using env = await setup();
   if (kind === 'protected') await env.cli('protect cart');
   await env.cli('split cart v1=90 v2=10');
-  await env.cli('split cart --rollback v1');
+  await env.cli('split cart --rollback v1 --force');
   const { exitCode, err } = await env.cli('split cart --rollback v2');
   expect(exitCode).toBe(code);
   await env.follow(err);
@@ -147,6 +160,7 @@ test.for([
 test.for([
   ['no split', 'split cart --off'],
   ['a split by zone', 'define --file f'],
+  ['a split that does not name the version', 'split cart v0=0'],
 ] as const)('the undo restores %s, in the same cluster and namespace', async ([, line]) => {
   await using env = await setup();
   await env.cli(line, 'name: cart\nsplit: [{selector: {zone: a}, percent: 50}]');
