@@ -133,7 +133,7 @@ describe('the documented runbooks', () => {
       const output = await runCommands('rollcall instances payment', endpoints);
       expect(output).toMatch(/payment-1 +10\.0\.0\.9:8080 +unhealthy \(maintenance\)/);
       const left = await runCommands(commandsOf('services', 'drain an instance'), endpoints);
-      expect(left).toMatch(/^deregistered payment-1, .*; all watchers have stopped using it$/m);
+      expect(left).toMatch(/^deregistered payment-1, revision \d+$/m);
     } finally {
       ending.abort();
       await expect(kept).rejects.toThrow('aborted');

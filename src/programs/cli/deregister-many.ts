@@ -11,6 +11,7 @@ import {
 import { parseCopyId } from '../../shared/model/copy-id.ts';
 import { inputName } from './options/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { plural } from '../../shared/text/plural.ts';
 import { printable } from '../../shared/text/printable.ts';
 import type { DeregisterRequest } from '../../shared/schema/gen/rollcall/v1/DeregisterRequest.ts';
 import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
@@ -27,7 +28,12 @@ import {
 import type { CliContext } from './context.ts';
 import { listAllInstances } from './list-instances.ts';
 import { type ClientFlags, newRequestId, withClient } from './options/client-options.ts';
-import { type DrainFlags, pendingText } from './options/drain-option.ts';
+import {
+  DEFAULT_DRAIN_MS,
+  drainFailure,
+  type DrainFlags,
+  drainSuffix,
+} from './options/drain-option.ts';
 import { checkRemoval, warnOfLastDrain } from './options/force-option.ts';
 import { inNamespace } from './options/default-namespace.ts';
 import { parseFile } from './options/instance-input.ts';
@@ -54,7 +60,7 @@ export async function deregisterMany(
     const { targets, others } = await resolve(client, references);
     const [first] = targets;
     if (isBulk(targets)) await checkRemoval(client, targets, flags.force === true, context);
-    else if (first && flags.drainMs !== undefined) await warnOfLastDrain(client, first, context);
+    else if (first && flags.drainMs !== 0) await warnOfLastDrain(client, first, context);
     const outcomes = [...(await deregisterAll(client, targets, flags, context)), ...others];
     if (flags.json !== true && !outcomes.some(({ outcome }) => outcome === 'unknown')) {
       for (const hint of await absenceHints(client, outcomes)) context.warn(hint);
@@ -65,6 +71,11 @@ export async function deregisterMany(
   else context.print(results.map((one) => printable(describe(one, flags))).join('\n'));
   const failure = batchFailure(results);
   if (failure !== undefined) throw failure;
+  const { drainMs = DEFAULT_DRAIN_MS } = flags;
+  // An outcome with a detail needed no call.
+  const pending = results.filter((one) => one.detail === '' && one.watchers_pending !== 0);
+  if (drainMs > 0 && pending.length > 0)
+    throw drainFailure(plural(pending.length, 'instance'), drainMs);
 }
 
 /** A single id may be that of a stop script, and an instance may always deregister itself. */
@@ -151,7 +162,7 @@ async function resolve(
 async function deregisterAll(
   client: RegistryClient,
   targets: readonly Target[],
-  { reason = '', drainMs, force }: DeregisterFlags,
+  { reason = '', drainMs = DEFAULT_DRAIN_MS, force }: DeregisterFlags,
   context: CliContext,
 ): Promise<readonly Outcome[]> {
   const requestIds = new Map(targets.map((one) => [keyOf(one), newRequestId(context)]));
@@ -165,24 +176,23 @@ async function deregisterAll(
   const outcomes = await changeAll(targets, async (target) =>
     (await client.deregister(requestOf(target))).existed ? 'deregistered' : 'not_registered',
   );
-  if (drainMs === undefined) return outcomes;
+  if (drainMs === 0) return outcomes;
   const drained = await drainAll(
     client,
     outcomes.filter((one) => !hasFailed(one)),
     client.runtime.now() + drainMs,
     (target, drain, call) => client.deregister({ ...requestOf(target), drain }, call),
   );
-  return [...drained, ...outcomes.filter(hasFailed)];
+  const byKey = new Map(drained.map((one) => [keyOf(one), one]));
+  return outcomes.map((one) => byKey.get(keyOf(one)) ?? one);
 }
 
-function describe(result: Outcome, { drainMs }: DeregisterFlags): string {
+function describe(result: Outcome, flags: DeregisterFlags): string {
   const { instance_id: id, outcome, detail, watchers_pending: pending } = result;
   if (id === '' && outcome === 'not_registered') {
     return `${result.namespace}/${detail}: not registered`;
   }
   const text = outcome === 'unknown' ? 'outcome unknown' : outcome.replace('_', ' ');
   if (detail !== '') return `${keyOf(result)}: ${text}: ${detail}`;
-  const drain =
-    drainMs === undefined ? '' : `; ${pendingText(pending ?? undefined, result.blockers)}`;
-  return `${keyOf(result)}: ${text}${drain}`;
+  return `${keyOf(result)}: ${text}${drainSuffix(flags, pending, result.blockers)}`;
 }

@@ -11,11 +11,11 @@ import {
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import type { CliContext } from '../context.ts';
 import { type DeregisterFlags, deregisterMany } from '../deregister-many.ts';
-import { callWithDrain, drainOption, withDrainResult } from '../options/drain-option.ts';
+import { drainAndReport } from '../drain-one.ts';
+import { drainOption } from '../options/drain-option.ts';
 import { FORCE_HELP, warnOfLastDrain } from '../options/force-option.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { explainAbsence } from '../output/empty-list-hint.ts';
-import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../../shared/text/printable.ts';
 
 export function addDeregister(program: Command, context: CliContext): void {
@@ -23,9 +23,9 @@ export function addDeregister(program: Command, context: CliContext): void {
     .command('deregister')
     .summary('remove instances')
     .description(
-      'Remove instances. With several ids or --file, report the outcome for each. An instance ' +
-        'that is not registered is not an error.\n' +
-        'Exit codes: 1 if a removal failed, 3 if the outcome of any is unknown.',
+      'Remove instances, and wait until no watcher uses them. With several ids or --file, report ' +
+        'the outcome for each. An instance that is not registered is not an error.\n' +
+        'Exit codes: 1 if a removal failed or a drain is incomplete, 3 if the outcome of any is unknown.',
     )
     .argument('[id...]', 'instance ids, each optionally as NAMESPACE/ID', normalizeNames)
     .option(
@@ -57,15 +57,23 @@ async function deregister(id: string, flags: DeregisterFlags, context: CliContex
       reason: flags.reason ?? '',
       request_id: newRequestId(context),
     };
-    if (flags.drainMs !== undefined) await warnOfLastDrain(client, request, context);
-    const response = await callWithDrain(client, flags, (drain, call) =>
-      client.deregister({ ...request, ...drain }, call),
-    );
-    if (flags.json === true) return context.print(jsonLine(response));
+    if (flags.drainMs !== 0) await warnOfLastDrain(client, request, context);
+    const response = await client.deregister(request);
     const summary = response.existed
       ? `deregistered ${printable(id)}, revision ${response.revision}`
       : `${printable(id)} was not registered`;
-    context.print(withDrainResult(summary, flags, response));
+    await drainAndReport(
+      client,
+      {
+        target: request,
+        response,
+        summary,
+        repeat: (drain, call) => client.deregister({ ...request, drain }, call),
+      },
+      flags,
+      context,
+    );
+    if (flags.json === true) return;
     const absence = response.existed ? '' : await explainAbsence(client, request);
     context.warn(absence || hint(id, response.existed, flags, context));
   });

@@ -16,12 +16,8 @@ import { electedService, isActiveLease, successors } from '../../../shared/model
 import { bestEffort } from '../best-effort.ts';
 import { listAllInstances } from '../list-instances.ts';
 import type { CliContext } from '../context.ts';
-import {
-  callWithDrain,
-  type DrainFlags,
-  drainOption,
-  withDrainResult,
-} from '../options/drain-option.ts';
+import { drainAndReport } from '../drain-one.ts';
+import { type DrainFlags, drainOption } from '../options/drain-option.ts';
 import { printAgentFlags } from '../maintenance/agent-flags.ts';
 import {
   addHostOptions,
@@ -81,6 +77,10 @@ export function addSetStatus(program: Command, context: CliContext): void {
   const command = program
     .command('set-status')
     .summary("set an instance's status to starting, healthy or draining")
+    .description(
+      "Set an instance's status. draining waits until no watcher uses the instance, and exits " +
+        'with 1 if one still does after --drain-ms.',
+    )
     .argument('<id>', ID_HELP, normalizeName)
     .addArgument(choice('<status>', 'new status', STATUSES));
   command
@@ -147,10 +147,10 @@ export function addMaintenance(program: Command, context: CliContext): void {
     .command('maintenance')
     .summary('take an instance or a machine out of rotation, or put it back')
     .description(
-      'Take an instance out of rotation, or put it back.\n' +
+      'Take an instance out of rotation, or put it back. on exits with 0 only once no watcher ' +
+        'uses it, and waits for at most --drain-ms.\n' +
         'With --host, do so for all instances on a machine, in all namespaces unless --namespace ' +
-        'is set. on exits with 0 only once no watcher uses them, and waits for at most --drain-ms ' +
-        '(default: 60s). off ends only the maintenance that on --host started.\n' +
+        'is set. off then ends only the maintenance that on --host started.\n' +
         'list shows the agents that are in maintenance mode through the Consul API; ' +
         'off --host AGENT --force ends it.',
     )
@@ -184,6 +184,10 @@ async function setStatus(
   flags: StatusFlags,
   context: CliContext,
 ): Promise<void> {
+  const drains = change.maintenance === 'ON' || change.status === 'DRAINING';
+  if (flags.drainMs && !drains && change.status !== 'STARTING')
+    throw new ConfigError('--drain-ms: requires a change that takes the instance out of rotation');
+  const drainFlags = drains ? flags : { ...flags, drainMs: flags.drainMs ?? 0 };
   await withClient(flags, context, 'write', async (client) => {
     const target = { namespace: flags.namespace ?? '', instance_id: id };
     const force = flags.force === true;
@@ -205,12 +209,18 @@ async function setStatus(
       reason: flags.reason ?? '',
       request_id: newRequestId(context),
     };
-    const pending = callWithDrain(client, flags, (drain, call) =>
-      client.setStatus({ ...request, ...drain }, call),
-    );
-    const response = await explainNotFound(client, target, pending);
-    if (flags.json === true) return context.print(jsonLine(response));
+    const response = await explainNotFound(client, target, client.setStatus(request));
     const summary = `${printable(resigns ? `the holder of ${id} resigns` : message)}, revision ${response.revision}`;
-    context.print(withDrainResult(summary, flags, response));
+    await drainAndReport(
+      client,
+      {
+        target,
+        response,
+        summary,
+        repeat: (drain, call) => client.setStatus({ ...request, drain }, call),
+      },
+      drainFlags,
+      context,
+    );
   });
 }

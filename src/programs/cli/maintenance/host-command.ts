@@ -14,7 +14,7 @@ import { compareBytewise } from '../../../core/registry/instance/byte-order.ts';
 import { batchFailure, keyOf, type Outcome } from '../batch.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { type ClientFlags, normalizeNames, withClient } from '../options/client-options.ts';
-import { type DrainFlags, pendingText } from '../options/drain-option.ts';
+import { DEFAULT_DRAIN_MS, type DrainFlags, pendingText } from '../options/drain-option.ts';
 import { FORCE_HELP } from '../options/force-option.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { endAgentFlags } from './agent-flags.ts';
@@ -32,8 +32,6 @@ export interface HostFlags extends ClientFlags, DrainFlags {
 
 type Mode = 'on' | 'off';
 type Result = HostResult & { readonly agents: readonly Outcome[] };
-
-const DEFAULT_DRAIN_MS = 60_000;
 
 export const addHostOptions = (command: Command): Command =>
   command
@@ -73,6 +71,8 @@ export async function maintainHost(
 ): Promise<void> {
   const { host = [], reason = '', force = false, drainMs = DEFAULT_DRAIN_MS } = flags;
   if (mode === 'off' && flags.drainMs) throw new ConfigError('--drain-ms: applies only to on');
+  if (mode === 'on' && drainMs === 0)
+    throw new ConfigError('--drain-ms: must be above 0 with --host, which always waits');
   const machine = new Machine(host, flags.resolve, context);
   const namespace = flags.namespace || '*';
   // The outcomes report the errors of the writes, so any other error is that of a read.

@@ -1,15 +1,11 @@
 // --drain-ms: waits until watchers have stopped using the instance.
 import { Option } from 'commander';
-import {
-  type CallContext,
-  awaitDrain,
-  type DrainResult,
-  type RegistryClient,
-} from '../../../client/index.ts';
-import type { Drain } from '../../../shared/schema/gen/rollcall/v1/Drain.ts';
-import { durationArg } from './client-options.ts';
+import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { blockersText } from '../../../shared/model/blockers-text.ts';
+import { CommandFailed } from '../context.ts';
+import { durationArg } from './client-options.ts';
 
+export const DEFAULT_DRAIN_MS = 60_000;
 const MAX_DRAIN_MS = 3_600_000;
 
 export interface DrainFlags {
@@ -19,28 +15,24 @@ export interface DrainFlags {
 export const drainOption = (): Option =>
   new Option(
     '--drain-ms <n>',
-    'maximum time to wait for watchers to acknowledge that they have stopped using the instance',
-  ).argParser(durationArg('milliseconds', 1, MAX_DRAIN_MS));
+    'maximum time to wait until watchers have stopped using the instance; 0 does not wait (default: 60s)',
+  ).argParser(durationArg('milliseconds', 0, MAX_DRAIN_MS));
 
-/** Makes the call and, with --drain-ms, waits for the drain. */
-export function callWithDrain<Result extends DrainResult>(
-  client: RegistryClient,
-  { drainMs }: DrainFlags,
-  call: (drain: { readonly drain?: Drain }, context?: CallContext) => Promise<Result>,
-): Promise<Result> {
-  if (drainMs === undefined) return call({});
-  return awaitDrain(client, drainMs, (drain, context) => call({ drain }, context));
-}
+/** The error for a change that was applied, but whose drain is incomplete. */
+export const drainFailure = (subject: string, drainMs: number): CommandFailed =>
+  new CommandFailed(
+    `the drain of ${subject} is incomplete after ${drainMs} ms, so stopping the process may fail requests: repeat the command to keep waiting, or raise --drain-ms`,
+    EXIT.failed,
+  );
 
-/** Appends the drain result, if any, to the message `summary`. */
-export function withDrainResult(
-  summary: string,
+/** The end of a result line. A complete drain is reported only if --drain-ms asked for it. */
+export function drainSuffix(
   { drainMs }: DrainFlags,
-  { watchers_pending: pending, blockers }: DrainResult,
+  pending: number | null,
+  blockers?: readonly string[],
 ): string {
-  if (drainMs === undefined) return summary;
-  const waited = pending === 0 ? '' : `after ${drainMs} ms `;
-  return `${summary}; ${waited}${pendingText(pending, blockers)}`;
+  if (drainMs === 0 || (drainMs === undefined && pending === 0)) return '';
+  return `; ${pendingText(pending ?? undefined, blockers)}`;
 }
 
 /** `pending` is undefined if the count is unknown. */

@@ -140,7 +140,7 @@ describe.concurrent('independent services', () => {
     });
 
   for (const [service, command] of Object.entries({
-    removed: 'deregister removed:active --force',
+    removed: 'deregister removed:active --force --drain-ms 0',
     replaced:
       'register --id replaced:active --service replaced --host 127.0.0.1 --port 1 --ttl-ms 2000',
   }))

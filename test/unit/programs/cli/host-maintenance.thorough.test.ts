@@ -140,6 +140,38 @@ test('on fails if a watcher is pending at the timeout', async () => {
   expect(err).toContain('127.0.0.3 is not safe to reboot');
 });
 
+const SINGLE = [
+  'deregister a',
+  'deregister default/a',
+  'set-status a draining',
+  'maintenance on a',
+];
+
+test.for(SINGLE)('%s waits for watchers by default, and fails at the timeout', async (line) => {
+  await using env = await setup();
+  await env.put('a');
+  await env.put('b');
+  const stop = new AbortController();
+  const messages = await env.watcher(stop.signal);
+  expect(await env.cli(`${line} --drain-ms 0`)).toMatchObject({ exitCode: 0 });
+  let hasReturned = false;
+  const waiting = env.cli(line).finally(() => {
+    hasReturned = true;
+  });
+  expect(await env.cli(`${line} --drain-ms 1s`)).toEqual({
+    exitCode: 1,
+    out: expect.stringContaining('1 watcher may still be using it'),
+    err: expect.stringContaining('is incomplete after 1000 ms'),
+  });
+  expect(hasReturned).toBe(false);
+  const acknowledging = (async () => {
+    while ((await messages.next()).done !== true);
+  })();
+  expect((await waiting).exitCode).toBe(0);
+  stop.abort();
+  await acknowledging;
+});
+
 test('off follows restarts and removals, and keeps maintenance that was set separately', async () => {
   await using env = await setup();
   await env.put('broken', '127.0.0.3', '--port 81');

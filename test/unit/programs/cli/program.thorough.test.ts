@@ -59,8 +59,8 @@ describe('a usage error prints one line and exits with code 2', () => {
       '--check: cannot be combined with --file, which defines the whole instance',
     ],
     [
-      'deregister i --drain-ms 0',
-      "option '--drain-ms <n>' argument '0' is invalid. It must be 1 to 3600000 milliseconds, or a time like 5s.",
+      'deregister i --drain-ms 2h',
+      "option '--drain-ms <n>' argument '2h' is invalid. It must be 0 to 3600000 milliseconds, or a time like 5s.",
     ],
     [
       'deregister i --generation x',

@@ -15,8 +15,6 @@ test.for([
   ['maintenance ON i', { maintenance: 'ON' }, 'maintenance of i is on, revision 4'],
   ['maintenance i on', { instance_id: 'i', maintenance: 'ON' }, 'maintenance of i is on'],
   ['set-status draining i', { instance_id: 'i', status: 'DRAINING' }, 'i is draining'],
-  ['set-status i healthy --drain-ms 5s', { drain: { timeout_ms: 5000 } }, 'i is healthy'],
-  ['deregister i --drain-ms 1m30s', { drain: { timeout_ms: 90_000 } }, 'deregistered i'],
   ['services --consistency Stale', { read: { consistency: 'STALE' } }, ''],
   [
     'register --service s --host h --port 80 --id i --status Starting --ttl-ms 20s',
@@ -30,7 +28,9 @@ test.for([
 });
 
 test.for([
-  ['deregister i --drain-ms 5parsecs', 'It must be 1 to 3600000 milliseconds, or a time like 5s.'],
+  ['deregister i --drain-ms 5parsecs', 'It must be 0 to 3600000 milliseconds, or a time like 5s.'],
+  ['set-status i healthy --drain-ms 5s', 'requires a change that takes the instance out of'],
+  ['maintenance on --host h --drain-ms 0', 'must be above 0 with --host'],
   ['set-status i drained', 'Allowed choices are starting, healthy, draining.'],
   ['register --service s --host h:80', '--host: "h:80" has a port: use h, and 80 as the port'],
   ['register payment', 'Pass the service name with --service.'],
