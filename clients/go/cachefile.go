@@ -41,7 +41,7 @@ func readRegularFile(path string, limit int) ([]byte, fs.FileInfo, error) {
 		return nil, nil, nil
 	}
 	if err != nil || !info.Mode().IsRegular() {
-		return nil, nil, cmp.Or(err, errors.New("it is not a regular file"))
+		return nil, nil, cmp.Or(err, errors.New("it is not a regular file: choose another path"))
 	}
 	file, err := os.Open(path)
 	if err != nil {

@@ -31,7 +31,7 @@ async function regularFile(path: string): Promise<Stats | undefined> {
     if (error.code === 'ENOENT') return undefined;
     throw error;
   });
-  if (stats?.isFile() === false) throw new Error('it is not a regular file');
+  if (stats?.isFile() === false) throw new Error('it is not a regular file: choose another path');
   return stats;
 }
 

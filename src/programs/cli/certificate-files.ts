@@ -4,6 +4,7 @@ import type { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../shared/lib/errors.ts';
+import { regularFilePath } from '../../shared/lib/regular-file.ts';
 import type { CertificateAuthority, IssuedCertificate } from '../../shared/net/tls/certificate.ts';
 import { certificatesIn, parsePrivateKey, decodePem } from '../../shared/text/pem.ts';
 import { CommandFailed } from './context.ts';
@@ -22,9 +23,9 @@ export const certificatePaths = (directory: string, name: string): CertificatePa
   key: join(directory, `${name}.key`),
 });
 
-/** Returns the path of the key or certificate, if either exists. */
+/** Returns the path of the key or certificate, if either exists. Throws unless it is a file. */
 export const existingFile = ({ certificate, key }: CertificatePaths): string | undefined =>
-  [key, certificate].find((path) => existsSync(path));
+  [key, certificate].map((path) => regularFilePath(path)).find((path) => existsSync(path));
 
 /**
  * Writes both files or neither, unless the process dies between the two renames. Existing files are
@@ -37,9 +38,13 @@ export function writeCertAndKey(
   replace: boolean,
 ): CertificatePaths {
   const paths = certificatePaths(directory, name);
+  const targets: CertificatePaths = {
+    certificate: regularFilePath(paths.certificate),
+    key: regularFilePath(paths.key),
+  };
   const tempPaths: CertificatePaths = {
-    certificate: `${paths.certificate}.new`,
-    key: `${paths.key}.new`,
+    certificate: `${targets.certificate}.new`,
+    key: `${targets.key}.new`,
   };
   withPathInErrors(directory, () => {
     mkdirSync(directory, { recursive: true, mode: 0o755 });
@@ -54,7 +59,7 @@ export function writeCertAndKey(
       });
       const existing = replace ? undefined : existingFile(paths);
       if (existing !== undefined) throw new Error(`${existing} exists`);
-      renamePair(tempPaths, paths);
+      renamePair(tempPaths, targets);
     } finally {
       for (const tempPath of [tempPaths.key, tempPaths.certificate])
         rmSync(tempPath, { force: true });
@@ -76,7 +81,9 @@ function renamePair(from: CertificatePaths, to: CertificatePaths): void {
   }
 }
 
+/** A certificate may be renewed in place, so it must be a regular file. */
 export function readCertificate(path: string): X509Certificate {
+  withPathInErrors(path, () => regularFilePath(path));
   const [certificate] = readPem(path, certificatesIn);
   if (certificate === undefined) throw commandError(`${path} contains no certificate`);
   return certificate;

@@ -42,7 +42,8 @@ export async function createAndPrint(
   send: (client: RegistryClient) => Promise<CreatedGrant>,
 ): Promise<void> {
   const { out, json = false } = flags;
-  const file = out === undefined ? undefined : openSecretFile('--out', out);
+  const file =
+    out === undefined ? undefined : openSecretFile('--out', out, 'omit --out to print the token');
   try {
     const { result, message, notes = [] } = await withClient(flags, context, 'write', send);
     const { token } = result;

@@ -13,12 +13,12 @@ export interface SecretFile {
 }
 
 /**
- * `option` names the source of the path in errors. Throws CommandFailed if the file exists or
- * cannot be created.
+ * `option` names the source of the path in errors. `alternative` says how to get the content on
+ * standard output. Throws CommandFailed if the path exists or cannot be created.
  */
-export function openSecretFile(option: string, path: string): SecretFile {
+export function openSecretFile(option: string, path: string, alternative: string): SecretFile {
   let isWritten = false;
-  const file = open(option, path);
+  const file = open(option, path, alternative);
   return {
     write(content) {
       writeFileSync(file, content);
@@ -33,19 +33,22 @@ export function openSecretFile(option: string, path: string): SecretFile {
 }
 
 const PROBLEMS: Readonly<Record<string, string>> = {
-  EEXIST: 'already exists and will not be overwritten',
   ENOENT: 'cannot be created: its directory does not exist',
   EACCES: 'cannot be created: its directory is not writable',
 };
 
-function open(option: string, path: string): number {
+function open(option: string, path: string, alternative: string): number {
   if (path.trim() === '')
     throw new ConfigError(`${option}: is empty: specify the path of a new file`);
   try {
+    // An exclusive create follows no link, and opens no pipe or device.
     return openSync(path, 'wx', 0o600);
   } catch (error) {
     const code = errorCode(error);
-    const problem = PROBLEMS[code] ?? `cannot be created (${code})`;
+    const problem =
+      code === 'EEXIST'
+        ? `already exists and will not be overwritten: specify a new file, or ${alternative}`
+        : (PROBLEMS[code] ?? `cannot be created (${code})`);
     throw new CommandFailed(`${option}: ${path} ${problem}`, EXIT.failed);
   }
 }

@@ -71,7 +71,7 @@ class CacheFile:
         if not os.path.lexists(self._path):
             return b""
         if not stat.S_ISREG(self._path.lstat().st_mode):
-            raise ValueError("it is not a regular file")
+            raise ValueError("it is not a regular file: choose another path")
         with self._path.open("rb") as file:
             return file.read(limit)
 

@@ -1,11 +1,13 @@
 // Backup files. A backup is written under a temporary name, synced, read back and verified before
 // it is renamed. The target path therefore always holds a complete backup, either the previous or
 // the new one.
+import { existsSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { dirname } from 'node:path';
 import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
-import { errorCode, messageOf } from '../../../shared/lib/errors.ts';
+import { messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
+import { regularFilePath } from '../../../shared/lib/regular-file.ts';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
 import { type BackupPart, type BackupFileInfo, decodeBackup } from '../../ports/backup-stream.ts';
 import { SnapshotFormatError, type StreamHeader } from '../../ports/snapshot-stream.ts';
@@ -44,38 +46,31 @@ export class CompressedBackupError extends CorruptBackupError {}
 
 const GZIP_MAGIC = Buffer.of(0x1f, 0x8b, 0x08);
 
-/** What the target path holds before the backup is written. */
-export type ExistingFile =
-  | { readonly kind: 'backup'; readonly fileInfo: BackupFileInfo; readonly header: StreamHeader }
-  | { readonly kind: 'other' }
-  | { readonly kind: 'unreadable' }
-  | { readonly kind: 'nothing' };
+const SAVE_REMEDY = 'specify a file name, or - for standard output';
 
-/** Identifies the file at `path`, reading only as far as the backup header. */
-export async function identifyFile(path: string): Promise<ExistingFile> {
-  let file: FileHandle;
+export type ExistingBackup = Pick<BackupSummary, 'fileInfo' | 'header'>;
+
+/**
+ * Returns the backup that writing to `path` would replace, or undefined for a missing or empty
+ * file. Throws for anything else. Reads only as far as the backup header.
+ */
+export async function replaceableBackup(path: string): Promise<ExistingBackup | undefined> {
+  const target = regularFilePath(path, SAVE_REMEDY);
+  if (!existsSync(target) || statSync(target).size === 0) return undefined;
+  let problem = 'is not a backup';
   try {
-    file = await open(path, 'r');
-  } catch (error) {
-    // Renaming replaces even a file that cannot be opened. If the directory is unusable, writing
-    // the backup fails later.
-    return { kind: errorCode(error) === 'ENOENT' ? 'nothing' : 'unreadable' };
-  }
-  try {
-    if ((await file.stat()).size === 0) return { kind: 'nothing' };
+    await using file = await open(target, 'r');
     let fileInfo: BackupFileInfo | undefined;
     for await (const part of readSections(path, fileReader(file))) {
       if (part.kind === 'fileInfo') fileInfo = part.fileInfo;
-      else if (part.kind === 'header' && fileInfo !== undefined) {
-        return { kind: 'backup', fileInfo, header: part.header };
-      }
+      else if (part.kind === 'header' && fileInfo) return { fileInfo, header: part.header };
     }
-    return { kind: 'other' };
-  } catch {
-    return { kind: 'other' };
-  } finally {
-    await file.close();
+  } catch (error) {
+    if (!(error instanceof CorruptBackupError)) problem = `cannot be read (${messageOf(error)})`;
   }
+  throw new Error(
+    `${path} ${problem}, and will not be overwritten: remove it, or choose another path`,
+  );
 }
 
 /**
@@ -89,7 +84,7 @@ export async function writeBackup(
   suffix: string,
   signal?: AbortSignal,
 ): Promise<BackupSummary> {
-  const target = resolve(path);
+  const target = regularFilePath(path, SAVE_REMEDY);
   const tempPath = `${target}.${suffix}.partial`;
   await requireDirectory(target);
   const file = await open(tempPath, 'wx', 0o600);
@@ -125,7 +120,6 @@ async function requireDirectory(target: string): Promise<void> {
   const directory = dirname(target);
   if (!(await isDirectory(directory)))
     throw new Error(`${directory} is not a directory: create it first`);
-  if (await isDirectory(target)) throw new Error(`${target} is a directory: specify a file name`);
 }
 
 /**

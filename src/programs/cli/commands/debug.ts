@@ -60,7 +60,7 @@ async function writeArchive(
   const time = new Date(context.runtime.unixNow());
   const name = `rollcall-debug-${time.toISOString().replaceAll(/[-:]|\.\d+/g, '')}`;
   const { out: path = `${name}.tar.gz` } = flags;
-  const file = path === '-' ? undefined : openSecretFile('--out', path);
+  const file = path === '-' ? undefined : openSecretFile('--out', path, '- for standard output');
   try {
     const reports = await withClient(flags, context, 'idempotent', async (client) =>
       Promise.all((await queryCluster(client)).map((response) => collect(client, response))),

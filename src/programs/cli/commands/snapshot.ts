@@ -9,7 +9,7 @@ import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { inputName } from '../options/input-name.ts';
 import { fileErrorText } from '../../../shared/text/unquote.ts';
 import { plural } from '../../../shared/text/plural.ts';
-import type { BackupSummary, ExistingFile } from '../../../core/storage/offline/backup-file.ts';
+import type { BackupSummary, ExistingBackup } from '../../../core/storage/offline/backup-file.ts';
 import { accessJson, accessReport } from '../output/access-report.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
@@ -35,7 +35,7 @@ export function addSnapshot(program: Command, context: CliContext): void {
     .summary('save a backup to a file')
     .description(
       'Save a backup that includes every write acknowledged so far. The backup is read back and ' +
-        'verified before it is renamed into place. An existing file is replaced only on success. ' +
+        'verified before it is renamed into place. An existing file must be a backup, and is replaced only on success. ' +
         'With -, the backup goes to standard output and the summary to standard error; the ' +
         'output is complete only if the exit code is 0.',
     )
@@ -169,18 +169,18 @@ const backupParts = (
 async function saveSnapshot(file: string, flags: SaveFlags, context: CliContext): Promise<void> {
   const path = expandPath('file', file, context.environment['HOME']);
   // Imported lazily: no other client command needs the storage code.
-  const { identifyFile, writeBackup } = await import(
+  const { replaceableBackup, writeBackup } = await import(
     '../../../core/storage/offline/backup-file.ts'
   );
+  const existing = await replaceableBackup(path);
   const signal = context.interruption();
-  const existing = await identifyFile(path);
   const summary = await withClient(flags, context, 'idempotent', (client) =>
     runOffline(() =>
-      writeBackup(path, backupParts(client, signal, flags, context), context.randomHex(4)),
+      writeBackup(path, backupParts(client, signal, flags, context), context.randomHex(4), signal),
     ),
   );
   if (flags.json === true) {
-    const output = { file: path, ...summaryJson(summary), replaced: existing.kind !== 'nothing' };
+    const output = { file: path, ...summaryJson(summary), replaced: existing !== undefined };
     context.print(JSON.stringify(output));
     return;
   }
@@ -191,7 +191,8 @@ async function saveSnapshot(file: string, flags: SaveFlags, context: CliContext)
 async function streamSnapshot(flags: SaveFlags, context: CliContext): Promise<void> {
   const report = await withBinaryOutput('a backup', flags, context);
   const { verifyStream } = await import('../../../core/storage/offline/backup-file.ts');
-  const signal = context.interruption();
+  // Nothing needs cleaning up, so a signal ends the process, even while the reader stalls.
+  const { signal } = new AbortController();
   const summary = await withClient(flags, context, 'idempotent', (client) =>
     runOffline(() =>
       verifyStream(
@@ -285,10 +286,8 @@ const verifiedText = ({ header }: BackupSummary): string =>
     ? 'written, but only its checksums were verified: the cluster is newer, so upgrade this CLI'
     : 'written and verified';
 
-function replacedNote(existing: ExistingFile): string {
-  if (existing.kind === 'nothing') return '';
-  if (existing.kind === 'unreadable') return '. It replaced a file that could not be read';
-  if (existing.kind === 'other') return '. It replaced a file that was not a backup';
+function replacedNote(existing: ExistingBackup | undefined): string {
+  if (existing === undefined) return '';
   const { header, fileInfo } = existing;
   const at = new Date(fileInfo.savedAtMs).toISOString();
   return `. It replaced the backup of cluster ${header.clusterId} at revision ${header.meta.revision}, saved at ${at}`;

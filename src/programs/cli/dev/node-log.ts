@@ -2,17 +2,19 @@
 import { closeSync, fstatSync, openSync, renameSync, writeSync } from 'node:fs';
 import { Writable } from 'node:stream';
 import { toError } from '../../../shared/lib/errors.ts';
+import { regularFilePath } from '../../../shared/lib/regular-file.ts';
 
 const MAX_BYTES = 8 << 20;
 
-/** Appends to `path`, and rotates it to `path.1` when it reaches `maxBytes`. */
-export function openNodeLog(path: string, maxBytes = MAX_BYTES): Writable {
+/** Appends to the file at `given`, and rotates it to NAME.1 when it reaches `maxBytes`. */
+export function openNodeLog(given: string, maxBytes = MAX_BYTES): Writable {
+  const path = regularFilePath(given);
   let file = openSync(path, 'a');
   let size = fstatSync(file).size;
   const append = (chunk: Buffer): void => {
     if (size > 0 && size + chunk.length > maxBytes) {
       closeSync(file);
-      renameSync(path, `${path}.1`);
+      renameSync(path, regularFilePath(`${path}.1`));
       file = openSync(path, 'a');
       size = 0;
     }

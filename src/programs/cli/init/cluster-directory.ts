@@ -15,6 +15,7 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import { parseFile } from '../../../shared/config/config-file.ts';
 import { readTextFile } from '../../../shared/input/text-file.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
+import { regularFilePath } from '../../../shared/lib/regular-file.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { clusterOf } from '../../../shared/net/tls/subject.ts';
 import { CA_NAME, certificatePaths, readCa } from '../certificate-files.ts';
@@ -83,7 +84,7 @@ function certificateFiles(certs: string, id: string): readonly string[] {
 
 export function copyCertificates(certs: string, id: string, hostDirectory: string): void {
   for (const file of certificateFiles(certs, id))
-    copyFileSync(file, join(hostDirectory, basename(file)));
+    copyFileSync(file, regularFilePath(join(hostDirectory, basename(file))));
 }
 
 export class ClusterDirectory {
@@ -153,15 +154,16 @@ export class ClusterDirectory {
         .filter((file) => existsSync(file))
         .map((file) => [basename(file), readFileSync(file, 'utf8')] as const);
       return [...SERVICE_FILES, ...certificates].map(([name, text]) => ({
-        path: join(this.#path, host, name),
+        path: regularFilePath(join(this.#path, host, name)),
         text,
+        mode: name.endsWith('.key') ? 0o600 : PUBLIC_MODE,
       }));
     });
-    return files.flatMap(({ path, text }) => {
+    return files.flatMap(({ path, text, mode }) => {
       const exists = existsSync(path);
       if (exists && readFileSync(path, 'utf8') === text) return [];
-      if (exists) renameSync(path, `${path}.old`);
-      writeNew(path, text, path.endsWith('.key') ? 0o600 : PUBLIC_MODE);
+      if (exists) renameSync(path, regularFilePath(`${path}.old`));
+      writeNew(path, text, mode);
       return `Wrote ${path}${exists ? `, and kept the previous one as ${basename(path)}.old` : ''}.`;
     });
   }

@@ -1,9 +1,10 @@
 // Certificate renewal: what counts as one, how it is stored, and how to see that it is served.
 import { randomUUID, type X509Certificate } from 'node:crypto';
-import { open, readFile, realpath, rename, rm, stat } from 'node:fs/promises';
+import { open, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { defined } from '../../lib/assert.ts';
+import { regularFilePath } from '../../lib/regular-file.ts';
 import { certificatesIn, decodePem } from '../../text/pem.ts';
 import { validityProblem } from './tls-files.ts';
 
@@ -49,7 +50,7 @@ function keyAndExtensions({ raw, publicKey }: X509Certificate): Buffer {
  * mode and its other PEM blocks, and a symbolic link is followed.
  */
 export async function storeRenewal(path: string, next: X509Certificate): Promise<void> {
-  const target = await realpath(path);
+  const target = regularFilePath(path);
   const text = decodePem(await readFile(target));
   const old = certificatesIn(text).find(({ publicKey }) => publicKey.equals(next.publicKey));
   if (old === undefined || !text.includes(old.toString()))

@@ -6,7 +6,7 @@ import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { decodeChunk } from '../../../../src/core/ports/snapshot-stream.ts';
 import {
   verifyBackup,
-  identifyFile,
+  replaceableBackup,
   writeBackup,
 } from '../../../../src/core/storage/offline/backup-file.ts';
 import { backupParts, contentOf } from '../../../support/backups.ts';
@@ -93,19 +93,19 @@ describe('a backup file', () => {
   });
 
   test('is identified before it is replaced', async () => {
-    expect(await identifyFile(path)).toEqual({ kind: 'nothing' });
+    expect(await replaceableBackup(path)).toBeUndefined();
     writeFileSync(path, '');
-    expect(await identifyFile(path)).toEqual({ kind: 'nothing' });
+    expect(await replaceableBackup(path)).toBeUndefined();
     writeFileSync(path, 'notes\n'.repeat(100));
-    expect(await identifyFile(path)).toEqual({ kind: 'other' });
+    await expect(replaceableBackup(path)).rejects.toThrow('is not a backup');
     const { fileInfo, header } = await writeBackup(path, backupParts(content), 'x');
-    expect(await identifyFile(path)).toEqual({ kind: 'backup', fileInfo, header });
+    expect(await replaceableBackup(path)).toEqual({ fileInfo, header });
   });
 
   test('that cannot be opened does not count as absent', async () => {
     // Unlike missing permissions, a symbolic link loop also stops root.
     symlinkSync(path, path);
-    expect(await identifyFile(path)).toEqual({ kind: 'unreadable' });
+    await expect(replaceableBackup(path)).rejects.toThrow('ELOOP');
   });
 
   test('fails with an error naming the path if the target is invalid', async () => {

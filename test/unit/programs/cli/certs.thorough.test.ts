@@ -180,9 +180,9 @@ test.for([
 ] as const)('if %s cannot be replaced, %s stays as it was', ([blocked, other]) => {
   const write = () => writeCertAndKey(dir, 'n1', { certificate: 'new', key: 'new' }, true);
   mkdirSync(join(dir, blocked));
-  expect(write).toThrow('EISDIR');
+  expect(write).toThrow('is a directory');
   expect(readdirSync(dir)).toEqual([blocked]);
   writeFileSync(join(dir, other), 'old');
-  expect(write).toThrow('EISDIR');
+  expect(write).toThrow('is a directory');
   expect(read(other)).toBe('old');
 });

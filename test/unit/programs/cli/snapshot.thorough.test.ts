@@ -67,7 +67,7 @@ test('save waits for another backup of the node, and says so once', async () => 
 test('save says that it was interrupted while it waited', async () => {
   const other = env.node.backup({});
   await other.next();
-  const saved = await run(SAVE, (context) => {
+  const saved = await run(`save ${root}/waiting --endpoints ${env.address}`, (context) => {
     const warn = context.warn.bind(context);
     context.warn = (line) => {
       warn(line);

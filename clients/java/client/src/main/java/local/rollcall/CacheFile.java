@@ -105,7 +105,7 @@ record CacheFile(Path path) {
       return "";
     }
     if (!Files.isRegularFile(path, NOFOLLOW_LINKS)) {
-      throw new IOException("it is not a regular file");
+      throw new IOException("it is not a regular file: choose another path");
     }
     try (InputStream input = Files.newInputStream(path, NOFOLLOW_LINKS)) {
       return new String(input.readNBytes(limitBytes), UTF_8);
