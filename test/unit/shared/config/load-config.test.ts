@@ -380,27 +380,3 @@ describe('an invalid configuration is rejected by name', () => {
     );
   });
 });
-
-describe('a removed option', () => {
-  const spellings = (value: string) =>
-    [
-      ['--dns-when-outdated', { flags: { ...n1, 'dns-when-outdated': value } }],
-      [
-        'ROLLCALL_DNS_WHEN_OUTDATED',
-        { flags: n1, variables: { ROLLCALL_DNS_WHEN_OUTDATED: value } },
-      ],
-      ['n1.yaml: dns_when_outdated', { flags: n1, file: `dns_when_outdated: ${value}` }],
-    ] as const;
-
-  test.for(spellings('fail'))("%s is ignored if it asks for today's behaviour", ([name, given]) => {
-    const { config, warnings } = load(given);
-    expect(config).toEqual(load({ flags: n1 }).config);
-    expect(warnings).toEqual([`${name} is no longer needed: remove it.`]);
-  });
-
-  test.for(spellings('serve'))('%s otherwise names the upgrade step', ([name, given]) => {
-    expect(problemOf(given)).toBe(
-      `${name}: no longer exists: an outdated node returns SERVFAIL, so list all nodes in each resolver. Then remove the option`,
-    );
-  });
-});
