@@ -3,7 +3,7 @@ import type { Instance, ServiceCaller, Picked } from '../../client/index.ts';
 import type { Affinity } from './affinity.ts';
 import { connectTo, MAX_OTHER_INSTANCES, reportConnectError } from './dial.ts';
 import { Hold } from './hold.ts';
-import type { Pool, PoolClient } from './http-pool.ts';
+import type { OwnConnections, Pool } from './http-pool.ts';
 import { Upstream } from './http-upstream.ts';
 import type { Route } from './route.ts';
 
@@ -28,7 +28,7 @@ export class Attempts {
   hold: Hold | undefined;
   readonly #parts: AttemptsParts;
   readonly #key: string | undefined;
-  readonly #client: PoolClient;
+  readonly #owner: OwnConnections;
   readonly #isRetryable: boolean;
   readonly #notify: () => void;
   #attempts: ReturnType<ServiceCaller['tries']>;
@@ -43,14 +43,14 @@ export class Attempts {
    */
   constructor(
     parts: AttemptsParts,
-    client: PoolClient,
+    owner: OwnConnections,
     key: string | undefined,
     isRetryable: boolean,
     notify: () => void,
   ) {
     this.#parts = parts;
     this.#key = key;
-    this.#client = client;
+    this.#owner = owner;
     this.#isRetryable = isRetryable;
     this.#notify = notify;
     const { balancer } = parts.route;
@@ -83,7 +83,7 @@ export class Attempts {
     this.upstream = undefined;
     if (upstream === undefined) return;
     if (isReusable && this.#instance !== undefined)
-      this.#parts.pool.release(this.#instance, upstream);
+      this.#parts.pool.release(this.#instance, this.#owner, upstream);
     else upstream.destroy();
   }
 
@@ -121,7 +121,7 @@ export class Attempts {
   #begin(picked: Picked): void {
     this.picked = picked;
     this.#instance = picked.instance;
-    const pooled = this.#parts.pool.take(picked.instance, this.#client, this.#isRetryable);
+    const pooled = this.#parts.pool.take(picked.instance, this.#owner, this.#isRetryable);
     if (pooled === undefined) this.#notifyAfter(this.#connect(picked));
     else this.#use(pooled);
   }
@@ -146,7 +146,6 @@ export class Attempts {
 
   #use(upstream: Upstream): void {
     this.upstream = upstream;
-    upstream.lastClient = this.#client.socket;
     upstream.onActivity = this.#notify;
   }
 

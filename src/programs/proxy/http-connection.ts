@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { clientAddress } from './affinity.ts';
 import { type Downstream, Exchange } from './http-exchange.ts';
 import { type Message, MessageParser } from './http-parser.ts';
+import { closeConnections, type OwnConnections } from './http-pool.ts';
 import { parseRejection, type Rejection, requestHead } from './http-request.ts';
 import { CLIENT_IDLE_MS, errorResponse } from './http-response.ts';
 import type { HttpRouter } from './http-router.ts';
@@ -20,8 +21,8 @@ export class HttpConnection implements Downstream {
   readonly socket: Socket;
   readonly address: string;
   readonly parser = new MessageParser('request');
+  readonly upstreams: OwnConnections = new Map();
   isDraining = false;
-  isFirstRequest = true;
   readonly #router: HttpRouter;
   #exchange: Exchange | undefined;
   /** No further request is served: the connection is closing, or has become a tunnel. */
@@ -84,7 +85,6 @@ export class HttpConnection implements Downstream {
       if (parser.messages[0]?.isComplete === true) parser.messages.shift();
       if (progress === 'close') return this.#close();
       this.#exchange = undefined;
-      this.isFirstRequest = false;
       if (parser.messages.length === 0) parser.resume();
       this.#timer.refresh();
     }
@@ -144,6 +144,7 @@ export class HttpConnection implements Downstream {
     this.#exchange?.cancel();
     this.#exchange = undefined;
     this.parser.close();
+    closeConnections(this.upstreams);
   }
 
   #setTimer(delayMs: number, action: () => void): void {

@@ -6,7 +6,7 @@ import { type Session, sessionOf } from './affinity.ts';
 import type { Hold } from './hold.ts';
 import { Attempts, type AttemptsParts } from './http-attempts.ts';
 import type { Message, MessageParser } from './http-parser.ts';
-import type { PoolClient } from './http-pool.ts';
+import type { OwnConnections } from './http-pool.ts';
 import { parseRejection, type RequestHead } from './http-request.ts';
 import { errorResponse, responseHead } from './http-response.ts';
 import type { Upstream } from './http-upstream.ts';
@@ -15,7 +15,9 @@ import { holdDrainWhileInUse, isSubscription, releaseDrainIfLast } from './idle-
 import { afterWrites, splice } from './splice.ts';
 
 /** The client connection, as an exchange sees it. */
-export interface Downstream extends PoolClient {
+export interface Downstream {
+  readonly socket: Socket;
+  readonly upstreams: OwnConnections;
   readonly address: string;
   readonly parser: MessageParser;
   /** The proxy is shutting down, so the connection closes after this response. */
@@ -74,7 +76,8 @@ export class Exchange {
     this.#parts = parts;
     this.#session = sessionOf(parts.affinity, parts.route.balancer, client.address, request.fields);
     const isRetryable = this.#isRetryable && (request.isComplete || !head.isChunked);
-    this.#attempts = new Attempts(parts, client, this.#session.key, isRetryable, client.advance);
+    const { upstreams, advance } = client;
+    this.#attempts = new Attempts(parts, upstreams, this.#session.key, isRetryable, advance);
   }
 
   /** True while the client must not send more of the body. */
@@ -293,7 +296,7 @@ export class Exchange {
     }
     // Some servers send 408 when they close an idle connection, so on a pooled connection it is not
     // a response to this request.
-    if (status === 408 && upstream.idleSinceMs !== undefined && this.#isRetryable) {
+    if (status === 408 && upstream.wasPooled && this.#isRetryable) {
       return attempts.reconnect();
     }
     if (status >= 500) attempts.picked?.fail();
@@ -304,8 +307,8 @@ export class Exchange {
     this.#keepAlive = head.keepAlive;
     // After an early response, the instance may not have read the rest of the body.
     const isSent = this.#requestWriter?.isComplete === true;
-    // If a connection authenticated by NTLM or Negotiate were reused, the next client would get
-    // this client's identity.
+    // NTLM and Negotiate authenticate the connection. The client may be a proxy for many users, and
+    // the next one would get this one's identity.
     const isAuthenticated = this.#head.authenticatesConnection && status !== 401;
     this.#allowsReuse = head.allowsReuse && this.#head.allowsReuse && isSent && !isAuthenticated;
     if (attempts.picked !== undefined && isSubscription(request, response)) {
@@ -328,7 +331,7 @@ export class Exchange {
     }
     const mayRetry = this.#phase === 'awaiting-response' && this.#isRetryable;
     // The instance may have closed a pooled connection as idle just as the request was sent.
-    const isStale = upstream.idleSinceMs !== undefined && upstream.isClosed;
+    const isStale = upstream.wasPooled && upstream.isClosed;
     if (mayRetry && isStale) return attempts.reconnect();
     attempts.picked?.fail(error);
     if (mayRetry && attempts.retry()) return;

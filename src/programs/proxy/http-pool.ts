@@ -1,5 +1,5 @@
-// Idle keep-alive connections to the instances of one service.
-import type { Socket } from 'node:net';
+// Idle keep-alive connections to the instances of one service. Each belongs to one client connection:
+// HTTP/1.1 matches responses by their order, so a surplus response would reach the next client.
 import type { Instance, ServiceCaller } from '../../client/index.ts';
 import type { Upstream } from './http-upstream.ts';
 import { identityOf } from './identity.ts';
@@ -17,24 +17,34 @@ const MAX_IDLE_MS = 4000;
 const SAFE_IDLE_MS = 500;
 /** How long the pool remembers a shorter idle timeout observed on an instance. */
 const LEARNED_TTL_MS = 60_000;
-const MAX_IDLE_PER_INSTANCE = 256;
+/** A service's instances share this equally, but each may have MIN_IDLE_PER_INSTANCE. */
+const MAX_IDLE = 10_000;
+const MIN_IDLE_PER_INSTANCE = 256;
 const SWEEP_MS = 100;
 
-/**
- * When a request may use a connection that has served another client, as with HAProxy's
- * `http-reuse`. `safe` excludes the first request of each client connection.
- */
-export const REUSE_MODES = ['always', 'safe', 'never'] as const;
-export type Reuse = (typeof REUSE_MODES)[number];
+/** The idle connections of one client connection, at most one for each instance. */
+export type OwnConnections = Map<Entry, Idle>;
 
-export interface PoolClient {
-  readonly socket: Socket;
-  readonly isFirstRequest: boolean;
+interface Idle {
+  readonly upstream: Upstream;
+  readonly entry: Entry;
+  readonly owner: OwnConnections;
+  readonly sinceMs: number;
 }
+
+function remove(idle: Idle): Upstream {
+  idle.entry.idle.delete(idle);
+  idle.owner.delete(idle.entry);
+  return idle.upstream;
+}
+
+const discard = (idle: Idle): void => remove(idle).destroy();
+
+export const closeConnections = (owner: OwnConnections): void => owner.forEach(discard);
 
 interface Entry {
   /** Most recently used last. */
-  idle: Upstream[];
+  readonly idle: Set<Idle>;
   /**
    * This instance's SAFE_IDLE_MS. If the instance has closed an idle connection early, it is half
    * of that connection's idle time.
@@ -49,7 +59,6 @@ type InstanceList = Pick<ServiceCaller['picker'], 'instances' | 'subscribe'>;
 export class Pool {
   readonly #list: () => InstanceList;
   readonly #now: () => number;
-  readonly #reuse: Reuse;
   /** One entry for each current instance, by identity: a successor gets none of its connections. */
   #entries: ReadonlyMap<string, Entry> = new Map();
   /** The same by record, so that no request has to format and hash an identity. */
@@ -59,50 +68,46 @@ export class Pool {
   #isClosed = false;
 
   /** `list` is first called for the first request, because it starts the service's watch. */
-  constructor(list: () => InstanceList, now: () => number, reuse: Reuse) {
+  constructor(list: () => InstanceList, now: () => number) {
     this.#list = list;
     this.#now = now;
-    this.#reuse = reuse;
   }
 
-  take(instance: Instance, client: PoolClient, isRetryable: boolean): Upstream | undefined {
+  take(instance: Instance, owner: OwnConnections, isRetryable: boolean): Upstream | undefined {
     const entry = this.#entryOf(instance);
-    if (entry === undefined || (client.isFirstRequest && this.#reuse !== 'always'))
-      return undefined;
-    const { idle } = entry;
-    const isShared = this.#reuse !== 'never';
-    const at = isShared
-      ? idle.length - 1
-      : idle.findLastIndex(({ lastClient }) => lastClient === client.socket);
-    const upstream = idle.at(at);
-    if (at < 0 || upstream === undefined) return undefined;
-    if (!isRetryable) {
-      const nowMs = this.#now();
-      const limitMs = nowMs - entry.learnedAtMs < LEARNED_TTL_MS ? entry.safeIdleMs : SAFE_IDLE_MS;
-      if (nowMs - (upstream.idleSinceMs ?? 0) >= limitMs) return undefined;
+    const idle = entry && owner.get(entry);
+    if (entry === undefined || idle === undefined) return undefined;
+    if (isRetryable) return remove(idle);
+    const nowMs = this.#now();
+    const limitMs = nowMs - entry.learnedAtMs < LEARNED_TTL_MS ? entry.safeIdleMs : SAFE_IDLE_MS;
+    if (nowMs - idle.sinceMs < limitMs) return remove(idle);
+    discard(idle);
+    return undefined;
+  }
+
+  /** Keeps the connection for another request of the same client connection, or closes it. */
+  release(instance: Instance, owner: OwnConnections, upstream: Upstream): void {
+    const entry = this.#entryOf(instance);
+    if (entry === undefined || owner.has(entry)) return upstream.destroy();
+    if (entry.idle.size >= Math.max(MIN_IDLE_PER_INSTANCE, MAX_IDLE / this.#entries.size)) {
+      const [oldest] = entry.idle;
+      if (oldest !== undefined) discard(oldest);
     }
-    return isShared ? idle.pop() : idle.splice(at, 1)[0];
-  }
-
-  /** Keeps the connection for another request, or closes it. */
-  release(instance: Instance, upstream: Upstream): void {
-    const entry = this.#entryOf(instance);
-    if (entry === undefined) return upstream.destroy();
-    if (entry.idle.length >= MAX_IDLE_PER_INSTANCE) entry.idle.shift()?.destroy();
     const sinceMs = this.#now();
-    upstream.idleSinceMs = sinceMs;
+    const idle = { upstream, entry, owner, sinceMs };
+    upstream.wasPooled = true;
     upstream.onActivity = () => {
       if (!upstream.isClosed && upstream.parser.isIdle) return;
       // The instance closed the connection, or sent data that no request asked for.
-      entry.idle.splice(entry.idle.indexOf(upstream), 1);
-      upstream.destroy();
+      discard(idle);
       const nowMs = this.#now();
       const halfMs = (nowMs - sinceMs) / 2;
       if (halfMs >= SAFE_IDLE_MS) return;
       entry.safeIdleMs = halfMs;
       entry.learnedAtMs = nowMs;
     };
-    entry.idle.push(upstream);
+    entry.idle.add(idle);
+    owner.set(entry, idle);
     this.#timer ??= setInterval(() => this.#sweep(), SWEEP_MS).unref();
   }
 
@@ -129,28 +134,26 @@ export class Pool {
     const byRecord = new Map<Instance, Entry>();
     for (const instance of instances) {
       const identity = identityOf(instance);
-      const entry = before.get(identity) ?? { idle: [], safeIdleMs: SAFE_IDLE_MS, learnedAtMs: 0 };
+      const entry = before.get(identity) ?? { idle: new Set<Idle>(), safeIdleMs: SAFE_IDLE_MS, learnedAtMs: 0 };
       entries.set(identity, entry);
       byRecord.set(instance, entry);
     }
     this.#entries = entries;
     this.#byRecord = byRecord;
     for (const [identity, { idle }] of before) {
-      if (!entries.has(identity)) for (const upstream of idle) upstream.destroy();
+      if (!entries.has(identity)) idle.forEach(discard);
     }
   }
 
   #sweep(): void {
     const oldestMs = this.#now() - MAX_IDLE_MS;
-    // Unless new clients take over the connections of closed ones, those would pile up.
-    const isExpired = ({ idleSinceMs = 0, lastClient }: Upstream): boolean =>
-      idleSinceMs <= oldestMs || (this.#reuse !== 'always' && lastClient?.destroyed === true);
     let remaining = 0;
     for (const entry of this.#entries.values()) {
-      if (entry.idle.length === 0) continue;
-      for (const upstream of entry.idle.filter(isExpired)) upstream.destroy();
-      entry.idle = entry.idle.filter((upstream) => !isExpired(upstream));
-      remaining += entry.idle.length;
+      for (const idle of entry.idle) {
+        if (idle.sinceMs > oldestMs) break;
+        discard(idle);
+      }
+      remaining += entry.idle.size;
     }
     if (remaining > 0) return;
     clearInterval(this.#timer);

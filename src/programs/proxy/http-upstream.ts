@@ -17,10 +17,8 @@ export class Upstream {
   /** No more input will arrive. */
   isClosed = false;
   error: Error | undefined;
-  /** When it last entered the pool. Undefined for a new connection. */
-  idleSinceMs: number | undefined;
-  /** The client connection of the latest request. */
-  lastClient: Socket | undefined;
+  /** False for a new connection. */
+  wasPooled = false;
   #isTunnel = false;
 
   constructor() {

@@ -14,7 +14,7 @@ import { MAX_WATCHED, Route, type RouteStatus } from './route.ts';
 import { type ServerParts, tcpServer } from './tcp-server.ts';
 import { PolicyServer } from './policy-server.ts';
 
-export interface ProxyOptions extends Pick<ServerParts, 'inactivityMs' | 'reuse'> {
+export interface ProxyOptions extends Pick<ServerParts, 'inactivityMs'> {
   /** The registry client. The proxy does not close it. */
   readonly client: Rollcall;
   readonly runtime: ClientRuntime;
@@ -136,11 +136,10 @@ export class Proxy {
   }
 
   #createTarget(route: Route): AttemptsParts {
-    const { runtime, connectMs, affinity, reuse = 'always' } = this.#options;
+    const { runtime, connectMs, affinity } = this.#options;
     const pool = new Pool(
       () => route.balancer.picker,
       () => runtime.now(),
-      reuse,
     );
     return { route, pool, connectMs, affinity };
   }

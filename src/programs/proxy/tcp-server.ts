@@ -4,7 +4,6 @@ import { createServer, type Server } from 'node:net';
 import { type Affinity, clientAddress, sourceKey } from './affinity.ts';
 import type { Connections } from './connections.ts';
 import { KEEP_ALIVE } from './dial.ts';
-import type { Reuse } from './http-pool.ts';
 import type { Route } from './route.ts';
 import { TcpConnection } from './tcp-connection.ts';
 
@@ -15,8 +14,6 @@ export interface ServerParts {
   readonly affinity?: Affinity | undefined;
   /** Ends a request or connection that transfers nothing for this long. Default: never. */
   readonly inactivityMs?: number | undefined;
-  /** HTTP only. Default: `always`. */
-  readonly reuse?: Reuse | undefined;
 }
 
 /** The client's data waits in the kernel until an instance is connected. */

@@ -20,6 +20,12 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
     step: 'with command checks, the agent rejects world-writable files, so run chmod o-w on them',
   },
   {
+    command: 'proxy',
+    flag: '--http-reuse',
+    accepted: ['never'],
+    step: 'clients no longer share connections to an instance, so let busy clients use keep-alive',
+  },
+  {
     command: 'server',
     flag: '--consul-when-outdated',
     accepted: ['fail'],

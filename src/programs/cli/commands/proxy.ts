@@ -18,7 +18,6 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import type { Address } from '../../../shared/net/address/address.ts';
 import { unquote } from '../../../shared/text/unquote.ts';
 import { type Affinity, parseAffinity } from '../../proxy/affinity.ts';
-import { type Reuse, REUSE_MODES } from '../../proxy/http-pool.ts';
 import { Proxy, type ProxyOptions } from '../../proxy/proxy.ts';
 import type { RouteName } from '../../proxy/events.ts';
 import { serveAll } from '../../proxy/serve-all.ts';
@@ -34,6 +33,7 @@ import {
   withClient,
 } from '../options/client-options.ts';
 import { groupOptions, PROXY_GROUPS } from '../options/help-groups.ts';
+import { addRemovedOptions } from '../options/removed-options.ts';
 import type { CliContext } from '../context.ts';
 import { explainNoPort, explainEmptyList } from '../output/empty-list-hint.ts';
 import { checkListeners } from '../../server/listen-check.ts';
@@ -47,7 +47,6 @@ interface ProxyFlags extends ClientFlags {
   readonly http?: boolean;
   readonly callTimeoutMs?: number;
   readonly maxAttempts?: number;
-  readonly httpReuse?: Reuse;
   readonly inactivityMs?: number;
   readonly policy: PolicyName;
   readonly affinity?: Affinity;
@@ -138,6 +137,7 @@ export function addProxy(program: Command, context: CliContext): void {
     '--cache-file <file>',
     'keep the instances in this file, to start while the registry is down (variable ROLLCALL_CACHE_FILE)',
   );
+  addRemovedOptions(command, 'proxy', context);
   addClientOptions(command, { namespace: true }).action((flags: ProxyFlags) => run(flags, context));
 }
 
@@ -164,14 +164,6 @@ function addConnectionOptions(command: Command): void {
         '--inactivity-ms <n>',
         'end a request, tunnel or TCP connection that transfers no data for this long (default: 0, never)',
       ).argParser(durationArg('milliseconds', 0, MAX_INACTIVITY_MS)),
-    )
-    .addOption(
-      new Option(
-        '--http-reuse <mode>',
-        'when clients share connections to an instance (default: always)',
-      )
-        .choices(REUSE_MODES)
-        .argParser(choiceArg(REUSE_MODES)),
     );
 }
 
@@ -250,20 +242,17 @@ function forwardingOptions(flags: ProxyFlags): Omit<ProxyOptions, 'client' | 'ru
     http,
     callTimeoutMs,
     maxAttempts,
-    httpReuse: reuse,
     policy,
     zone,
     connectMs,
     inactivityMs,
     maxConnections,
   } = flags;
-  if (reuse !== undefined && !http) throw new ConfigError('--http-reuse: requires --http: add it');
   const affinity = affinityOf(flags);
   return {
     http,
     callTimeoutMs,
     maxAttempts,
-    reuse,
     policy,
     affinity,
     zone,

@@ -35,6 +35,7 @@ test.for([
   ['register --service s --host h:80', '--host: "h:80" has a port: use h, and 80 as the port'],
   ['register payment', 'Pass the service name with --service.'],
   ['proxy payment', 'Pass the service name with --service.'],
+  ['proxy --http --http-reuse safe', '--http-reuse: no longer exists: clients no longer share'],
 ] as const)('%s is rejected: %s', async ([line, problem]) => {
   const { exitCode, err } = await run(line);
   expect({ exitCode, err }).toEqual({ exitCode: 2, err: expect.stringContaining(problem) });

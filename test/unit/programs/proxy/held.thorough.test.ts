@@ -1,6 +1,5 @@
 // Requests and TCP connections that the proxy holds while a service's only instance restarts.
 import { once } from 'node:events';
-import { Socket } from 'node:net';
 import { describe, expect, test } from 'vitest';
 import { dial } from '../../../../src/programs/proxy/dial.ts';
 import { Hold } from '../../../../src/programs/proxy/hold.ts';
@@ -179,10 +178,9 @@ describe('if the last instance leaves and refuses the connection', () => {
     const [port = 0] = await freePorts(1);
     await using env = await restartFixture({ host: '127.0.0.1', port }, {});
     const { route } = env;
-    const pool = new Pool(() => route.balancer.picker, Date.now, 'always');
+    const pool = new Pool(() => route.balancer.picker, Date.now);
     const parts = { route, pool, connectMs: 1000, affinity: undefined };
-    const client = { socket: new Socket(), isFirstRequest: true };
-    const attempts = new Attempts(parts, client, undefined, false, () => undefined);
+    const attempts = new Attempts(parts, new Map(), undefined, false, () => undefined);
     await env.leave();
     await env.untilHeld(1);
     await using successor = await tcpInstance(undefined, port);

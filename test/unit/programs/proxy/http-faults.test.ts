@@ -74,23 +74,42 @@ describe.concurrent('connection reuse', () => {
     expect(instance.sockets).toHaveLength(count);
   });
 
-  test.for([
-    ['always', '0 0 0 0'],
-    ['safe', '0 1 1 1'],
-    ['never', '0 1 0 1'],
-  ] as const)('%s: two clients in turn use connections %s', async ([reuse, used], { expect }) => {
+  test('each client has its own connection, which closes with it', async ({ expect }) => {
     await using instance = await rawInstance((socket) => {
       socket.write(sized(String(instance.sockets.indexOf(socket))));
     });
-    await using env = await httpProxy([instance], { runtime, reuse });
+    await using env = await httpProxy([instance], { runtime });
     const clients = [dialTo(env.port), dialTo(env.port)];
     const seen: string[] = [];
     for (const client of [...clients, ...clients]) {
       seen.push((await call(client, GET, sized('0').length)).slice(-1));
     }
-    expect(seen.join(' ')).toBe(used);
+    expect(seen.join(' ')).toBe('0 1 0 1');
     for (const client of clients) client.destroy();
-    if (reuse !== 'always') await allClosed(instance.sockets);
+    await allClosed(instance.sockets);
+  });
+
+  test('a repeated response does not reach another client', async ({ expect }) => {
+    const previous = new Map<Socket, string>();
+    // The repetition arrives just after the next request on the connection.
+    await using instance = await rawInstance((socket, head) => {
+      const response = sized(head.charAt('GET /'.length));
+      socket.write(previous.get(socket) ?? response);
+      previous.set(socket, response);
+    });
+    await using env = await httpProxy([instance], { runtime });
+    for (const name of 'ab') {
+      const request = GET.replace('/', `/${name}`);
+      expect(await call(dialTo(env.port), request, sized(name).length)).toBe(sized(name));
+    }
+  });
+
+  test('300 keep-alive clients keep their connections', async ({ expect }) => {
+    await using instance = await rawInstance((socket) => socket.write(sized('a')));
+    await using env = await httpProxy([instance], { runtime });
+    const clients = Array.from({ length: 300 }, () => dialTo(env.port));
+    for (const client of [...clients, ...clients]) await call(client, GET, sized('a').length);
+    expect(instance.sockets).toHaveLength(clients.length);
   });
 });
 
