@@ -7,7 +7,6 @@ import { fileURLToPath } from 'node:url';
 import { RegistryClient } from '../../src/client/index.ts';
 import { processRuntime } from '../../src/client/core/process.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
-import { RESTART_TIMEOUT_KEY } from '../../src/shared/model/restart-timeout.ts';
 import { ProxyProcess } from '../../test/support/proxy-process.ts';
 import { closedLoop, type LoopResult, percentile } from '../load/closed-loop.ts';
 import { openHttp } from '../load/http-connection.ts';
@@ -41,7 +40,6 @@ const RATIOS = [
   ]),
   ['HTTP', 'HTTP by host name'],
   ['TCP', '0.6.0 TCP'],
-  ['TCP with a restart timeout', '0.6.0 TCP'],
   ['TCP', 'HAProxy TCP'],
 ];
 
@@ -49,12 +47,11 @@ async function register(
   target: Target,
   service: string,
   ports: readonly number[],
-  metadata: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const client = new RegistryClient({ endpoints: target.addresses, runtime: processRuntime });
   const instances = ports.map((port) => {
     const ids = { service_name: service, instance_id: `${service}-${port}` };
-    return { ...ids, host: '127.0.0.1', port, ttl_ms: TTL_MS, metadata };
+    return { ...ids, host: '127.0.0.1', port, ttl_ms: TTL_MS };
   });
   try {
     await client.registerBatch({ instances, request_id: `${service}-batch-of-all` });
@@ -70,9 +67,7 @@ async function startProxies(
   ports: readonly number[],
   started: (Variant & PeerProxy)[],
 ): Promise<void> {
-  const restartable = `${service}-restartable`;
   await register(target, service, ports);
-  await register(target, restartable, ports, { [RESTART_TIMEOUT_KEY]: '10000' });
   const own = async (name: string, flags: string, checkout?: string): Promise<void> => {
     const options = `${flags} --listen 127.0.0.1:0`.split(' ');
     const one = await ProxyProcess.start(target.addresses, options, checkout);
@@ -92,7 +87,6 @@ async function startProxies(
     started.push({ name: 'Caddy on one core', ...(await startCaddy(ports, 1)) });
   }
   await own('TCP', `--service ${service}`);
-  await own('TCP with a restart timeout', `--service ${restartable}`);
   await own('0.6.0 TCP', `--service ${service}`, release);
 }
 

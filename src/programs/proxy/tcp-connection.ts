@@ -1,8 +1,7 @@
 // One client connection in TCP mode, spliced to a connection to an instance. If it carries HTTP/1.x
-// and its instance has a restart timeout, it moves to another instance between two requests.
+// and its instance leaves, it moves to another instance between two requests.
 import type { Socket } from 'node:net';
 import type { Instance } from '../../client/index.ts';
-import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
 import { type DialResult, dial } from './dial.ts';
 import { Hold } from './hold.ts';
 import { HttpFollower, startsHttpRequest } from './http-follower.ts';
@@ -113,23 +112,20 @@ export class TcpConnection {
   #join({ socket: instance, picked }: DialResult): void {
     const { route, inactivityMs } = this.#parts;
     const client = this.#client.setTimeout(inactivityMs);
-    // An election may have a standby by the time its lease ends.
-    const isRestartable = restartTimeoutOf(picked.instance.metadata, true) > 0;
-    const follower = isRestartable ? new HttpFollower() : undefined;
+    const follower = new HttpFollower();
     const hasInput = this.#input.length > 0;
     if (hasInput) {
       const input = Buffer.concat(this.#input);
-      follower?.onClientData(input);
+      follower.onClientData(input);
       instance.write(input);
       this.#input = [];
       this.#inputBytes = 0;
     }
     this.#phase = 'spliced';
     const unsplice = splice(client, instance);
-    const isBusy = (): boolean => follower?.isBusy === true;
+    const isBusy = (): boolean => follower.isBusy;
     holdDrainWhileInUse(route.balancer, { client, instance, picked, hasInput, isBusy });
-    if (follower === undefined) client.off('data', this.#onData);
-    else this.#follow(follower, instance, picked.instance, unsplice);
+    this.#follow(follower, instance, picked.instance, unsplice);
   }
 
   #follow(follower: HttpFollower, socket: Socket, instance: Instance, unsplice: () => void): void {

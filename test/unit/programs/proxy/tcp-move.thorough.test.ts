@@ -61,19 +61,30 @@ test('a connection without an instance closes when its client does', async () =>
   await until(() => env.proxy.openConnections === 0, 'the close');
 });
 
-test.each([
-  ['another protocol', 'PING\r\n', '+PONG\r\n', 10_000],
-  ['HTTP without a restart timeout', post('a'), ok('old'), 0],
-])('%s stays with its instance', async (_name, request, response, restartMs) => {
+test('a connection also moves if its instance has the restart timeout 0', async () => {
+  await using first = await webInstance('old');
+  await using successor = await webInstance('new');
+  await using env = await restartFixture(first, {});
+  await env.leave();
+  env.put(first, 0);
+  await env.route.balancer.ready();
+  const client = env.send(post('a'));
+  await env.expectResponse(client, 'old');
+  await env.leave();
+  env.put(successor);
+  await env.route.balancer.ready();
+  client.write(post('b'));
+  await env.expectResponse(client, 'new');
+});
+
+test('another protocol stays with its instance', async () => {
+  const response = '+PONG\r\n';
   await using first = await tcpInstance((socket) =>
     socket.on('data', () => socket.write(response)),
   );
   await using successor = await webInstance('new');
   await using env = await restartFixture(first, {});
-  await env.leave();
-  env.put(first, restartMs);
-  await env.route.balancer.ready();
-  const client = env.send(request);
+  const client = env.send('PING\r\n');
   await once(client, 'data');
   await env.leave();
   env.put(successor);
