@@ -50,6 +50,7 @@ export function statusFor(context: StatusContext, caller: Caller, withUuid = fal
     ...others,
     clusterUuid: showsUuid ? others.clusterUuid : clusterDigest(others.clusterUuid),
     version: context.version,
+    dnsZone: context.dnsZone ?? '',
     diskFreeBytes: others.diskFreeBytes ?? 0,
     role: learner ? 'learner' : role === 'preCandidate' ? 'candidate' : role,
     members: members.map(memberMessage),

@@ -2,6 +2,7 @@
 // the browser then treats the node's responses as that site's.
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
+import { isFromBrowser } from '../../shared/model/browser-request.ts';
 import type { OriginRules } from './origins.ts';
 import { HttpError } from './status.ts';
 
@@ -20,7 +21,7 @@ export function hostError(
 ): HttpError | undefined {
   // Browsers always send the header. HTTP/1.0 health checks of load balancers may not.
   if (check === 'off' || headers.host === undefined) return undefined;
-  if (check === 'browsers' && !isFromBrowser(headers)) return undefined;
+  if (check === 'browsers' && !isFromBrowser((name) => headers[name]?.toString())) return undefined;
   const name = hostName(headers.host);
   const matches = (pattern: string): boolean =>
     pattern.startsWith('*.') ? name.endsWith(pattern.slice(1)) : name === pattern;
@@ -41,17 +42,4 @@ export function hostError(
 function hostName(authority: string): string {
   const [, ipv6, name] = /^(?:\[([\da-f:.]+)\]|([\w.-]+))(?::\d*)?$/i.exec(authority) ?? [];
   return (ipv6 ?? name ?? '').toLowerCase().replace(/\.$/, '');
-}
-
-/**
- * A same-origin GET over plain HTTP has neither Origin nor Sec-Fetch-*, and a script can suppress
- * Referer and, in Firefox, replace User-Agent. A script cannot remove Accept-Language, which
- * therefore identifies a browser. The exception is Node's fetch, which sends `Accept-Language: *`
- * together with Sec-Fetch-Mode, a header that a script cannot add.
- */
-function isFromBrowser(headers: IncomingHttpHeaders): boolean {
-  const { origin, referer, 'accept-language': language, 'sec-fetch-mode': mode } = headers;
-  if ((origin ?? referer ?? headers['sec-fetch-site']) !== undefined) return true;
-  if (headers['user-agent']?.startsWith('Mozilla/') === true) return true;
-  return mode === undefined ? language !== undefined : language !== '*';
 }

@@ -5,6 +5,8 @@ export interface NamedService {
   readonly service: string;
   /** Undefined if the host has none. */
   readonly namespace: string | undefined;
+  /** The domain after `.svc.`, if the host is a name of the registry's DNS server. */
+  readonly zone?: string;
 }
 
 /** A name of at most 253 characters (RFC 1035), with an optional final dot and port. */
@@ -12,8 +14,7 @@ const HOST = /^([a-z\d.-]{0,252}[a-z\d])\.?(?::\d{0,5})?$/;
 const FORMS = [
   /^([^.]+)$/,
   /^([^.]+)(?:\.([^.]+))?\.(?:rollcall\.internal|localhost)$/,
-  // The names of the registry's DNS server. Its zone is a setting of the nodes, so any is accepted.
-  /^([^.]+)(?:\.virtual)?\.([^.]+)\.svc\./,
+  /^([^.]+)(?:\.virtual)?\.([^.]+)\.svc\.(.+)$/,
 ];
 const CONSUL_FORM = /^([^.]+)\.service\.consul$/;
 
@@ -23,8 +24,10 @@ export function parseHost(host: string): NamedService | undefined {
   const consul = CONSUL_FORM.exec(name)?.[1];
   if (consul !== undefined) return validName(consul, DEFAULT_NAMESPACE);
   for (const form of FORMS) {
-    const [, service, namespace] = form.exec(name) ?? [];
-    if (service !== undefined) return validName(service, namespace);
+    const [, service, namespace, zone] = form.exec(name) ?? [];
+    if (service === undefined) continue;
+    const named = validName(service, namespace);
+    return named && zone !== undefined ? { ...named, zone } : named;
   }
   return undefined;
 }

@@ -1,9 +1,11 @@
 // Chooses the service of each HTTP request by its host. Only the registry adds routes, so a client
 // cannot create a watch or a metric label.
+import { isFromBrowser } from '../../shared/model/browser-request.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
 import type { EmitEvent, RouteName } from './events.ts';
-import { parseHost } from './host-names.ts';
+import { type NamedService, parseHost } from './host-names.ts';
 import type { AttemptsParts } from './http-attempts.ts';
+import type { Fields } from './http-fields.ts';
 import { type Rejection, rejection } from './http-request.ts';
 import type { HttpRouter } from './http-router.ts';
 import { KEEP_ROUTE_MS, MAX_WATCHED, type Route, RouteStatus } from './route.ts';
@@ -23,6 +25,8 @@ interface Entry {
   missingSinceMs: number | undefined;
 }
 
+/** The default zones. Neither can be registered in the public DNS. */
+const PRIVATE_ZONES: readonly string[] = ['cluster.local', 'rollcall.internal'];
 const MAX_CACHED_HOSTS = 4096;
 const MAX_QUOTED_HOST = 100;
 const REMEDY = 'use a URL such as http://SERVICE.localhost:PORT/, or send "Host: SERVICE"';
@@ -32,9 +36,12 @@ export class HostRouter implements HttpRouter {
   readonly status: RouteStatus;
   readonly #parts: HostRouterParts;
   readonly #entries = new Map<string, Entry>();
-  /** By host as it was sent, so that a request needs no parsing. */
+  /** By host as it was sent, so that a request needs no parsing. Has no host of a foreign zone. */
   readonly #cache = new Map<string, AttemptsParts>();
   #hasList = false;
+  #zone = '';
+  /** The cluster's DNS zone is unknown, or a rejected request suggests that it has changed. */
+  needsZone = true;
 
   constructor(parts: HostRouterParts) {
     const { namespace, emit } = parts;
@@ -69,12 +76,25 @@ export class HostRouter implements HttpRouter {
     }
   }
 
-  find(host: string): AttemptsParts | Rejection {
+  /** Sets the cluster's DNS zone. */
+  setZone(zone: string): void {
+    if (zone !== this.#zone) this.#cache.clear();
+    this.#zone = zone;
+    this.needsZone = false;
+  }
+
+  find(host: string, fields: Fields): AttemptsParts | Rejection {
     const cached = this.#cache.get(host);
     if (cached !== undefined) return cached;
-    const found = this.#resolve(host);
+    const named = parseHost(host);
+    const { zone = this.#zone } = named ?? {};
+    // DNS rebinding: a web site can point a name in its own domain at the proxy.
+    const isForeign = zone !== this.#zone && !PRIVATE_ZONES.includes(zone);
+    const isDenied = isForeign && isFromBrowser((name) => fields.get(name));
+    this.needsZone ||= isDenied;
+    const found = isDenied ? foreignZone(zone) : this.#resolve(host, named);
     if ('kind' in found) this.status.failed += 1;
-    else {
+    else if (!isForeign) {
       if (this.#cache.size >= MAX_CACHED_HOSTS) this.#cache.clear();
       this.#cache.set(host, found);
     }
@@ -85,10 +105,9 @@ export class HostRouter implements HttpRouter {
     for (const { target } of this.#entries.values()) target.pool.close();
   }
 
-  #resolve(host: string): AttemptsParts | Rejection {
+  #resolve(host: string, named: NamedService | undefined): AttemptsParts | Rejection {
     if (host === '') return rejection(400, `the request names no host: ${REMEDY}`);
     const served = this.#parts.namespace;
-    const named = parseHost(host);
     if (named === undefined) return misdirected(host);
     const { service, namespace = served === '*' ? DEFAULT_NAMESPACE : served } = named;
     if (served !== '*' && namespace !== served) {
@@ -108,3 +127,9 @@ export class HostRouter implements HttpRouter {
 
 const misdirected = (host: string): Rejection =>
   rejection(421, `the host "${host.slice(0, MAX_QUOTED_HOST)}" names no service: ${REMEDY}`);
+
+const foreignZone = (zone: string): Rejection =>
+  rejection(
+    403,
+    `browsers may use only the cluster's DNS zone, not "${zone.slice(0, MAX_QUOTED_HOST)}": use that zone, or http://SERVICE.localhost:PORT/`,
+  );

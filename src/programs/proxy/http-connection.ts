@@ -100,7 +100,7 @@ export class HttpConnection implements Downstream {
       this.#reject(parseRejection(error), request);
     } else if (request !== undefined) {
       const head = requestHead(request, this.address);
-      const target = head.kind === 'request' ? this.#router.find(head.host) : head;
+      const target = head.kind === 'request' ? this.#router.find(head.host, request.fields) : head;
       if ('kind' in target) this.#reject(target, request);
       else if (head.kind === 'request') return new Exchange(this, request, head, target);
     } else if (this.socket.readableEnded) this.#close();

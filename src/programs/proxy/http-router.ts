@@ -1,12 +1,13 @@
 // Chooses the service of each HTTP request.
 import type { AttemptsParts } from './http-attempts.ts';
+import type { Fields } from './http-fields.ts';
 import type { Rejection } from './http-request.ts';
 import type { RouteStatus } from './route.ts';
 
 export interface HttpRouter {
   readonly status: RouteStatus;
   /** `host` is '' if the request has none. */
-  find(host: string): AttemptsParts | Rejection;
+  find(host: string, fields: Fields): AttemptsParts | Rejection;
   /** Closes the idle connections to instances. */
   close(): void;
 }

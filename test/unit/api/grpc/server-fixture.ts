@@ -46,6 +46,7 @@ export interface FixtureOptions {
   readonly requests?: RequestMetrics;
   readonly unread?: UnreadResponses;
   readonly tls?: NodeTls;
+  readonly dnsZone?: string;
   readonly secrets?: Secrets;
   /** Keeps the cluster at the first command level. */
   readonly holdCommandLevel?: boolean;
@@ -105,6 +106,7 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Server
     secrets: options.secrets ?? secrets,
     listen: listenAtHost,
     tls: options.tls,
+    dnsZone: options.dnsZone,
     extraMethods: adsMethod(new XdsCounters()),
     stack: await loadGrpcStack(grpcServer),
   });

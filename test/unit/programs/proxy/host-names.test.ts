@@ -17,7 +17,7 @@ test.each([
   ['payment.virtual.svc.cluster.local', 'virtual'],
   ['payment.service.consul', 'default'],
 ])('%s names payment in the namespace %s', (host, namespace) => {
-  expect(parseHost(host)).toEqual({ service: 'payment', namespace });
+  expect(parseHost(host)).toMatchObject({ service: 'payment', namespace });
 });
 
 test.each([

@@ -90,6 +90,18 @@ test.each([
   expect(env.router.routes.map(({ name }) => name.service)).toEqual(['one', 'two']);
 });
 
+test("a browser may use no foreign zone, even after another client's request", async () => {
+  await using env = await fixture('default');
+  const browse = (zone: string): Promise<string> =>
+    env.send(get(`one.default.svc.${zone}\r\nUser-Agent: Mozilla/5.0`));
+  expect(await env.send(get('one.default.svc.site.example'))).toBe(ok('default/one'));
+  expect(await browse('site.example')).toMatch(/^HTTP\/1.1 403 .*only the cluster's DNS zone/s);
+  expect(await browse('cluster.local')).toBe(ok('default/one'));
+  env.router.setZone('site.example');
+  expect(await browse('Site.Example.:80')).toBe(ok('default/one'));
+  expect(await browse('cluster.local.other.example')).toMatch(/^HTTP\/1.1 403 /);
+});
+
 test('a service is watched before its first request, and forgotten a minute after it left', async () => {
   await using env = await fixture('default');
   expect(env.router.routes.map(({ isWatched }) => isWatched)).toEqual([true, true]);

@@ -204,3 +204,17 @@ describe.concurrent('the proxy process', () => {
     expect(errors.filter((message) => !expected.test(message))).toEqual([]);
   });
 });
+
+test("routing by host name accepts the cluster's DNS zone from browsers", async ({ expect }) => {
+  await using server = await rawInstance((socket) => socket.write(OK));
+  await using env = await startFixture({ dnsZone: 'corp.example' });
+  const record = instance({ service_name: 's', host: server.host, port: server.port });
+  await rpc(env.registry(), 'register', { instance: record });
+  await using proxy = await ProxyProcess.start([env.address], ['--http', '--listen=127.0.0.1:0']);
+  const browse = (zone: string): Promise<string> => {
+    const request = `GET / HTTP/1.1\r\nHost: s.default.svc.${zone}\r\nUser-Agent: Mozilla/5.0\r\n\r\n`;
+    return readUntil(dialTo(Number(proxy.addresses[0]?.split(':')[1])).end(request));
+  };
+  await expect.poll(() => browse('corp.example'), { timeout: timeoutMs }).toBe(OK);
+  expect(await browse('site.example')).toMatch(/^HTTP\/1.1 403 /);
+});
