@@ -43,11 +43,7 @@ const RATIOS = [
   ['TCP', 'HAProxy TCP'],
 ];
 
-async function register(
-  target: Target,
-  service: string,
-  ports: readonly number[],
-): Promise<void> {
+async function register(target: Target, service: string, ports: readonly number[]): Promise<void> {
   const client = new RegistryClient({ endpoints: target.addresses, runtime: processRuntime });
   const instances = ports.map((port) => {
     const ids = { service_name: service, instance_id: `${service}-${port}` };

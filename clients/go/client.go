@@ -30,15 +30,16 @@ var (
 
 // A Client is a connection to a cluster. One is enough for a process.
 type Client struct {
-	namespace   string
-	healthyOnly bool
-	log         *slog.Logger
-	nodes       *nodes
-	cache       *cache
-	watchCtx    context.Context
-	stopWatch   context.CancelFunc
-	watches     sync.WaitGroup // The goroutines that Close waits for.
-	close       func() error
+	namespace     string
+	healthyOnly   bool
+	noDefaultWait bool
+	log           *slog.Logger
+	nodes         *nodes
+	cache         *cache
+	watchCtx      context.Context
+	stopWatch     context.CancelFunc
+	watches       sync.WaitGroup // The goroutines that Close waits for.
+	close         func() error
 
 	mu            sync.Mutex
 	closed        bool
@@ -59,6 +60,7 @@ func New(config Config) (*Client, error) {
 	c := &Client{
 		namespace:     config.Namespace,
 		healthyOnly:   config.DisableProbation,
+		noDefaultWait: config.noDefaultWait,
 		log:           config.Logger,
 		nodes:         nodes,
 		registrations: map[*Registration]struct{}{},

@@ -30,6 +30,16 @@ func TestEqualQueriesShareOneWatch(t *testing.T) {
 	equal(t, len(must(second.Instances(background))), 0)
 }
 
+func TestFakeHoldsNoRequestByDefault(t *testing.T) {
+	registry := rollcalltest.New(t)
+	id := registry.Put(rollcall.Instance{Service: "pay", Port: 1})
+	service := registry.Client().Watch(rollcall.Query{Service: "pay"})
+	equal(t, service.Ready(background), nil)
+	registry.Remove(id)
+	err := service.Do(within(t, 10*time.Second), func(context.Context, rollcall.Instance) error { return nil })
+	equal(t, errors.Is(err, rollcall.ErrNoInstance) && !errors.Is(err, context.DeadlineExceeded), true)
+}
+
 func TestReadyNamesTheService(t *testing.T) {
 	service := rollcalltest.New(t).Client().Watch(rollcall.Query{Service: "paymnt"})
 	must(service.Instances(background))

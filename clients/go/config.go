@@ -9,6 +9,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"rollcall.local/rollcall/internal"
 )
 
 const devEndpoints = "127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420"
@@ -36,6 +38,12 @@ type Config struct {
 	IgnoreEnvironment bool
 	// DisableProbation lists and calls only the instances that the registry reports as healthy.
 	DisableProbation bool
+
+	noDefaultWait bool
+}
+
+func init() {
+	internal.DisableDefaultWait = func(config any) { config.(*Config).noDefaultWait = true }
 }
 
 func (c Config) withDefaults() (Config, error) {

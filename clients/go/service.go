@@ -48,7 +48,7 @@ func (c *Client) Watch(query Query) *Service {
 	v := c.views[key]
 	if v == nil {
 		v = newView(c.watchCtx, c.namespace, query)
-		v.healthyOnly = c.healthyOnly
+		v.healthyOnly, v.noDefaultWait = c.healthyOnly, c.noDefaultWait
 		c.views[key] = v
 		// Probation needs to see why an instance is not healthy, so the view filters by status.
 		w := &watch{client: c, view: v, selector: &wire.Selector{

@@ -60,6 +60,9 @@ func TestTransportHoldsDrainUntilBodyIsRead(t *testing.T) {
 		t.Errorf("body: got %q", body)
 	}
 	wantInUse(t, s)
+	s.mu.Lock()
+	s.endWait()
+	s.mu.Unlock()
 	if _, err := web.Head("http://pay/"); !errors.Is(err, ErrNoInstance) {
 		t.Errorf("empty service: got %v", err)
 	}

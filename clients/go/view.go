@@ -22,12 +22,12 @@ type view struct {
 	stop                       context.CancelFunc
 	users                      int  // Guarded by the client's lock.
 	healthyOnly                bool // Nothing is retained.
+	noDefaultWait              bool
 
 	mu         sync.Mutex
 	healthy    map[string]*endpoint // Nil before the first complete state.
 	retained   map[string]*endpoint // On probation, or lost by the registry.
 	excluded   map[string]bool      // Registered, but not healthy or without the port.
-	standbys   map[string]bool      // The candidates of an election.
 	wait       *wait                // Nil unless requests are held for a successor.
 	epoch      int                  // The number of waits that have ended.
 	table      *table               // Built on demand, so that a burst of changes is sorted once.
@@ -90,7 +90,6 @@ func (v *view) apply(reset bool, changes []*wire.Change) {
 	before, hadHealthy := v.healthy, len(v.healthy) > 0
 	if reset {
 		v.healthy, v.excluded, v.table = make(map[string]*endpoint, len(changes)), map[string]bool{}, nil
-		v.standbys = map[string]bool{}
 	}
 	var departed []*endpoint
 	for _, change := range changes {
@@ -120,10 +119,6 @@ func (v *view) applyChange(change *wire.Change, wasHealthy *endpoint) {
 	delete(v.healthy, id)
 	delete(v.retained, id)
 	delete(v.excluded, id)
-	delete(v.standbys, id)
-	if _, isStandby := record.Metadata[standbyKey]; isStandby {
-		v.standbys[id] = true
-	}
 	if isPut && record.Status == wire.Status_HEALTHY && instance.Port != 0 {
 		if e == nil || e.generation != record.Generation || targetOf(e.Instance) != targetOf(instance) {
 			e = &endpoint{generation: record.Generation}

@@ -10,12 +10,10 @@ import (
 )
 
 const (
-	restartTimeoutKey = "rollcall.restart-timeout-ms"
-	maxRestartTimeout = time.Hour
-	// The lease of an election has the first key, and a candidate that waits for it the second.
-	campaignKey, standbyKey = "rollcall.campaign", "rollcall.standby"
-	handoverTimeout         = 30 * time.Second
-	maxHeld                 = 10_000
+	restartTimeoutKey     = "rollcall.restart-timeout-ms"
+	maxRestartTimeout     = time.Hour
+	defaultRestartTimeout = 30 * time.Second
+	maxHeld               = 10_000
 )
 
 // A wait lasts from the planned departure of the last healthy instance until a successor is listed,
@@ -36,16 +34,15 @@ func isDeparture(change *wire.Change) bool {
 		(record.Condition == "" && record.Status == wire.Status_DRAINING && !record.Maintenance)
 }
 
-func restartTimeoutOf(metadata map[string]string, hasStandby bool) time.Duration {
-	value, isSet := metadata[restartTimeoutKey]
-	if _, isLease := metadata[campaignKey]; !isSet && isLease && hasStandby {
-		return handoverTimeout
-	}
-	ms, err := strconv.ParseUint(value, 10, 32)
+// restartTimeoutOf ignores an invalid value, which a stored record may have.
+func (v *view) restartTimeoutOf(metadata map[string]string) time.Duration {
+	ms, err := strconv.ParseUint(metadata[restartTimeoutKey], 10, 32)
 	if timeout := milliseconds(uint32(ms)); err == nil && timeout <= maxRestartTimeout {
 		return timeout
+	} else if v.noDefaultWait {
+		return 0
 	}
-	return 0
+	return defaultRestartTimeout
 }
 
 // updateWait follows a complete message, in which these instances have departed. It requires the
@@ -58,7 +55,7 @@ func (v *view) updateWait(departed []*endpoint) {
 	var timeout time.Duration
 	for _, e := range departed {
 		if !e.lastResort {
-			timeout = max(timeout, restartTimeoutOf(e.Metadata, len(v.standbys) > 0))
+			timeout = max(timeout, v.restartTimeoutOf(e.Metadata))
 		}
 	}
 	if timeout == 0 {

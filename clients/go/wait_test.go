@@ -30,8 +30,6 @@ func removal(id, reason string) *wire.Change {
 func TestOnlyAPlannedDepartureOfTheLastInstanceStartsAWait(t *testing.T) {
 	type changes = []*wire.Change
 	a, left := restarting("a", "60000"), removal("a", "deregistered")
-	lease := putWith("a", wire.Status_HEALTHY, "", campaignKey, "x")
-	standby := putWith("b", wire.Status_STARTING, "starting", standbyKey, "b")
 	for name, c := range map[string]struct {
 		state, changes changes
 		waits          bool
@@ -41,19 +39,15 @@ func TestOnlyAPlannedDepartureOfTheLastInstanceStartsAWait(t *testing.T) {
 		"drain":             {changes{a}, changes{putWith("a", wire.Status_DRAINING, "draining")}, true},
 		"drain on old node": {changes{a}, changes{putWith("a", wire.Status_DRAINING, "")}, true},
 		"largest timeout":   {changes{a, put("b", 2)}, changes{left, removal("b", "")}, true},
-		"standby":           {changes{lease}, changes{left, standby}, true},
 		"maintenance":       {changes{a}, changes{putWith("a", wire.Status_DRAINING, "maintenance")}, false},
 		"failed check":      {changes{a}, changes{putWith("a", wire.Status_UNHEALTHY, "failing"), left}, false},
 		"expiry":            {changes{a}, changes{removal("a", "ttl_expired")}, false},
 		"reused address":    {changes{a}, changes{removal("a", "address_reused")}, false},
 		"another instance":  {changes{a, put("b", 2)}, changes{left}, false},
 		"never listed":      {nil, changes{a, left}, false},
-		"default":           {changes{put("a", 1)}, changes{left}, false},
-		"no standby":        {changes{lease, standby}, changes{left, removal("b", "")}, false},
-		"standby and 0": {
-			changes{putWith("a", wire.Status_HEALTHY, "", campaignKey, "x", restartTimeoutKey, "0"), standby}, changes{left}, false,
-		},
-		"last resort": {changes{putWith("a", wire.Status_HEALTHY, "last_resort", restartTimeoutKey, "60000")}, changes{left}, false},
+		"default":           {changes{put("a", 1)}, changes{left}, true},
+		"timeout 0":         {changes{restarting("a", "0")}, changes{left}, false},
+		"last resort":       {changes{putWith("a", wire.Status_HEALTHY, "last_resort", restartTimeoutKey, "60000")}, changes{left}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newService()
@@ -77,9 +71,9 @@ func TestResetStartsAWaitUnlessTheStateWasLost(t *testing.T) {
 
 func TestInvalidRestartTimeoutIsZero(t *testing.T) {
 	for _, value := range []string{"", "10s", "-1", "+1", " 1", "1.5", "1e3", "3600001", "99999999999"} {
-		want(t, restartTimeoutOf(map[string]string{restartTimeoutKey: value, campaignKey: "x"}, true), 0)
+		want(t, newService().restartTimeoutOf(map[string]string{restartTimeoutKey: value}), 30*time.Second)
 	}
-	want(t, restartTimeoutOf(map[string]string{restartTimeoutKey: "3600000"}, false), time.Hour)
+	want(t, newService().restartTimeoutOf(map[string]string{restartTimeoutKey: "3600000"}), time.Hour)
 }
 
 func TestHeldRequestsAreLimited(t *testing.T) {

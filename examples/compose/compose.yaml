@@ -25,7 +25,6 @@ services:
       # The other labels are optional.
       rollcall.version: ${TAG:-v1}
       rollcall.stop-signal: SIGQUIT
-      rollcall.restart-timeout: 30s
     # nginx ignores SIGCONT. The agent drains the container, and then sends rollcall.stop-signal.
     stop_signal: SIGCONT
     stop_grace_period: 20s

@@ -2,7 +2,7 @@
 //
 // Real clients connect to it on loopback. It supports registration, statuses, reported checks,
 // queries and drains. Other checks always pass, instances never expire, input is not validated, and
-// there is one namespace.
+// there is one namespace. The default restart timeout is 0, so that no test waits unexpectedly.
 package rollcalltest
 
 import (
@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 
 	"rollcall.local/rollcall"
+	"rollcall.local/rollcall/internal"
 )
 
 // A Registry lasts until the end of its test. A change returns once every watch has applied it.
@@ -53,7 +54,9 @@ func New(t testing.TB) *Registry {
 
 // Config is the configuration for an application that creates its own client.
 func (r *Registry) Config() rollcall.Config {
-	return rollcall.Config{Endpoints: []string{r.address}, IgnoreEnvironment: true}
+	config := rollcall.Config{Endpoints: []string{r.address}, IgnoreEnvironment: true}
+	internal.DisableDefaultWait(&config)
+	return config
 }
 
 // Client returns a new client, which is closed at the end of the test.

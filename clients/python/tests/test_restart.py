@@ -66,21 +66,23 @@ class RulesTest(unittest.TestCase):
         self.assertFalse(self.waits([a], is_lost=True))
         self.assertFalse(self.waits([a, put("b")], removal("a")))
         self.assertFalse(self.waits([], a, removal("a")))
-        self.assertFalse(self.waits([put("a")]))
+        self.assertTrue(self.waits([put("a")]))
+        self.assertFalse(self.waits([put("a", metadata={KEY: "0"})]))
         self.assertFalse(self.waits([put("a", "HEALTHY", "last_resort", metadata={KEY: "600000"})]))
 
-    def test_a_standby_turns_the_wait_on_unless_the_timeout_is_0(self) -> None:
-        lease = {"rollcall.campaign": "x"}
-        standby = put("b", "STARTING", metadata={"rollcall.standby": "b"})
-        self.assertTrue(self.waits([put("a", metadata=lease), standby], removal("a")))
-        self.assertFalse(self.waits([put("a", metadata=lease), standby]))
-        self.assertFalse(
-            self.waits([put("a", metadata={**lease, KEY: "0"}), standby], removal("a"))
-        )
+    def test_the_fake_client_holds_no_request_by_default(self) -> None:
+        with FakeClient() as client, Session(client) as session:
+            me = client.register("payment", 1)
+            self.assertTrue(client.watch("payment").instances())
+            me.deregister()
+            with self.assertRaisesRegex(*NO_INSTANCE):
+                start = time.monotonic()
+                session.get("http://payment/")
+            self.assertLess(time.monotonic() - start, 15)
 
-    def test_an_invalid_timeout_is_0_for_a_caller_and_an_error_for_its_owner(self) -> None:
+    def test_an_invalid_timeout_is_ignored_by_a_caller_and_an_error_for_its_owner(self) -> None:
         for value in ("", "10s", "-1", "+1", " 1", "1\n", "1.5", "1_0", "٣", "3600001"):
-            self.assertEqual(restart_timeout_of({KEY: value}, True), 0, value)
+            self.assertEqual(restart_timeout_of({KEY: value}, 30), 30, value)
         with FakeClient() as client:
             for seconds in (-1, 10_000, float("nan"), "10s"):
                 with self.assertRaisesRegex((ValueError, TypeError), "restart_timeout: .*seconds"):

@@ -113,7 +113,7 @@ export class ServiceAgent extends Agent {
         picked.cancel();
         return failRequest(request);
       }
-      const mayWait = restartTimeoutOf(picked.instance.metadata, true) > 0;
+      const mayWait = restartTimeoutOf(picked.instance.metadata) > 0;
       // A request can take only one socket, so it gets a new one once no retry can follow.
       request.onSocket = (socket: Socket | undefined, error?: unknown) => {
         const use = (failure?: unknown): void => {

@@ -16,4 +16,6 @@ export interface ClientRuntime {
    * keeps the process alive during `sleep` instead.
    */
   keepAlive?(): () => void;
+  /** Replaces the restart timeout of an instance that states none. */
+  readonly defaultRestartTimeoutMs?: number;
 }

@@ -1,7 +1,6 @@
 // A view of a service filtered by tags and port. Lists the healthy instances or, if there are none,
 // recently failed instances as a last resort (`probation`).
 import { portOf } from '../../shared/model/endpoint.ts';
-import { STANDBY_KEY } from '../../shared/model/election.ts';
 import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
 import { countEach, trafficSummary } from '../../shared/model/no-traffic-reason.ts';
 import type { Exclusion } from '../adapters/exclusions.ts';
@@ -196,11 +195,10 @@ export class FilteredView implements ServiceView {
 
   /** The longest restart timeout of this view's instances that have just left on purpose. */
   #restartTimeoutMs(): number {
-    const { departed, records } = this.#service;
-    const hasStandby = [...records].some(({ instance }) => STANDBY_KEY in instance.metadata);
-    return departed
+    const defaultMs = this.#runtime.defaultRestartTimeoutMs;
+    return this.#service.departed
       .filter((one) => this.#matches(one))
-      .reduce((ms, { metadata }) => Math.max(ms, restartTimeoutOf(metadata, hasStandby)), 0);
+      .reduce((ms, { metadata }) => Math.max(ms, restartTimeoutOf(metadata, defaultMs)), 0);
   }
 }
 

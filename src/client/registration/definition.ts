@@ -49,7 +49,7 @@ export interface Definition {
   readonly permanent?: boolean;
   /**
    * How long callers hold requests for a successor, if this is the last instance when it stops, up
-   * to 3600000. Default: 0; for `runActive`, 30000 while there is a standby.
+   * to 3600000. With 0, they fail at once. Default: 30000.
    */
   readonly restartTimeoutMs?: number;
 }

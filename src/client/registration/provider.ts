@@ -160,13 +160,13 @@ export class Provider {
     }
   }
 
-  /** Whether the instance, which has left, has a restart timeout and was its service's last. */
+  /** Whether the instance, which has left, was its service's last, and callers hold requests. */
   async #isAwaited({
     namespace = '',
     service_name = '',
     metadata = {},
   }: InstanceSpec): Promise<boolean> {
-    if (restartTimeoutOf(metadata, false) === 0) return false;
+    if (restartTimeoutOf(metadata) === 0) return false;
     const selector = { namespace, services: [service_name], healthy_only: true };
     try {
       const context = { timeoutMs: RETRY_MS, signal: this.#closed };

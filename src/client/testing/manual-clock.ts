@@ -13,6 +13,8 @@ const START_UNIX_MS = Date.UTC(2030, 0, 1);
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 export class ManualClock implements ClientRuntime {
+  /** On this clock, a held request would block a test that does not expect it for ever. */
+  readonly defaultRestartTimeoutMs = 0;
   readonly #random = seededRandom(1);
   readonly #sleepers = new Set<Sleeper>();
   #nowMs = 0;

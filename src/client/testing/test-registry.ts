@@ -27,7 +27,10 @@ export interface TestRegistry {
   client(options?: TestClientOptions): Rollcall;
   /** Registers or updates an instance, and returns its id. */
   put(service: string, instance: PutInstance): string;
-  /** Deregisters an instance, as its owner would. */
+  /**
+   * Deregisters an instance, as its owner would. Requests are held for a successor only if it has a
+   * `restartTimeoutMs`.
+   */
   remove(id: string, how?: { readonly namespace?: string; readonly reason?: string }): void;
   /**
    * Makes the instance's health checks fail with `output` (default `503`). Checks that the cluster

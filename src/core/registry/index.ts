@@ -134,5 +134,5 @@ export {
   isElectionLease,
   isOutsiderRecord,
   isStandbyRecord,
-  restartTimeoutOfRecord,
+  restartMetadataOf,
 } from './instance/body-scan.ts';

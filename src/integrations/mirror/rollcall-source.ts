@@ -3,6 +3,7 @@ import { TOKEN_REMEDY } from '../../shared/model/error-catalogue.ts';
 import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
 import { WatchReducer } from '../../shared/model/watch-reducer.ts';
 import { ClientError, type InstancesInUse, type RegistryClient } from '../../client/index.ts';
+import { isRestartTimeout, RESTART_TIMEOUT_KEY } from '../../shared/model/restart-timeout.ts';
 import { recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
 import {
@@ -137,6 +138,9 @@ export class RollcallSource implements MirrorSource {
     }
     instance.service_name += `-${name}`;
     instance.metadata[DATACENTER_KEY] = name;
+    // A stored record may have an invalid value, which would get the copy rejected.
+    if (!isRestartTimeout(instance.metadata[RESTART_TIMEOUT_KEY] ?? '0'))
+      Reflect.deleteProperty(instance.metadata, RESTART_TIMEOUT_KEY);
     // Without its mark, a last resort would outrank healthy instances.
     const isRanked =
       instance.condition !== 'last_resort' || mark(instance, LAST_RESORT_KEY, 'true');

@@ -134,7 +134,11 @@ export class Pool {
     const byRecord = new Map<Instance, Entry>();
     for (const instance of instances) {
       const identity = identityOf(instance);
-      const entry = before.get(identity) ?? { idle: new Set<Idle>(), safeIdleMs: SAFE_IDLE_MS, learnedAtMs: 0 };
+      const entry = before.get(identity) ?? {
+        idle: new Set<Idle>(),
+        safeIdleMs: SAFE_IDLE_MS,
+        learnedAtMs: 0,
+      };
       entries.set(identity, entry);
       byRecord.set(instance, entry);
     }

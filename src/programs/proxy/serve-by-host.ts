@@ -1,6 +1,6 @@
 // Serves every service on the same addresses, chosen by the host of each HTTP request.
 import type { RegistryClient } from '../../client/index.ts';
-import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
+import { expectsRestart } from '../../shared/model/restart-timeout.ts';
 import type { ListenAddress } from './events.ts';
 import type { HostRouter } from './host-router.ts';
 import type { Proxy } from './proxy.ts';
@@ -37,7 +37,7 @@ export async function serveByHost(
     // A list follows up to a second later.
     onInstance: (instance) => {
       const route = router.add(instance);
-      if (restartTimeoutOf(instance.metadata, true) > 0) route.watch();
+      if (expectsRestart(instance.metadata)) route.watch();
     },
     onList: (listed) => {
       router.update(listed);

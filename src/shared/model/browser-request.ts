@@ -7,7 +7,8 @@
  * together with Sec-Fetch-Mode, a header that a script cannot add.
  */
 export function isFromBrowser(header: (lowerCaseName: string) => string | undefined): boolean {
-  if ((header('origin') ?? header('referer') ?? header('sec-fetch-site')) !== undefined) return true;
+  if ((header('origin') ?? header('referer') ?? header('sec-fetch-site')) !== undefined)
+    return true;
   if (header('user-agent')?.startsWith('Mozilla/') === true) return true;
   const language = header('accept-language');
   return header('sec-fetch-mode') === undefined ? language !== undefined : language !== '*';

@@ -12,7 +12,7 @@ from ._breaker import Breaker, RetryBudget
 from ._config import join_address
 from ._errors import RollcallError
 from ._monitor import Monitor
-from ._restart import STANDBY_KEY, is_draining, restart_timeout_of
+from ._restart import DEFAULT_TIMEOUT, is_draining, restart_timeout_of
 
 _MAX_IN_USE = 256
 # Long enough for an instance to register again.
@@ -59,7 +59,6 @@ class Update(NamedTuple):
     generation: int = 0
     subset: str = ""
     is_departure: bool = False  # A drain or a deregistration.
-    is_standby: bool = False
 
 
 @dataclass
@@ -88,10 +87,10 @@ class View:
         self.credits: Counter[str] = Counter()
         self.cumulative_weights: list[int] = []
         self.wait_until = -float("inf")  # Until then, requests are held for a successor.
+        self.default_wait = DEFAULT_TIMEOUT
         self.epoch = 0  # Counts those waits.
         self.held = 0
         self._is_exempt = False
-        self._standbys: set[str] = set()
         self._port_name = port_name
         self._on_unused = on_unused
         self._probations: dict[str, _Probation] = {}
@@ -131,14 +130,11 @@ class View:
         gone = self.healthy.keys() - dict(changes).keys() if reset else set()
         is_changed, had_healthy, departed = reset, bool(self.healthy), []
         missing = Update(None, is_lost, is_departure=not is_lost)
-        if reset:
-            self._standbys.clear()
         for key, update in [*changes, *((key, missing) for key in gone)]:
             before = self.healthy.pop(key, Update(None))
             # An instance from the cache file has no generation.
             if update.is_departure and before.generation and not before.is_last_resort:
                 departed.append(before.instance)
-            (self._standbys.add if update.is_standby else self._standbys.discard)(key)
             is_changed |= bool(before.instance or update.instance or key in self._probations)
             if update.instance:
                 self.healthy[key] = update
@@ -205,7 +201,7 @@ class View:
         )
 
     def _start_wait(self, departed: Iterable[Instance]) -> None:
-        timeouts = (restart_timeout_of(one.metadata, bool(self._standbys)) for one in departed)
+        timeouts = (restart_timeout_of(one.metadata, self.default_wait) for one in departed)
         if timeout := max(timeouts, default=0):
             self.wait_until = time.monotonic() + timeout
             self.epoch += 1
@@ -235,12 +231,7 @@ class View:
         if record.status != wire.HEALTHY or not port:
             is_deliberate = record.maintenance or record.condition == "maintenance"
             has_failed = record.status == wire.UNHEALTHY and change.reason not in _RULED_OUT_REASONS
-            return Update(
-                None,
-                has_failed and not is_deliberate,
-                is_departure=is_draining(record),
-                is_standby=STANDBY_KEY in record.metadata,
-            )
+            return Update(None, has_failed and not is_deliberate, is_departure=is_draining(record))
         instance = Instance(
             service=record.service_name,
             id=record.instance_id,

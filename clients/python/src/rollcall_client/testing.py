@@ -29,6 +29,7 @@ class FakeClient(Client):
 
     Watches show a change when the call that made it returns. Reported checks follow ``report``,
     other checks pass, and nothing expires. Values are not checked against a cluster's limits.
+    The default restart timeout is 0, so that no test waits unexpectedly.
 
     Args:
         services: The first instances, as in ``{"payment": ["127.0.0.1:8080"]}``.
@@ -105,6 +106,7 @@ class _MemoryRuntime(Runtime):
 
     def _create_watch(self, selector: wire.Selector, port: str | None, saved: SavedList) -> Watch:
         watch = _MemoryWatch(self.nodes, selector, port, saved)
+        watch.view.default_wait = 0
         watch.show(map(self._listed, self._records.values()))
         return watch
 

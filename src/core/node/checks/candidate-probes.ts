@@ -186,6 +186,7 @@ function taskFor(record: InstanceRecord): CheckTask {
     hash,
     deregisterAfterMs: 0,
     recoveryMs: 0,
+    startingUntilMs: Number.NEGATIVE_INFINITY,
     awaitedUntilMs: Number.NEGATIVE_INFINITY,
   };
   return newTask(instance, CHECK, { slot: -1, jitterHash: 0, dueMs: Number.NEGATIVE_INFINITY });

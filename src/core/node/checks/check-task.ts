@@ -1,6 +1,7 @@
 // The state of one check of one instance, with its consecutive probe results. This is the only
 // place where thresholds are applied.
 import { isOutputDue } from '../../../shared/model/check-output.ts';
+import { expectsRestart, restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
 import { CONNECTION_REFUSED, type ProbeOutcome } from '../../ports/prober.ts';
 import {
   type CheckStatus,
@@ -9,6 +10,7 @@ import {
   type HealthCheck,
   type InstanceRecord,
   isElectionLease,
+  restartMetadataOf,
 } from '../../registry/index.ts';
 
 /** An instance with checks, as last registered. */
@@ -24,7 +26,26 @@ export interface CheckedInstance {
   /** The longest time that the checks need to detect and record that the instance has recovered. */
   readonly recoveryMs: number;
   /** The end of its restart timeout. Until then, callers may be holding requests for it. */
+  startingUntilMs: number;
+  /** The same, but only if it expects restarts, which earns it the most frequent probes. */
   awaitedUntilMs: number;
+}
+
+export const passesChecks = ({ health }: InstanceRecord): boolean =>
+  health?.checks.every(({ result }) => (result?.status ?? 'unhealthy') !== 'unhealthy') === true;
+
+/** `isNew` is false for a record that the node finds at its start or in a snapshot. */
+export function restartDeadlines(
+  record: InstanceRecord,
+  nowMs: number,
+  isNew: boolean,
+): Pick<CheckedInstance, 'startingUntilMs' | 'awaitedUntilMs'> {
+  const metadata = restartMetadataOf(record);
+  const untilMs = nowMs + restartTimeoutOf(metadata);
+  return {
+    startingUntilMs: isNew && !passesChecks(record) ? untilMs : Number.NEGATIVE_INFINITY,
+    awaitedUntilMs: expectsRestart(metadata) ? untilMs : Number.NEGATIVE_INFINITY,
+  };
 }
 
 /** A check that the cluster runs. */
@@ -158,6 +179,10 @@ const isAwaited = (task: CheckTask): boolean =>
   probesPerInterval(task) > 1 ||
   (recordedStatus(task) === 'unhealthy' && isElectionLease(task.instance.record));
 
+/** Whether the check fails because its instance, which may be a successor, is still starting. */
+const isStarting = (task: CheckTask): boolean =>
+  task.dueMs < task.instance.startingUntilMs && recordedStatus(task) === 'unhealthy';
+
 /** Counts a probe result. `output` is the failure reason. */
 export function countResult(task: CheckTask, result: ProbeOutcome['result'], output = ''): void {
   const { reason } = task;
@@ -252,5 +277,5 @@ export function probeInterval(task: CheckTask): number {
   const probes = probesPerInterval(task);
   if (probes > 1) return Math.ceil(fastMs / probes);
   const isSettled = isProbed(task) && !isAwaited(task) && nextStatus(task) === undefined;
-  return isSettled ? intervalMs : fastMs;
+  return isSettled && !isStarting(task) ? intervalMs : fastMs;
 }

@@ -22,7 +22,6 @@ import {
   decodeWithoutMetadata,
   type HealthCheck,
   type InstanceRecord,
-  restartTimeoutOfRecord,
 } from '../../registry/index.ts';
 import {
   type ActiveCheck,
@@ -33,6 +32,8 @@ import {
   keyOf,
   newTask,
   recoveryTimeMs,
+  restartDeadlines,
+  passesChecks,
 } from './check-task.ts';
 import { CandidateProbes } from './candidate-probes.ts';
 import { Confirmation } from './confirmation.ts';
@@ -221,7 +222,7 @@ export class Checks implements Component {
     if (this.#scan === undefined) return;
     const candidate = before && candidateOf(before) ? before : after;
     if (candidate && candidateOf(candidate)) this.#candidates.update(keyOf(candidate), after);
-    if (after !== undefined && needsTracking(after)) this.#track(after);
+    if (after !== undefined && needsTracking(after)) this.#track(after, true);
     else if (before !== undefined && needsTracking(before)) this.#untrack(keyOf(before));
   }
 
@@ -333,31 +334,30 @@ export class Checks implements Component {
       }
       if (candidateOf(value)) this.#candidates.update(keyOf(value), value);
       if (!needsTracking(value)) continue;
-      this.#track(value);
+      this.#track(value, false);
       decoded++;
     }
   }
 
-  #track(record: InstanceRecord): void {
+  #track(record: InstanceRecord, isNew: boolean): void {
     const key = keyOf(record);
     const known = this.#entries.get(key);
     if (known?.instance.record.generation === record.generation) {
       known.instance.record = record;
+      if (passesChecks(record)) known.instance.startingUntilMs = Number.NEGATIVE_INFINITY;
       return this.#removals.track(known.instance);
     }
     const { host, port, checks, deregisterAfterMs } = decodeWithoutMetadata(record.encoded);
-    const awaitedUntilMs = this.#node.clock.now() + restartTimeoutOfRecord(record);
+    const deadlines = restartDeadlines(record, this.#node.clock.now(), isNew);
     if (known !== undefined && known.signature === signatureOf(host, port, checks)) {
       // Re-registered with the same address and checks, so the consecutive counts remain valid.
-      known.instance.record = record;
-      known.instance.deregisterAfterMs = deregisterAfterMs;
-      known.instance.awaitedUntilMs = awaitedUntilMs;
+      Object.assign(known.instance, { record, deregisterAfterMs }, deadlines);
       return this.#removals.track(known.instance);
     }
     this.#untrack(key);
     const hash = instanceHash(record);
     const recoveryMs = recoveryTimeMs(checks);
-    const instance = { record, host, port, hash, deregisterAfterMs, recoveryMs, awaitedUntilMs };
+    const instance = { record, host, port, hash, deregisterAfterMs, recoveryMs, ...deadlines };
     const tasks = checks.filter(isActive).map((check) => this.#addTask(instance, check));
     this.#changeCount++;
     this.#entries.set(key, { instance, tasks, signature: signatureOf(host, port, checks) });

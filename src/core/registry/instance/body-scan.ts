@@ -4,7 +4,7 @@ import protobuf from 'protobufjs/minimal.js';
 import { assert } from '../../../shared/lib/assert.ts';
 import { isCopyId } from '../../../shared/model/copy-id.ts';
 import { activeId, CAMPAIGN_KEY, STANDBY_KEY } from '../../../shared/model/election.ts';
-import { RESTART_TIMEOUT_KEY, restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
+import { RESTART_TIMEOUT_KEY } from '../../../shared/model/restart-timeout.ts';
 import { SUBSET_KEY } from '../../../shared/model/mirror-status.ts';
 import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { readMapEntry } from './protobuf-fields.ts';
@@ -121,17 +121,11 @@ export function metadataValueOf(record: Body, key: string): string {
 export const isElectionLease = (record: InstanceRecord): boolean =>
   record.instanceId === activeId(record.serviceName) && hasMetadataKey(record, CAMPAIGN_KEY);
 
-/** The longest that callers may hold requests after an instance with this record has left. */
-export const restartTimeoutOfRecord = (record: InstanceRecord): number =>
-  restartTimeoutOf(
-    {
-      ...(isElectionLease(record) && { [CAMPAIGN_KEY]: '' }),
-      ...(hasMetadataKey(record, RESTART_TIMEOUT_KEY) && {
-        [RESTART_TIMEOUT_KEY]: metadataValueOf(record, RESTART_TIMEOUT_KEY),
-      }),
-    },
-    true,
-  );
+/** The metadata that determines the restart timeout, without decoding the record. */
+export const restartMetadataOf = (record: InstanceRecord): Readonly<Record<string, string>> => ({
+  ...(isElectionLease(record) && { [CAMPAIGN_KEY]: '' }),
+  [RESTART_TIMEOUT_KEY]: metadataValueOf(record, RESTART_TIMEOUT_KEY),
+});
 
 export const isStandbyRecord = (record: InstanceRecord): boolean =>
   hasMetadataKey(record, STANDBY_KEY);

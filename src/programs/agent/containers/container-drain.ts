@@ -1,12 +1,12 @@
 // Deregisters a container that is stopping, and waits for its callers.
 import { ClientError, type DrainResult, pendingWatchers } from '../../../client/index.ts';
-import { restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
+import { lastInstanceNotice } from '../../../shared/model/last-instance.ts';
 import type { HostService } from '../host-service.ts';
 import type { SyncContext } from '../service-sync.ts';
 
 export const STOPPING = 'container is stopping';
 
-/** Warns of the last instance of a protected service, unless it has a restart timeout. */
+/** Logs it if the container is the last instance of a protected service. */
 export function drainContainer(
   { client, newRequestId, log }: SyncContext,
   { key, instance: { namespace, instance_id, metadata = {} } }: HostService,
@@ -14,18 +14,14 @@ export function drainContainer(
   signal: AbortSignal,
 ): Promise<DrainResult | undefined> {
   // The registry decides, so of several containers that stop at once, one is the last.
-  let attempt = {
-    request_id: newRequestId(),
-    keep_last: restartTimeoutOf(metadata, false) === 0,
-  };
+  let attempt = { request_id: newRequestId(), keep_last: true };
   const deregister: typeof client.deregister = async (request, context) => {
     try {
       return await client.deregister({ ...request, ...attempt }, context);
     } catch (error) {
       if (!(error instanceof ClientError && error.condition === 'protected_service')) throw error;
-      const remedy = 'start another one first, or set rollcall.restart-timeout';
-      const problem = `${key} is the last instance of a protected service, so callers will have none`;
-      log('warn', 'last-instance', `${problem}: ${remedy}`);
+      const { level, text } = lastInstanceNotice(key, '', { metadata });
+      log(level, 'last-instance', text);
       attempt = { request_id: newRequestId(), keep_last: false };
       return client.deregister({ ...request, ...attempt }, context);
     }

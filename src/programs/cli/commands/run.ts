@@ -5,15 +5,10 @@ import { advertisedHost, type RegistryClient, type InstanceSpec } from '../../..
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import {
-  MAX_RESTART_TIMEOUT_MS,
-  withRestartTimeout,
-} from '../../../shared/model/restart-timeout.ts';
-import {
   addClientOptions,
   type ClientFlags,
   durationArg,
   spreadOf,
-  waitArg,
   withClient,
 } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
@@ -36,7 +31,6 @@ interface RunFlags extends ClientFlags, InstanceSourceFlags {
   readonly drainMs: number;
   readonly minDrain: number;
   readonly waitForSuccessor?: number;
-  readonly restartTimeout?: number;
   readonly portWait?: number;
   readonly stopSignal?: NodeJS.Signals;
   readonly killAfter?: number;
@@ -98,11 +92,6 @@ function addLifecycleOptions(command: Command): void {
         .default(DRAIN_MS),
     )
     .option(
-      '--restart-timeout <time>',
-      'if this is the last instance when it stops, make the proxy and the client libraries hold requests up to this long for its successor (default: 0; with --single, 30s while there is a standby)',
-      waitArg(MAX_RESTART_TIMEOUT_MS),
-    )
-    .option(
       '--port-wait <time>',
       'make the instance healthy after this long even if its port refuses connections; raise it for a program that starts slowly (default: 30s)',
       duration,
@@ -160,7 +149,7 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
   const { file, host } = flags;
   const instancesFor = (ownHost: string): readonly InstanceSpec[] =>
     readInstances((file ?? host) ? flags : { ...flags, host: ownHost }, context).map((one) =>
-      withRestartTimeout(flags.single ? one : withDefaultTtl(one), flags.restartTimeout),
+      flags.single ? one : withDefaultTtl(one),
     );
   // Validate the instances before starting anything.
   const initial = instancesFor('localhost');

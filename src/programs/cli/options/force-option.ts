@@ -2,6 +2,7 @@
 import type { RegistryClient } from '../../../client/index.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/text/printable.ts';
+import { lastInstanceNotice } from '../../../shared/model/last-instance.ts';
 import { emptiedText } from '../../../shared/model/protection.ts';
 import type { Target } from '../batch.ts';
 import { bestEffort } from '../best-effort.ts';
@@ -29,14 +30,27 @@ export async function servedOnlyBy(client: RegistryClient, target: Target): Prom
   return printable(services.map(({ namespace, name }) => `${namespace}/${name}`).join(', '));
 }
 
-/** A single instance may always drain, so this only warns. */
+/** A single instance may always drain, so this only reports what callers will see. */
 export async function warnOfLastDrain(
   client: RegistryClient,
   target: Target,
   context: CliContext,
 ): Promise<void> {
   const services = await servedOnlyBy(client, target);
-  if (services !== '') context.warn(`rollcall: warning: no instance will be left for ${services}`);
+  if (services === '') return;
+  const { namespace, instance_id } = target;
+  const found = await bestEffort(() =>
+    client.getInstance(
+      { namespace, instance_id, read: { consistency: 'STALE' } },
+      { timeoutMs: PREVIEW_MS },
+    ),
+  );
+  const { level, text } = lastInstanceNotice(
+    printable(instance_id),
+    services,
+    found?.instance ?? {},
+  );
+  context.warn(`rollcall: ${level === 'warn' ? 'warning: ' : ''}${text}`);
 }
 
 /**

@@ -12,11 +12,11 @@ const CONNECTION = `--endpoints --endpoint-order --cache-file --tls-* --token-fi
 const OUTPUT = '--json --output --help';
 
 export const RUN_GROUPS: Groups = {
-  'Common options': '--service --port --host --check --restart-timeout --namespace',
+  'Common options': '--service --port --host --check --namespace',
   Instance: '--*',
   'Health checks': '--check-* --deregister-after-ms',
   'Start and shutdown': `--port-wait --drain-ms --min-drain --wait-for-successor --stop-signal
-    --kill-after`,
+    --kill-after --restart-timeout`,
   'One active instance': '--single --no-restart',
   'Connection to the registry': CONNECTION,
   Output: OUTPUT,

@@ -2,6 +2,10 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { InstanceSpec } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
+import {
+  MAX_RESTART_TIMEOUT_MS,
+  withRestartTimeout,
+} from '../../../shared/model/restart-timeout.ts';
 import { NO_TRAFFIC_ADVICE } from '../../../shared/model/zero-weight.ts';
 import { addCheckOptions } from './check-options.ts';
 import {
@@ -11,6 +15,7 @@ import {
   collect,
   durationArg,
   integerArg,
+  waitArg,
 } from './client-options.ts';
 import type { CliContext } from '../context.ts';
 import {
@@ -26,6 +31,7 @@ import { INSTANCE_FIELDS, TEXT_FIELDS } from '../../../shared/model/instance/ins
 /** Instances are described either by flags or by --file. */
 export interface InstanceSourceFlags extends InstanceFlags {
   readonly file?: string;
+  readonly restartTimeout?: number;
 }
 
 const STATUSES = ['starting', 'healthy', 'draining'] as const;
@@ -64,6 +70,11 @@ export function addInstanceOptions(command: Command, hostHelp: string): Command 
       '--ttl-ms <n>',
       'lease TTL (default: 30000; none for register --check without --keep)',
       durationArg('milliseconds', 1, 86_400_000),
+    )
+    .option(
+      '--restart-timeout <time>',
+      'if this is the last instance when it stops, the proxy and the client libraries hold requests up to this long for its successor; with 0, they fail at once (default: 30s)',
+      waitArg(MAX_RESTART_TIMEOUT_MS),
     );
   return addCheckOptions(command)
     .option(
@@ -82,7 +93,9 @@ export function readInstances(
   context: CliContext,
   idOf?: IdSource,
 ): readonly InstanceSpec[] {
-  if (flags.file === undefined) return [instanceFromFlags(flags, flags.namespace, context, idOf)];
+  const withTimeout = (one: InstanceSpec) => withRestartTimeout(one, flags.restartTimeout);
+  if (flags.file === undefined)
+    return [withTimeout(instanceFromFlags(flags, flags.namespace, context, idOf))];
   const conflict = [
     ...INSTANCE_FIELDS.map(({ flag }) => flag),
     ...CHECK_FIELDS.map(({ flag }) => flag?.[0]),
@@ -92,5 +105,5 @@ export function readInstances(
       `${conflict}: cannot be combined with --file, which defines the whole instance`,
     );
   }
-  return instancesFromFile(flags.file, flags.namespace, context, idOf);
+  return instancesFromFile(flags.file, flags.namespace, context, idOf).map(withTimeout);
 }

@@ -17,7 +17,7 @@ import { printable } from '../../../shared/text/printable.ts';
 import { CLOSED_PORT_KEY } from './closed-port.ts';
 import { warnOfElection } from './election-warning.ts';
 import type { PortState } from './program-host.ts';
-import { restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
+import { lastInstanceNotice, lastInstanceText } from '../../../shared/model/last-instance.ts';
 import { blockersText } from '../../../shared/model/blockers-text.ts';
 
 export interface ServiceOptions {
@@ -108,11 +108,11 @@ export class ServiceLifecycle {
    */
   async handOver(
     options: DeregisterOptions & { readonly cancel: AbortSignal },
-    waitMs: number,
+    waitMs: number | undefined,
   ): Promise<boolean> {
     const { client, context, log } = this.#options;
     const { runtime } = context;
-    this.#waitEndMs = runtime.now() + waitMs;
+    this.#waitEndMs = runtime.now() + (waitMs ?? 0);
     const waiting = new Set<InstanceSpec>();
     let hasSuccessor = true;
     const decide: LastInstanceHandler = async (instance) => {
@@ -121,22 +121,17 @@ export class ServiceLifecycle {
       else hasSuccessor = false;
       if (mayWait && waiting.has(instance)) return 'stay';
       waiting.add(instance);
-      const heldMs = restartTimeoutOf(instance.metadata ?? {}, false);
-      if (!mayWait && heldMs > 0) {
-        log(
-          `${idOf({ instance })} is the last instance; callers hold requests for up to ${heldMs} ms`,
-        );
-        return 'leave';
-      }
       const { namespace = '', instance_id } = instance;
+      const id = idOf({ instance });
       const services = await servedOnlyBy(client, { namespace, instance_id });
-      const fact = `${idOf({ instance })} is the last instance of ${services || 'a protected service'}`;
-      const remedy = `start another one first, or ${waitMs > 0 ? 'raise' : 'use --restart-timeout or'} --wait-for-successor`;
-      log(
-        mayWait
-          ? `${fact}; waiting up to ${waitMs} ms for a successor`
-          : `warning: ${fact}, so callers will have none: ${remedy}`,
-      );
+      const fact = lastInstanceText(id, services);
+      const { level, text } = lastInstanceNotice(id, services, instance);
+      if (mayWait) log(`${fact}; waiting up to ${waitMs} ms for a successor`);
+      else if (waitMs === undefined) log(level === 'warn' ? `warning: ${text}` : text);
+      else
+        log(
+          `warning: ${fact}, and has no successor: start one first, or raise --wait-for-successor`,
+        );
       return mayWait ? 'stay' : 'leave';
     };
     do {

@@ -124,7 +124,7 @@ export class Supervisor {
     // Without a signal, the program has exited, and cannot serve until a successor arrives.
     const waitMs = received === undefined ? undefined : successorMs;
     const options = { drainMs, minDrainMs, cancel, reason };
-    const hasSuccessor = await this.#service.handOver(options, waitMs ?? 0);
+    const hasSuccessor = await this.#service.handOver(options, waitMs);
     if (cancel.aborted) return;
     this.#lacksSuccessor = waitMs !== undefined && !hasSuccessor;
     await this.#stop(received);

@@ -1,6 +1,11 @@
 // Validation of instances (registry.proto, Instance). Produces a body with defaults filled in, or
 // an error that names the field.
 import { invalidArgument, RegistryError } from '../registry-error.ts';
+import {
+  isRestartTimeout,
+  MAX_RESTART_TIMEOUT_MS,
+  RESTART_TIMEOUT_KEY,
+} from '../restart-timeout.ts';
 import { invalidCharacter } from '../values/invalid-character.ts';
 import {
   checkCount,
@@ -43,6 +48,7 @@ export function parseBody(path: string, input: BodyInput, limits: RecordLimits):
     keyBytes: limits.metadataKeyBytes,
     valueBytes: limits.metadataValueBytes,
   });
+  checkRestartTimeout(`${path}.metadata`, input.metadata.get(RESTART_TIMEOUT_KEY));
   for (const { name, key, maxBytes } of TEXT_FIELDS) {
     const limit = typeof maxBytes === 'number' ? maxBytes : limits[maxBytes];
     checkText(`${path}.${name}`, input[key] ?? '', limit);
@@ -58,6 +64,12 @@ export function parseBody(path: string, input: BodyInput, limits: RecordLimits):
   const weight = input.registeredWeight ? 'registered_weight' : 'weight';
   checkMax(`${path}.${weight}`, body.weight, limits.weight);
   return body;
+}
+
+function checkRestartTimeout(field: string, text: string | undefined): void {
+  if (text === undefined || isRestartTimeout(text)) return;
+  const remedy = `use 0 to ${MAX_RESTART_TIMEOUT_MS} milliseconds without a unit, such as 10000`;
+  throw invalidArgument(field, `${RESTART_TIMEOUT_KEY} is ${quoted(text)}: ${remedy}`);
 }
 
 /** Rejects fields that contradict each other. */

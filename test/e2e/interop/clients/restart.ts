@@ -1,7 +1,6 @@
 // The wait for the successor of a service's last instance, and the readiness of that successor.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../src/shared/model/election.ts';
 import {
   MAX_RESTART_TIMEOUT_MS,
   RESTART_TIMEOUT_KEY,
@@ -14,8 +13,6 @@ import { echo, provide, type Provider } from './requests.ts';
 
 const POST = { service: 'pay', method: 'POST', path: '/' } as const;
 const NO_INSTANCE = /no (healthy )?instance of \S*pay/;
-const LEASE = { [CAMPAIGN_KEY]: 'campaign' };
-const STANDBY = { lifecycle: 'STARTING', metadata: { [STANDBY_KEY]: 'standby' } } as const;
 
 const restarting = (ms = MAX_RESTART_TIMEOUT_MS): Instance => ({
   metadata: { [RESTART_TIMEOUT_KEY]: `${ms}` },
@@ -54,7 +51,7 @@ export const heldRequests: Scenario = async (setup) => {
   using clients = fixture.drivers();
   const [first = 0, second = 0] = await freePorts(2);
   const start = async (id: string, port: number): Promise<void> =>
-    void providers.push(await provide(fixture, 'pay', id, echo, { ...restarting(), port }));
+    void providers.push(await provide(fixture, 'pay', id, echo, { port }));
   await clients.watch('pay', []);
   await clients.send('reportHeld');
 
@@ -78,8 +75,7 @@ export const heldRequests: Scenario = async (setup) => {
     assert.deepEqual(counts, [clients.all.length, 0]);
   }
 
-  await fixture.put('pay', 'b', { port: second, metadata: LEASE });
-  await fixture.put('pay', 'standby', STANDBY);
+  await fixture.put('pay', 'b', { port: second });
   await fixture.admin.setStatus({ instance_id: 'b', status: 'DRAINING', request_id: randomUUID() });
   await heldUntil(clients, () => fixture.put('pay', 'c', { ...restarting(1000), port: second }));
 
@@ -101,8 +97,7 @@ export const unplannedDepartures: Scenario = async (setup) => {
     { name: 'db', reported: { ttl_ms: 3_600_000 }, initial_status: 'PASSING' as const },
   ];
   const cases: readonly (readonly [Instance, () => Promise<unknown>])[] = [
-    [{}, () => fixture.remove('a')],
-    [{ metadata: { ...LEASE, ...restarting(0).metadata } }, () => fixture.remove('a')],
+    [restarting(0), () => fixture.remove('a')],
     [{ ...restarting(), ttl_ms: 2000 }, () => fixture.hasStatuses('pay', ['STARTING'])],
     [
       { ...restarting(), checks },
@@ -110,7 +105,7 @@ export const unplannedDepartures: Scenario = async (setup) => {
     ],
     [restarting(), () => fixture.admin.setStatus({ ...request, maintenance: 'ON' })],
   ];
-  await fixture.put('pay', 'standby', STANDBY);
+  await fixture.put('pay', 'starting', { lifecycle: 'STARTING' });
   await clients.watch('pay', []);
   await clients.send('reportHeld');
   for (const [fields, leave] of cases) {

@@ -139,7 +139,7 @@ const shutdownDelay: Scenario = async (deployment) => {
 };
 
 const union: Scenario = async (deployment) => {
-  const both = await deployment.run('pay', 'both');
+  const both = await deployment.run('pay', 'both', ['rollcall.instance.restart-timeout=0']);
   await deployment.reports('pay', both, 'UP');
   // The only Registration bean is Eureka's.
   assert.match(await post(`${both.url}/registration`), /^pay http:\/\/localhost:/);

@@ -176,7 +176,11 @@ export const readinessWithoutTraffic: Scenario = async (deployment) => {
     assert.equal(await statusOf(deployment, provider), status);
     await provider.stop();
   };
-  await starts('UNHEALTHY', 'rollcall.instance.check-path=/wrong');
+  await starts(
+    'UNHEALTHY',
+    'rollcall.instance.check-path=/wrong',
+    'rollcall.instance.restart-timeout=0',
+  );
 
   using stable = await serve(ok);
   await deployment.put(stable.port, { version: 'v1' });
@@ -197,7 +201,6 @@ export const readinessWithWrongCheck: Scenario = async (deployment) => {
     'management.endpoint.health.probes.enabled=true',
     'rollcall.instance.id=wrong',
     'rollcall.instance.check-path=/wrong',
-    'rollcall.instance.restart-timeout=10s',
   ]);
   const hasWarned = (): boolean => provider.count('not ready until the check passes') > 0;
   await provider.until('the warning', hasWarned, 3 * TIMEOUT_MS);

@@ -78,11 +78,7 @@ for (const release of RELEASES) {
     add('a replacement on readiness fails no request', restarts.replacementOnReadiness, FULL);
     add('readiness follows the check on any server', restarts.readinessOfOtherServers, FULL);
     add('an instance that gets no traffic becomes ready', restarts.readinessWithoutTraffic, FULL);
-    add(
-      'with a restart timeout, a wrong check withholds readiness',
-      restarts.readinessWithWrongCheck,
-      FULL,
-    );
+    add('a wrong check withholds readiness', restarts.readinessWithWrongCheck, FULL);
     add('a discarded response has no effect', failures.discardedResponses, FULL);
     add("calls use the JVM's proxy", differential.proxies, FULL);
     add('a timeout closes the connection', differential.cancellation, FULL);

@@ -6,8 +6,10 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { NoInstanceError, rollcall, type Rollcall } from '../../../../src/client/sdk.ts';
 import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
-import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../src/shared/model/election.ts';
-import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/restart-timeout.ts';
+import {
+  RESTART_TIMEOUT_KEY,
+  restartTimeoutOf,
+} from '../../../../src/shared/model/restart-timeout.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { until } from '../../../support/poll.ts';
 import { instance, startFixture } from '../../api/grpc/server-fixture.ts';
@@ -136,21 +138,22 @@ test('a view waits for an instance that matches its filter', async () => {
   expect([env.caller.isWaiting, env.client.caller('pay').isWaiting]).toEqual([true, false]);
 });
 
-const LEASE = { metadata: { [CAMPAIGN_KEY]: 'x' } };
+test('the test registry holds requests only for a stated timeout', async () => {
+  await using env = await setUp({});
+  await env.leave();
+  await expect(env.caller.first()).rejects.toBeInstanceOf(NoInstanceError);
+});
 
 test.for([
-  ['no timeout', {}, false, false],
-  ['an invalid timeout', { metadata: { [RESTART_TIMEOUT_KEY]: '10s' } }, false, false],
-  ['no timeout, beside a standby', {}, true, false],
-  ['a lease and a standby', LEASE, true, true],
-  ['a lease and no standby', LEASE, false, false],
-  ['a lease with the timeout 0', { ...LEASE, restartTimeoutMs: 0 }, true, false],
-] as const)('the departure of an instance with %s', async ([, old, hasStandby, waits]) => {
-  await using env = await setUp(old);
-  const metadata = { [STANDBY_KEY]: 'next' };
-  if (hasStandby) env.registry.put('pay', { ...OLD, id: 'next', status: 'starting', metadata });
-  await env.leave();
-  expect(env.caller.isWaiting).toBe(waits);
+  [undefined, 30_000],
+  ['10s', 30_000],
+  ['3600001', 30_000],
+  ['0', 0],
+  ['3600000', 3_600_000],
+] as const)('the stored value %s counts as %i ms', ([value, timeoutMs]) => {
+  expect(restartTimeoutOf(value === undefined ? {} : { [RESTART_TIMEOUT_KEY]: value })).toBe(
+    timeoutMs,
+  );
 });
 
 describe('no wait starts', () => {
@@ -171,15 +174,18 @@ describe('no wait starts', () => {
 });
 
 test.for([
-  [{ status: 'DRAINING' }, true],
-  [{ maintenance: 'ON' }, false],
-] as const)('setStatus with %j on a real node', async ([change, waits]) => {
-  await using node = await startFixture();
-  const metadata = { [RESTART_TIMEOUT_KEY]: '60000' };
-  const record = instance({ instance_id: 'old', service_name: 'pay', metadata });
-  await rpc(node.registry(), 'register', { instance: record });
-  await using client = rollcall({ endpoints: node.address });
-  await client.service('pay').ready();
-  await rpc(node.registry(), 'setStatus', { instance_id: 'old', ...change, drain: {} });
-  expect(client.caller('pay').isWaiting).toBe(waits);
-});
+  [{ status: 'DRAINING' }, {}, true],
+  [{ status: 'DRAINING' }, { [RESTART_TIMEOUT_KEY]: '0' }, false],
+  [{ maintenance: 'ON' }, {}, false],
+] as const)(
+  'setStatus with %j and the metadata %j on a real node',
+  async ([change, metadata, waits]) => {
+    await using node = await startFixture();
+    const record = instance({ instance_id: 'old', service_name: 'pay', metadata });
+    await rpc(node.registry(), 'register', { instance: record });
+    await using client = rollcall({ endpoints: node.address });
+    await client.service('pay').ready();
+    await rpc(node.registry(), 'setStatus', { instance_id: 'old', ...change, drain: {} });
+    expect(client.caller('pay').isWaiting).toBe(waits);
+  },
+);

@@ -5,12 +5,12 @@ import { connect } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
 
-test('with a restart timeout, it does not wait for idle connections', async () => {
+test('it does not wait for idle connections', async () => {
   await using client = testRegistry().client();
   const server = createServer({ keepAliveTimeout: 600_000 }, (_request, response) =>
     response.end(),
   );
-  const options = { signals: false, restartTimeoutMs: 10_000 };
+  const options = { signals: false };
   const me = await client.register('last', server.listen(0, '127.0.0.1'), options);
   const idle = connect(me.port, me.host);
   idle.write('GET / HTTP/1.1\r\nHost: last\r\n\r\n');

@@ -128,7 +128,7 @@ test.concurrent('a stop deregisters, and the real signal waits for requests in f
 });
 
 test.concurrent.for([
-  ['', 1],
+  ['', 0],
   ['0', 1],
   ['10s', 0],
 ] as const)(
@@ -147,7 +147,8 @@ test.concurrent.for([
     play('drained stopping');
     await agent.prints(`drained ${catalogue.namespace}/`);
     await catalogue.becomes('drained');
-    expect(agent.count('is the last instance')).toBe(warnings);
+    expect(agent.count('so callers will have none')).toBe(warnings);
+    expect(agent.count('callers hold requests')).toBe(1 - warnings);
   },
 );
 

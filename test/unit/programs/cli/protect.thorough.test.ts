@@ -60,14 +60,33 @@ test.for([
   'set-status ID draining',
   'deregister ID --drain-ms 5s',
   'deregister default/ID --drain-ms 5s',
-])('%s warns for the last instance', async (line) => {
+])('%s warns for the last instance only if callers hold no requests', async (line) => {
   await using env = await startFixture();
   await withPay(env);
   await succeed(env, 'protect pay');
-  expect(await succeed(env, line.replace('ID', 'a'))).not.toContain('warning');
-  expect(await succeed(env, line.replace('ID', 'b'))).toContain(
-    'no instance will be left for default/pay',
-  );
+  expect(await succeed(env, line.replace('ID', 'a'))).not.toContain('last instance');
+  const last = 'is the last instance of default/pay';
+  for (const [id, flags, message] of [
+    ['b', '', `rollcall: b ${last}; callers hold requests for up to 30000 ms`],
+    [
+      'c',
+      ' --restart-timeout 10s',
+      `rollcall: c ${last}; callers hold requests for up to 10000 ms`,
+    ],
+    ['d', ' --restart-timeout 0', `rollcall: warning: d ${last}, so callers will have none`],
+  ] as const) {
+    await succeed(env, `register --service pay --id ${id} --host 127.0.0.1 --port 1${flags}`);
+    expect(await succeed(env, line.replace('ID', id))).toContain(message);
+  }
+});
+
+test('an invalid restart timeout is rejected', async () => {
+  await using env = await startFixture();
+  const line = 'register --service pay --host 127.0.0.1 --port 1';
+  expect(await runAt(env.address, `${line} --meta rollcall.restart-timeout-ms=30s`)).toMatchObject({
+    exitCode: 2,
+    err: expect.stringContaining('rollcall.restart-timeout-ms is "30s": use 0 to 3600000'),
+  });
 });
 
 test('without protection such commands warn, and status mentions the setting until it is set', async () => {

@@ -298,23 +298,26 @@ async function exitOnSignal(run: Run): Promise<number> {
 
 describe('the last instance of a protected service', () => {
   test.for([
-    ['', 0],
-    ['--wait-for-successor 0', 1],
-    ['--wait-for-successor 500ms', 1],
-  ] as const)('drains with a warning, and with "%s" exits with %i', async ([flags, exitCode]) => {
-    const run = await runSelected('pay', 'last', flags);
-    run.host.signal('SIGTERM');
-    await run.logged(
-      'warning: last is the last instance of default/pay, so callers will have none',
-    );
-    expect(await exitOnSignal(run)).toBe(exitCode);
-    expect(registered('last')).toBeUndefined();
-  });
+    ['--restart-timeout 0', 0, 'so callers will have none'],
+    ['--wait-for-successor 0', 1, 'and has no successor'],
+    ['--wait-for-successor 500ms', 1, 'and has no successor'],
+  ] as const)(
+    'with %s drains with a warning, and exits with %i',
+    async ([flags, exitCode, effect]) => {
+      const run = await runSelected('pay', 'last', flags);
+      run.host.signal('SIGTERM');
+      await run.logged(`warning: last is the last instance of default/pay, ${effect}`);
+      expect(await exitOnSignal(run)).toBe(exitCode);
+      expect(registered('last')).toBeUndefined();
+    },
+  );
 
   test('does not warn of a restart that callers wait for', async () => {
-    const run = await runSelected('pay', 'restarting', '--restart-timeout 10s');
+    const run = await runSelected('pay', 'restarting');
     run.host.signal('SIGTERM');
-    await run.logged('restarting is the last instance; callers hold requests for up to 10000 ms');
+    await run.logged(
+      'restarting is the last instance of default/pay; callers hold requests for up to 30000 ms',
+    );
     expect(await exitOnSignal(run)).toBe(0);
     expect(run.context.err.join()).not.toContain('warning');
   });

@@ -28,6 +28,7 @@ export function taskOf(
       hash: 1,
       deregisterAfterMs: 0,
       recoveryMs: 0,
+      startingUntilMs: 0,
       awaitedUntilMs: 0,
     },
     check,

@@ -39,7 +39,7 @@ describe('an instance with a restart timeout', () => {
       const env = await checkCluster();
       env.targets.set('10.0.0.80:8080', status);
       await env.add(8080, given);
-      await env.cluster.clock.advance(status === 200 ? 3000 : 11_000);
+      await env.cluster.clock.advance(status === 200 ? 3000 : 31_000);
       const before = env.targets.probes.length;
       await env.cluster.clock.advance(20_000);
       return env.targets.probes.length - before;
@@ -49,6 +49,15 @@ describe('an instance with a restart timeout', () => {
 });
 
 describe('an instance with a check', () => {
+  test.for([4000, 25_000])('is healthy within 2.5 s after a start of %i ms', async (ms) => {
+    const env = await checkCluster();
+    env.targets.set('10.0.0.80:8080', 'gone');
+    const id = await env.add(8080);
+    await env.cluster.clock.advance(ms);
+    env.targets.set('10.0.0.80:8080', 200);
+    expect(await env.until(id, 'healthy')).toBeLessThanOrEqual(2500);
+  });
+
   test('begins as starting, is healthy after two successes, and then causes no log writes', async () => {
     const env = await checkCluster();
     env.targets.set('10.0.0.80:8080', 200);

@@ -98,7 +98,7 @@ public final class Definition {
 
   /**
    * Sets how long callers hold their requests for a successor, if this is the last instance when it
-   * drains or deregisters. Default: 0, so those requests fail at once.
+   * drains or deregisters. With 0, they fail at once. Default: 30 s.
    *
    * @throws IllegalArgumentException unless it is from 0 to 1 h
    */

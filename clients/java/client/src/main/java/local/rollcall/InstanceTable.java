@@ -2,7 +2,6 @@ package local.rollcall;
 
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -50,7 +49,6 @@ final class InstanceTable {
   private final String port;
   private final Map<String, Entry> entries = new TreeMap<>();
   private final Map<String, Instance> notHealthy = new TreeMap<>();
-  private final Set<String> standbys = new HashSet<>();
 
   /** The healthy instances that the current message has drained or deregistered. */
   private final List<Instance> departed = new ArrayList<>();
@@ -97,7 +95,7 @@ final class InstanceTable {
   long takeRestartTimeoutMs() {
     long timeoutMs = 0;
     for (Instance one : departed) {
-      timeoutMs = Math.max(timeoutMs, RestartWait.timeoutMsOf(one.metadata(), !standbys.isEmpty()));
+      timeoutMs = Math.max(timeoutMs, RestartWait.timeoutMsOf(one.metadata()));
     }
     departed.clear();
     return timeoutMs;
@@ -132,7 +130,6 @@ final class InstanceTable {
 
   /** Removes the instances that a complete state lacks. */
   void retain(List<Wire.Change> state, boolean hasLostState) {
-    standbys.clear();
     notHealthy.clear();
     Map<String, Entry> missing = new HashMap<>(entries);
     state.forEach(change -> missing.remove(change.getInstance().getInstanceId()));
@@ -154,10 +151,6 @@ final class InstanceTable {
     Entry before = entries.remove(id);
     boolean isPut = change.getKind() == Wire.Change.Kind.PUT;
     boolean hasFailed = isPut ? isFailing(change) : FAILURE_REASONS.contains(change.getReason());
-    standbys.remove(id);
-    if (record.containsMetadata(RestartWait.STANDBY_KEY)) {
-      standbys.add(id);
-    }
     if (isPut ? RestartWait.isDraining(record) : !hasFailed && !isRuledOut(change)) {
       depart(before);
     }

@@ -17,12 +17,7 @@ final class RestartWait {
   static final String TIMEOUT_KEY = "rollcall.restart-timeout-ms";
   static final long MAX_TIMEOUT_MS = 3_600_000;
 
-  /** The lease of an election has this key, and a candidate that waits for it the next. */
-  private static final String CAMPAIGN_KEY = "rollcall.campaign";
-
-  static final String STANDBY_KEY = "rollcall.standby";
-
-  private static final long HANDOVER_MS = 30_000;
+  private static final long DEFAULT_TIMEOUT_MS = 30_000;
   private static final int MAX_HELD = 10_000;
 
   // The numbers of waits.
@@ -42,13 +37,11 @@ final class RestartWait {
         : record.getCondition().equals("draining");
   }
 
-  static long timeoutMsOf(Map<String, String> metadata, boolean hasStandby) {
-    String value = metadata.get(TIMEOUT_KEY);
-    if (value == null) {
-      return hasStandby && metadata.containsKey(CAMPAIGN_KEY) ? HANDOVER_MS : 0;
-    }
-    long ms = value.matches("0*[0-9]{1,7}") ? Long.parseLong(value) : 0;
-    return ms <= MAX_TIMEOUT_MS ? ms : 0;
+  /** Ignores an invalid value, which a stored record may have. */
+  static long timeoutMsOf(Map<String, String> metadata) {
+    String value = metadata.getOrDefault(TIMEOUT_KEY, "");
+    long ms = value.matches("0*[0-9]{1,7}") ? Long.parseLong(value) : DEFAULT_TIMEOUT_MS;
+    return ms <= MAX_TIMEOUT_MS ? ms : DEFAULT_TIMEOUT_MS;
   }
 
   boolean isOn() {

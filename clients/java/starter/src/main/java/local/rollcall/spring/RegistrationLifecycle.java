@@ -154,14 +154,14 @@ final class RegistrationLifecycle
     }
   }
 
-  /** Without a restart timeout, an application whose check fails becomes ready, as in 0.6.0. */
+  /** An application whose check fails becomes ready only if its restart timeout is 0. */
   private void openWhenHealthy(ReadinessGate gate, Registration created) {
     if (awaitChecks(created, HEALTH_WAIT)) {
       gate.open();
       return;
     }
     Duration restart = properties.instance().restartTimeout();
-    if (restart == null || restart.isZero()) {
+    if (restart != null && restart.isZero()) {
       warnUnusable("see rollcall explain " + created.id());
       gate.open();
       return;
