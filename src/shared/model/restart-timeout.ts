@@ -6,7 +6,7 @@ import { CAMPAIGN_KEY } from './election.ts';
 export const RESTART_TIMEOUT_KEY = 'rollcall.restart-timeout-ms';
 export const MAX_RESTART_TIMEOUT_MS = 3_600_000;
 /** As long as `run` waits for a program's port by default. */
-export const DEFAULT_RESTART_TIMEOUT_MS = 30_000;
+const DEFAULT_RESTART_TIMEOUT_MS = 30_000;
 
 type Metadata = Readonly<Record<string, string>>;
 

@@ -69,7 +69,7 @@ const sdk: Provider = {
   start({ service, host, version, isActive, isBroken }) {
     const options = {
       version,
-      ...(isActive ? { isActive } : { restartTimeoutMs: 30_000 }),
+      ...(isActive && { isActive }),
       ...(isBroken && { check: '/wrong' }),
     };
     const registration = service === undefined ? [] : [service, JSON.stringify(options)];

@@ -11,11 +11,14 @@ const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n';
 const POST = 'POST / HTTP/1.1\r\nHost: a\r\n\r\n';
 const OK = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok';
 
-async function call(port: number, request: string): Promise<string> {
-  const socket = dialTo(port);
-  socket.write(request);
-  return readUntil(socket, OK.length).finally(() => socket.destroy());
+async function call(client: Socket, request: string): Promise<string> {
+  client.write(request);
+  return String(await once(client, 'data'));
 }
+
+/** A keep-alive client. The proxy's shutdown resets it. */
+const clientOf = ({ port }: { readonly port: number }): Socket =>
+  dialTo(port).on('error', () => undefined);
 
 /** A runtime whose clock moves only when the test sets it. */
 function manualClock(): { nowMs: number; readonly runtime: typeof processRuntime } {
@@ -43,8 +46,9 @@ describe.concurrent('an idle connection', () => {
   ] as const)('that the only instance %s fails no GET', async ([, expire], { expect }) => {
     await using instance = await expiring(expire);
     await using env = await httpProxy([instance], { runtime: manualClock().runtime });
+    const client = clientOf(env);
     // More than the retry budget allows.
-    for (let count = 0; count < 30; count += 1) expect(await call(env.port, GET)).toBe(OK);
+    for (let count = 0; count < 30; count += 1) expect(await call(client, GET)).toBe(OK);
     expect(env.proxy.routes[0]?.retries).toBe(29);
   });
 
@@ -54,10 +58,11 @@ describe.concurrent('an idle connection', () => {
     const clock = manualClock();
     await using instance = await expiring((socket) => socket.end());
     await using env = await httpProxy([instance], { runtime: clock.runtime });
-    await call(env.port, POST);
+    const client = clientOf(env);
+    await call(client, POST);
     clock.nowMs = 500;
-    expect(await call(env.port, POST)).toBe(OK);
-    expect(await call(env.port, POST)).toMatch(/^HTTP\/1.1 502 /);
+    expect(await call(client, POST)).toBe(OK);
+    expect(await call(client, POST)).toMatch(/^HTTP\/1.1 502 /);
     expect(instance.sockets).toHaveLength(2);
   });
 
@@ -67,20 +72,22 @@ describe.concurrent('an idle connection', () => {
     const clock = manualClock();
     await using instance = await expiring((socket) => socket.end());
     await using env = await httpProxy([instance], { runtime: clock.runtime });
-    await call(env.port, POST);
+    const client = clientOf(env);
+    await call(client, POST);
     clock.nowMs = 200;
     await Promise.all(instance.sockets.map((socket) => once(socket.end(), 'close')));
-    await call(env.port, POST);
+    await call(client, POST);
     clock.nowMs = 390;
-    expect(await call(env.port, POST)).toBe(OK);
+    expect(await call(client, POST)).toBe(OK);
   });
 
   test.for(['leaves', 'stays'])('is closed when its instance %s', async (how, { expect }) => {
     const clock = manualClock();
     await using instance = await rawInstance((socket) => socket.write(OK));
     await using env = await httpProxy([instance], { runtime: clock.runtime });
-    await call(env.port, GET);
-    await call(env.port, GET);
+    const client = clientOf(env);
+    await call(client, GET);
+    await call(client, GET);
     expect(instance.sockets.map(isClosed)).toEqual([false]);
     if (how === 'leaves') env.registry.remove(env.registry.instances[0]?.id ?? '');
     else clock.nowMs = 4000;
@@ -161,17 +168,19 @@ test('a slow reader causes backpressure in both directions', async ({ expect }) 
 test('an instance may be registered by host name', async ({ expect }) => {
   await using instance = await rawInstance((socket) => socket.write(OK));
   await using env = await httpProxy([{ host: 'localhost', port: instance.port }]);
-  expect(await call(env.port, GET)).toBe(OK);
+  const client = clientOf(env);
+  expect(await call(client, GET)).toBe(OK);
 });
 
 test.for([
   ['NTLM', 2],
   ['Negotiate', 2],
   ['Bearer', 1],
-] as const)('after %s, two clients use %i connections', async ([scheme, count], { expect }) => {
+] as const)('after %s, two requests use %i connections', async ([scheme, count], { expect }) => {
   await using instance = await rawInstance((socket) => socket.write(OK));
   await using env = await httpProxy([instance], { runtime: manualClock().runtime });
-  await call(env.port, `GET / HTTP/1.1\r\nHost: a\r\nAuthorization: ${scheme} abcd\r\n\r\n`);
-  await call(env.port, GET);
+  const client = clientOf(env);
+  await call(client, `GET / HTTP/1.1\r\nHost: a\r\nAuthorization: ${scheme} abcd\r\n\r\n`);
+  await call(client, GET);
   expect(instance.sockets).toHaveLength(count);
 });
