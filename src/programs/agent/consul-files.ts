@@ -144,10 +144,7 @@ function readCheck(path: string, value: RawValue): FileCheck {
   const [own, others] = extract(path, value, COMMAND_KEYS);
   const words = own['args'] ?? own['scriptargs'] ?? own['script'];
   const fields = checkFields(path, others);
-  if (words === undefined) {
-    const check = readAgentCheck(fields, true);
-    return { ...check, target: check.verifiedTarget ?? check.target };
-  }
+  if (words === undefined) return readAgentCheck(fields, true);
   const other = (['HTTP', 'TCP', 'GRPC', 'TTL'] as const).find((kind) => fields.value(kind));
   if (other) throw fields.error(other, 'cannot be combined with a command: use a separate check');
   fields.requiredText('Interval', 'use a value such as 10s');

@@ -33,8 +33,6 @@ export interface ConsulSettings {
   readonly defaultCheck: 'off' | 'tcp';
   /** The deregistration timeout of checks that do not set one; 0 means never. */
   readonly reapAfterMs: number;
-  /** Checks verify certificates unless they set TLSSkipVerify. */
-  readonly verifyChecks: boolean;
   /** The sessions that may be created through the upstream. */
   readonly upstreamSessions: 'all' | 'ttl';
   /** The origin of a Consul agent that serves the unsupported routes. */
@@ -185,13 +183,6 @@ export const consulFields = {
     'IP[:port],…',
     'IP addresses',
     'DNS servers that resolve CNAME targets of the Consul DNS zone; no other query is forwarded',
-  ),
-  consul_verify_checks: withHelp(
-    flag().prefault(false),
-    'BOOL',
-    'flag',
-    'true, false',
-    'verify certificates in newly registered Consul checks that do not set TLSSkipVerify',
   ),
   consul_upstream: withHelp(
     upstreamUrl().optional(),

@@ -27,6 +27,12 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
   },
   {
     command: 'server',
+    flag: '--consul-verify-checks',
+    accepted: ['true'],
+    step: 'Consul checks verify certificates, so make the nodes trust the CA, or set TLSSkipVerify in the check',
+  },
+  {
+    command: 'server',
     flag: '--consul-when-outdated',
     accepted: ['fail'],
     step: 'an outdated node returns 500, so use a load balancer over all nodes, or read with ?stale',

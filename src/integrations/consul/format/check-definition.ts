@@ -22,8 +22,6 @@ export interface CheckDefinition {
   readonly serviceId: string;
   readonly status: CheckStatus | undefined;
   readonly target: CheckTarget | ReportedTarget;
-  /** The target with certificate verification, if Consul would verify. */
-  readonly verifiedTarget?: CheckTarget;
   /** The host to probe; '' for the agent's address. */
   readonly host?: string;
   readonly intervalMs?: number;

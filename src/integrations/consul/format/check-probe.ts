@@ -25,7 +25,6 @@ type CheckFields = Pick<Fields<Kind | Option>, 'value' | 'text' | 'flag' | 'map'
 
 interface Probe {
   readonly target: CheckTarget;
-  readonly verifiedTarget?: CheckTarget;
   /** '' for the agent's address. */
   readonly host: string;
 }
@@ -44,7 +43,7 @@ export function readProbe(kind: Kind, fields: CheckFields, isOnHost: boolean): P
     return { host, target };
   // Consul expects the name in the check's address, whatever the Host header is.
   const tlsServerName = target.tlsServerName || given;
-  return { host, target, verifiedTarget: { ...target, tlsVerify: true, tlsServerName } };
+  return { host, target: { ...target, tlsVerify: true, tlsServerName } };
 }
 
 function readHostPort(kind: Kind, fields: CheckFields): Probe {

@@ -29,7 +29,6 @@ import { AccessError } from '../../../../api/auth/access-error.ts';
 import { setAgentMaintenance } from '../../../../api/handlers/agents.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, EMPTY_RESPONSE } from '../route.ts';
-import { warnRateLimited } from '../warnings.ts';
 import type { CheckLocator } from './check-locator.ts';
 import { putInstance, removeInstance, reportStatus } from './instance-writes.ts';
 import {
@@ -83,18 +82,9 @@ function agentCheck(
   service: Registration,
 ): RegisteredCheck {
   const { settings, limits } = context;
-  const { verifiedTarget } = definition;
-  if (verifiedTarget !== undefined && !settings.verifyChecks) {
-    warnRateLimited(
-      context,
-      { event: 'consul_check_unverified', from: call.agentAddress() },
-      'a check without TLSSkipVerify accepts any certificate: set --consul-verify-checks',
-    );
-  }
-  const target = (settings.verifyChecks && verifiedTarget) || definition.target;
   const deregisterAfterMs = definition.deregisterAfterMs || settings.reapAfterMs;
   return registeredCheck(
-    { ...definition, target, deregisterAfterMs },
+    { ...definition, deregisterAfterMs },
     service,
     call.agentAddress(),
     limits,

@@ -19,7 +19,6 @@ export const consulSettings: ConsulSettings = {
   agents: 'per-address',
   defaultCheck: 'off',
   reapAfterMs: 0,
-  verifyChecks: false,
   upstreamSessions: 'all',
   upstream: undefined,
   upstreamAnonymous: false,

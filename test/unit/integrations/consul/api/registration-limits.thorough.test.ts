@@ -1,9 +1,11 @@
 // Unusual registrations that Consul accepts, and the verification of certificates in checks.
 import { expect, test } from 'vitest';
+import { decodeInstance } from '../../../../../src/core/registry/index.ts';
 import { recordLimitSpecs } from '../../../../../src/shared/model/instance/record-limits.ts';
 import { clientFor } from '../../../../support/client-for.ts';
 import { until } from '../../../../support/poll.ts';
 import { type ConsulFixtureOptions, startConsulFixture } from './consul-fixture.ts';
+import { startWriteFixture } from './write-fixture.ts';
 
 async function register(service: object, options?: ConsulFixtureOptions) {
   await using api = await startConsulFixture(options);
@@ -12,7 +14,7 @@ async function register(service: object, options?: ConsulFixtureOptions) {
   const { text } = await send();
   using client = clientFor([api.env.address]);
   const [instance] = (await client.listInstances({})).instances;
-  return { text, instance, events: api.logged.map(({ event }) => event) };
+  return { text, instance };
 }
 
 const Check = { HTTP: 'https://127.0.0.1:1/', Interval: '1h' };
@@ -41,17 +43,19 @@ test.for([
   expect((await register(service, { limits })).text).toBe('');
 });
 
-test.for([
-  [false, false, false, 1],
-  [false, true, false, 0],
-  [true, false, true, 0],
-  [true, true, false, 0],
-] as const)(
-  'with verifyChecks %s and TLSSkipVerify %s, verification is %s, with %i warnings',
-  async ([verifyChecks, TLSSkipVerify, tls_verify, warnings]) => {
-    const service = { Check: { ...Check, TLSSkipVerify } };
-    const { instance, events } = await register(service, { settings: { verifyChecks } });
-    expect(instance?.checks).toMatchObject([{ http: { tls_verify } }]);
-    expect(events.filter((event) => event === 'consul_check_unverified')).toHaveLength(warnings);
+test.for([undefined, true])(
+  'a check with TLSSkipVerify %s verifies certificates as in Consul',
+  async (TLSSkipVerify) => {
+    const { instance } = await register({ Check: { ...Check, TLSSkipVerify } });
+    expect(instance?.checks).toMatchObject([{ http: { tls_verify: !TLSSkipVerify } }]);
   },
 );
+
+test('a check of a node verifies certificates too', async () => {
+  await using api = await startWriteFixture();
+  expect(await api.put('agent/check/register', { Name: 'host', ...Check })).toBe('200');
+  const checks = [...api.env.node.registry.records()].flatMap(
+    ({ encoded }) => decodeInstance(encoded).checks,
+  );
+  expect(checks).toMatchObject([{ target: { tlsVerify: true } }]);
+});
