@@ -33,8 +33,6 @@ export interface ConsulSettings {
   readonly defaultCheck: 'off' | 'tcp';
   /** The deregistration timeout of checks that do not set one; 0 means never. */
   readonly reapAfterMs: number;
-  /** The sessions that may be created through the upstream. */
-  readonly upstreamSessions: 'all' | 'ttl';
   /** The origin of a Consul agent that serves the unsupported routes. */
   readonly upstream: string | undefined;
   /** Also forwards for clients with neither a certificate nor a token, under server-only TLS. */
@@ -190,13 +188,6 @@ export const consulFields = {
     'URL',
     'http:// or https://',
     'Consul agent to which requests for KV, sessions and other unsupported features are forwarded',
-  ),
-  consul_upstream_sessions: withHelp(
-    oneOf(['all', 'ttl']).prefault('all'),
-    'KIND',
-    'word',
-    'all, ttl',
-    'sessions to forward; ttl rejects those without a TTL, whose locks outlive a failed client',
   ),
   consul_upstream_anonymous: withHelp(
     flag().prefault(false),

@@ -352,7 +352,6 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
   agents: parsed.consul_agents,
   defaultCheck: parsed.consul_default_check,
   reapAfterMs: parsed.consul_reap_after,
-  upstreamSessions: parsed.consul_upstream_sessions,
   upstream: parsed.consul_upstream,
   upstreamAnonymous: parsed.consul_upstream_anonymous,
   advertisedHost: listenAddress(parsed.advertise_client ?? parsed.listen_client).host,

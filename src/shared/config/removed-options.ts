@@ -33,6 +33,12 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
   },
   {
     command: 'server',
+    flag: '--consul-upstream-sessions',
+    accepted: ['ttl'],
+    step: 'a session without a TTL is rejected, so set a TTL in each client that creates sessions',
+  },
+  {
+    command: 'server',
     flag: '--consul-when-outdated',
     accepted: ['fail'],
     step: 'an outdated node returns 500, so use a load balancer over all nodes, or read with ?stale',

@@ -3,15 +3,12 @@
 import type { IncomingMessage } from 'node:http';
 import { parseGoDuration } from '../format/go-duration.ts';
 import { isRawMap, parseRawJson } from '../../../shared/input/raw-value.ts';
-import type { ConsulContext } from './route.ts';
-import { warnRateLimited } from './warnings.ts';
 
 const MAX_INSPECTED_BYTES = 64 * 1024;
-const UNBOUND =
-  "a forwarded session is bound to the upstream agent's health, so without a TTL its locks " +
-  'outlive a client that fails';
 
-export const SESSION_NEEDS_TTL = `TTL: is missing: ${UNBOUND}: use a value such as 15s`;
+export const SESSION_NEEDS_TTL =
+  "TTL: is missing: a forwarded session is bound to the upstream agent's health, so without a TTL " +
+  'its locks outlive a client that fails: use a value such as 15s';
 
 function hasTtl(body: Buffer): boolean {
   try {
@@ -26,7 +23,6 @@ function hasTtl(body: Buffer): boolean {
 
 /** Reads the request's body, or its start if it is very long, and leaves the rest in the stream. */
 export function inspectSession(
-  context: ConsulContext,
   request: IncomingMessage,
   done: (start: Buffer, isAllowed: boolean) => void,
 ): void {
@@ -35,11 +31,7 @@ export function inspectSession(
   const finish = (): void => {
     request.pause().off('data', collect).off('end', finish);
     const start = Buffer.concat(chunks);
-    if (hasTtl(start)) return done(start, true);
-    if (context.settings.upstreamSessions === 'ttl') return done(start, false);
-    const fields = { event: 'consul_session_without_ttl', from: request.socket.remoteAddress };
-    warnRateLimited(context, fields, `${UNBOUND}; --consul-upstream-sessions ttl rejects it`);
-    done(start, true);
+    done(start, hasTtl(start));
   };
   const collect = (chunk: Buffer): void => {
     chunks.push(chunk);

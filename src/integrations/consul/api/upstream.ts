@@ -70,7 +70,7 @@ export function upstreamForwarder(
       );
     }
     if (path !== '/v1/session/create') return forward(request, response);
-    inspectSession(context, request, (start, isAllowed) => {
+    inspectSession(request, (start, isAllowed) => {
       if (response.destroyed) return;
       if (isAllowed) return forward(request, response, start);
       response.writeHead(400, ERROR_HEADERS).end(SESSION_NEEDS_TTL);

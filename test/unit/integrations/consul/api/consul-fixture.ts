@@ -19,7 +19,6 @@ export const consulSettings: ConsulSettings = {
   agents: 'per-address',
   defaultCheck: 'off',
   reapAfterMs: 0,
-  upstreamSessions: 'all',
   upstream: undefined,
   upstreamAnonymous: false,
   advertisedHost: '127.0.0.1',

@@ -110,19 +110,14 @@ test.for([
   expect((await api.fetch(`/v1/${path}`)).status).toBe(status);
 });
 
-test('a session without a TTL and a prepared query are forwarded with a warning', async () => {
-  expect((await api.send('PUT', '/v1/session/create', {})).json).toMatchObject({ body: '{}' });
+test('a prepared query is forwarded with a warning', async () => {
   expect((await api.fetch('/v1/query/q/execute')).status).toBe(409);
-  expect(api.logged.map(({ event }) => event)).toEqual(
-    expect.arrayContaining(['consul_session_without_ttl', 'consul_query_forwarded']),
-  );
+  expect(api.logged.map(({ event }) => event)).toContain('consul_query_forwarded');
 });
 
-test('a setting rejects the sessions that would outlive their holders', async () => {
-  const upstream = `http://127.0.0.1:${(consul.address() as AddressInfo).port}`;
-  await using own = await startConsulFixture({ settings: { upstream, upstreamSessions: 'ttl' } });
+test('a session that would outlive its holder is rejected', async () => {
   const create = async (body: unknown) =>
-    (await own.send('PUT', '/v1/session/create', body)).status;
+    (await api.send('PUT', '/v1/session/create', body)).status;
   const bodies = [undefined, {}, { TTL: '0s' }, '{', { ttl: '15s' }];
   expect(await Promise.all(bodies.map(create))).toEqual([400, 400, 400, 400, 409]);
 });
@@ -141,7 +136,7 @@ test('without an upstream, a KV write of binary data gets 501', async () => {
 
 test('an unreachable upstream is reported, and discovery is still served locally', async () => {
   await once(consul.close(), 'close');
-  const reply = await api.send('PUT', '/v1/session/create');
+  const reply = await api.send('PUT', '/v1/session/create', { TTL: '15s' });
   expect([reply.status, reply.text]).toEqual([500, expect.stringContaining('ECONNREFUSED')]);
   expect((await api.fetch('/v1/catalog/services')).status).toBe(200);
 });
