@@ -35,8 +35,6 @@ export interface ConsulSettings {
   readonly reapAfterMs: number;
   /** The origin of a Consul agent that serves the unsupported routes. */
   readonly upstream: string | undefined;
-  /** Also forwards for clients with neither a certificate nor a token, under server-only TLS. */
-  readonly upstreamAnonymous: boolean;
   /** This node's advertised host. It is the agent address of clients that connect over loopback. */
   readonly advertisedHost: string;
 }
@@ -188,13 +186,5 @@ export const consulFields = {
     'URL',
     'http:// or https://',
     'Consul agent to which requests for KV, sessions and other unsupported features are forwarded',
-  ),
-  consul_upstream_anonymous: withHelp(
-    flag().prefault(false),
-    'BOOL',
-    'flag',
-    'true, false',
-    'with --tls-client-auth token, also forward the requests of clients that have neither a ' +
-      'certificate nor a Rollcall token',
   ),
 };

@@ -353,7 +353,6 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
   defaultCheck: parsed.consul_default_check,
   reapAfterMs: parsed.consul_reap_after,
   upstream: parsed.consul_upstream,
-  upstreamAnonymous: parsed.consul_upstream_anonymous,
   advertisedHost: listenAddress(parsed.advertise_client ?? parsed.listen_client).host,
 });
 

@@ -39,6 +39,12 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
   },
   {
     command: 'server',
+    flag: '--consul-upstream-anonymous',
+    accepted: ['false'],
+    step: 'with access control, only known clients reach the upstream, so import their tokens with rollcall token create --adopt',
+  },
+  {
+    command: 'server',
     flag: '--consul-when-outdated',
     accepted: ['fail'],
     step: 'an outdated node returns 500, so use a load balancer over all nodes, or read with ?stale',

@@ -44,10 +44,7 @@ export const consulRoutes = (
 
 export async function createConsulServer(options: ConsulListenerOptions): Promise<Listener> {
   const streams = new OpenStreams();
-  const { upstream, upstreamAnonymous } = options.settings;
-  // With mTLS, the handshake has already authenticated the client.
-  const protectsUpstream =
-    upstream !== undefined && !upstreamAnonymous && options.requiresTokens !== undefined;
+  const { upstream } = options.settings;
   const queries = new BlockingQueries(options);
   streams.add(() => queries.close());
   const route = await createRouting({
@@ -68,7 +65,7 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
     rootRoutes: [],
     prefersFallback: (request) =>
       upstream !== undefined && isForOtherDatacenter(request, options.settings.datacenter),
-    protectsFallback: ({ socket }) => protectsUpstream && !hasCertificate(socket),
+    protectsFallback: ({ socket }) => upstream !== undefined && !hasCertificate(socket),
     fallback: unsupportedHandler(
       upstream === undefined ? undefined : upstreamForwarder(options, upstream, streams),
     ),

@@ -20,7 +20,6 @@ export const consulSettings: ConsulSettings = {
   defaultCheck: 'off',
   reapAfterMs: 0,
   upstream: undefined,
-  upstreamAnonymous: false,
   advertisedHost: '127.0.0.1',
 };
 

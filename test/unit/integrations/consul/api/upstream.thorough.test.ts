@@ -4,11 +4,10 @@ import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createConsulServer } from '../../../../../src/integrations/consul/api/server.ts';
 import { clientFor } from '../../../../support/client-for.ts';
 import { until } from '../../../../support/poll.ts';
-import { type HttpFixture, startHttpFixture } from '../../../api/http/http-fixture.ts';
-import { consulSettings, startConsulFixture } from './consul-fixture.ts';
+import type { HttpFixture } from '../../../api/http/http-fixture.ts';
+import { startConsulFixture } from './consul-fixture.ts';
 
 const held: ServerResponse[] = [];
 const consul = createServer((request, response) => {
@@ -79,25 +78,20 @@ test.for([
   expect((await api.fetch(`/v1/kv/a?status=${encodeURIComponent(head)}`)).status).toBe(500);
 });
 
-test.for([
-  [false, 403],
-  [true, 409],
-] as const)(
-  'where tokens are required and upstreamAnonymous is %s, a request without one gets %i',
-  async ([upstreamAnonymous, status]) => {
-    const upstream = `http://127.0.0.1:${(consul.address() as AddressInfo).port}`;
-    const settings = { ...consulSettings, upstream, upstreamAnonymous };
-    await using own = await startHttpFixture({}, (options) =>
-      createConsulServer({ ...options, settings, requiresTokens: () => true }),
-    );
-    using client = clientFor([own.env.address], {});
-    const { token } = await client.access.bootstrap({ request_id: 'first' });
-    expect((await own.send('PUT', '/v1/kv/a', 'x')).status).toBe(status);
-    expect((await own.send('PUT', `/v1/kv/a?token=${token}`, 'x')).json).toMatchObject({
-      body: 'x',
-    });
-  },
-);
+test('with access control, only the requests of known clients are forwarded', async () => {
+  const upstream = `http://127.0.0.1:${(consul.address() as AddressInfo).port}`;
+  await using own = await startConsulFixture({ settings: { upstream } });
+  using client = clientFor([own.env.address], {});
+  const { token } = await client.access.bootstrap({ request_id: 'first' });
+  const statuses = async (query: string) => [
+    (await own.fetch(`/v1/kv/a?${query}`)).status,
+    (await own.send('PUT', `/v1/kv/a?${query}`, 'x')).status,
+    (await own.fetch(`/v1/health/service/a?dc=dc2&${query}`)).status,
+  ];
+  expect(await statuses('')).toEqual([403, 403, 403]);
+  expect(await statuses('token=unknown')).toEqual([403, 403, 403]);
+  expect(await statuses(`token=${token}`)).toEqual([409, 409, 409]);
+});
 
 test.for([
   ['health/service/a?dc=dc2', 409],
@@ -115,9 +109,9 @@ test('a prepared query is forwarded with a warning', async () => {
   expect(api.logged.map(({ event }) => event)).toContain('consul_query_forwarded');
 });
 
+const create = async (body: unknown) => (await api.send('PUT', '/v1/session/create', body)).status;
+
 test('a session that would outlive its holder is rejected', async () => {
-  const create = async (body: unknown) =>
-    (await api.send('PUT', '/v1/session/create', body)).status;
   const bodies = [undefined, {}, { TTL: '0s' }, '{', { ttl: '15s' }];
   expect(await Promise.all(bodies.map(create))).toEqual([400, 400, 400, 400, 409]);
 });
