@@ -27,8 +27,6 @@ export interface CallContext {
   readonly dnsZone?: string | undefined;
   readonly secrets: Secrets;
   readonly registrationGuard: RegistrationGuard;
-  /** The listeners' warnings about their clients, for Status. */
-  readonly warnings?: () => readonly string[];
   /** Collects the settings and metrics of the server process, if the node runs in one. */
   readonly diagnostics?: (caller: Caller) => Promise<MessageOf<'DiagnosticsResponse'>>;
   /** Resolves with the expiry that the peer port then serves. Undefined without TLS. */

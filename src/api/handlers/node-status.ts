@@ -54,7 +54,7 @@ export function statusFor(context: StatusContext, caller: Caller, withUuid = fal
     diskFreeBytes: others.diskFreeBytes ?? 0,
     role: learner ? 'learner' : role === 'preCandidate' ? 'candidate' : role,
     members: members.map(memberMessage),
-    warnings: (readsAll && context.warnings?.()) || [],
+    warnings: [],
     withheld: [],
   };
   if (readsAll) return status;

@@ -1,6 +1,5 @@
 // The table of a node's listeners. A new listener needs its folder in integrations/, a
 // `listen_NAME` setting and one row here.
-import type { KvReads } from '../../integrations/consul/api/kv-reads.ts';
 import type { DnsCounters } from '../../integrations/dns/counters.ts';
 import { createGrpcServer, loadGrpcStack } from '../../api/grpc/server.ts';
 import type { HandlerContext } from '../../api/http/call.ts';
@@ -18,7 +17,6 @@ export interface ListenerContext extends HandlerContext, Omit<ListenerOptions, '
   readonly dnsConnections: number;
   readonly dnsCounters: DnsCounters;
   readonly xdsCounters: XdsCounters;
-  readonly kvReads: KvReads;
 }
 
 export interface ListenerRow {

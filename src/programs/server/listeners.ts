@@ -3,7 +3,6 @@ import { createThrottledLog } from '../../shared/telemetry/throttled-log.ts';
 import { RequestMetrics } from '../../api/listener/request-metrics.ts';
 import { randomBytes } from 'node:crypto';
 import { sharedNamesGuard } from '../../integrations/consul/api/shared-names.ts';
-import { KvReads } from '../../integrations/consul/api/kv-reads.ts';
 import { DnsCounters, dnsMetrics } from '../../integrations/dns/counters.ts';
 import { UnreadResponses } from '../../api/listener/unread-responses.ts';
 import { XdsCounters, xdsMetrics } from '../../integrations/xds/counters.ts';
@@ -120,7 +119,6 @@ async function listenerContext(
   const { connections, shortage } = fileBudget(config.limits.connections, openFiles, forDns);
   if (shortage !== undefined) log.warn(shortage.fields, shortage.message);
   const [dnsCounters, xdsCounters] = [new DnsCounters(), new XdsCounters()];
-  const kvReads = new KvReads(systemClock);
   return {
     node,
     clock: systemClock,
@@ -142,8 +140,6 @@ async function listenerContext(
     dnsConnections: forDns,
     dnsCounters,
     xdsCounters,
-    kvReads,
-    warnings: () => kvReads.warnings(),
     integrationMetrics: [dnsMetrics(config.listenDns && dnsCounters), xdsMetrics(xdsCounters)],
   };
 }

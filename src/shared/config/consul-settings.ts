@@ -131,11 +131,12 @@ export const consulFields = {
     'Consul version that agent/self reports, for clients that require a minimum version',
   ),
   consul_kv_reads: withHelp(
-    oneOf(['empty', 'fail']).prefault('empty'),
+    oneOf(['fail', 'empty']).prefault('fail'),
     'MODE',
     'word',
-    'empty, fail',
-    'result of Consul KV reads without --consul-upstream: empty (404) or fail (501)',
+    'fail, empty',
+    'result of Consul KV reads without --consul-upstream: fail (501), or empty (404) if no client ' +
+      'needs a key',
   ),
   consul_namespace_header: withHelp(
     oneOf(['use', 'ignore']).prefault('use'),

@@ -54,7 +54,7 @@ async function twoTokens({ env }: HttpFixture): Promise<readonly [string, string
 
 test('watches are reclaimed from anonymous clients, then from the largest grant', async () => {
   await using http = await startHttpFixture({ limits: { maxWatches: 4 } });
-  await using consul = await startConsulFixture({ env: http.env });
+  await using consul = await startConsulFixture({ env: http.env, settings: { kvReads: 'empty' } });
   const [shop, bank] = await twoTokens(http);
   const anonymous = times(4, () => send(consul, get(BLOCKING)));
   await blocked(http, 4);
@@ -110,7 +110,7 @@ test('one grant can use all xDS targets, until another needs some', async () => 
 
 test.for([5, 10_000])('a disconnect frees %i pipelined watches and queries', async (count) => {
   await using http = await startHttpFixture();
-  await using consul = await startConsulFixture({ env: http.env });
+  await using consul = await startConsulFixture({ env: http.env, settings: { kvReads: 'empty' } });
   for (const [api, path] of [
     [http, WATCH],
     [consul, BLOCKING],

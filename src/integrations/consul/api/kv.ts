@@ -1,10 +1,10 @@
-// Consul's KV store, which is always empty. Reads succeed, because clients that keep optional
-// configuration there would otherwise fail to start or retry in a tight loop.
+// Consul's KV store, which Rollcall does not have. Reads fail unless --consul-kv-reads is `empty`,
+// because a client that finds no key uses its default settings.
 import { redactSecrets } from '../../../shared/model/redact-secrets.ts';
 import { shown } from '../format/json-fields.ts';
 import type { BlockingQueries } from './blocking-queries.ts';
+import { consulError } from './errors.ts';
 import { textBody } from './json-body.ts';
-import { KV_REMEDY } from './kv-reads.ts';
 import type { ConsulContext, ConsulRoute } from './route.ts';
 import { notImplemented } from './unsupported.ts';
 import { warnRateLimited } from './warnings.ts';
@@ -13,6 +13,10 @@ import { warnRateLimited } from './warnings.ts';
 const VALUE_BYTES = 512 * 1024;
 const NO_BODY = textBody('');
 const NO_KEYS = textBody('[]');
+
+const NO_STORE =
+  'Rollcall has no KV store: start the node with --consul-upstream to forward reads to Consul, or ' +
+  'with --consul-kv-reads empty if no client needs a key';
 
 const write = (): Promise<never> => Promise.reject(notImplemented('writes to /v1/kv'));
 
@@ -23,11 +27,10 @@ export function kvRoutes(context: ConsulContext, queries: BlockingQueries): read
     warnRateLimited(
       context,
       { event: 'consul_kv_read', from, key },
-      `${from} read "${key}" from Consul's KV store. ${KV_REMEDY}, or --consul-kv-reads fail`,
+      `${from} read "${key}" from Consul's KV store, which Rollcall does not have: set --consul-upstream if the client needs that key`,
       `${from} ${key}`,
     );
-    if (context.settings.kvReads === 'fail') throw notImplemented('reads of /v1/kv');
-    context.kvReads?.add(from, key);
+    if (context.settings.kvReads === 'fail') throw consulError(501, NO_STORE);
     const listsRoot = call.id === '' && call.query.has('keys');
     return queries.serveConstant(call, listsRoot ? 200 : 404, listsRoot ? NO_KEYS : NO_BODY);
   };

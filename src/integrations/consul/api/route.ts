@@ -18,13 +18,11 @@ import type { Priority } from '../../../api/listener/request-queue.ts';
 import { parseNamespace } from '../../../shared/model/values/text.ts';
 import { agentAddressReader } from './client.ts';
 import { badRequest, consulError } from './errors.ts';
-import type { KvReads } from './kv-reads.ts';
 import { Query, type RawQuery } from './query.ts';
 
 /** The dependencies of the routes; one per listener. */
 export interface ConsulContext extends HandlerContext {
   readonly settings: ConsulSettings;
-  readonly kvReads?: KvReads;
 }
 
 export interface ConsulCall {

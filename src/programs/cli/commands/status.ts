@@ -115,7 +115,7 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
       context.warn(printable(problem.includes(endpoint) ? problem : `${endpoint}: ${problem}`));
     }
     for (const node of nodes) {
-      for (const problem of new Set([...node.problems, ...node.warnings]))
+      for (const problem of new Set(node.problems))
         context.warn(printable(`${node.node_id}: ${problem}`));
     }
     reportProtection(protection, nodes, context);

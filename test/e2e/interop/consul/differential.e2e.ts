@@ -75,7 +75,7 @@ aroundAll(async (runScenarios) => {
   await using consul = await startConsul({ binary: installConsul(), config });
   await using cluster = await ProcessCluster.start({
     nodes: 1,
-    flags: ['--listen-consul', `127.0.0.1:${port}`],
+    flags: ['--listen-consul', `127.0.0.1:${port}`, '--consul-kv-reads', 'empty'],
   });
   using client = clientFor(cluster.endpoints);
   const consulServer = {

@@ -1,6 +1,6 @@
 // consul-template renders a file from the catalog and keeps it up to date.
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
@@ -11,8 +11,7 @@ import type { Scenario } from '../scenario.ts';
 const VERSION = '0.41.1';
 const TEMPLATE = `services:{{ range services }} {{ .Name }}{{ end }}
 passing:{{ range service "web" }} {{ .Address }}:{{ .Port }}{{ end }}
-tagged:{{ range service "v2.web@dc1|any" }} {{ .ID }}={{ .Status }}{{ end }}
-limit: {{ keyOrDefault "web/limit" "10" }}`;
+tagged:{{ range service "v2.web@dc1|any" }} {{ .ID }}={{ .Status }}{{ end }}`;
 
 async function run(cluster: Cluster, binary: string): Promise<string> {
   const cwd = cluster.directory;
@@ -23,7 +22,7 @@ async function run(cluster: Cluster, binary: string): Promise<string> {
   const read = (): string => readFileSync(join(cwd, 'web.txt'), 'utf8');
   const rendered = (services: string, ports: readonly number[], tagged: string): Promise<void> => {
     const passing = ports.map((port) => ` 127.0.0.1:${port}`).join('');
-    const expected = `services: ${services}\npassing:${passing}\ntagged:${tagged}\nlimit: 10`;
+    const expected = `services: ${services}\npassing:${passing}\ntagged:${tagged}`;
     return eventually('the file', read, expected, program);
   };
 
@@ -45,6 +44,12 @@ async function run(cluster: Cluster, binary: string): Promise<string> {
   using failing = start('-template=other.tpl:other.txt', '-once', '-consul-retry=false');
   assert.notEqual(await failing.exited(), 0);
   assert.match(failing.output, /No path to datacenter/);
+
+  writeFileSync(join(cwd, 'key.tpl'), '{{ keyOrDefault "web/limit" "10" }}');
+  using reading = start('-template=key.tpl:key.txt', '-consul-retry-attempts=1');
+  assert.notEqual(await reading.exited(), 0);
+  assert.match(reading.output, /501.*has no KV store/);
+  assert.ok(!existsSync(join(cwd, 'key.txt')), 'the default value was rendered');
   return `consul-template ${VERSION}: follows registration, maintenance, TTL expiry and removal`;
 }
 

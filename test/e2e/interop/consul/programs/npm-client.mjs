@@ -82,7 +82,7 @@ await assert.rejects(service.register({ name: 'scripted', check: script }), hasS
 assert.deepEqual(await reader.health.service('scripted'), []);
 await assert.rejects(writer.kv.set('key', 'value'), hasStatus(501));
 await assert.rejects(writer.session.create(), hasStatus(501));
-assert.equal(await reader.kv.get('key'), undefined);
+await assert.rejects(reader.kv.get('key'), hasStatus(501));
 console.log('ok errors');
 
 await service.deregister('web 1');

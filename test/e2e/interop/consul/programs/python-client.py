@@ -105,7 +105,7 @@ assert not check.ttl_pass("service:unknown")
 raises("400", lambda: service.register("bad", address="0.0.0.0"))
 raises("No path to datacenter", lambda: reader.health.service("web", dc="elsewhere"))
 raises("501", lambda: writer.kv.put("key", "value"))
-assert reader.kv.get("key")[1] is None
+raises("501", lambda: reader.kv.get("key"))
 print("ok errors")
 
 assert service.deregister("web-1") and service.deregister("web-2")

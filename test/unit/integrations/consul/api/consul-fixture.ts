@@ -12,7 +12,7 @@ import {
 export const consulSettings: ConsulSettings = {
   datacenter: 'dc1',
   version: '1.22.0',
-  kvReads: 'empty',
+  kvReads: 'fail',
   namespaceHeader: 'use',
   emptyTaggedAddresses: 'consul',
   proxies: parseCidrs(['127.0.0.1']),

@@ -6,9 +6,7 @@ import { fromAgent } from './consul-fixture.ts';
 import { blocked, indexOf } from './read-fixture.ts';
 import { AGENT, startWriteFixture } from './write-fixture.ts';
 
-const api = disposeAfterAll(
-  await startWriteFixture({ settings: { version: '1.20.1', kvReads: 'fail' } }),
-);
+const api = disposeAfterAll(await startWriteFixture({ settings: { version: '1.20.1' } }));
 const get = (path: string) => api.fetch(`/v1/${path}`, { headers: fromAgent(AGENT) });
 await api.register({ Name: 'web', Check: { TTL: '1h' } });
 

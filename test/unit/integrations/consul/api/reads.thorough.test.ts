@@ -2,6 +2,7 @@
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { loadConfig } from '../../../../../src/shared/config/load-config.ts';
 import { newestLevel } from '../../../api/grpc/server-fixture.ts';
 import type { HttpFixture } from '../../../api/http/http-fixture.ts';
 import { fromAgent, startConsulFixture } from './consul-fixture.ts';
@@ -129,16 +130,25 @@ test('Upgrade: h2c is ignored', async () => {
   expect(body).toBe('["dc1"]');
 });
 
-test('a KV read finds nothing, waits, and is logged once per key; a KV write gets 501', async () => {
-  const first = await api.fetch('/v1/kv/config/app/?recurse');
+test('by default, a KV read fails and names both remedies', async () => {
+  const flags = new Map([['node-id', 'n1']]);
+  const { config } = loadConfig({ flags, environment: {}, readFile: () => '' });
+  await using kv = await startConsulFixture({ settings: config.consul });
+  const reply = await kv.fetch('/v1/kv/config/app?recurse');
+  expect(`${reply.status} ${reply.text}`).toMatch(/^501 .*--consul-upstream .*--consul-kv-reads empty/);
+});
+
+test('an empty KV read waits, and is logged once per key; a KV write gets 501', async () => {
+  await using kv = await startConsulFixture({ settings: { kvReads: 'empty' } });
+  const first = await kv.fetch('/v1/kv/config/app/?recurse');
   expect([first.status, first.text, indexOf(first)]).toEqual([404, '', 1]);
   const startMs = performance.now();
-  expect((await api.fetch('/v1/kv/a?index=1&wait=50ms')).status).toBe(404);
+  expect((await kv.fetch('/v1/kv/a?index=1&wait=50ms')).status).toBe(404);
   expect(performance.now() - startMs).toBeGreaterThan(45);
-  for (let key = 0; key < 70; key++) await api.fetch(`/v1/kv/${key || 'a'}`);
-  const keys = api.logged.flatMap(({ event, key }) => (event === 'consul_kv_read' ? key : []));
+  for (let key = 0; key < 70; key++) await kv.fetch(`/v1/kv/${key || 'a'}`);
+  const keys = kv.logged.flatMap(({ event, key }) => (event === 'consul_kv_read' ? key : []));
   expect([keys.slice(0, 3), keys.length]).toEqual([['config/app/', 'a', '1'], 64]);
-  expect((await api.send('PUT', '/v1/kv/lock?acquire=1', 'x')).status).toBe(501);
+  expect((await kv.send('PUT', '/v1/kv/lock?acquire=1', 'x')).status).toBe(501);
 });
 
 test('a list of several chunks arrives complete', async () => {

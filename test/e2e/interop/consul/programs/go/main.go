@@ -169,7 +169,8 @@ func provokeErrors() {
 	failsWith(400, err)
 	held, err := value(writer.LockKey("leader")).Lock(nil)
 	equal(held == nil && strings.Contains(err.Error(), "501"), true)
-	equal(result(reader.KV().Get("key", nil)) == nil, true)
+	_, _, readErr := reader.KV().Get("key", nil)
+	failsWith(501, readErr)
 	fmt.Println("ok errors")
 }
 
