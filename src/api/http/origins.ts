@@ -13,12 +13,18 @@ export interface OriginRules {
   readonly allowed: readonly string[];
   /** The members' HTTP addresses, as host:port. */
   readonly members: () => readonly string[];
+  /** All addresses that the members advertise, as host:port. */
+  readonly memberAddresses: () => readonly string[];
 }
 
 /** The rules for a node with these configured origins. */
 export const originRules = (node: RegistryNode, allowed: readonly string[]): OriginRules => ({
   allowed,
   members: () => node.status().members.flatMap(({ httpAddress }) => httpAddress ?? []),
+  memberAddresses: () =>
+    node
+      .status()
+      .members.flatMap((one) => [one.httpAddress ?? [], one.clientAddress, one.peerAddress].flat()),
 });
 
 /** CORS response headers for an allowed origin. */

@@ -12,7 +12,7 @@ import { authenticate, type HttpApiOptions, sendError, type Route, serve } from 
 import type { ApiName } from '../listener/request-metrics.ts';
 import { RequestQueue } from '../listener/request-queue.ts';
 import { RequestTimer } from './request-timer.ts';
-import { hostError, type HostRules } from './hosts.ts';
+import { hostError } from './hosts.ts';
 import { checkOrigin, CROSS_ORIGIN_HEADERS, type OriginRules } from './origins.ts';
 import { HttpError } from './status.ts';
 
@@ -26,8 +26,8 @@ export interface RoutingOptions extends HttpApiOptions {
   /** The label of its requests in the metrics. Default: they are not counted. */
   readonly api?: ApiName;
   readonly origins: OriginRules;
-  /** The Host allow-list. Default: every host is served. */
-  readonly hosts?: HostRules | undefined;
+  /** Further names that browsers may send as Host. */
+  readonly hosts?: readonly string[] | undefined;
   /** Each route is mounted under every prefix. `bareLists` is passed on to its handler. */
   readonly prefixes: readonly { readonly path: string; readonly bareLists: boolean }[];
   /**
@@ -70,7 +70,7 @@ function noSchemas(): never {
 }
 
 export async function createRouting(options: RoutingOptions): Promise<RequestListener> {
-  const { origins, hosts, ignoreContentType, errorResponse, fallback } = options;
+  const { origins, hosts = [], ignoreContentType, errorResponse, fallback } = options;
   const admission = createAdmission(options);
   const { queue, reject } = admission;
   const serveFallback = fallback && fallbackHandler(options, fallback, admission);
@@ -118,7 +118,7 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
   await app.ready();
   return (request, response) => {
     timer.start(response);
-    const error = hosts && hostError(request.headers, hosts, origins);
+    const error = hostError(request, hosts, origins);
     if (error === undefined) return app.routing(request, response);
     const { statusCode, headers, body } = errorResponse(error, request);
     queue.admit(request.socket, () =>

@@ -6,7 +6,6 @@ import { type HandlerContext, headerOf } from './call.ts';
 import { consoleRoutes } from './console-page.ts';
 import { healthRoutes } from './health-service.ts';
 import { heartbeatRoutes } from './heartbeat-service.ts';
-import type { HostRules } from './hosts.ts';
 import { hourStatsRoute } from './hour-stats.ts';
 import { listRoutes } from './list-service.ts';
 import { openApiRoute } from './openapi.ts';
@@ -22,7 +21,7 @@ export interface HttpListenerOptions extends HandlerContext, ListenerOptions {
   /** Allowed CORS origins, in addition to those of the members. */
   readonly origins: readonly string[];
   /** The Host allow-list. Default: every host is served. */
-  readonly hosts?: HostRules | undefined;
+  readonly hosts?: readonly string[] | undefined;
 }
 
 export async function createHttpServer(options: HttpListenerOptions): Promise<Listener> {

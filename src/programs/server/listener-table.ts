@@ -78,7 +78,7 @@ export const LISTENERS = {
           log: componentLogger(context.log, 'http'),
           dnsZone: config.listenDns && config.dnsZone,
           origins: config.httpOrigins,
-          hosts: { check: config.httpHostCheck, allowed: config.httpHosts },
+          hosts: config.httpHosts,
         });
     },
   },
@@ -92,7 +92,7 @@ export const LISTENERS = {
           log: componentLogger(context.log, 'consul'),
           settings: config.consul,
           origins: config.httpOrigins,
-          hosts: { check: config.httpHostCheck, allowed: config.httpHosts },
+          hosts: config.httpHosts,
         });
     },
   },

@@ -50,7 +50,6 @@ export interface NodeConfig {
   readonly httpOrigins: readonly string[];
   /** The Host allow-list of the HTTP API, and which requests it applies to. */
   readonly httpHosts: readonly string[];
-  readonly httpHostCheck: NonNullable<ParsedConfig['http_host_check']>;
   /** Sorted by node id; undefined if not set. */
   readonly initialMembers: readonly InitialMember[] | undefined;
   /** Client addresses of the cluster to join if the data directory is empty. */
@@ -304,7 +303,6 @@ function buildConfig(
     listenProbes: parsed.listen_probes === OFF ? undefined : listenAddress(parsed.listen_probes),
     httpOrigins: parsed.http_origins,
     httpHosts: parsed.http_hosts,
-    httpHostCheck: parsed.http_host_check ?? (parsed.http_hosts.length > 0 ? 'all' : 'off'),
     initialMembers: parsed.initial_members,
     join: parsed.join,
     tls: tlsPathsOf(parsed, settings, nameOf, home),

@@ -55,6 +55,12 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
     accepted: ['fail'],
     step: 'an outdated node returns SERVFAIL, so list all nodes in each resolver',
   },
+  {
+    command: 'server',
+    flag: '--http-host-check',
+    accepted: ['browsers'],
+    step: 'the Host header of browsers, and only theirs, is checked, so list the names that they use in --http-hosts',
+  },
 ];
 
 export const removedOptionsOf = (command: RemovedOption['command']): readonly RemovedOption[] =>

@@ -141,16 +141,9 @@ export const configSchema = z.strictObject({
     'HOSTS',
     'host names',
     `at most ${MAX_HOSTS}`,
-    'allow-list for the Host header (against DNS rebinding), such as ' +
+    'names under which browsers may reach this node without TLS (against DNS rebinding), such as ' +
       'registry.example.com,*.internal; IP addresses, localhost, member hosts and the hosts in ' +
       '--http-origins are always allowed',
-  ),
-  http_host_check: withHelp(
-    oneOf(['off', 'browsers', 'all']).optional(),
-    'MODE',
-    'word',
-    'off, browsers, all',
-    'which HTTP requests must have an allowed Host header; defaults to all with --http-hosts, otherwise off',
   ),
   initial_members: withHelp(
     initialMembers().optional(),

@@ -107,10 +107,13 @@ securityContext:
 {{- define "rollcall.config" -}}
 {{- $config := deepCopy .Values.config -}}
 {{- /* YAML reads an unquoted on or off as a boolean. */ -}}
-{{- range $key := list "expiry_brake" "http_host_check" -}}
-{{- if kindIs "bool" (get $config $key) -}}
-{{- $_ := set $config $key (ternary "on" "off" (get $config $key)) -}}
+{{- if kindIs "bool" $config.expiry_brake -}}
+{{- $_ := set $config "expiry_brake" (ternary "on" "off" $config.expiry_brake) -}}
 {{- end -}}
+{{- /* Lets browsers use the console under the name of the client Service. */ -}}
+{{- if not .Values.tls.secret -}}
+{{- $own := printf "http://%s:7402" (include "rollcall.host" .) -}}
+{{- $_ := set $config "http_origins" (list (join "," $config.http_origins) $own | compact | join ",") -}}
 {{- end -}}
 {{ toJson $config }}
 {{- end -}}

@@ -29,14 +29,8 @@ const PER_NODE_VARIABLES = new Set([
 ]);
 
 /** The environment for the nodes, without inherited variables that hold per-node settings. */
-export const nodeVariables = (environment: CliContext['environment']): NodeJS.ProcessEnv => ({
-  ...Object.fromEntries(
-    Object.entries(environment).filter(([name]) => !PER_NODE_VARIABLES.has(name)),
-  ),
-  // Guards against DNS rebinding: a development cluster shares its host with a browser and has no
-  // access control.
-  ROLLCALL_HTTP_HOST_CHECK: environment['ROLLCALL_HTTP_HOST_CHECK'] || 'browsers',
-});
+export const nodeVariables = (environment: CliContext['environment']): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(environment).filter(([name]) => !PER_NODE_VARIABLES.has(name)));
 
 /**
  * Throws ConfigError for settings that every node would reject, and warns about unknown variables.

@@ -16,7 +16,6 @@ config:
   autopilot_dead_ms: 10m
   tls_client_auth: token
   expiry_brake: off
-  http_host_check: off
   limits: { connections: 1000000 }
 tls: { secret: nodes, mode: optional, perPod: true }
 tokens: { adminSecret: admin }

@@ -74,7 +74,9 @@ export async function rejectInvalidValues(cluster: KubernetesCluster): Promise<s
   ];
   assert.match(older, /initialDelaySeconds: 5/);
   assert.doesNotMatch(newer, /initialDelaySeconds/);
-  assert.match(newer, /expiry_brake\\":\\"off.*http_host_check\\":\\"off/);
+  assert.match(newer, /expiry_brake\\":\\"off/);
+  const origins = await render(IMAGE, '--set=config.http_origins={https://a.example}');
+  assert.match(origins, /https:\/\/a.example,http:\/\/rollcall\.[\w-]+\.svc.cluster.local:7402/);
   const schema = JSON.parse(readFileSync(join(CHART, 'values.schema.json'), 'utf8'));
   const settings = new Set(fields.map(({ key }) => key.split('.')[0]));
   for (const name of schema.properties.config.propertyNames.enum as readonly string[]) {

@@ -6,7 +6,10 @@ import { pollUntil } from '../../../support/poll.ts';
 import { readEvents } from './event-reader.ts';
 import { startHttpFixture } from './http-fixture.ts';
 
-const http = disposeAfterAll(await startHttpFixture({ origins: ['https://dash.example'] }));
+// The Origin check must hold even for a name that passes the Host check.
+const http = disposeAfterAll(
+  await startHttpFixture({ origins: ['https://dash.example'], hosts: ['evil.example'] }),
+);
 
 const plain = { service_name: 'payment', instance_id: 'g1', host: '10.0.0.1', port: 8080 };
 

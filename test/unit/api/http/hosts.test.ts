@@ -1,29 +1,35 @@
 // The Host allow-list.
 import { get } from 'node:http';
 import { expect, test } from 'vitest';
-import { nodeVariables } from '../../../../src/programs/cli/dev/shared-settings.ts';
 import { loadConfig } from '../../../../src/shared/config/load-config.ts';
 import { statusCodeOf } from '../../../support/http-response.ts';
+import { startConsulFixture } from '../../integrations/consul/api/consul-fixture.ts';
 import { startHttpFixture } from './http-fixture.ts';
 
 async function start(environment: NodeJS.ProcessEnv) {
   const flags = new Map([['node-id', 'n1']]);
   const { config } = loadConfig({ flags, environment, readFile: () => '' });
-  const hosts = { check: config.httpHostCheck, allowed: config.httpHosts };
-  return startHttpFixture({ hosts, origins: ['https://dash.example'] });
+  return startHttpFixture({ hosts: config.httpHosts, origins: ['https://dash.example'] });
 }
 
-const statusOf = (port: number, host: string, headers = {}): Promise<number | undefined> => {
+const BROWSER = { 'user-agent': 'Mozilla/5.0' };
+
+const statusOf = (
+  port: number,
+  host: string,
+  headers: object = BROWSER,
+): Promise<number | undefined> => {
   const options = { port, path: '/v1/services', headers: { host, ...headers }, agent: false };
   return statusCodeOf(get({ host: '127.0.0.1', ...options }));
 };
 
-test('without the setting, every host is served', async () => {
-  await using http = await start({});
-  expect(await statusOf(http.port, 'evil.example', { referer: 'http://evil.example' })).toBe(200);
+test('the Consul port rejects a browser with a foreign Host too', async () => {
+  await using consul = await startConsulFixture();
+  expect(await statusOf(consul.port, 'evil.example')).toBe(403);
+  expect(await statusOf(consul.port, 'evil.example', {})).toBe(404);
 });
 
-test('with --http-hosts, only listed hosts, members, origins and addresses are served', async () => {
+test('a browser can use only listed hosts, members, origins and addresses', async () => {
   await using http = await start({ ROLLCALL_HTTP_HOSTS: 'Registry.example:7402, *.internal' });
   const expected = {
     'REGISTRY.example.:80': 200,
@@ -41,11 +47,12 @@ test('with --http-hosts, only listed hosts, members, origins and addresses are s
   };
   for (const [host, status] of Object.entries(expected)) {
     expect([host, await statusOf(http.port, host)]).toEqual([host, status]);
+    expect([host, await statusOf(http.port, host, {})]).toEqual([host, 200]);
   }
 });
 
-test('the nodes of rollcall dev check the requests of browsers only', async () => {
-  await using http = await start(nodeVariables({}));
+test('by default, the requests of browsers are checked, and no others', async () => {
+  await using http = await start({});
   const expected = [
     [{ 'user-agent': 'curl/8' }, 200],
     [{ 'user-agent': 'node', 'accept-language': '*', 'sec-fetch-mode': 'cors' }, 200],

@@ -1,7 +1,6 @@
 // Test fixture: a real node with HTTP and gRPC servers, so that their responses can be compared.
 import { dnsMetrics } from '../../../../src/integrations/dns/counters.ts';
 import { XdsCounters, xdsMetrics } from '../../../../src/integrations/xds/counters.ts';
-import type { HostRules } from '../../../../src/api/http/hosts.ts';
 import { createHttpServer, type HttpListenerOptions } from '../../../../src/api/http/server.ts';
 import type { Listener } from '../../../../src/api/listener/listener.ts';
 import { listenAtHost } from '../../../../src/core/transport/host-listener.ts';
@@ -11,7 +10,7 @@ import { type ServerFixture, startFixture, type FixtureOptions } from '../grpc/s
 
 export interface HttpFixtureOptions extends FixtureOptions {
   readonly origins?: readonly string[];
-  readonly hosts?: HostRules;
+  readonly hosts?: readonly string[];
   /** Adds the listener to this running node, which the caller stops. */
   readonly env?: ServerFixture;
 }

@@ -38,7 +38,7 @@ test('a router uses its own prefix, body parser, errors, token header and timeou
   const shared = { clock: systemClock, log: pino({ level: 'silent' }) };
   const onRequest = await createRouting({
     context: listenerContext(node, () => undefined),
-    origins: { allowed: [], members: () => [] },
+    origins: { allowed: [], members: () => [], memberAddresses: () => [] },
     prefixes: [{ path: '/v2', bareLists: false }],
     ignoreContentType: false,
     *parseBody(bytes) {

@@ -58,7 +58,6 @@ describe('a configuration', () => {
       consul: expect.objectContaining({ datacenter: 'dc1', agents: 'per-address' }),
       httpOrigins: [],
       httpHosts: [],
-      httpHostCheck: 'off',
       initialMembers: undefined,
       join: undefined,
       allowRemoteAdmin: false,
