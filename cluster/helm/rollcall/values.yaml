@@ -100,6 +100,11 @@ service:
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
 
+# Admits only the servers to the peer port, and any client to the other ports. Policies add up, so
+# disable it if a policy of your own restricts those.
+networkPolicy:
+  enabled: true
+
 # Of the servers, which need no permissions. The mirror has its own.
 serviceAccount:
   create: false

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parse } from 'yaml';
 import { fields } from '../../../../src/shared/config/fields.ts';
 import type { KubernetesCluster } from '../../../support/kubernetes.ts';
 import { pollUntil } from '../../../support/poll.ts';
@@ -58,6 +59,23 @@ const INVALID = [
   ['serviceMonitor.enabled=true,serviceMonitor.tlsSecret=x', 'needs tls.secret'],
 ] as const;
 
+interface IngressRule {
+  readonly from?: unknown;
+  readonly ports: readonly { readonly port: number; readonly endPort?: number }[];
+}
+
+function assertPeerPortIsClosed(policy: string): void {
+  const { spec } = parse(policy) as { spec: { podSelector: object; ingress: IngressRule[] } };
+  const sourcesOf = (wanted: number): readonly unknown[] =>
+    spec.ingress
+      .filter(({ ports }) =>
+        ports.some((one) => one.port <= wanted && wanted <= (one.endPort ?? one.port)),
+      )
+      .map(({ from }) => from ?? 'any');
+  assert.deepEqual(sourcesOf(7401), [[{ podSelector: spec.podSelector }]]);
+  for (const port of [7400, 7402, 7403, 7453]) assert.ok(sourcesOf(port).includes('any'));
+}
+
 export async function rejectInvalidValues(cluster: KubernetesCluster): Promise<string> {
   for (const [values, text] of INVALID) {
     const rendered = cluster.helm(['template', 'rollcall', CHART, IMAGE, `--set=${values}`]);
@@ -77,6 +95,7 @@ export async function rejectInvalidValues(cluster: KubernetesCluster): Promise<s
   assert.match(newer, /expiry_brake\\":\\"off/);
   const origins = await render(IMAGE, '--set=config.http_origins={https://a.example}');
   assert.match(origins, /https:\/\/a.example,http:\/\/rollcall\.[\w-]+\.svc.cluster.local:7402/);
+  assertPeerPortIsClosed(await render(IMAGE, '--show-only=templates/network-policy.yaml'));
   const schema = JSON.parse(readFileSync(join(CHART, 'values.schema.json'), 'utf8'));
   const settings = new Set(fields.map(({ key }) => key.split('.')[0]));
   for (const name of schema.properties.config.propertyNames.enum as readonly string[]) {
