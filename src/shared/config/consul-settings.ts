@@ -29,8 +29,6 @@ export interface ConsulSettings {
   readonly proxies: readonly AddressRange[];
   /** Whether each client address is an agent of its own, or all clients share one agent. */
   readonly agents: 'per-address' | 'one';
-  /** The check to add to an instance that is registered without one. */
-  readonly defaultCheck: 'off' | 'tcp';
   /** The deregistration timeout of checks that do not set one; 0 means never. */
   readonly reapAfterMs: number;
   /** The origin of a Consul agent that serves the unsupported routes. */
@@ -105,13 +103,6 @@ export const consulFields = {
     'per-address, one',
     'per-address: each client IP address is a Consul agent with its own service ids; one: all ' +
       'clients share one agent. Use the same value on all nodes',
-  ),
-  consul_default_check: withHelp(
-    oneOf(['off', 'tcp']).prefault('off'),
-    'KIND',
-    'word',
-    'off, tcp',
-    'health check to add to instances registered through the Consul-compatible API without one',
   ),
   consul_reap_after: withHelp(
     reapTimeout().prefault('never'),

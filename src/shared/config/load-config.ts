@@ -348,7 +348,6 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
   emptyTaggedAddresses: parsed.consul_empty_tagged_addresses,
   proxies: parsed.consul_proxies ?? [],
   agents: parsed.consul_agents,
-  defaultCheck: parsed.consul_default_check,
   reapAfterMs: parsed.consul_reap_after,
   upstream: parsed.consul_upstream,
   advertisedHost: listenAddress(parsed.advertise_client ?? parsed.listen_client).host,

@@ -45,6 +45,12 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
   },
   {
     command: 'server',
+    flag: '--consul-default-check',
+    accepted: ['tcp'],
+    step: 'a service without checks gets a TCP check, which fails only after it has connected once, so give a service that must not be probed a check of its own',
+  },
+  {
+    command: 'server',
     flag: '--consul-when-outdated',
     accepted: ['fail'],
     step: 'an outdated node returns 500, so use a load balancer over all nodes, or read with ?stale',

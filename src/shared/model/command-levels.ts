@@ -120,5 +120,10 @@ export const SPARED_EXPIRY_LEVEL = 22;
 /** The instances that a service examines before it searches count towards the work of the entry. */
 export const SEARCH_COST_LEVEL = 22;
 
+// 0.8.0
+
+/** The default check of a Consul service fails only after it has connected once. */
+export const DEFAULT_CHECK_LEVEL = 23;
+
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 22;
+export const NEWEST_LEVEL = 23;

@@ -2,6 +2,7 @@
 // place where thresholds are applied.
 import { isOutputDue } from '../../../shared/model/check-output.ts';
 import { expectsRestart, restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
+import { isDefaultTcpLabel } from '../../../shared/model/consul/names.ts';
 import { CONNECTION_REFUSED, type ProbeOutcome } from '../../ports/prober.ts';
 import {
   type CheckStatus,
@@ -63,6 +64,8 @@ export interface CheckTask {
   readonly jitterHash: number;
   /** The task's slot number in `CheckSchedule`. */
   readonly slot: number;
+  /** When this node began to track the check. */
+  readonly createdMs: number;
   /** When the check was last due; initially, when it was registered. */
   dueMs: number;
   inFlight: boolean;
@@ -104,6 +107,7 @@ export const newTask = (
   instance,
   check,
   ...schedule,
+  createdMs: schedule.dueMs,
   inFlight: false,
   successes: 0,
   failures: 0,
@@ -149,6 +153,16 @@ export function recordedResult({ instance, check }: CheckTask): RecordedResult |
 export const recordedStatus = (task: CheckTask): CheckStatus | undefined =>
   recordedResult(task)?.status;
 
+/**
+ * Whether this is the default check of a Consul service, and the log has no connection of it yet. Its
+ * failures mean nothing then: the service may use UDP, or be unreachable for the cluster.
+ */
+export function awaitsConnection(task: CheckTask): boolean {
+  if (!isDefaultTcpLabel(task.check.name)) return false;
+  const recorded = recordedResult(task);
+  return recorded?.status === 'healthy' && recorded.nodeId === '';
+}
+
 const probesPerInterval = (task: CheckTask): number =>
   task.dueMs < task.instance.awaitedUntilMs && (recordedStatus(task) ?? 'unhealthy') === 'unhealthy'
     ? AWAITED_PROBES
@@ -161,7 +175,7 @@ const probesPerInterval = (task: CheckTask): number =>
 export function stageOf(task: CheckTask): 'new' | 'passing' | 'changing' | 'failing' {
   const isDown = recordedStatus(task) === 'unhealthy' && task.successes === 0;
   if (isDown && isProbed(task) && !isAwaited(task)) return 'failing';
-  if (task.failures > 0) return 'changing';
+  if (task.failures > 0) return awaitsConnection(task) ? 'failing' : 'changing';
   return isProbed(task) ? 'passing' : 'new';
 }
 
@@ -225,6 +239,7 @@ export function nextStatus(task: CheckTask): CheckStatus | undefined {
   const { successesToHealthy, failuresToUnhealthy } = task.check;
   const recorded = recordedStatus(task);
   const passing = task.isWarning ? 'warning' : 'healthy';
+  if (awaitsConnection(task)) return task.successes > 0 ? passing : undefined;
   if (task.successes >= successesToHealthy && recorded !== passing) return passing;
   // More frequent probes must not shorten the time for which an instance is starting.
   const hasFailed = task.failures >= failuresToUnhealthy * probesPerInterval(task);
@@ -276,6 +291,8 @@ export function probeInterval(task: CheckTask): number {
   const fastMs = Math.min(intervalMs, FAST_INTERVAL_MS);
   const probes = probesPerInterval(task);
   if (probes > 1) return Math.ceil(fastMs / probes);
+  // A service that fails before its first connection would pass forever.
+  if (task.dueMs < task.createdMs + intervalMs && awaitsConnection(task)) return fastMs;
   const isSettled = isProbed(task) && !isAwaited(task) && nextStatus(task) === undefined;
   return isSettled && !isStarting(task) ? intervalMs : fastMs;
 }

@@ -5,6 +5,7 @@ import { CONNECTION_REFUSED, isConnectionFailure, type ProbeOutcome } from '../.
 import type { Environment } from '../runtime/environment.ts';
 import type { Assignment } from './assignment.ts';
 import {
+  awaitsConnection,
   type CheckedInstance,
   type CheckTask,
   type ConfirmedOutcome,
@@ -53,6 +54,7 @@ export class Confirmation {
 
   /** Probes from this node. If that fails, another member's passing probe counts instead. */
   async probe(task: CheckTask, assignment: Assignment): Promise<ConfirmedOutcome> {
+    if (awaitsConnection(task)) return this.#parts.probe(task);
     const known = this.#suspicions.get(task);
     // After a first failure the probes run in parallel, so that two timeouts do not add up.
     const early = known && this.#askOthers(task, assignment, known);

@@ -4,7 +4,7 @@
 // few other hosts, called witnesses, to find out.
 import type { Random } from '../../../shared/lib/random.ts';
 import { isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
-import { type CheckTask, hostOf, recordedStatus } from './check-task.ts';
+import { awaitsConnection, type CheckTask, hostOf, recordedStatus } from './check-task.ts';
 import type { CheckSchedule } from './schedule.ts';
 import type { Environment } from '../runtime/environment.ts';
 
@@ -120,7 +120,8 @@ export class Connectivity {
     for (const task of this.#schedule.scan(this.#random.next(), MAX_SCANNED)) {
       if (healthy.size === WITNESSES) break;
       const host = hostOf(task);
-      if (host !== except) (recordedStatus(task) === 'healthy' ? healthy : others).set(host, task);
+      if (host === except || awaitsConnection(task)) continue;
+      (recordedStatus(task) === 'healthy' ? healthy : others).set(host, task);
     }
     if (fallback === undefined || healthy.size >= MIN_WITNESSES) return [...healthy.values()];
     return [...new Map([...healthy, ...others]).values()].slice(0, WITNESSES);

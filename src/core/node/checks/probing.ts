@@ -2,6 +2,7 @@
 // results that differ from those recorded in the Raft log.
 import type { CheckStatus, CheckTarget } from '../../registry/index.ts';
 import {
+  awaitsConnection,
   type CheckTask,
   type ConfirmedOutcome,
   countResult,
@@ -201,7 +202,7 @@ export class ProbeRunner {
     if (outcome.result === 'unknown') return;
     const { kind } = task.check.target;
     this.#run[kind]++;
-    if (outcome.result === 'failed') this.#failed[kind]++;
+    if (outcome.result === 'failed' && !awaitsConnection(task)) this.#failed[kind]++;
     this.#parts.connectivity.observe(outcome, run.beganMs);
     // The instance may have been removed by now, or re-registered with other checks.
     if (this.#parts.schedule.has(task)) this.#evaluate(task, outcome, run);

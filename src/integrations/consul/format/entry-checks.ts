@@ -161,11 +161,14 @@ function registeredChecks(
       ? { ...result, status: 'healthy', output: LAST_RESORT + result.output }
       : result;
   };
-  // Some load balancers route while any check of the service passes.
+  // The checks that Rollcall adds are listed only while they fail: clients did not register them,
+  // and some load balancers route while any check of the service passes.
+  const isAdded = (name: string): boolean =>
+    name === LIVENESS_CHECK
+      ? instance.serviceName !== NODE_SERVICE
+      : checkDetails(identity.details, name).isDefault === true;
   const isListed = ({ name }: EntryCheck): boolean =>
-    name !== LIVENESS_CHECK ||
-    instance.serviceName === NODE_SERVICE ||
-    resultOf(name)?.status === 'unhealthy';
+    !isAdded(name) || resultOf(name)?.status === 'unhealthy';
   const checks = instance.checks
     .filter(isListed)
     .map((check) => registeredCheck(check, identity, resultOf(check.name) ?? assumed));

@@ -5,6 +5,7 @@ import { identityOf } from '../../../shared/model/consul/details.ts';
 import type { EntryResult } from './entry-types.ts';
 import {
   type CONSUL_SOURCE,
+  defaultTcpLabel,
   type MIRROR_SOURCE,
   NODE_MAINTENANCE_ID,
   SERVICE_MAINTENANCE_PREFIX,
@@ -90,17 +91,19 @@ export function replacementKeyOf(
   return identity && replacementKey(identity.id, instance);
 }
 
-const DEFAULT_CHECK_INTERVAL_MS = 10_000;
+const DEFAULT_CHECK = { intervalMs: 10_000, timeoutMs: 2000, failuresBeforeCritical: 2 };
 
 export interface CheckPolicy {
-  readonly defaultCheck: 'off' | 'tcp';
+  /** False while the cluster cannot run the check. */
+  readonly hasDefaultCheck: boolean;
   /** 0 means never. */
   readonly reapAfterMs: number;
 }
 
 /**
- * Applies `--consul-default-check`. The check starts passing, like an instance without checks, and
- * is present only while there is no other. Services from catalog/register are never probed.
+ * Adds the TCP check that replaces Consul's detection of failed hosts. It starts passing, and can
+ * fail only after it has connected once (see `awaitsConnection`). It is present only while there is
+ * no other check. Services from catalog/register are never probed.
  */
 export function withDefaultCheck(
   registration: Registration,
@@ -110,7 +113,7 @@ export function withDefaultCheck(
   const { id, body, details } = registration;
   const checks = registration.checks.filter((check) => check.details.isDefault !== true);
   const isEligible = checks.length === 0 && body.port > 0 && details.node === undefined;
-  if (policy.defaultCheck === 'off' || !isEligible) return { ...registration, checks };
+  if (!policy.hasDefaultCheck || !isEligible) return { ...registration, checks };
   const definition = {
     path: '',
     id: `_default_tcp:${id}`,
@@ -119,9 +122,10 @@ export function withDefaultCheck(
     serviceId: id,
     status: 'healthy',
     target: { kind: 'tcp', port: body.port },
-    intervalMs: DEFAULT_CHECK_INTERVAL_MS,
+    ...DEFAULT_CHECK,
     deregisterAfterMs: policy.reapAfterMs,
   } as const;
-  const check = registeredCheck(definition, registration, body.host, limits);
-  return { ...registration, checks: [{ ...check, details: { isDefault: true } }] };
+  const added = registeredCheck(definition, registration, body.host, limits);
+  const check = { ...added.check, name: defaultTcpLabel(body.host, body.port) };
+  return { ...registration, checks: [{ ...added, check, details: { isDefault: true } }] };
 }

@@ -108,12 +108,9 @@ function instanceFindings(instance: CatalogInstance): readonly Finding[] {
   if (isMeshNative) findings.push(mesh('a Connect-native service'));
   const own = checks.length;
   if (own === 0) {
-    const remedy = 'add a check, or use --consul-default-check tcp';
-    findings.push({
-      kind: 'no-checks',
-      subject,
-      problem: `it stays passing if its host fails: ${remedy}`,
-    });
+    const problem =
+      'a failure is noticed only if the cluster can connect to its TCP port: add a check';
+    findings.push({ kind: 'no-checks', subject, problem });
   } else if (own > MAX_CHECKS) {
     const problem = `${own} checks, and a copy keeps the ${MAX_CHECKS} worst: raise the limit on checks before it moves`;
     findings.push({ kind: 'unsupported-check', subject, problem });

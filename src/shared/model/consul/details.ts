@@ -71,7 +71,7 @@ export interface CheckDetails {
   readonly output?: string | undefined;
   /** A check of the node rather than of the service. */
   readonly ofNode?: boolean | undefined;
-  /** Added by `--consul-default-check`. */
+  /** Added because the registration has no check. */
   readonly isDefault?: boolean | undefined;
 }
 

@@ -111,3 +111,12 @@ export function plainCheckId(label: string, serviceId: string): string {
 }
 
 export const defaultCheckName = (serviceName: string): string => `Service '${serviceName}' check`;
+
+const DEFAULT_TCP_STEM = 'consul-default';
+
+/** The HealthCheck.name of the default check. Another address starts without the old one's result. */
+export const defaultTcpLabel = (host: string, port: number): string =>
+  withHash(DEFAULT_TCP_STEM, `${host} ${port}`, MAX_LABEL_BYTES);
+
+export const isDefaultTcpLabel = (label: string): boolean =>
+  label.startsWith(`${DEFAULT_TCP_STEM}-`);

@@ -1,5 +1,8 @@
 // The conditional writes that Consul's routes consist of, each a call of a shared handler.
-import { STORED_NODES_LEVEL } from '../../../../shared/model/command-levels.ts';
+import {
+  DEFAULT_CHECK_LEVEL,
+  STORED_NODES_LEVEL,
+} from '../../../../shared/model/command-levels.ts';
 import { consulFieldError } from '../../format/field-errors.ts';
 import { withDefaultCheck } from '../../format/merge.ts';
 import { instanceOf, type Registration } from '../../format/registration.ts';
@@ -35,8 +38,11 @@ export function putInstance(
   requested: Registration,
   before: InstanceRecord | undefined,
 ): Write {
-  const { settings, limits } = context;
-  const registration = withDefaultCheck(requested, settings, limits);
+  const { node, settings, limits } = context;
+  // An older member would fail the check of a UDP service.
+  const hasDefaultCheck = node.registry.level >= DEFAULT_CHECK_LEVEL && limits.checks > 0;
+  const policy = { hasDefaultCheck, reapAfterMs: settings.reapAfterMs };
+  const registration = withDefaultCheck(requested, policy, limits);
   const instance = instanceInput(registration);
   const ifGeneration = before?.generation ?? revision(0);
   const input = { instance, requestId: '', ifGeneration, ifAbsent: before === undefined };

@@ -34,6 +34,7 @@ export function taskOf(
     check,
     jitterHash: 1,
     slot: 0,
+    createdMs: 0,
     dueMs: 0,
     inFlight: false,
     successes: 0,

@@ -17,7 +17,6 @@ export const consulSettings: ConsulSettings = {
   emptyTaggedAddresses: 'consul',
   proxies: parseCidrs(['127.0.0.1']),
   agents: 'per-address',
-  defaultCheck: 'off',
   reapAfterMs: 0,
   upstream: undefined,
   advertisedHost: '127.0.0.1',

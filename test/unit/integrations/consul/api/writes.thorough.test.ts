@@ -340,7 +340,7 @@ describe('the catalog', () => {
 });
 
 test('the settings share one agent, add a default check and set a removal timeout', async () => {
-  const settings = { agents: 'one', defaultCheck: 'tcp', reapAfterMs: 120_000 } as const;
+  const settings = { agents: 'one', reapAfterMs: 120_000 } as const;
   await using one = await startWriteFixture({ settings });
   await one.register({ Name: 'web', Port: 1 });
   expect(one.instance('web')).toMatchObject({
