@@ -187,6 +187,28 @@ test.concurrent('both tokens and --only limit what is mirrored', async () => {
   await east.shows('west:payment HEALTHY');
 });
 
+test.concurrent('a named service stays while the token may not read it', async () => {
+  await using west = await startSite();
+  await using east = await startSite();
+  const services = ['cart', 'pay'];
+  await west.put(...services.map((name) => record(name, { service_name: name })));
+  const { access } = west.client;
+  await access.create({ name: 'local', proof: 'NETWORK', networks: ['any'], allow: ['all:*'] });
+  await access.bootstrap({});
+  await using mirror = startMirror(west, east, {
+    only: services.map((service) => ({ namespace: 'default', service })),
+  });
+  await east.shows('west:pay HEALTHY', 'pay-west');
+  await access.change({ name: 'local', allow: ['all:default/cart'] });
+  await west.put(record('cart2', { service_name: 'cart' }));
+  await east.shows('west:cart HEALTHY, west:cart2 HEALTHY', 'cart-west');
+  await until('the status', async () => (await east.mirror())?.state === 'lagging');
+  await mirror.logs(
+    'skipped default/pay: permission_denied: local has no permission to read default/pay',
+  );
+  expect(await east.statuses('pay-west')).toBe('west:pay HEALTHY');
+});
+
 test.concurrent('a drain in the source waits for local callers, and delays nothing else', async () => {
   await using west = await startSite();
   await using east = await startSite();

@@ -56,7 +56,6 @@ function encodeMessage(message: WatchMessage<Uint8Array>): Uint8Array {
   head.uint32(varintTag(6)).uint32(message.ageMs);
   head.uint32(varintTag(7)).uint64(message.membershipIndex);
   for (const one of message.callPolicies ?? []) head.uint32(bytesTag(8)).bytes(encodePolicy(one));
-  for (const name of message.unreadableServices ?? []) head.uint32(bytesTag(9)).string(name);
   for (const name of message.exemptServices ?? []) head.uint32(bytesTag(10)).string(name);
   return frameParts([head.finish(), ...message.changes]);
 }

@@ -24,6 +24,8 @@ import {
 } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead } from '../auth/principal.ts';
+import { readDenial } from '../auth/read-denial.ts';
+import { MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
 import { pinRevision } from './pin-revision.ts';
 import { requireConfirmedAddresses } from './known-services.ts';
 import { defaultSelector, type InputOf, type ReadInput } from '../validation/request-types.ts';
@@ -127,6 +129,8 @@ export function prepareInstanceList(
 ): PreparedList {
   const selector = parseSelector(input.selector ?? defaultSelector, context.limits);
   const pageSize = parsePageSize(input.pageSize, context.limits);
+  // Mirrors read the current revision in this way, with any token.
+  const isRevisionProbe = pageSize === 1 && selector.services.join() === MIRROR_SERVICE;
   let latest: { grant: Grant | undefined; listing: Listing<InstanceRecord> } | undefined;
   const query: Pagination<InstanceRecord> = {
     digest: () => selectorDigest(selector),
@@ -134,6 +138,8 @@ export function prepareInstanceList(
     listing(grant) {
       // A change to a grant replaces its object.
       if (latest !== undefined && latest.grant === grant) return latest.listing;
+      const denial = isRevisionProbe ? undefined : readDenial(grant, selector);
+      if (denial !== undefined) throw denial;
       const listing = instanceListing(
         context,
         { view: grant?.view, ...selector },

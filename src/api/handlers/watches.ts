@@ -4,8 +4,8 @@ import type { Revision } from '../../shared/lib/ids.ts';
 import type { WatchCursor, WatchFormat, WatchOpenOptions } from '../../core/ports/watch-hub.ts';
 import { secretScope } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
-import { lostRead, readsNone } from '../auth/lost-read.ts';
 import { type Principal, authorizeRead, ownerOf, viewOf } from '../auth/principal.ts';
+import { readDenial } from '../auth/read-denial.ts';
 import { scopesOf, StreamUser } from '../auth/watch-user.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { notCurrent } from './health.ts';
@@ -55,11 +55,7 @@ export async function openWatch(
   const options = caller.cancellable();
   const { principal } = await authorizeRead(context, { ...read, ...options }, caller);
   if (options.signal.aborted) return undefined;
-  const denialOf = ({ grant }: Principal): Error | undefined =>
-    input.requireRead || readsNone(grant, selector)
-      ? lostRead(context, grant, selector)
-      : undefined;
-  const denial = denialOf(principal);
+  const denial = readDenial(principal.grant, selector);
   if (denial !== undefined) throw denial;
   if (requireCurrent && !node.isCurrent) throw notCurrent();
   const view = viewOf(principal);
@@ -93,7 +89,7 @@ export async function openWatch(
     : undefined;
   const unsubscribe = reauthorizeStream(context, caller, {
     onChanged(current) {
-      const lost = denialOf(current);
+      const lost = readDenial(current.grant, selector);
       if (lost !== undefined) {
         unsubscribe();
         return end(lost);

@@ -22,7 +22,7 @@ function encodeMessage(message: WatchMessage<string>): Buffer {
     service_name: serviceName,
     policy: policyFields(policy),
   }));
-  const data = `{"revision":"${revision}","resume_token":"${resumeToken}","reset":${reset},"more":${more},"changes":[${changes.join(',')}],"age_ms":${ageMs},"membership_index":"${membershipIndex}","call_policies":${JSON.stringify(policies)},"unreadable_services":${JSON.stringify(message.unreadableServices ?? [])},"exempt_services":${JSON.stringify(message.exemptServices ?? [])}}`;
+  const data = `{"revision":"${revision}","resume_token":"${resumeToken}","reset":${reset},"more":${more},"changes":[${changes.join(',')}],"age_ms":${ageMs},"membership_index":"${membershipIndex}","call_policies":${JSON.stringify(policies)},"unreadable_services":[],"exempt_services":${JSON.stringify(message.exemptServices ?? [])}}`;
   return Buffer.from(`event: ${event}\nid: ${resumeToken}\ndata: ${data}\n\n`);
 }
 

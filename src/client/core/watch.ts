@@ -19,8 +19,6 @@ export interface WatchOptions {
    * Default: false.
    */
   readonly acknowledges?: boolean;
-  /** Fails as soon as one of the named services can no longer be read. Default: false. */
-  readonly requireRead?: boolean;
   /** Instances whose drains wait for this watcher even after it has applied their removal. */
   readonly inUse?: InstancesInUse;
   readonly signal: AbortSignal;
@@ -122,7 +120,7 @@ async function* follow(
   const end = (): void => ended.abort();
   options.signal.addEventListener('abort', end, { once: true });
   const open = (endpoint: string): WatchStream => {
-    const fields = { read: { consistency }, require_read: options.requireRead === true };
+    const fields = { read: { consistency }, require_read: true };
     const request = { selector, resume_token: position.resumeToken, acknowledges, ...fields };
     return new WatchStream(client, { endpoint, request, inUse, onStale, signal: ended.signal });
   };

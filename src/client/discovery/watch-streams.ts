@@ -170,7 +170,6 @@ export class WatchStreams {
         selector: { namespace, services: services.map(({ name }) => name) },
         resumeToken: '',
         acknowledges: true,
-        requireRead: true,
         inUse: stream.inUse,
         retryForever: true,
         signal: stop.signal,

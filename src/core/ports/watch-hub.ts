@@ -49,8 +49,6 @@ export interface WatchMessage<Change = EncodedChange> {
   readonly callPolicies?: readonly { readonly serviceName: string; readonly policy: CallPolicy }[];
   /** See WatchResponse.exempt_services. */
   readonly exemptServices?: readonly string[];
-  /** See WatchResponse.unreadable_services. */
-  readonly unreadableServices?: readonly string[];
   /** Encoded by WatchFormat.encodeChange, in order. */
   readonly changes: readonly Change[];
 }

@@ -20,7 +20,6 @@ export { registerItems, requiredLevel, specOf } from './commands/command-table.t
 export { isDnsRule, resourceOf, type Rule, type RuleScope } from './model/access-rule.ts';
 export { losesAccess, removedRules, scopesWith } from './model/narrowing.ts';
 export {
-  apiViewOf,
   allows,
   allowsAllOf,
   dnsViewOf,

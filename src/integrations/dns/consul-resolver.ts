@@ -17,7 +17,15 @@ import {
 import type { EndpointSet } from './endpoint-set.ts';
 import { addressRecords, type Answer, nameRecord, NO_RECORDS, typeOf } from './records.ts';
 import type { Reply } from './reply.ts';
-import { localAddressOf, NODATA, NXDOMAIN, type Pending, type Query, SOA } from './resolver.ts';
+import {
+  localAddressOf,
+  namesService,
+  NODATA,
+  NXDOMAIN,
+  type Pending,
+  type Query,
+  SOA,
+} from './resolver.ts';
 import type { CacheEntry, ServiceCache } from './service-cache.ts';
 import { type Lookup, reverseKey } from './thread-messages.ts';
 import { RCODE, RR_TYPE } from './wire.ts';
@@ -72,7 +80,8 @@ export class ConsulResolver {
         if (!canSeeAnyIn(view, DEFAULT_NAMESPACE)) return NXDOMAIN;
         return this.#nodeReply(nodeLookup(qname.node, view), type, nowMs);
       case 'service':
-        if (!canSee(view, DEFAULT_NAMESPACE, qname.service)) return NXDOMAIN;
+        if (!canSee(view, DEFAULT_NAMESPACE, qname.service))
+          return namesService(type, qname.tag === undefined) ? 'failed' : NXDOMAIN;
         return this.#serviceReply(qname, query, nowMs);
     }
   }

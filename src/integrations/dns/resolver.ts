@@ -87,7 +87,8 @@ export class Resolver {
       case 'port':
       case 'instance':
         return (
-          (scope && hiddenReply(qname, scope)) ?? this.#serviceReply(qname, query, nowMs, scope)
+          (scope && hiddenReply(qname, type, scope)) ??
+          this.#serviceReply(qname, query, nowMs, scope)
         );
     }
   }
@@ -163,13 +164,24 @@ export const localAddressOf = ({ localAddress }: Query): string =>
  * The reply for a name outside the client's visible scope, or undefined if the name is visible. It
  * ignores the registry's content, so that it reveals nothing.
  */
-function hiddenReply(qname: ServiceName, view: View): Reply | undefined {
+function hiddenReply(qname: ServiceName, type: number, view: View): Reply | 'failed' | undefined {
   const { namespace, service } = qname;
   const isVisible =
     service === undefined ? canSeeAllIn(view, namespace) : canSee(view, namespace, service);
   if (isVisible) return undefined;
-  return hasHiddenChildren(qname, view) ? NODATA : NXDOMAIN;
+  if (hasHiddenChildren(qname, view)) return NODATA;
+  const isOwnNamespace = view.scopes.some((scope) => scope.namespace === namespace);
+  const isNamed = namesService(type, isOwnNamespace && qname.kind !== 'instance');
+  return service !== undefined && isNamed ? 'failed' : NXDOMAIN;
 }
+
+/**
+ * Whether a query for a hidden service gets SERVFAIL, after which clients keep their instances. A
+ * search list turns `example.com` into such names too, and musl then stops at anything but NXDOMAIN.
+ * `isUnambiguous`: no external name with a dot can become this name.
+ */
+export const namesService = (type: number, isUnambiguous: boolean): boolean =>
+  isUnambiguous || type === RR_TYPE.srv;
 
 /**
  * Whether the name is a namespace (or its `virtual` subdomain) in which the client may see only

@@ -1,4 +1,4 @@
-// Finds the services that the mirror's token may not read. Lists and watches show them as empty.
+// Finds the services that the mirror's token may not read. A watch of a namespace omits them.
 import { ClientError, ownGrant, type RegistryClient } from '../../client/index.ts';
 import { isSelected } from '../mirror/service-pattern.ts';
 

@@ -1,6 +1,6 @@
 // A watch that is checked against linearizable reads. A node that is cut off from its cluster keeps
 // sending progress notifications, so only such a read shows that the watch is current.
-import { reachesRevision } from '../../shared/model/watch-reducer.ts';
+import { reachesRevision, startsSnapshot } from '../../shared/model/watch-reducer.ts';
 import {
   ClientError,
   type InstancesInUse,
@@ -15,6 +15,8 @@ export interface FreshnessCheckedWatchOptions {
   readonly selector: Selector;
   /** If set, drains wait for this watcher and for these instances. */
   readonly inUse?: InstancesInUse;
+  /** Awaited before each snapshot is delivered. A ClientError fails the watch instead. */
+  beforeSnapshot?(signal: AbortSignal): Promise<void>;
   onMessage(message: WatchResponse__Output): void;
   /** The watch has reached the revision of the read that began at `asOfMs`. */
   onCurrent?(asOfMs: number): void;
@@ -53,7 +55,8 @@ export class FreshnessCheckedWatch {
 
   /** Runs until the signal is aborted. The first snapshot is linearizable. */
   async run(signal: AbortSignal): Promise<void> {
-    const { selector, inUse } = this.#options;
+    const { inUse } = this.#options;
+    let { selector } = this.#options;
     const acknowledgement = inUse === undefined ? {} : { acknowledges: true, inUse };
     const onReconnect = (): void => void (this.#reached = -1);
     signal.addEventListener('abort', () => this.#stream.abort(), { once: true });
@@ -65,6 +68,7 @@ export class FreshnessCheckedWatch {
       const options = { selector, resumeToken, onReconnect, signal: this.#stream.signal };
       try {
         for await (const message of watch(this.#client, { ...options, ...acknowledgement })) {
+          if (startsSnapshot(message)) await this.#options.beforeSnapshot?.(options.signal);
           resumeToken = message.resume_token;
           this.#receive(message);
         }
@@ -72,6 +76,11 @@ export class FreshnessCheckedWatch {
         if (!(error instanceof ClientError)) throw error;
         this.#reached = -1;
         this.#options.onError(error);
+        if (error.condition === 'missing_permission') {
+          // One unreadable service must not stop the others. The caller finds out which it is.
+          selector = { ...selector, services: [] };
+          resumeToken = '';
+        }
         await this.#client.runtime.sleep(RETRY_MS, signal);
       }
     }

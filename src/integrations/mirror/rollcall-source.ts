@@ -41,6 +41,8 @@ export class RollcallSource implements MirrorSource {
   readonly #unmatched: Set<ServicePattern>;
   readonly #skipped: SkippedItems;
   #weights = new SplitWeights();
+  /** Why the token may not read a named service, by the service's local name. */
+  #denied: ReadonlyMap<string, string> = new Map();
 
   constructor(client: RegistryClient, options: RollcallSourceOptions) {
     this.description = `rollcall ${client.endpoints.join(',')}`;
@@ -55,6 +57,14 @@ export class RollcallSource implements MirrorSource {
 
   get skipped(): ReadonlyMap<string, string> {
     return this.#skipped.problems;
+  }
+
+  get denial(): string {
+    return this.#denied.values().next().value ?? '';
+  }
+
+  mayHide(service: string): boolean {
+    return this.#denied.has(service);
   }
 
   selects(namespace: string, service: string): boolean {
@@ -79,6 +89,7 @@ export class RollcallSource implements MirrorSource {
     const changes = new FreshnessCheckedWatch(this.#client, {
       selector: selectorFor(only),
       inUse: originalsInUse(sink.inUse),
+      beforeSnapshot: (signal) => this.#findDenied(signal),
       onMessage: (message) => {
         watchProblem = undefined;
         hasMessage = true;
@@ -86,6 +97,8 @@ export class RollcallSource implements MirrorSource {
           onSnapshotStart: () => {
             this.#weights = new SplitWeights();
             this.#skipped.clear();
+            for (const [service, problem] of this.#denied)
+              this.#skipped.replace(service, [problem]);
             sink.beginSnapshot();
           },
           onChange: (instance, { kind }) => this.#deliver(instance, kind === 'REMOVE', sink),
@@ -122,6 +135,22 @@ export class RollcallSource implements MirrorSource {
       }
     };
     return runTogether(stop, [probeRegularly, (signal) => changes.run(signal)]);
+  }
+
+  /** A snapshot of a wider selector merely omits a named service that the token may not read. */
+  async #findDenied(signal: AbortSignal): Promise<void> {
+    const { only, name } = this.#options;
+    const denied = new Map<string, string>();
+    for (const { namespace, service } of only) {
+      if (namespace.endsWith('*') || service.endsWith('*')) continue;
+      const request = { selector: { namespace, services: [service] }, page_size: 1 };
+      await this.#client.listInstances(request, { signal }).catch((error: unknown) => {
+        if (!(error instanceof ClientError) || error.condition !== 'missing_permission')
+          throw error;
+        denied.set(`${service}-${name}`, `${namespace}/${service}: ${error.message}`);
+      });
+    }
+    this.#denied = denied;
   }
 
   #deliver(instance: Instance__Output, isRemoved: boolean, sink: SourceSink): void {

@@ -164,7 +164,7 @@ class AdsStream {
     const events = {
       onNack: this.#onNack,
       onInvalidName: this.#onInvalidName,
-      onLostRead: (denial: Error) => this.#logRejection(denial, this.#call.connection.peer),
+      onDenied: (denial: Error) => this.#logRejection(denial, this.#call.connection.peer),
       onError: this.#fail,
       onUnsubscribed: (namespace: string, service: string) =>
         context.node.lookups.record(user.client(), namespace, service),

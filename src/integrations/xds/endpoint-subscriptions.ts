@@ -65,12 +65,12 @@ export class EndpointSubscriptions {
 
   /**
    * `resumedAt` is set if the client has these endpoints, as of a revision, from an earlier stream.
-   * `isLost` tells whether the client's grant can no longer read a service.
+   * `isDenied` tells whether the client's grant can no longer read a service.
    */
   *update(
     names: ReadonlySet<string>,
     targetOf: (name: string) => FeedTarget | undefined,
-    isLost: (name: string) => boolean,
+    isDenied: (name: string) => boolean,
     resumedAt?: number,
   ): Steps<void> {
     let count = 0;
@@ -83,7 +83,7 @@ export class EndpointSubscriptions {
       const target = targetOf(name);
       const hasEndpoints = entry.isFrozen || entry.feed !== undefined || resumedAt !== undefined;
       this.#bind(entry, target, 1 + names.size - this.#entries.size);
-      entry.isFrozen = target === undefined && hasEndpoints && isLost(name);
+      entry.isFrozen = target === undefined && isDenied(name) && hasEndpoints;
       if (entry.isFrozen) this.#forget(entry, SETTLE_MS);
       if (resumedAt !== undefined) entry.oldest ??= entry.feed?.holdResumed(resumedAt);
       if (++count % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;

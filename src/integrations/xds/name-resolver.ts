@@ -4,7 +4,7 @@ import { parseXdsDnsName, parseXdsName, type XdsTarget } from '../../shared/mode
 import type { Subscription } from '../../core/ports/watch-hub.ts';
 import { canSee, type Definition, type Grant, type View } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';
-import { lostRead } from '../../api/auth/lost-read.ts';
+import { readDenial } from '../../api/auth/read-denial.ts';
 
 interface Events {
   /** Names may now resolve differently. */
@@ -37,10 +37,10 @@ export class NameResolver {
     return mapped ? { ...target, portName: mapped.name } : target;
   }
 
-  /** The denial for a service that the grant can no longer read. */
-  lostRead(name: string, grant: Grant | undefined): Error | undefined {
+  /** The denial for a service that the grant may not read. */
+  denialOf(name: string, grant: Grant | undefined): Error | undefined {
     const target = grant?.view && this.parse(name, grant.view);
-    return target && lostRead(this.#context, grant, { ...target, services: [target.service] });
+    return target && readDenial(grant, { ...target, services: [target.service] });
   }
 
   policyOf(name: string, view: View | undefined): CallPolicy {

@@ -51,8 +51,8 @@ interface SessionClient extends Pick<DiscoveryRequest, 'userAgent' | 'zone' | 'c
 export interface SessionEvents {
   onNack(type: ResourceType, message: string): void;
   readonly onInvalidName: (name: string) => void;
-  /** The client keeps the endpoints of a service, but gets no updates for it. */
-  readonly onLostRead: (denial: Error) => void;
+  /** The client keeps any endpoints that it has of a service, but gets no updates for it. */
+  readonly onDenied: (denial: Error) => void;
   /** The client no longer follows a service. Both names are '*' with wildcard CDS. */
   onUnsubscribed(namespace: string, service: string): void;
   /** The stream must end. */
@@ -289,12 +289,12 @@ export class XdsSession {
         const target = this.#resolver.targetOf(name, view);
         return target && { ...target, client: this.#traits };
       };
-      const isLost = (name: string): boolean => {
-        const denial = this.#resolver.lostRead(name, this.#grant);
-        if (denial !== undefined) this.#events.onLostRead(denial);
+      const isDenied = (name: string): boolean => {
+        const denial = this.#resolver.denialOf(name, this.#grant);
+        if (denial !== undefined) this.#events.onDenied(denial);
         return denial !== undefined;
       };
-      yield* this.#endpoints.update(new Set(eds.names), targetOf, isLost, resumedAt);
+      yield* this.#endpoints.update(new Set(eds.names), targetOf, isDenied, resumedAt);
       this.#types.cds.isChanged ||= this.#countsEndpoints;
     }
     for (const type of RESOURCE_TYPES) {
@@ -323,7 +323,7 @@ export class XdsSession {
     const policies = new Map<string, CallPolicy>();
     const changed = new Set<string>();
     for (const name of names) {
-      const kept = this.#resolver.lostRead(name, this.#grant) && sent.get(name);
+      const kept = this.#resolver.denialOf(name, this.#grant) && sent.get(name);
       const policy = kept ?? this.#policyOf(type, name);
       if (!isDeepStrictEqual(policy, sent.get(name))) changed.add(name);
       if (policies.set(name, policy).size % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;

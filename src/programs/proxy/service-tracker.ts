@@ -59,6 +59,9 @@ function addressesOf(summary: ServiceSummary__Output): VirtualService {
   return { namespace, service_name, virtual_address, virtual_port, virtual_ports };
 }
 
+const isMissingPermission = (error: unknown): boolean =>
+  error instanceof ClientError && error.condition === 'missing_permission';
+
 export class ServiceTracker {
   readonly #parts: TrackerParts;
   /** Port names by service. */
@@ -70,6 +73,9 @@ export class ServiceTracker {
   readonly #cacheKey: string;
   readonly #save: (entry: ReturnType<CacheSource>) => void;
   #triedCache = false;
+  #listed: readonly ServiceSummary__Output[] = [];
+  /** The token may not read one of the named services, which must not stop the others. */
+  #watchesNamespace = false;
 
   constructor(parts: TrackerParts) {
     this.#parts = parts;
@@ -137,6 +143,10 @@ export class ServiceTracker {
       try {
         await this.#watch(signal);
       } catch (error) {
+        if (isMissingPermission(error) && !this.#watchesNamespace) {
+          this.#watchesNamespace = true;
+          continue;
+        }
         this.#throwIfFatal(error);
         await this.#parts.runtime.sleep(REJECTED_BACKOFF_MS, signal);
       }
@@ -154,7 +164,7 @@ export class ServiceTracker {
 
   async #watch(signal: AbortSignal): Promise<void> {
     const { registry, namespace, services } = this.#parts;
-    const selector = { namespace, services: [...services] };
+    const selector = { namespace, services: this.#watchesNamespace ? [] : [...services] };
     for await (const { changes } of watch(registry, {
       selector,
       resumeToken: '',
@@ -180,19 +190,18 @@ export class ServiceTracker {
   }
 
   async #listLoop(signal: AbortSignal): Promise<void> {
-    const { runtime, services, onList } = this.#parts;
+    const { runtime, onList } = this.#parts;
     while (!signal.aborted) {
       this.#changeSignal = new AbortController();
       const current = await this.#fetchServices('LINEARIZABLE');
       if (current === undefined) await this.#listFromCache(signal);
       // A stale list is better than no listeners, but must not replace a newer list.
       const all = current ?? (this.#hasListed ? undefined : await this.#fetchServices('STALE'));
-      const wanted = all?.filter(
-        (one) => services.length === 0 || services.includes(one.service_name),
-      );
+      const wanted = all && (await this.#select(all));
       if (wanted !== undefined) {
         this.#skipOutageReport = true;
         this.#hasListed = true;
+        this.#listed = wanted;
         this.#knownPorts = new Map(
           wanted.map((one) => [keyOf(one), new Set(Object.keys(one.virtual_ports))]),
         );
@@ -205,6 +214,21 @@ export class ServiceTracker {
       const wake = AbortSignal.any([signal, this.#changeSignal.signal]);
       await runtime.sleep((isComplete ? REFRESH_MS : RETRY_MS) - MIN_INTERVAL_MS, wake);
     }
+  }
+
+  /** The list omits a service that the token may no longer read. A named one keeps its addresses. */
+  async #select(
+    all: readonly ServiceSummary__Output[],
+  ): Promise<readonly ServiceSummary__Output[]> {
+    const { registry, services } = this.#parts;
+    if (services.length === 0) return all;
+    const wanted = all.filter((one) => services.includes(one.service_name));
+    const keys = new Set(wanted.map(keyOf));
+    for (const one of this.#listed.filter((listed) => !keys.has(keyOf(listed)))) {
+      const selector = { namespace: one.namespace, services: [one.service_name] };
+      await registry.listInstances({ selector, page_size: 1 }).catch(() => wanted.push(one));
+    }
+    return wanted;
   }
 
   /** Reports the saved list once, unless the registry has supplied one. */

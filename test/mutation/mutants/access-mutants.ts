@@ -73,8 +73,8 @@ export const accessMutants: readonly Mutant[] = [
     'DNS resolves names that are hidden from the client',
     tenants,
     'integrations/dns/resolver.ts',
-    'return hasHiddenChildren(qname, view) ? NODATA : NXDOMAIN;',
-    'return hasHiddenChildren(qname, view) ? NODATA : undefined;',
+    "return service !== undefined && isNamed ? 'failed' : NXDOMAIN;",
+    'return undefined;',
   ),
   access(
     'the HTTP API serves metrics without authorization',

@@ -62,7 +62,7 @@ export const dnsMutants: readonly Mutant[] = [
       tests('unit/api/tenants.thorough.test.ts'),
     ],
     'integrations/dns/consul-resolver.ts',
-    'if (!canSee(view, DEFAULT_NAMESPACE, qname.service)) return NXDOMAIN;',
-    '',
+    'if (!canSee(view, DEFAULT_NAMESPACE, qname.service))',
+    "if (qname.service === '')",
   ),
 ];

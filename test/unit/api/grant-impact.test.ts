@@ -51,7 +51,7 @@ async function inUse() {
     return cluster.finish(openWatch(at(id), input, caller, { format: protobufWatchFormat, sink }));
   };
   for (const id of cluster.ids) await watch(id, ['pay']);
-  await watch(second, ['ledger', 'hidden']);
+  await watch(second, ['ledger']);
   await watch(second, ['pay'], admin);
   (await watch(second, ['pay']))?.close();
   const change = async (...rules: string[]) => {

@@ -5,7 +5,6 @@ import { RegistryError } from '../../../shared/model/registry-error.ts';
 import { mapInSteps, type Slicer, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { WatchFormat, WatchHub } from '../../ports/watch-hub.ts';
 import {
-  canSee,
   type ListPosition,
   type Page,
   type PinnedRevision,
@@ -87,7 +86,6 @@ export function* readStatePart(
     reset: after === undefined,
     more,
     ...(!more && messages.serviceRules(watcherGroup)),
-    unreadableServices: more ? [] : unreadableServices(selector),
     ...messages.restamp(),
   });
   return { message, more, last: records.at(-1) };
@@ -103,6 +101,3 @@ export function runUntilClosed(slicer: Slicer, steps: Steps<void>, isClosed: () 
       if (error !== CLOSED) throw error;
     });
 }
-
-const unreadableServices = ({ namespace, services, view }: MessageGroup['selector']): string[] =>
-  namespace === '*' ? [] : services.filter((service) => !canSee(view, namespace, service));

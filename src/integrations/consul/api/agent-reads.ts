@@ -69,8 +69,9 @@ export function agentReadRoutes(
     async handle(call) {
       const read = await prepare(call);
       await queries.barrier.pass(call.caller, 'leader');
+      const service = id === 'service name' ? serviceLabel(call.id) : undefined;
       for (;;) {
-        const { view } = accessOf(context, call.caller);
+        const { view } = accessOf(context, call.caller, { namespace: call.namespace, service });
         const steps = read(agentOf(context, queries, call, view));
         const response = await runQuery(context, call.caller, steps);
         // The client's permissions may have changed between slices.

@@ -6,7 +6,7 @@ import { parseGoDuration } from '../format/go-duration.ts';
 import { FILTERED_HEADER } from '../format/mirror-headers.ts';
 import { revision as toRevision } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { canSee, canSeeAllIn, isInScope, type View } from '../../../core/registry/index.ts';
+import { canSeeAllIn, isInScope, type View } from '../../../core/registry/index.ts';
 import { isExpected } from '../../../api/handlers/failure.ts';
 import { requireKnownServices } from '../../../api/handlers/known-services.ts';
 import { countUnread } from '../../../api/http/call.ts';
@@ -282,8 +282,7 @@ function indexOf(
 
 /** Depends only on the permissions, so that it does not reveal whether hidden services exist. */
 function isPartial({ namespace, service }: CatalogQuery, view: View | undefined): boolean {
-  if (view === undefined || view.scopes.length === 0) return false;
-  return !(service === undefined ? canSeeAllIn(view, namespace) : canSee(view, namespace, service));
+  return service === undefined && view?.scopes.length !== 0 && !canSeeAllIn(view, namespace);
 }
 
 const parseRequest = ({ query, caller, response }: ConsulCall): Request => ({

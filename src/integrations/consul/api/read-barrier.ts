@@ -4,7 +4,7 @@ import { RegistryError } from '../../../shared/model/registry-error.ts';
 import type { Consistency as NodeConsistency } from '../../../core/ports/registry-node.ts';
 import type { Grant, View } from '../../../core/registry/index.ts';
 import { AccessError } from '../../../api/auth/access-error.ts';
-import { lostRead } from '../../../api/auth/lost-read.ts';
+import { readDenial } from '../../../api/auth/read-denial.ts';
 import { principalOf } from '../../../api/auth/principal.ts';
 import type { CallContext, Caller } from '../../../api/auth/caller.ts';
 import { badRequest, consulError } from './errors.ts';
@@ -33,7 +33,7 @@ const FULL_ACCESS: Access = { view: undefined, expiresAtMs: 0 };
 
 /**
  * A client without a token sees nothing. Throws AccessError for an invalid token, and if `query`
- * names a service that the client can no longer read.
+ * names a service that the client may not read.
  */
 export function accessOf(
   context: CallContext,
@@ -45,11 +45,12 @@ export function accessOf(
   try {
     ({ grant } = principalOf(context, caller));
   } catch (error) {
-    if (error instanceof AccessError && caller.credentials.token.kind === 'none') return NO_ACCESS;
+    const isAnonymous = error instanceof AccessError && caller.credentials.token.kind === 'none';
+    if (isAnonymous && query?.service === undefined) return NO_ACCESS;
     throw error;
   }
   if (query?.service !== undefined) {
-    const denial = lostRead(context, grant, { ...query, services: [query.service] });
+    const denial = readDenial(grant, { ...query, services: [query.service] });
     if (denial !== undefined) throw denial;
   }
   return grant ?? FULL_ACCESS;

@@ -121,8 +121,7 @@ export const missingPermission: Scenario = async (setup) => {
   using clients = fixture.drivers({ ROLLCALL_TOKEN_FILE: path('shop.token') });
   await clients.each(async (client) => {
     await assert.rejects(client.send('ready', { service: 'ledger' }), /ledger/);
-    // The registry reports this in WatchResponse.unreadable_services.
-    const denial = /does not cover pay: it needs read:default\/pay/;
+    const denial = /shop has no permission to read default\/pay/;
     await assert.rejects(client.send('ready', { service: 'pay' }), denial);
     await assert.rejects(client.send('hold'), denial);
   });

@@ -256,20 +256,22 @@ describe('a stream', () => {
     expect(got.code).toBe(status.UNAUTHENTICATED);
   });
 
-  test('of a service that its grant can no longer read is denied, not emptied', async () => {
+  test('of a service that its grant cannot read is denied, not emptied', async () => {
     const admin = await bootstrap();
-    const token = await create(admin, { name: 'x', allow: ['read:default/pay'] });
+    const token = await create(admin, {
+      name: 'x',
+      allow: ['read:default/pay', 'read:default/ledger'],
+    });
     const lost = openWatch(token, { services: ['pay'] });
-    const hidden = openWatch(token, { services: ['other'] });
-    await until('the states', () => lost.messages.length + hidden.messages.length === 2, 5000);
+    const shared = openWatch(token, { services: ['pay', 'ledger'] });
+    await until('the states', () => lost.messages.length + shared.messages.length === 2, 5000);
     await rpc(access(admin), 'changeGrant', { name: 'x', allow: ['read:default/ledger'] });
     const again = openWatch(token, { services: ['pay'] });
-    await until('the denials', () => lost.code !== undefined && again.code !== undefined, 5000);
-    const denied = status.PERMISSION_DENIED;
-    expect([lost.code, again.code, hidden.code]).toEqual([denied, denied, undefined]);
-    expect([lost.messages.length, again.messages.length]).toEqual([1, 0]);
-    const shared = openWatch(token, { services: ['pay', 'ledger'] });
-    await until('the state of the readable service', () => shared.messages.length === 1, 5000);
+    const hidden = openWatch(token, { services: ['ledger', 'other'] });
+    const all = [lost, shared, again, hidden];
+    await until('the denials', () => all.every(({ code }) => code !== undefined), 5000);
+    expect(all.map(({ code }) => code)).toEqual(all.map(() => status.PERMISSION_DENIED));
+    expect(all.map(({ messages }) => messages.length)).toEqual([1, 1, 0, 0]);
   });
 
   test('without a token ends when access control is enabled', async () => {

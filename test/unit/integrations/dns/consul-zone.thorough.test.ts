@@ -290,6 +290,8 @@ test('hidden services and nodes are indistinguishable from absent ones', async (
     .map((start) => `${start}.consul`)) {
     // The unrestricted query fills the cache first.
     expect(await resolve(name, 'A'), name).not.toBe('NXDOMAIN');
-    expect(await queryFrom('127.0.1.1', name), name).toBe('NXDOMAIN');
+    const isService = name === 'order_api.service.consul';
+    expect(await queryFrom('127.0.1.1', name), name).toBe(isService ? 'SERVFAIL' : 'NXDOMAIN');
   }
+  expect(await queryFrom('127.0.1.1', 'absent.service.consul')).toBe('SERVFAIL');
 });

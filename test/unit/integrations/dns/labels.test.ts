@@ -57,7 +57,7 @@ const unrestricted = disposeAfterAll(await startWith('read:*'));
 
 test('a restricted network resolves only its services, in any letter case', async () => {
   expect(await query(['WEB', 'Shop', ...SVC], restricted)).toMatchObject({ records: 1 });
-  expect(await query(['LEDGER', 'bank', ...SVC], restricted)).toMatchObject({ rcode: 'NXDOMAIN' });
+  expect(await query(['LEDGER', 'bank', ...SVC], restricted)).toMatchObject({ rcode: 'SERVFAIL' });
   expect(await query(['LEDGER', 'bank', ...SVC], unrestricted)).toMatchObject({ records: 1 });
 });
 

@@ -105,7 +105,9 @@ test.for(['127.0.0.1', '::ffff:127.0.0.1'])(
       { data: '10.0.0.1' },
     ]);
     const hidden = await responseTo(dns, '127.0.1.1', 'ledger');
-    expect(hidden).toMatchObject({ rcode: 'NXDOMAIN', answers: [] });
+    expect(hidden).toMatchObject({ rcode: 'SERVFAIL', answers: [] });
+    // What a search list makes of an external name.
+    expect((await queryFrom(dns, '127.0.1.1', 'example.com')).rcode).toBe('NXDOMAIN');
     expect(hidden).toEqual(await responseTo(dns, '127.0.1.1', 'nowhere'));
     const refused = await responseTo(dns, '127.0.2.1', 'payment');
     expect(refused).toMatchObject({ rcode: 'REFUSED', answers: [] });
@@ -114,14 +116,14 @@ test.for(['127.0.0.1', '::ffff:127.0.0.1'])(
     // Change the grant during queries: each response must reflect either the old or the new rules.
     const codes: string[] = [];
     const polling = (async () => {
-      while (codes.at(-1) !== 'NXDOMAIN') {
+      while (codes.at(-1) !== 'SERVFAIL') {
         const { rcode, answers } = await queryFrom(dns, '127.0.1.9', 'ledger');
         codes.push(answers?.length === 1 ? 'told' : rcode);
       }
     })();
     await write({ kind: 'revokeGrant', name: 'host' });
     await polling;
-    expect(codes.filter((code) => code !== 'told')).toEqual(['NXDOMAIN']);
+    expect(codes.filter((code) => code !== 'told')).toEqual(['SERVFAIL']);
     expect(await responseTo(dns, '127.0.1.9', 'ledger')).toEqual(hidden);
   },
 );

@@ -50,7 +50,7 @@ describe('rollcall token', () => {
     const hintFor = async (name: string) =>
       (await run(['instances', name, '--token-file', out])).err;
     expect(await hintFor('ledger')).toBe(
-      'The grant narrow does not cover ledger: it needs read:default/ledger.',
+      'rollcall: permission_denied: narrow has no permission to read default/ledger',
     );
     expect(await hintFor('payroll')).toContain('There is no service payroll');
     for (const command of ['explain', 'explain --service', 'history', 'history --service']) {

@@ -99,8 +99,8 @@ test('a client sees only its own services, and nothing once its token is revoked
   const token = (await native.send('POST', '/v1/tokens', grant, asAdmin)).json['token'] as string;
   const anonymous = await api.fetch('/v1/catalog/services?token=');
   expect([anonymous.status, anonymous.json]).toEqual([200, {}]);
-  expect((await service('quiet')).json).toEqual([]);
-  expect((await service('fresh', `token=${token}`)).json).toEqual([]);
+  expect((await service('quiet')).status).toBe(403);
+  expect((await service('fresh', `token=${token}`)).status).toBe(403);
   expect((await service('quiet', 'token=wrong&stale')).text).toBe('ACL not found');
   const headers = { 'x-consul-token': token };
   const listed = await api.fetch('/v1/catalog/services', { headers });
@@ -109,13 +109,18 @@ test('a client sees only its own services, and nothing once its token is revoked
   const index = `index=${indexOf(listed)}`;
   const waiting = [
     api.fetch(`/v1/catalog/services?${index}`, { headers }),
-    service('fresh', `${index}&token=${token}`),
+    service('queued', `${index}&token=${token}`),
   ];
   await blocked(api, 2);
   const hidden = { service_name: 'fresh', instance_id: 'f2', host: '127.0.0.2', port: 1 };
   expect((await native.send('POST', '/v1/register', hidden, asAdmin)).status).toBe(200);
   const revoked = await native.send('DELETE', '/v1/tokens/reader', undefined, asAdmin);
-  const watches = [{ namespace: 'default', service: '*', count: 1, names: ['127.0.0.1'] }];
+  const watches = ['*', 'queued'].map((name) => ({
+    namespace: 'default',
+    service: name,
+    count: 1,
+    names: ['127.0.0.1'],
+  }));
   expect(revoked.json).toMatchObject({ impact: { watches, unchecked_nodes: [] } });
   for (const reply of await Promise.all(waiting)) {
     expect([reply.status, reply.text]).toEqual([403, 'ACL not found']);
@@ -131,7 +136,7 @@ test('a client sees only its own services, and nothing once its token is revoked
   for (const { status, text } of [await blocking, await service('quiet', `token=${narrowed}`)]) {
     expect([status, text]).toEqual([403, expect.stringContaining('to read default/quiet')]);
   }
-  expect((await service('fresh', `token=${narrowed}`)).json, 'never visible').toEqual([]);
+  expect((await service('fresh', `token=${narrowed}`)).status, 'never visible').toBe(403);
 });
 
 test('without a quorum, reads use local state unless they are consistent or ahead of it', async () => {

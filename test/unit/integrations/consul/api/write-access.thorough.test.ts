@@ -216,7 +216,6 @@ test('a stored node has its own permission, and a tenant can use it but not chan
 
 test.each([
   ['tenant', 'catalog/services', 'true'],
-  ['tenant', 'health/service/absent', 'true'],
   ['tenant', 'health/service/shop', null],
   ['reader', 'catalog/services', null],
   ['none', 'catalog/services', null],
