@@ -117,6 +117,23 @@ export async function authenticate(
   await resolvePrincipal(options.context, callerOf(options, request, response, 0));
 }
 
+/** Like `authenticate`, for a request that no handler authorizes afterwards. */
+export async function authenticateStrictly(
+  options: HttpApiOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const { node } = options.context;
+  const caller = callerOf(options, request, response, 0);
+  const { revision } = node.registry;
+  // A node without state does not know yet whether access control is enabled.
+  if (revision === 0) {
+    const read = { consistency: 'linearizable', minRevision: revision, maxStalenessMs: 0 } as const;
+    await node.read({ ...read, ...caller.shortWaitOptions });
+  }
+  await resolvePrincipal(options.context, caller);
+}
+
 export async function serve(
   options: HttpApiOptions,
   { route: target, bareLists }: { readonly route: Route; readonly bareLists: boolean },

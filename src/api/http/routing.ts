@@ -8,7 +8,14 @@ import {
   type FastifyReply,
   type FastifyRequest,
 } from 'fastify';
-import { authenticate, type HttpApiOptions, sendError, type Route, serve } from './call.ts';
+import {
+  authenticate,
+  authenticateStrictly,
+  type HttpApiOptions,
+  sendError,
+  type Route,
+  serve,
+} from './call.ts';
 import type { ApiName } from '../listener/request-metrics.ts';
 import { RequestQueue } from '../listener/request-queue.ts';
 import { RequestTimer } from './request-timer.ts';
@@ -145,7 +152,7 @@ function fallbackHandler(
         }
       });
     if (options.protectsFallback?.(request.raw) !== true) return start();
-    authenticate(options, request.raw, reply.raw).then(start, (error: unknown) =>
+    authenticateStrictly(options, request.raw, reply.raw).then(start, (error: unknown) =>
       reject(request, reply, error),
     );
   };

@@ -135,7 +135,9 @@ test('by default, a KV read fails and names both remedies', async () => {
   const { config } = loadConfig({ flags, environment: {}, readFile: () => '' });
   await using kv = await startConsulFixture({ settings: config.consul });
   const reply = await kv.fetch('/v1/kv/config/app?recurse');
-  expect(`${reply.status} ${reply.text}`).toMatch(/^501 .*--consul-upstream .*--consul-kv-reads empty/);
+  expect(`${reply.status} ${reply.text}`).toMatch(
+    /^501 .*--consul-upstream .*--consul-kv-reads empty/,
+  );
 });
 
 test('an empty KV read waits, and is logged once per key; a KV write gets 501', async () => {

@@ -93,6 +93,13 @@ test('with access control, only the requests of known clients are forwarded', as
   expect(await statuses(`token=${token}`)).toEqual([409, 409, 409]);
 });
 
+test('a node without state or quorum forwards nothing, since access control may be on', async () => {
+  const upstream = `http://127.0.0.1:${(consul.address() as AddressInfo).port}`;
+  await using own = await startConsulFixture({ members: 3, settings: { upstream } });
+  own.env.network.partition('n1 | n2 n3');
+  expect((await own.fetch('/v1/kv/a')).text).toBe('No cluster leader');
+});
+
 test.for([
   ['health/service/a?dc=dc2', 409],
   ['catalog/services?stale&dc=dc2', 409],
