@@ -99,6 +99,7 @@ test('G24: clients leave an isolated node, and its probes fail until it has caug
   const services = [sdk.service('pay'), lone.service('pay')];
   await Promise.all(services.map((service) => service.ready()));
   const plain = await env.get('/v1/services/pay/watch');
+  const stale = await env.get('/v1/services/pay/watch?consistency=stale');
   const strict = await env.get('/v1/services/pay/watch?require_current');
   const index = (await env.getConsul('')).headers.get('x-consul-index');
   const blocked = env.getConsul(`index=${index}&wait=10m`);
@@ -121,8 +122,9 @@ test('G24: clients leave an isolated node, and its probes fail until it has caug
   expect((await env.get('/v1/services/pay/watch?require_current&consistency=stale')).status).toBe(
     503,
   );
+  expect(await plain.text()).toMatch(/event: end\ndata: .*behind: this node is not known/);
   let events = '';
-  for await (const chunk of defined(plain.body ?? undefined, 'a stream has a body')) {
+  for await (const chunk of defined(stale.body ?? undefined, 'a stream has a body')) {
     events += Buffer.from(chunk).toString();
     const ages = [...events.matchAll(/"age_ms":(\d+)/g)].map(([, ageMs]) => Number(ageMs));
     if (Math.max(...ages) > 2 * STALE_AFTER_MS) break;

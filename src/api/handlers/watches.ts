@@ -57,7 +57,11 @@ export async function openWatch(
   if (options.signal.aborted) return undefined;
   const denial = readDenial(principal.grant, selector);
   if (denial !== undefined) throw denial;
-  if (requireCurrent && !node.isCurrent) throw notCurrent();
+  // A watcher that asks for progress messages judges their age itself, and moves in its own time.
+  const leavesOutdated = progressIntervalMs === 0 && requested.consistency !== 'stale';
+  const mustLeave = (): boolean =>
+    requireCurrent ? !node.isCurrent : leavesOutdated && node.isOutdated;
+  if (mustLeave()) throw notCurrent();
   const view = viewOf(principal);
   requireKnownServices(context, view, selector);
   const formatFor = ({ grant }: Principal): WatchFormat =>
@@ -84,9 +88,10 @@ export async function openWatch(
     cursor.close('broken');
     watcher.sink.end(error);
   };
-  const stopChecking = requireCurrent
-    ? node.onHealthChange(() => node.isCurrent || end(notCurrent()))
-    : undefined;
+  const stopChecking =
+    requireCurrent || leavesOutdated
+      ? node.onHealthChange(() => mustLeave() && end(notCurrent()))
+      : undefined;
   const unsubscribe = reauthorizeStream(context, caller, {
     onChanged(current) {
       const lost = readDenial(current.grant, selector);
