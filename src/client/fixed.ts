@@ -12,7 +12,7 @@ import { trafficSummary } from '../shared/model/no-traffic-reason.ts';
 import { futureRevisionError } from './discovery/queries.ts';
 import { parseEndpoints } from './core/names.ts';
 import type { RegistryApi } from './core/registry-api.ts';
-import { warnUnknownOptions } from './core/option-names.ts';
+import { checkOptions } from './core/option-names.ts';
 import { parseWeight } from './core/number-field.ts';
 import { processRuntime } from './core/process.ts';
 import { Rollcall } from './rollcall.ts';
@@ -45,7 +45,7 @@ export function fixed(services: Readonly<Record<string, readonly FixedInstance[]
 
 function recordOf(name: string, instance: FixedInstance): Instance__Output {
   const { address, ...details } = typeof instance === 'string' ? { address: instance } : instance;
-  warnUnknownOptions<FixedDetails>(details, {
+  checkOptions<FixedDetails>(details, {
     tags: true,
     metadata: true,
     zone: true,

@@ -30,7 +30,7 @@ import { WatchStreams } from './discovery/watch-streams.ts';
 import { type Logger, createEventEmitter } from './core/events.ts';
 import type { RegistryApi } from './core/registry-api.ts';
 import { isServiceName, validNamespace, validService } from './core/names.ts';
-import { checkOptions, warnInvalidOption, warnUnknownOptions } from './core/option-names.ts';
+import { checkOptions } from './core/option-names.ts';
 import { Outage } from './core/outage.ts';
 import type { OwnInstance } from './registration/own-instance.ts';
 import type { ActiveOptions, ActiveWork, RegisterOptions } from './registration/options.ts';
@@ -171,7 +171,7 @@ export class Rollcall {
    * discovery.
    */
   httpAgent(options: AgentOptions & ServiceOptions = {}): ServiceAgent {
-    warnUnknownOptions<object>(options, { ...SERVICE_OPTIONS, ...AGENT_OPTIONS });
+    checkOptions<object>(options, { ...SERVICE_OPTIONS, ...AGENT_OPTIONS });
     parseAffinity(options.affinity);
     const callerFor = (host: string): ServiceCaller | undefined =>
       isServiceName(host) && host !== 'localhost'
@@ -185,7 +185,7 @@ export class Rollcall {
    * PaymentClient('rollcall:///payment', credentials, rollcall.grpc())`.
    */
   grpc(options: ServiceOptions = {}): GrpcOptions {
-    warnUnknownOptions(options, SERVICE_OPTIONS);
+    checkOptions(options, SERVICE_OPTIONS);
     return {
       channelFactoryOverride: (target: string, credentials: object, given: object) => {
         const service = validService(target.replace(/^rollcall:(\/\/)?\/*/, ''));
@@ -305,9 +305,7 @@ export class Rollcall {
   }
 }
 
-/** Only warns of an invalid value, because `httpAgent` and `grpc` used to ignore these options. */
 function limitOption(name: string, value: number | undefined, max: number): number | undefined {
   if (value === undefined || (Number.isInteger(value) && value >= 0 && value <= max)) return value;
-  warnInvalidOption(`${name}: must be an integer from 0 to ${max}`);
-  return undefined;
+  throw new TypeError(`${name}: must be an integer from 0 to ${max}`);
 }

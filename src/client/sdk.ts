@@ -6,7 +6,7 @@ import { readEnv, processRuntime } from './core/process.ts';
 import { type Logger, type EmitEvent, createEventEmitter } from './core/events.ts';
 import { watchGrantExpiry } from './core/grant-expiry.ts';
 import { createRegistryApi } from './core/registry-api.ts';
-import { checkOptions, ignoreIfInvalid, warnInvalidOption } from './core/option-names.ts';
+import { checkOptions } from './core/option-names.ts';
 import { RegistryClient } from './core/registry-client.ts';
 import { Rollcall } from './rollcall.ts';
 import { TokenSource } from './core/token-source.ts';
@@ -122,8 +122,7 @@ function connect(options: RollcallOptions = {}): Rollcall {
   const order =
     options.endpointOrder === undefined
       ? parseEndpointOrder('ROLLCALL_ENDPOINT_ORDER', readEnv('ENDPOINT_ORDER') ?? 'random')
-      : (ignoreIfInvalid(() => parseEndpointOrder('endpointOrder', options.endpointOrder)) ??
-        'random');
+      : parseEndpointOrder('endpointOrder', options.endpointOrder);
   const emit = createEventEmitter(logger);
   const cacheFile = openCacheFile(options.cacheFile, emit);
   const client = new RegistryClient({
@@ -154,7 +153,7 @@ async function warnBeforeExpiry(client: RegistryClient, emit: EmitEvent): Promis
 
 function openCacheFile(given: string | undefined, emit: EmitEvent): CacheFile | undefined {
   const path = given ?? readEnv('CACHE_FILE') ?? '';
-  if (typeof path !== 'string') return warnInvalidOption('cacheFile: must be a file path');
+  if (typeof path !== 'string') throw new TypeError('cacheFile: must be a file path');
   if (path === '') return undefined;
   return new CacheFile(path, processRuntime, (reason) => emit({ kind: 'cache-file', reason }));
 }

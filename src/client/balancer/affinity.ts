@@ -2,7 +2,6 @@
 // hashing). Only the keys of an instance that joins or leaves move, and all clients agree.
 import { hostname } from 'node:os';
 import { hashText, mix } from '../../shared/text/text-hash.ts';
-import { warnInvalidOption } from '../core/option-names.ts';
 import type { Endpoint } from './endpoint.ts';
 
 /** The source of the affinity key: the calling host, a request header, or a cookie. */
@@ -14,7 +13,7 @@ export type HeaderLookup = (name: string) => string | undefined;
 /** Header and cookie names are tokens (RFC 9110, section 5.6.2). */
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 
-/** Validates the `affinity` option, which may come from untyped code. Warns if it is invalid. */
+/** Validates the `affinity` option, which may come from untyped code. Throws a TypeError. */
 export function parseAffinity(given: Affinity | undefined): Affinity | undefined {
   if (given === undefined || given === 'source') return given;
   const [first, ...others] = Object.entries<unknown>(given ?? {});
@@ -23,7 +22,7 @@ export function parseAffinity(given: Affinity | undefined): Affinity | undefined
     if (kind === 'header') return { header: name.toLowerCase() };
     if (kind === 'cookie') return { cookie: name };
   }
-  return warnInvalidOption(
+  throw new TypeError(
     `affinity: invalid value ${JSON.stringify(given)}: use 'source', { header: NAME } or { cookie: NAME }`,
   );
 }

@@ -1,4 +1,4 @@
-// Reports unknown and invalid options, which TypeScript finds but JavaScript would ignore silently.
+// Reports unknown options, which TypeScript finds but JavaScript would ignore silently.
 import { isTypoOf, nearestWord } from '../../shared/text/nearest-word.ts';
 import { printable } from '../../shared/text/printable.ts';
 
@@ -7,28 +7,12 @@ type Known<T> = Readonly<Record<keyof T, true>>;
 /** The maximum number of distinct warnings. Each is emitted once. */
 const MAX_WARNINGS = 100;
 const warned = new Set<string>();
-/**
- * A name that resembles one of these options causes a warning instead of an error, because earlier
- * versions accepted such names.
- */
-const WARNING_ONLY: ReadonlySet<string> = new Set([
-  'drainMs',
-  'minDrainMs',
-  'graceMs',
-  'affinity',
-  'permanent',
-  'cacheFile',
-  'endpointOrder',
-]);
 
 /** Throws a TypeError for a misspelled option, and warns of any other unknown one. */
 export function checkOptions<T extends object>(given: T, known: Known<T>): void {
   for (const name of Object.keys(given)) {
     if (Object.hasOwn(known, name)) continue;
-    const suggestion = nearestWord(
-      name,
-      Object.keys(known).filter((one) => !WARNING_ONLY.has(one)),
-    );
+    const suggestion = nearestWord(name, Object.keys(known));
     if (suggestion === undefined || Object.hasOwn(given, suggestion)) continue;
     // A settings object may have fields such as PORT.
     if (!isTypoOf(name, suggestion)) continue;
@@ -38,7 +22,7 @@ export function checkOptions<T extends object>(given: T, known: Known<T>): void 
 }
 
 /** Only warns: applications may pass a settings object that has further fields. */
-export function warnUnknownOptions<T extends object>(given: T, known: Known<T>): void {
+function warnUnknownOptions<T extends object>(given: T, known: Known<T>): void {
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || Object.hasOwn(known, name)) continue;
     const names = Object.keys(known).join(', ');
@@ -46,26 +30,8 @@ export function warnUnknownOptions<T extends object>(given: T, known: Known<T>):
   }
 }
 
-/**
- * Parses an option that version 0.2.0 ignored, so that its programs may pass any value. A TypeError
- * becomes a warning, and the result is then undefined.
- */
-export function ignoreIfInvalid<T>(parse: () => T): T | undefined {
-  try {
-    return parse();
-  } catch (error) {
-    if (!(error instanceof TypeError)) throw error;
-    return warnInvalidOption(error.message);
-  }
-}
-
-/** `problem` begins with the name of the option. */
-export function warnInvalidOption(problem: string): undefined {
-  warnIgnoredOption(`${problem} (the option is ignored)`);
-}
-
 /** Emits a process warning about an option that has no effect, once for each message. */
-export function warnIgnoredOption(message: string): void {
+function warnIgnoredOption(message: string): void {
   if (warned.has(message) || warned.size >= MAX_WARNINGS) return;
   warned.add(message);
   process.emitWarning(`rollcall: ${printable(message)}`, { code: 'ROLLCALL_IGNORED_OPTION' });

@@ -4,7 +4,7 @@ import type { Affinity } from '../balancer/affinity.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { PolicyName } from '../balancer/policies.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
-import { warnInvalidOption, warnUnknownOptions } from '../core/option-names.ts';
+import { checkOptions } from '../core/option-names.ts';
 import { streamChanges, type ChangesOptions, type ServiceChange } from './changes.ts';
 import type { AskOptions } from './read-once.ts';
 import { type Explanation, fetchExplanation } from './explanation.ts';
@@ -90,7 +90,7 @@ export class Service {
    * with a ClientError if the registry rejects the watch.
    */
   ready(options: ReadyOptions = {}): Promise<void> {
-    warnUnknownOptions(options, { min: true, signal: true });
+    checkOptions(options, { min: true, signal: true });
     return this.#parts.view.ready(options);
   }
 
@@ -118,11 +118,11 @@ export class Service {
    * `it.fail(error)` if the request fails. Throws NoInstanceError if no instance is available.
    */
   pick(options: PickOptions = {}): Picked {
-    warnUnknownOptions(options ?? {}, { key: true });
+    checkOptions(options ?? {}, { key: true });
     const { caller } = this.#parts;
     const key = options?.key;
     if (typeof key === 'string') return caller.pick(key);
-    if (key !== undefined) warnInvalidOption('key: must be a string');
+    if (key !== undefined) throw new TypeError('key: must be a string');
     return caller.pick(caller.keyOf(() => undefined));
   }
 
@@ -139,7 +139,7 @@ export class Service {
    * `from` is invalid or belongs to another service.
    */
   changes(options: ChangesOptions = {}): AsyncGenerator<ServiceChange, void, undefined> {
-    warnUnknownOptions(options, { from: true, signal: true });
+    checkOptions(options, { from: true, signal: true });
     const { api, view, tags, closed } = this.#parts;
     const { namespace, name } = view;
     return streamChanges(api, { namespace, name, tags }, options, closed);

@@ -1,12 +1,7 @@
 // Health checks as an application defines them, converted to rollcall.v1.HealthCheck.
 import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
 import { parseInteger } from '../core/number-field.ts';
-import {
-  ignoreIfInvalid,
-  warnIgnoredOption,
-  warnInvalidOption,
-  warnUnknownOptions,
-} from '../core/option-names.ts';
+import { checkOptions } from '../core/option-names.ts';
 import {
   appliesTo,
   CHECK_FIELDS,
@@ -16,7 +11,7 @@ import {
   KIND_NAMES,
 } from '../../shared/model/instance/check-fields.ts';
 import type { CamelCase } from '../../shared/text/camel-case.ts';
-import { parseLeniently } from '../../shared/model/instance/check-text.ts';
+import { parseShorthand } from '../../shared/model/instance/check-text.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 
 /** `warning` keeps the instance in rotation, and `critical` takes it out. */
@@ -103,26 +98,19 @@ const CHECK_OPTIONS = Object.fromEntries(
   [...KIND_NAMES, ...CHECK_FIELDS.map(optionOf)].map((option) => [option, true]),
 ) as Record<keyof Check, true>;
 
-/**
- * Throws a TypeError that names the field, or warns of an optional one. The registry validates the
- * values.
- */
+/** Throws a TypeError that names the field. The registry validates the values. */
 export function toCheckProto(given: string | Check, target: Target): HealthCheck {
   const check = typeof given === 'string' ? parseCheck(given, target) : given;
-  warnUnknownOptions(check, CHECK_OPTIONS);
+  checkOptions(check, CHECK_OPTIONS);
   const kind = chooseKind(check);
   const probe: Record<string, unknown> = {};
   const message: Record<string, unknown> = { [kind]: probe };
   // The table lists `port` before `tls`, and `tls` before the fields that need it.
   for (const field of CHECK_FIELDS.filter((one) => appliesTo(one, kind))) {
     const option = optionOf(field);
-    const isIgnored = field.needs === 'tls' && probe['tls'] !== true;
-    if (isIgnored && Boolean(check[option]))
-      warnIgnoredOption(`check.${option} is ignored without TLS: set check.tls`);
-    const convert = (value?: unknown): unknown => CONVERTERS[field.type](`check.${option}`, value);
-    const parse = (): unknown => convert(isIgnored ? undefined : check[option]);
-    // With TLS, invalid values are errors, because ignoring one would turn verification off.
-    let value = field.isStrict ? parse() : (ignoreIfInvalid(parse) ?? convert());
+    if (field.needs === 'tls' && probe['tls'] !== true && Boolean(check[option]))
+      throw new TypeError(`check.${option}: applies only with TLS: set check.tls`);
+    let value = CONVERTERS[field.type](`check.${option}`, check[option]);
     if (option === 'tls' && typeof check.tls !== 'boolean')
       value = target.tls && (probe['port'] === 0 || probe['port'] === target.port);
     if (value !== undefined) (kind in field.in ? probe : message)[field.name] = value;
@@ -139,18 +127,19 @@ export function toStatusProto(field: string, status: CheckStatus): (typeof STATU
   throw new TypeError(`${field}: invalid value "${status}": use passing, warning or critical`);
 }
 
-/** If a check sets several kinds, the first is used. */
 function chooseKind(check: Check): CheckKind {
   const isSet = (field: keyof Check): boolean =>
     check[field] !== undefined && check[field] !== false;
   const [kind, other] = KIND_NAMES.filter(isSet);
   if (kind === undefined) throw new TypeError('check: must set http, tcp, grpc or reported');
   if (other !== undefined) {
-    warnIgnoredOption(`check.${other} is ignored if check.${kind} is set: pass an array of checks`);
+    throw new TypeError(
+      `check.${other}: cannot be combined with check.${kind}: pass an array of checks`,
+    );
   }
   for (const field of CHECK_FIELDS.filter((one) => !appliesTo(one, kind)).map(optionOf)) {
     if (!isSet(field) || field === 'http' || field === 'grpc') continue;
-    warnIgnoredOption(`check.${field} is ignored: it does not apply to a ${kind} check`);
+    throw new TypeError(`check.${field}: does not apply to a ${kind} check`);
   }
   return kind;
 }
@@ -181,11 +170,10 @@ function toHeaders(field: string, headers: unknown): object {
     Symbol.iterator in Object(headers)
       ? [...(headers as Iterable<[string, unknown]>)]
       : Object.entries(Object(headers));
-  const pairs = entries.flatMap((entry) => {
+  const pairs = entries.map((entry) => {
     const [name, value] = Array.isArray(entry) ? entry : [];
-    if (typeof value === 'string' || typeof value === 'number') return [[name, String(value)]];
-    warnInvalidOption(`${field}${name === undefined ? '' : `.${name}`}: must be a string`);
-    return [];
+    if (typeof value === 'string' || typeof value === 'number') return [name, String(value)];
+    throw new TypeError(`${field}${name === undefined ? '' : `.${name}`}: must be a string`);
   });
   return Object.fromEntries(pairs);
 }
@@ -206,7 +194,7 @@ function toBoolean(field: string, value: unknown = false): boolean {
 /** Converts the forms of `--check` to options. */
 function parseCheck(text: string, target: Target): Check {
   try {
-    const { http, grpc, tcp, reported } = parseLeniently('check', text, target, warnIgnoredOption);
+    const { http, grpc, tcp, reported } = parseShorthand('check', text, target);
     if (reported) return { reported: true, ttlMs: reported.ttl_ms ?? 0 };
     const { path = '', service = '', ...options } = { ...http, ...grpc, ...tcp };
     return { ...options, ...(http ? { http: path } : grpc ? { grpc: service } : { tcp: true }) };

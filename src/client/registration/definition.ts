@@ -5,7 +5,6 @@ import { MAX_RESTART_TIMEOUT_MS, withRestartTimeout } from '../../shared/model/r
 import { validService } from '../core/names.ts';
 import type { InstanceSpec } from './registration.ts';
 import { parseInteger, parsePort, parseWeight } from '../core/number-field.ts';
-import { warnInvalidOption } from '../core/option-names.ts';
 import { type Check, toCheckProto } from './check.ts';
 import type { BoundAddress } from './server-address.ts';
 import { DEFAULT_TTL_MS, defaultInstanceId } from '../../shared/model/instance/defaults.ts';
@@ -72,14 +71,19 @@ function leaseFields({
   ttlMs,
   id,
 }: Definition): Pick<InstanceSpec, 'ttl_ms' | 'permanent'> {
-  if (typeof permanent !== 'boolean') warnInvalidOption('permanent: must be true or false');
-  else if (permanent) {
-    if (ttlMs) warnInvalidOption('permanent: cannot be combined with ttlMs');
-    else if (id !== undefined) return { ttl_ms: 0, permanent };
-    else
-      warnInvalidOption('permanent: requires an id, or each crash would leave an instance behind');
+  if (typeof permanent !== 'boolean') throw new TypeError('permanent: must be true or false');
+  if (permanent) {
+    if (ttlMs) throw new TypeError('permanent: cannot be combined with ttlMs');
+    if (id !== undefined) return { ttl_ms: 0, permanent };
+    throw new TypeError('permanent: requires an id, or each crash would leave an instance behind');
   }
   return { ttl_ms: parseInteger('ttlMs', ttlMs ?? DEFAULT_TTL_MS, 0, MAX_UINT32) };
+}
+
+function lifecycleOf(status: Definition['status']): 'SERVING' | 'STARTING' {
+  if (status === undefined || status === 'healthy') return 'SERVING';
+  if (status === 'starting') return 'STARTING';
+  throw new TypeError(`status: invalid value ${JSON.stringify(status)}: use healthy or starting`);
 }
 
 /** `random` ends the default id. Throws a TypeError for an invalid field or check. */
@@ -105,7 +109,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
     ports: Object.fromEntries(named),
     checks: checks.map((one) => toCheckProto(one, target)),
     ...leaseFields(definition),
-    lifecycle: status === 'starting' ? 'STARTING' : 'SERVING',
+    lifecycle: lifecycleOf(status),
   };
   const { restartTimeoutMs } = definition;
   return restartTimeoutMs === undefined

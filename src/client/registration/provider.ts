@@ -6,7 +6,7 @@ import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import { validNamespace, validService } from '../core/names.ts';
-import { checkOptions, warnInvalidOption } from '../core/option-names.ts';
+import { checkOptions } from '../core/option-names.ts';
 import type { Outage } from '../core/outage.ts';
 import { finishesWithin, randomHex } from '../core/process.ts';
 import type { ActiveOptions, ActiveWork, RegisterOptions } from './options.ts';
@@ -14,7 +14,6 @@ import { runActive } from '../election/run-active.ts';
 import { advertisedHost } from './advertised-host.ts';
 import { CheckReports } from './check-reports.ts';
 import type { InstanceSpec } from './registration.ts';
-import { withoutRejectedField } from './rejected-fields.ts';
 import { buildInstance, withoutWildcardHost } from './definition.ts';
 import { OwnInstance } from './own-instance.ts';
 import { type ActiveInstance, ActiveInstances } from './active-instances.ts';
@@ -61,10 +60,10 @@ const INSTANCE_OPTIONS = {
 const ACTIVE_OPTIONS = { ...INSTANCE_OPTIONS, stopTimeoutMs: true } as const;
 const REGISTER_OPTIONS = { ...INSTANCE_OPTIONS, status: true, permanent: true } as const;
 
-const closeOption = ({ close }: RegisterOptions): RegisterOptions['close'] =>
-  close === undefined || typeof close === 'function'
-    ? close
-    : warnInvalidOption('close: must be a function, as in () => app.close()');
+function closeOption({ close }: RegisterOptions): RegisterOptions['close'] {
+  if (close === undefined || typeof close === 'function') return close;
+  throw new TypeError('close: must be a function, as in () => app.close()');
+}
 
 export class Provider {
   readonly #api: RegistryApi;
@@ -119,14 +118,7 @@ export class Provider {
         const host = input.definition.host ?? (await this.#resolveHost(bound.host, stop));
         if (host === undefined) return false;
         active = activate(instanceAt(host));
-        // Ends, because each further attempt has one field less.
-        for (;;) {
-          try {
-            return await instances.register(active, stop);
-          } catch (error) {
-            active = activate(withoutRejectedField(active.instance, error));
-          }
-        }
+        return instances.register(active, stop);
       };
       const registering = register();
       shutdown = new Shutdown({

@@ -3,7 +3,7 @@ import cluster from 'node:cluster';
 import type { Server } from 'node:net';
 import { messageOf } from '../../shared/lib/errors.ts';
 import type { ClientEvent, EmitEvent } from '../core/events.ts';
-import { warnInvalidOption, warnUnknownOptions } from '../core/option-names.ts';
+import { checkOptions } from '../core/option-names.ts';
 import { finishesWithin, processRuntime } from '../core/process.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { untilAcceptQueueIsEmpty } from './accept-queue.ts';
@@ -75,26 +75,23 @@ const AFTER_ABORT_MS = 1000;
 const MAX_SETTLE_PASSES = 3;
 const POLL_MS = 10;
 
-/** Returns the valid timeouts. Warns of the others, except that `strict` throws a TypeError. */
-export function parseTimeouts(options: ShutdownOptions, strict?: 'drainMs'): ShutdownOptions {
+/** Returns the timeouts that are set. Throws a TypeError for an invalid one. */
+export function parseTimeouts(options: ShutdownOptions): ShutdownOptions {
   const names = Object.keys(TIMEOUT_OPTIONS) as readonly (keyof ShutdownOptions)[];
   const entries = names.flatMap((name) => {
-    const value = parseTimeout(name, options[name], name === strict);
+    const value = parseTimeout(name, options[name]);
     return value === undefined ? [] : [[name, value]];
   });
   return Object.fromEntries(entries) as ShutdownOptions;
 }
 
 /** Like `parseTimeouts`, for one option. */
-export function parseTimeout(name: string, given: unknown, isStrict = false): number | undefined {
+export function parseTimeout(name: string, given: unknown): number | undefined {
   if (given === undefined) return undefined;
   const value = typeof given === 'string' && given.trim() !== '' ? Number(given) : given;
   if (typeof value === 'number' && value >= 0 && value <= MAX_TIMEOUT_MS) return value;
   const text = typeof given === 'number' ? given : JSON.stringify(given);
-  const problem = `${name}: ${text} is not from 0 to ${MAX_TIMEOUT_MS} milliseconds`;
-  // Version 0.2.0 accepted null, false and ''.
-  if (isStrict && Number(given) !== 0) throw new TypeError(problem);
-  return warnInvalidOption(problem);
+  throw new TypeError(`${name}: ${text} is not from 0 to ${MAX_TIMEOUT_MS} milliseconds`);
 }
 
 const now = (): number => processRuntime.now();
@@ -142,8 +139,8 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
 
   /** Drains, and closes the server unless it has other registrations. Runs once. */
   leave(options: LeaveOptions = {}): Promise<Left> {
-    warnUnknownOptions(options, { ...TIMEOUT_OPTIONS, reason: true });
-    const timeouts = parseTimeouts(options, 'drainMs');
+    checkOptions(options, { ...TIMEOUT_OPTIONS, reason: true });
+    const timeouts = parseTimeouts(options);
     if (this.#leaveResult === undefined) {
       this.#timeouts = { ...this.#timeouts, ...timeouts };
       this.#leaveResult = this.#leave(options.reason);

@@ -25,18 +25,11 @@ test.for<readonly [what: string, options: object, problem: string]>([
 
 test.for<readonly [option: string, use: (client: Rollcall, options: object) => unknown]>([
   ['retries', (client, options) => client.service('payment', options)],
-  ['maxSocket', (client, options) => client.httpAgent({ maxSockets: 1, ...options })],
-  ['lbPolicy', (client, options) => client.grpc(options)],
+  ['pool', (client, options) => client.httpAgent({ maxSockets: 1, ...options })],
+  ['balancer', (client, options) => client.grpc(options)],
   ['timeoutMs', (client, options) => client.service('payment').ready({ min: 0, ...options })],
   [
     'drainTimeout',
-    (client, options) =>
-      client.register('a', server, { signals: false, host: '10.0.0.1', ...options }),
-  ],
-  // These resemble options that were added later.
-  ['infinity', (client, options) => client.service('payment', options)],
-  [
-    'traces',
     (client, options) =>
       client.register('a', server, { signals: false, host: '10.0.0.1', ...options }),
   ],

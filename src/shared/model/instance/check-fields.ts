@@ -51,8 +51,6 @@ interface Description {
   readonly level?: number;
   /** The field applies only to checks that a node runs, or only to those that use TLS. */
   readonly needs?: 'probe' | 'tls';
-  /** The SDK throws for an invalid value. It only warns of the others, which it once ignored. */
-  readonly isStrict?: true;
   readonly flag?: readonly [name: string, argument: string, help: string];
 }
 
@@ -61,8 +59,8 @@ type Numbers<Name> = {
   readonly [Part in CheckPart as Name extends keyof CheckParts[Part] ? Part : never]: number;
 };
 
-const PROBE = { needs: 'probe', isStrict: true } as const;
-const TLS = { needs: 'tls', isStrict: true, level: CHECK_OPTIONS_LEVEL } as const;
+const PROBE = { needs: 'probe' } as const;
+const TLS = { needs: 'tls', level: CHECK_OPTIONS_LEVEL } as const;
 
 /** In the order of help texts. */
 const TABLE: { readonly [Name in CheckFieldName]: Description & { readonly in: Numbers<Name> } } = {
@@ -98,10 +96,10 @@ const TABLE: { readonly [Name in CheckFieldName]: Description & { readonly in: N
   initial_status: { in: { check: 10 }, type: 'checkStatus', level: REPORTED_CHECKS_LEVEL },
   address: { in: { check: 11 }, type: 'address', level: REPORTED_CHECKS_LEVEL, needs: 'probe' },
   deregister_after_ms: { in: { check: 12 }, type: 'milliseconds', level: REPORTED_CHECKS_LEVEL },
-  ttl_ms: { in: { reported: 1 }, type: 'milliseconds', isStrict: true },
-  path: { in: { http: 1 }, type: 'text', isStrict: true },
-  port: { in: { http: 2, tcp: 1, grpc: 1 }, type: 'port', isStrict: true },
-  service: { in: { grpc: 2 }, type: 'name', isStrict: true },
+  ttl_ms: { in: { reported: 1 }, type: 'milliseconds' },
+  path: { in: { http: 1 }, type: 'text' },
+  port: { in: { http: 2, tcp: 1, grpc: 1 }, type: 'port' },
+  service: { in: { grpc: 2 }, type: 'name' },
   method: {
     in: { http: 3 },
     type: 'name',

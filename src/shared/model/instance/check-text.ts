@@ -50,44 +50,6 @@ export function parseShorthand(path: string, text: string, instance: CheckedAddr
 }
 
 /**
- * Like `parseShorthand`, for the SDK. Its releases accepted probable mistakes such as `/up,tcp`,
- * `tcp:0` and `grpc:off`, so these keep their literal meaning and cause a warning.
- */
-export function parseLeniently(
-  path: string,
-  text: string,
-  instance: CheckedAddress,
-  warn: (problem: string) => void,
-): Target {
-  try {
-    return parseShorthand(path, text, instance);
-  } catch (error) {
-    const plain = text.trim().replace(/^\//, 'http:0/');
-    const [, word = '', host, digits, rest = ''] =
-      /^(\w+):(?:\/\/(\[.*?\]|[^:/]+):?)?(\d+(?=\/|$))?(.*)$/s.exec(plain) ?? [];
-    const { kind, tls } = CHECK_KEYWORDS.get(word.toLowerCase()) ?? {};
-    if (kind && host !== undefined && !isOwnHost(host, instance)) {
-      const problem = `must target the instance's host, ${instance.host}: omit ${host}`;
-      if (word !== 'http') throw new InputError(path, problem);
-      // Version 0.2.0 accepted such a URL, and probed the instance.
-      warn(`${path}: ${problem} (the host and port of the URL are ignored)`);
-      return { http: { path: rest || '/' } };
-    }
-    const isHttp = kind === 'http' && /^(?:\/|$)/.test(rest);
-    if (!isHttp && kind !== 'grpc' && (kind !== 'tcp' || rest !== '')) throw error;
-    // The text may contain credentials, so the warning does not quote it.
-    warn(`${path}: this ${kind} check is taken literally, but --check and files reject it`);
-    const urlPort = tls ? 443 : 80;
-    const port = Number(digits ?? (isHttp && host !== undefined ? urlPort : 0));
-    const common = { port, ...(tls && { tls }) };
-    if (isHttp) return { http: { ...common, path: rest || '/' } };
-    return kind === 'tcp'
-      ? { tcp: common }
-      : { grpc: { ...common, service: rest.replace(/^\//, '') } };
-  }
-}
-
-/**
  * Parses the text after `http:`, or the value of the `http` field. `prefix` (such as `http:`) is
  * prepended to the fixes that errors suggest.
  */

@@ -71,11 +71,11 @@ test('source affinity uses one instance, and a request without its key follows t
 });
 
 test.for(['ip', {}, { header: 'a b' }, { header: 'a', cookie: 'b' }, null])(
-  'the affinity %j is ignored',
+  'the affinity %j is rejected',
   async (affinity) => {
     await using client = fixed({});
     const options = { affinity: affinity as Affinity };
-    expect(client.service('chat', options)).toBe(client.service('chat'));
-    expect(() => client.httpAgent(options)).not.toThrow();
+    expect(() => client.service('chat', options)).toThrow('affinity: invalid value');
+    expect(() => client.httpAgent(options)).toThrow('affinity: invalid value');
   },
 );

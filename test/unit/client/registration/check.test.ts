@@ -80,15 +80,8 @@ test.for([
   expect(checkOf(text)).toMatchObject(check);
 });
 
-test.for([
-  ['/up,tcp', { http: { path: '/up,tcp', port: 0 } }],
-  ['//up', { http: { path: '//up', port: 0 } }],
-  ['tcp:0', { tcp: { port: 0 } }],
-  ['grpc:off', { grpc: { service: 'off' } }],
-] as const)('%s, which --check rejects, keeps its released meaning', async ([text, check]) => {
-  expect(checkOf(text)).toMatchObject(check);
-  // Lets the warning pass before the next test listens.
-  await new Promise((resolve) => process.nextTick(resolve));
+test.for(['/up,tcp', 'tcp:0', 'grpc:off'])('%s is rejected, as by --check', (text) => {
+  expect(() => checkOf(text)).toThrow(TypeError);
 });
 
 test('a check of a TLS server uses TLS, unless it goes to another port or opts out', () => {
@@ -101,22 +94,19 @@ test('a check of a TLS server uses TLS, unless it goes to another port or opts o
 
 test.for([
   [{ http: '/', tls: true, tlsCa: 'PEM', tlsVerify: false }, 'check.tlsCa: turns verification on'],
-  ['https://other.example/up', "must target the instance's host"],
+  ['https://other.example/up', 'targets other.example'],
+  ['http://other.example/up', 'targets other.example'],
+  [{ http: '/', intervalMS: 1 }, 'did you mean intervalMs?'],
+  [{ http: '/', tcp: true }, 'check.tcp: cannot be combined with check.http'],
+  [{ tcp: true, tls: true }, 'check.tls: does not apply to a tcp check'],
 ] as const)('%o is rejected', ([check, message]) => {
   expect(() => checkOf(check as Check)).toThrow(message);
 });
 
-test.for([
-  [{ check: { http: '/', retries: 3 } }, 'unknown option "retries"'],
-  [{ check: { http: '/', intervalMS: 1 } }, 'unknown option "intervalMS"'],
-  [{ check: { http: '/', tcp: true } }, 'check.tcp is ignored if check.http is set'],
-  [{ check: { tcp: true, tls: true } }, 'check.tls is ignored: it does not apply to a tcp check'],
-  [{ check: 'http://other.example/up' }, "must target the instance's host"],
-] as const)('%o gets a warning', async ([definition, message]) => {
+test('an unknown option gets a warning', async () => {
   const warned = once(process, 'warning');
-  const bound = { host: '10.0.0.7', port: 8080 };
-  buildInstance({ namespace: 'default', service: 'shop', definition, bound }, '0000000a');
-  expect(String(await warned)).toContain(message);
+  checkOf({ http: '/', retries: 3 } as Check);
+  expect(String(await warned)).toContain('unknown option "retries"');
 });
 
 test.for([0, '0'])('the weight %j is rejected', (weight) => {

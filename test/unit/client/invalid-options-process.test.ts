@@ -1,5 +1,4 @@
-// Version 0.2.0 ignored the options that were added later, so an invalid value is only a warning.
-import { setImmediate } from 'node:timers/promises';
+// An invalid option is an error, because ignoring it would register or call something else.
 import { aroundAll, expect, test } from 'vitest';
 import { rollcall, type Rollcall } from '../../../src/client/sdk.ts';
 import { ProcessCluster } from '../../support/process-cluster.ts';
@@ -9,7 +8,6 @@ let client: Rollcall;
 let endpoints: readonly string[];
 let port = 0;
 let services = 0;
-const warnings: string[] = [];
 
 aroundAll(async (runTests) => {
   await using cluster = await ProcessCluster.start({ nodes: 1 });
@@ -18,7 +16,6 @@ aroundAll(async (runTests) => {
   endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
   await using opened = rollcall({ endpoints });
   client = opened;
-  process.on('warning', ({ message }) => warnings.push(message));
   await runTests();
 });
 
@@ -33,7 +30,9 @@ test.concurrent.for<readonly [object, string]>([
   [{ check: http({ method: 'PUT', headers: { Host: 'a' } }) }, 'http.headers: must not'],
   [{ check: http({ tls: 'false' }) }, 'check.tls: must be true or false, not string'],
   [{ check: http({ tls: null }) }, 'check.tls: must be true or false, not null'],
-  [{ check: http({ tlsCa: 'PEM', tlsVerify: false }) }, 'check.tlsCa is ignored'],
+  [{ check: http({ tlsCa: 'PEM', tlsVerify: false }) }, 'check.tlsCa: applies only with TLS'],
+  [{ check: 'http://other:9000/up' }, 'targets other'],
+  [{ status: 'draining' }, 'status: invalid value "draining"'],
   [{ check: http({ bodyContains: /ok/, body: {} }) }, 'check.bodyContains:'],
   [{ check: http({ expectedStatuses: 'ok', maxRedirects: 21 }) }, 'http.expected_statuses:'],
   [{ check: http({ initialStatus: 'up', deregisterAfterMs: '1m' }) }, 'check.initialStatus:'],
@@ -45,33 +44,27 @@ test.concurrent.for<readonly [object, string]>([
   [{ permanent: 'no' }, 'permanent: must be true or false'],
   [{ permanent: true }, 'permanent: requires an id'],
   [{ permanent: true, id: 'a', ttlMs: 60_000 }, 'permanent: cannot be combined with ttlMs'],
-  [{ PORT: '1' }, 'unknown option "PORT"'],
-  [{ permanently: true }, 'unknown option "permanently"'],
-])('an instance with %j becomes healthy', async ([options, warning]) => {
-  const service = `s${++services}`;
-  await register(service, options);
-  await client.service(service).ready();
-  expect(warnings.join('\n')).toContain(warning);
+  [{ drainMS: 1 }, 'did you mean drainMs?'],
+])('an instance with %j is rejected', async ([options, problem]) => {
+  await expect(register(`s${++services}`, options)).rejects.toThrow(problem);
 });
 
 test.for([
   [{ http: 'up' }, 'http.path:'],
   [{ http: '/', tls: true, tlsCa: 'ca.pem' }, 'http.tls_ca:'],
   [{ reported: true, name: 'A B' }, 'name:'],
-] as const)('the check %j, which never worked, is rejected', async ([check, field]) => {
+] as const)('the check %j is rejected', async ([check, field]) => {
   await expect(register('rejected', { check })).rejects.toThrow(field);
 });
 
-test('a client, a pick and a shutdown ignore invalid newer options', async () => {
-  const options: object = { cacheFile: false, endpointOrder: 1, cacheSize: 1 };
-  await using other = rollcall({ endpoints, ...options });
-  const me = await register('picked', {});
-  const service = other.service('picked', { affinity: true as never });
-  await service.ready();
-  service.pick({ key: 7 as never }).cancel();
-  await me.leave({ drainMs: null, graceMs: 'x' } as never);
-  await setImmediate();
-  for (const name of ['cacheFile', 'endpointOrder', 'affinity', 'key']) {
-    expect(warnings.join('\n')).toContain(`rollcall: ${name}: `);
-  }
+test.for([{ cacheFile: false }, { endpointOrder: 1 }])('a client rejects %j', (options: object) => {
+  expect(() => rollcall({ endpoints, ...options })).toThrow(`${Object.keys(options).join()}: `);
+});
+
+test('a service, a pick and the adapters reject invalid options', () => {
+  expect(() => client.service('picked', { affinity: true as never })).toThrow('affinity: ');
+  expect(() => client.service('picked').pick({ key: 7 as never })).toThrow('key: ');
+  const misspelt: object = { namspace: 'test' };
+  expect(() => client.httpAgent(misspelt)).toThrow('did you mean namespace?');
+  expect(() => client.grpc(misspelt)).toThrow('did you mean namespace?');
 });
