@@ -9,7 +9,7 @@ export class ElectionView {
   /** That of the last complete message; undefined before the first. */
   revision: number | undefined;
   records: ReadonlyMap<string, Instance__Output> = new Map();
-  /** The lowest generation that the lease has had. */
+  /** The lowest generation that the lease has had; 0 if that was in a cluster that is gone. */
   firstToken = Number.POSITIVE_INFINITY;
   /** The revision of the last message in which the holder released the lease and left it vacant. */
   releasedAt = Number.NEGATIVE_INFINITY;
@@ -43,6 +43,9 @@ export class ElectionView {
     this.#isPartial = more;
     if (more) return;
     this.records = this.#next;
+    // An empty cluster has replaced the one in which a holder may still be running.
+    if (Number(revision) < (this.revision ?? 0) && Number.isFinite(this.firstToken))
+      this.firstToken = 0;
     this.revision = Number(revision);
     this.firstToken = Math.min(this.firstToken, Number(this.lease?.generation ?? Infinity));
     for (const wake of this.#waiting) wake();

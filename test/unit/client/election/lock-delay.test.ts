@@ -88,6 +88,15 @@ test.each<[string, Case]>([
   ['a shorter lease', { before: tenure(1, 'deregistered', OPERATOR, 2000) }],
   ['a failed History call', { before: tenure(1, RELEASED), reads: 0 }],
   ['a holder that the audit log has evicted', { watched: [[1, entry('PUT', 1)]] }],
+  [
+    'a holder in a cluster that an empty one has replaced',
+    {
+      watched: [
+        [500, entry('PUT', 500)],
+        [1, entry('REMOVE', 500)],
+      ],
+    },
+  ],
   ['a restore without history', { token: RESTORED + 100 }],
   ['a release before a restore', { before: tenure(1, RELEASED), token: RESTORED + 100 }],
   ['an expiry before a restore', { before: tenure(1, 'ttl_expired'), token: RESTORED + 100 }],
