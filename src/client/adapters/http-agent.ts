@@ -29,6 +29,7 @@ type OnSocket = (this: ClientRequest, socket: Socket | undefined, error: unknown
 const destroy = Reflect.get(ClientRequest.prototype, 'destroy');
 const onSocket = Reflect.get(ClientRequest.prototype, 'onSocket') as OnSocket;
 
+const DEFAULT_PORT = 80;
 const MIN_FAILURE_STATUS = 500;
 
 /** The options of `http.Agent`, and those that it passes to `net.connect`. */
@@ -112,6 +113,12 @@ export class ServiceAgent extends Agent {
       if (request.destroyed) {
         picked.cancel();
         return failRequest(request);
+      }
+      if (![DEFAULT_PORT, picked.port].includes(Number(target.port))) {
+        picked.cancel();
+        const remedy = 'omit it, or select a named port with the option port';
+        const problem = `${target.host}:${target.port} is not the port of the instance: ${remedy}`;
+        return failRequest(request, new TypeError(problem));
       }
       const mayWait = restartTimeoutOf(picked.instance.metadata) > 0;
       // A request can take only one socket, so it gets a new one once no retry can follow.

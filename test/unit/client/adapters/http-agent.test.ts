@@ -30,6 +30,15 @@ describe('the agent', () => {
     agent.destroy();
   });
 
+  test("rejects a port in the URL unless it is the instance's", async () => {
+    await using one = await named('one');
+    await using client = fixed({ payment: [one.address] });
+    const agent = client.httpAgent();
+    expect(await fetchText(`http://payment:${one.address.split(':')[1]}/`, agent)).toBe('one');
+    await expect(fetchText('http://payment:9/admin', agent)).rejects.toThrow('payment:9 is not');
+    agent.destroy();
+  });
+
   test('does not resolve other hosts', async () => {
     await using one = await named('one');
     await using client = fixed({});
