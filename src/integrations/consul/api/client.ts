@@ -33,6 +33,11 @@ export function agentAddressReader(settings: ConsulSettings): (request: Incoming
     // Each proxy appends its client's address. Entries before the first untrusted one, counting
     // from the end, may be forged.
     const hops = headerOf(request, 'x-forwarded-for').split(',');
+    if (hops[0] !== '' && !isProxy(address) && isAgentWrite(request, settings)) {
+      throw badRequest(
+        `X-Forwarded-For: all clients of ${address} would be one agent: list it in --consul-proxies`,
+      );
+    }
     for (let hop = hops.pop(); hop && isProxy(address); hop = hops.pop()) {
       address = agentAddress(withoutPort(hop.trim()));
       if (address === undefined) throw badRequest('X-Forwarded-For: must list IP addresses');
@@ -40,6 +45,9 @@ export function agentAddressReader(settings: ConsulSettings): (request: Incoming
     return agentAt(address, settings);
   };
 }
+
+const isAgentWrite = ({ method, url = '' }: IncomingMessage, { agents }: ConsulSettings): boolean =>
+  agents === 'per-address' && method !== 'GET' && url.startsWith('/v1/agent/');
 
 /** The agent of the clients at a canonical IP address. */
 export const agentAt = (address: string, { advertisedHost }: ConsulSettings): string =>

@@ -120,6 +120,13 @@ test('X-Forwarded-For from another client is ignored, and loopback is the advert
   expect(json).toMatchObject({ Config: { NodeName: 'ip-127-0-0-5', Datacenter: 'dc1' } });
 });
 
+test('an agent write through an unlisted proxy is rejected', async () => {
+  await using direct = await startConsulFixture({ env: api.env, settings: { proxies: [] } });
+  const write = { ...own, method: 'PUT', body: JSON.stringify({ Name: 'proxied' }) };
+  const { status, text: reason } = await direct.fetch('/v1/agent/service/register', write);
+  expect([status, reason]).toEqual([400, expect.stringContaining('--consul-proxies')]);
+});
+
 test('Upgrade: h2c is ignored', async () => {
   const headers = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': '' };
   const body = await new Promise((resolve, reject) => {
