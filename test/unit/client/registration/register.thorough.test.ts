@@ -50,7 +50,7 @@ describe('an invalid server', () => {
   test.for([
     [{ port: Number.NaN }, /^port: NaN is not an integer/],
     [{ weight: 'heavy' }, /^weight: "heavy" is no/],
-    [{ weight: 1.5 }, /^weight: 1.5 is not an integer from 0 to 65535/],
+    [{ weight: 1.5 }, /^weight: 1.5 is not an integer from 1 to 65535/],
     [{ ttlMs: '30s' }, /^ttlMs: "30s" is no/],
     [{ ports: { admin: 'x' } }, /^ports\.admin: "x" is no/],
     [{ check: { tcp: true, intervalMs: '1s' } }, /^check\.intervalMs: "1s" is no/],
