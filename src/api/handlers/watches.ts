@@ -45,7 +45,7 @@ export async function openWatch(
   watcher: Pick<WatchOpenOptions, 'format' | 'sink'>,
 ): Promise<WatchCursor | undefined> {
   const { node, limits } = context;
-  const { resumeToken, acknowledges, requireCurrent = false, progressIntervalMs = 0 } = input;
+  const { resumeToken, acknowledges, progressIntervalMs = 0 } = input;
   const acknowledgement = parseAcknowledgement(input, limits);
   const selector = parseSelector(input.selector ?? defaultSelector, limits);
   const requested = parseCurrentRead(input.read);
@@ -57,11 +57,8 @@ export async function openWatch(
   if (options.signal.aborted) return undefined;
   const denial = readDenial(principal.grant, selector);
   if (denial !== undefined) throw denial;
-  // A watcher that asks for progress messages judges their age itself, and moves in its own time.
-  const leavesOutdated = progressIntervalMs === 0 && requested.consistency !== 'stale';
-  const mustLeave = (): boolean =>
-    requireCurrent ? !node.isCurrent : leavesOutdated && node.isOutdated;
-  if (mustLeave()) throw notCurrent();
+  const mustLeave = leaveRule(node, input, requested.consistency === 'stale');
+  if (mustLeave?.()) throw notCurrent();
   const view = viewOf(principal);
   requireKnownServices(context, view, selector);
   const formatFor = ({ grant }: Principal): WatchFormat =>
@@ -88,10 +85,7 @@ export async function openWatch(
     cursor.close('broken');
     watcher.sink.end(error);
   };
-  const stopChecking =
-    requireCurrent || leavesOutdated
-      ? node.onHealthChange(() => mustLeave() && end(notCurrent()))
-      : undefined;
+  const stopChecking = mustLeave && node.onHealthChange(() => mustLeave() && end(notCurrent()));
   const unsubscribe = reauthorizeStream(context, caller, {
     onChanged(current) {
       const lost = readDenial(current.grant, selector);
@@ -110,6 +104,16 @@ export async function openWatch(
     // A job that watches for a few seconds a day is a caller too.
     recordLookup(context, user.client(), { ...selector, view });
   });
+}
+
+/** When the watcher must move to another node. Undefined if it judges the age of its data itself. */
+function leaveRule(
+  node: CallContext['node'],
+  { requireCurrent, progressIntervalMs }: WatchInput,
+  acceptsStale: boolean,
+): (() => boolean) | undefined {
+  if (requireCurrent) return () => !node.isCurrent;
+  return acceptsStale || progressIntervalMs ? undefined : () => node.isOutdated;
 }
 
 function withCleanup(cursor: WatchCursor, cleanup: () => void): WatchCursor {
