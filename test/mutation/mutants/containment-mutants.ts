@@ -19,6 +19,7 @@ export const containmentMutants: readonly Mutant[] = [
   inFile('process-host')('the environment is not marked', '...watchdog.environment,'),
   markers('the limit is not compared', 'lockLimitOf(pid) === lockLimit', 'false'),
   markers('the timer slack is not compared', 'timerSlackOf(pid) === timerSlack', 'false'),
+  markers('the timer slack suffices', 'hasRelatedGroup(pid, since) ?', 'true ?'),
   markers('all runs share a variable', "randomBytes(12).toString('hex').toUpperCase()", "'A'"),
   descendants('children are not descendants', 'this.#members.has(parentPid) ||'),
   descendants('a descendant is forgotten', 'if (isMember || (', 'if (false || ('),

@@ -15,6 +15,7 @@ export class Containment {
   readonly #markers = markThisProcess();
   readonly #log: (line: string) => void;
   readonly #watchdog: LeaseWatchdog;
+  readonly #reported = new Set<number>();
   #descendants: Descendants | undefined;
   #deadlineMs: number | undefined;
   #reportAtMs = 0;
@@ -57,6 +58,7 @@ export class Containment {
       },
       dismiss: () => {
         clearInterval(scans);
+        this.#reportUncertain(descendants);
         descendants.close();
         this.#descendants = undefined;
         this.#watchdog.update();
@@ -68,9 +70,19 @@ export class Containment {
     this.#watchdog.close();
   }
 
+  #reportUncertain({ uncertain }: Descendants): void {
+    for (const pid of uncertain.difference(this.#reported)) {
+      this.#reported.add(pid);
+      this.#log(
+        `warning: process ${pid} has the program's timer slack but another control group, so run will not stop it: end it if it belongs to the program`,
+      );
+    }
+  }
+
   #inspect(descendants: Descendants): void {
     const denied = descendants.list()?.find(({ pid }) => sendSignal(pid, 0) === 'EPERM');
     this.#watchdog.update();
+    this.#reportUncertain(descendants);
     if (denied === undefined || performance.now() < this.#reportAtMs) return;
     this.#reportAtMs = performance.now() + REPORT_EVERY_MS;
     const name = printable(readProcessFile(denied.pid, 'comm').trim());

@@ -1,7 +1,7 @@
 // Finds and kills the descendants of a program, including daemons, for `run --single` and its
 // watchdog. A subreaper needs native code and a cgroup needs root, so this reads /proc instead.
 import { setTimeout as delay } from 'node:timers/promises';
-import { isMarked, type Markers } from './markers.ts';
+import { markOf, type Markers } from './markers.ts';
 import { allPids, readStat, sendSignal, type Stat } from './process-table.ts';
 
 /** How often to call `list`, so that a process is known before its parent exits. */
@@ -33,6 +33,7 @@ export class Descendants {
   /** Start times by pid. */
   readonly #members = new Map<number, number>();
   readonly #outsiders = new Map<number, Outsider>();
+  readonly #uncertain = new Set<number>();
   #sessions = new Set<number>();
   #program: number | undefined;
   #since = (readStat('self')?.startTime ?? 0) + 1;
@@ -47,6 +48,11 @@ export class Descendants {
 
   get lineage(): Lineage {
     return { program: this.#program, since: this.#since, members: [...this.#members] };
+  }
+
+  /** Processes that may be descendants, but get no signal. */
+  get uncertain(): ReadonlySet<number> {
+    return this.#uncertain;
   }
 
   /** Call before the program is reaped. */
@@ -129,8 +135,7 @@ export class Descendants {
         stat.startTime >= this.#since && pid !== process.pid && pid !== this.#watchdogPid();
       this.#outsiders.set(pid, { ...stat, isSettled: isKnown || !isEligible });
       if (!isEligible) continue;
-      if (isMember || (!(isKnown && known.isSettled) && isMarked(pid, this.#markers)))
-        live.push(stat);
+      if (isMember || (!(isKnown && known.isSettled) && this.#isMarked(pid))) live.push(stat);
       else {
         others.push(stat);
         // The markers of a process are unreadable once it has exited.
@@ -138,6 +143,12 @@ export class Descendants {
       }
     }
     return { live: this.#withRelatives(live, others), hasExits };
+  }
+
+  #isMarked(pid: number): boolean {
+    const mark = markOf(pid, this.#markers, this.#since);
+    if (mark === 'uncertain') this.#uncertain.add(pid);
+    return mark === 'marked';
   }
 
   /** Records the members, and adds those of `others` that share a session or a parent chain. */
@@ -156,6 +167,7 @@ export class Descendants {
         all.push(member);
         this.#members.set(member.pid, member.startTime);
         this.#outsiders.delete(member.pid);
+        this.#uncertain.delete(member.pid);
         this.#sessions.add(member.session);
       }
       added = others.filter((one) => !this.#members.has(one.pid) && isRelative(one));

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { allPids, readProcessFile } from './process-table.ts';
+import { allPids, readProcessFile, readStat } from './process-table.ts';
 
 export interface Markers {
   /**
@@ -29,13 +29,33 @@ export function markThisProcess(): Markers {
   };
 }
 
-export function isMarked(pid: number, { variable, lockLimit, timerSlack }: Markers): boolean {
-  if (lockLimit !== undefined && lockLimitOf(pid) === lockLimit) return true;
+/**
+ * `uncertain`: the process has only the timer slack, which has so few values that an unrelated
+ * process may have set the same one. `since` is the program's start time, in clock ticks.
+ */
+export function markOf(
+  pid: number,
+  { variable, lockLimit, timerSlack }: Markers,
+  since: number,
+): 'marked' | 'uncertain' | 'none' {
+  if (lockLimit !== undefined && lockLimitOf(pid) === lockLimit) return 'marked';
+  if (readProcessFile(pid, 'environ').includes(`${variable}=`)) return 'marked';
   // The slack is unique only in this PID namespace.
   if (timerSlack !== undefined && timerSlackOf(pid) === timerSlack && isInThisNamespace(pid))
-    return true;
-  return readProcessFile(pid, 'environ').includes(`${variable}=`);
+    return hasRelatedGroup(pid, since) ? 'marked' : 'uncertain';
+  return 'none';
 }
+
+/** A descendant leaves this control group only for a login session that `su` or `sudo` opens. */
+function hasRelatedGroup(pid: number, since: number): boolean {
+  const group = groupOf(pid);
+  if (group === groupOf('self')) return true;
+  const isOlder = (other: number): boolean =>
+    (readStat(other)?.startTime ?? since) < since && groupOf(other) === group;
+  return /\/session-\w+\.scope$/m.test(group) && allPids()?.some(isOlder) === false;
+}
+
+const groupOf = (pid: number | 'self'): string => readProcessFile(pid, 'cgroup');
 
 function setLockLimit(): string | undefined {
   const limit = String(randomInt(2 ** 40, 2 ** 48));

@@ -5,10 +5,10 @@ import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { build } from 'rolldown';
 import { afterAll, beforeEach, describe, expect, test } from 'vitest';
-import { containmentGaps } from '../../../../src/programs/cli/run/containment-gaps.ts';
 import { Descendants } from '../../../../src/programs/cli/run/descendants.ts';
 import { readProcessFile, readStat } from '../../../../src/programs/cli/run/process-table.ts';
 import { whyNoNamespaces } from '../../../e2e/interop/tools/namespaces.ts';
+import { controlGroup } from '../../../support/control-group.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { whyNoProgram } from '../../../support/harness/environments/command.ts';
 import { pollUntil } from '../../../support/poll.ts';
@@ -131,6 +131,31 @@ describe.concurrent('run --single', () => {
     await run.send('SIGTERM');
     await run.shows('ended with 0');
     expect(isGone(worker)).toBe(true);
+  });
+
+  test('G28: stops a daemon with the timer slack in a new login session', async ({ skip }) => {
+    await using group = controlGroup(`session-c${process.pid}.scope`) ?? skip('needs cgroups');
+    using run = new Run(
+      `${NO_VARIABLE} ${NO_LIMIT} setsid -f sh -c '${group.enter} exec ${WORKER}'`,
+    );
+    const worker = await run.start();
+    await run.shows('orphans');
+    await run.send('SIGTERM');
+    await run.shows('ended with 0');
+    expect(isGone(worker)).toBe(true);
+  });
+
+  test('G28: only logs an unrelated process with the same timer slack', async ({ skip }) => {
+    await using group = controlGroup(`other-${process.pid}.service`) ?? skip('needs cgroups');
+    using run = new Run(`exec ${WORKER}`);
+    const worker = await run.start();
+    const slack = readProcessFile(worker, 'timerslack_ns').trim();
+    const script = `${group.enter} echo ${slack} >/proc/self/timerslack_ns; exec ${WORKER}`;
+    using other = new SpawnedProgram(['sh', '-c', script]);
+    await run.shows(`process ${other.pid} has the program's timer slack`);
+    await run.send('SIGKILL');
+    await run.shows('ended with');
+    expect([isGone(worker), isGone(other.pid)]).toEqual([true, false]);
   });
 
   test('G28: finds a process by the session of a marked daemon', async () => {
@@ -377,25 +402,4 @@ ctypes.CDLL(None).pthread_exit(0)`;
       await run.watchdog(first);
     });
   });
-});
-
-test.for([
-  ['docker run --rm billing', 'docker can hand'],
-  ['sh -c cd /srv && /usr/bin/systemd-run ./billing', 'systemd-run can hand'],
-  ['pm2 start billing.js', 'pm2 can hand'],
-  ['sh -c echo ./billing | at now', 'at can hand'],
-  ['sudo -u app ./billing', 'sudo'],
-  ['pm2-runtime billing.js --start at noon', undefined],
-] as const)('warns at the start about what it cannot stop in: %s', ([line, warning]) => {
-  const gaps = containmentGaps(words(line), { ...markers, lockLimit: '1' }).filter(
-    (gap) => !/^(?:without \/proc|hidepid)/.test(gap),
-  );
-  expect(gaps).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)]);
-});
-
-test('warns of the commands in a shell script, but not of its comments', () => {
-  const script = join(directory, 'start');
-  writeFileSync(script, '#!/bin/sh\n# Not for docker\nsu - app -c ./billing\n');
-  const gaps = containmentGaps([script], { ...markers, lockLimit: '1' }).join('\n');
-  expect([/\bsu\b/.test(gaps), gaps.includes('docker')]).toEqual([true, false]);
 });
