@@ -93,7 +93,7 @@ function addLifecycleOptions(command: Command): void {
     )
     .option(
       '--port-wait <time>',
-      'make the instance healthy after this long even if its port refuses connections; raise it for a program that starts slowly (default: 30s)',
+      'make the instance healthy after this long even if its local port refuses connections, as behind a port redirect; with --single and --check, the time for the check to pass',
       duration,
     )
     .option(

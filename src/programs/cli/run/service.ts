@@ -53,6 +53,8 @@ export interface DeregisterOptions {
  * `starting` if its port is closed, and otherwise as serving, since other hosts may reach the port.
  */
 export const PORT_WAIT_MS = 30_000;
+export const STAYS_STARTING =
+  'it stays starting until it does: correct --port, or set --port-wait if the port is redirected';
 /** Callers may be holding requests until the port is open. */
 const POLL_MS = 25;
 /** The pause between attempts to deregister while a service has no other instance. */
@@ -192,7 +194,7 @@ export class ServiceLifecycle {
     const given = await this.#instances();
     const {
       context: { runtime },
-      portWaitMs = PORT_WAIT_MS,
+      portWaitMs = Infinity,
     } = this.#options;
     const startMs = runtime.now();
     const closed: InstanceSpec[] = [];
@@ -206,7 +208,7 @@ export class ServiceLifecycle {
       if (state === 'open') continue;
       if (isStarting) closed.push(instance);
       log(
-        `${describe(instance)} is not accepting connections; ${isStarting ? 'it stays starting until it does, or --port-wait ends' : `registering it anyway${state === 'closed' ? ': if it starts slowly, raise --port-wait' : ''}`}`,
+        `${describe(instance)} is not accepting connections; ${isStarting ? STAYS_STARTING : `registering it anyway${state === 'closed' ? ': if it starts slowly, raise --port-wait' : ''}`}`,
       );
     }
     if (stop.aborted) return;
@@ -225,15 +227,9 @@ export class ServiceLifecycle {
   }
 
   async #serveOnceOpen(instance: InstanceSpec, untilMs: number): Promise<void> {
-    const {
-      context: { runtime },
-      log,
-    } = this.#options;
+    const { context, log } = this.#options;
     const stop = this.#stop.signal;
-    let state: PortState = 'closed';
-    while (state === 'closed' && runtime.now() < untilMs) {
-      state = await this.#waitForPort(instance, Math.min(untilMs, runtime.now() + PORT_WAIT_MS));
-    }
+    await waitWhileClosed(instance, untilMs, context, stop);
     if (stop.aborted) return;
     await this.#registrar.setLifecycle(instance, 'SERVING', stop);
     log(`${describe(instance)} is serving`);
@@ -296,6 +292,21 @@ export async function waitForPort(
     await context.runtime.sleep(POLL_MS, stop);
   }
   return 'open';
+}
+
+/** Waits while the instance's port refuses connections on this host. */
+export async function waitWhileClosed(
+  instance: InstanceSpec,
+  untilMs: number,
+  context: CliContext,
+  stop: AbortSignal,
+): Promise<void> {
+  const { runtime } = context;
+  let state: PortState = 'closed';
+  while (state === 'closed' && runtime.now() < untilMs) {
+    const endMs = Math.min(untilMs, runtime.now() + PORT_WAIT_MS);
+    state = await waitForPort(instance, endMs, context, stop);
+  }
 }
 
 /** False for an instance without a port, or one that is registered out of rotation. */

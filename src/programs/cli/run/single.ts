@@ -17,7 +17,14 @@ import { Containment } from './containment.ts';
 import { failureAdvice } from './failure-advice.ts';
 import { requireProgram } from './process-host.ts';
 import { isStopSignal } from './program-host.ts';
-import { PORT_WAIT_MS, type ServiceOptions, waitForPort, wouldServe } from './service.ts';
+import {
+  PORT_WAIT_MS,
+  type ServiceOptions,
+  waitForPort,
+  waitWhileClosed,
+  STAYS_STARTING,
+  wouldServe,
+} from './service.ts';
 import {
   DEFAULT_KILL_MS,
   type StopOptions,
@@ -126,17 +133,20 @@ function supervise(
 function serviceOf(
   tenure: Tenure,
   instance: InstanceSpec,
-  { context, log, portWaitMs = PORT_WAIT_MS }: ServiceOptions,
+  { context, log, portWaitMs = Infinity }: ServiceOptions,
 ): SupervisedService {
   const serve = async (): Promise<void> => {
-    const untilMs = context.runtime.now() + portWaitMs;
-    if (
-      instance.port &&
-      (await waitForPort(instance, untilMs, context, tenure.resigning)) !== 'open'
-    )
-      log(
-        `port ${instance.port} is not accepting connections; serving anyway: if the program starts slowly, raise --port-wait`,
-      );
+    const startMs = context.runtime.now();
+    const firstEndMs = startMs + Math.min(PORT_WAIT_MS, portWaitMs);
+    const { resigning } = tenure;
+    const state = instance.port
+      ? await waitForPort(instance, firstEndMs, context, resigning)
+      : 'open';
+    const fact = `port ${instance.port} is not accepting connections`;
+    if (state === 'closed' && portWaitMs > PORT_WAIT_MS) {
+      log(`${fact}; ${STAYS_STARTING}`);
+      await waitWhileClosed(instance, startMs + portWaitMs, context, resigning);
+    } else if (state !== 'open') log(`${fact}; serving anyway`);
     await tenure.serve();
   };
   return {

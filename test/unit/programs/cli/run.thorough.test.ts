@@ -194,7 +194,7 @@ describe('rollcall run', () => {
   });
 
   test.for([
-    ['late', '--port-wait 20m'],
+    ['late', ''],
     ['limited', '--port-wait 10m'],
   ] as const)('keeps a program starting while its port is closed: %s', async ([id, flags]) => {
     const run = new Run(id, flags);
@@ -217,8 +217,8 @@ describe('rollcall run', () => {
     await run.exitCode;
   });
 
-  test('makes a program healthy after 30 s, because its port may be redirected', async () => {
-    const run = new Run('redirected');
+  test('makes a program healthy after --port-wait, because its port may be redirected', async () => {
+    const run = new Run('redirected', '--port-wait 30s');
     let skippedMs = 0;
     const runtime = { ...systemRuntime, now: () => systemRuntime.now() + skippedMs };
     Object.assign(run.context, { runtime });
