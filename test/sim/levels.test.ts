@@ -6,6 +6,7 @@ import {
   NEWEST_LEVEL,
   PORT_SHARES_LEVEL,
   QUIESCENCE_LEVEL,
+  SERVICE_ID_LEVEL,
 } from '../../src/shared/model/command-levels.ts';
 import { drawCampaignPlan } from './plan/campaign-plan.ts';
 import { runPlan } from './run-plan.ts';
@@ -15,7 +16,13 @@ const MAX_SEED = 10;
 test('the simulated clients commit commands of every level', async () => {
   const unused = new Set(Array.from({ length: NEWEST_LEVEL }, (_, at) => at + 1));
   // These change how earlier commands are applied, and add none.
-  for (const level of [QUIESCENCE_LEVEL, GRANT_CHANGES_LEVEL, CONDITION_LEVEL, PORT_SHARES_LEVEL])
+  for (const level of [
+    QUIESCENCE_LEVEL,
+    GRANT_CHANGES_LEVEL,
+    CONDITION_LEVEL,
+    PORT_SHARES_LEVEL,
+    SERVICE_ID_LEVEL,
+  ])
     unused.delete(level);
   for (let seed = 3; seed <= MAX_SEED && unused.size > 0; seed++) {
     const { violations, levels } = await runPlan(drawCampaignPlan(seed, 7000));

@@ -7,6 +7,7 @@ const notApplied = /^(?:(?:not_leader|no_quorum|behind|shutting_down):|No connec
 const rejectionCodes: ReadonlySet<status> = new Set([
   status.INVALID_ARGUMENT,
   status.NOT_FOUND,
+  status.ALREADY_EXISTS,
   status.FAILED_PRECONDITION,
   status.RESOURCE_EXHAUSTED,
 ]);

@@ -318,7 +318,7 @@ export class Registrar {
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       if (error.fate === 'unknown') this.#markUncertain(instances);
-      if (error.status === 'ALREADY_EXISTS')
+      if (error.status === 'ALREADY_EXISTS' && lost.length === 1)
         return lost.forEach((entry) => this.#onTakenOver(entry));
       // Retry individually, so that one rejected instance does not block the others.
       if (error.fate !== 'final' || lost.length === 1) throw error;

@@ -185,7 +185,10 @@ export class Writer {
   async #isolateRejected(batch: readonly Registration[], error: ClientError): Promise<void> {
     const { status, message, condition, permission, resource } = error;
     const isFull = condition === 'instance_limit';
-    if (!isFull && status !== 'INVALID_ARGUMENT' && status !== 'PERMISSION_DENIED') throw error;
+    // An id has moved to another service, which only a single, conditional registration may do.
+    const hasMove = status === 'ALREADY_EXISTS' && batch.length > 1;
+    const isRejected = status === 'INVALID_ARGUMENT' || status === 'PERMISSION_DENIED';
+    if (!isFull && !hasMove && !isRejected) throw error;
     const [only] = batch;
     if (batch.length === 1 && only !== undefined) {
       if (isFull) this.#fullMessage = message;

@@ -124,6 +124,8 @@ export const SEARCH_COST_LEVEL = 22;
 
 /** The default check of a Consul service fails only after it has connected once. */
 export const DEFAULT_CHECK_LEVEL = 23;
+/** A live instance holds its id against the registrations of other services. */
+export const SERVICE_ID_LEVEL = 23;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 23;

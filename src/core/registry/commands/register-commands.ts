@@ -6,9 +6,7 @@ import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
 import {
   CHECK_OPTIONS_LEVEL,
   CHECK_RESULTS_LEVEL,
-  EVIDENCE_LEVEL,
   FIRST_LEVEL,
-  HELD_ID_LEVEL,
   NEWEST_LEVEL,
   REPORTED_CHECKS_LEVEL,
   REPORT_REPLACED_LEVEL,
@@ -39,7 +37,6 @@ import { setHealth } from '../health/apply-health.ts';
 import { findInstance, findService, type InstanceEntry, recordCost } from '../catalog/catalog.ts';
 import { LIFECYCLE_NUMBER, lifecycleFromNumber } from '../instance/lifecycle.ts';
 import { addressKey } from '../codec/record-codec.ts';
-import { agentOf } from '../instance/origin-codec.ts';
 import type {
   ApplyResult,
   CommandHeader,
@@ -53,17 +50,17 @@ import type { ApplyOutcome } from '../catalog/contract.ts';
 import { findRecord, isUnchanged, staleGeneration } from './dry-run.ts';
 import { withRegisteredFailure } from '../health/failures.ts';
 import { afterHeartbeat } from '../health/health.ts';
-import { awaitsHeartbeat, removalTimeOf, stateOf } from '../instance/instance-state.ts';
+import { awaitsHeartbeat } from '../instance/instance-state.ts';
 import { unverified } from '../instance/unverified.ts';
-import { findReplaced, holderOf } from '../model/holder.ts';
+import { findReplaced } from '../model/holder.ts';
 import { inheritsMaintenance } from '../health/maintenance.ts';
 import { dropOverride, hasRetainedMaintenance } from '../state/overrides.ts';
 import { healthOfRegistration } from './registered-health.ts';
 import { isUnverifiedClaim } from '../health/address-reuse.ts';
-import { isProtectedMember } from '../state/protection-state.ts';
+import { agentOfItem, holdsId, holdsIdAgainst, taken } from './held-ids.ts';
 import { putRecord, type RegistryState } from '../state/registry-state.ts';
 import { deriveStatus } from '../instance/status.ts';
-import type { Change, InstanceRecord } from '../instance/types.ts';
+import type { Change } from '../instance/types.ts';
 import { type CommandSpec, commitWrite } from './command-spec.ts';
 
 /**
@@ -148,10 +145,9 @@ function levelOfItem({ checks, level }: RegisterItem): number {
 
 /** A rule for one node does not cover a record that has the node's id and another agent. */
 function resourceOfItem(item: RegisterItem): string {
-  const { serviceName, instanceId, ttlMs, body } = item;
+  const { serviceName, instanceId } = item;
   if (serviceName !== NODE_SERVICE) return serviceName;
-  const agent = agentOf({ ttlMs, encoded: body, bodyLength: body.length });
-  return instanceId === nodeRecordId(agent) ? resourceOf(item) : serviceName;
+  return instanceId === nodeRecordId(agentOfItem(item)) ? resourceOf(item) : serviceName;
 }
 
 function denyRegister(
@@ -190,21 +186,13 @@ function checkRegister(
     if (awaitsHeartbeat(record)) return undefined;
     return { kind: 'registered', revision: state.revision, generations: [record.generation] };
   }
-  if (body.ifAbsent === true && record !== undefined && holdsId(state, record)) {
-    return { kind: 'taken', revision: state.revision, holder: holderOf(record) };
+  if (record !== undefined) {
+    if (body.ifAbsent === true && holdsId(state, record)) return taken(state, record);
+    if (ifGeneration === 0 && holdsIdAgainst(state, record, item)) return taken(state, record);
   }
   return (
     checkCapacity(state, record === undefined ? 1 : 0, limits) ?? checkShares(state, [item], limits)
   );
-}
-
-/** Protection and the expiry brake keep an expired record for its callers, not for its holder. */
-function holdsId(state: RegistryState, record: InstanceRecord): boolean {
-  const removalMs = removalTimeOf(record);
-  if (removalMs === undefined || state.level < EVIDENCE_LEVEL) return true;
-  // A restore marks its instances before their TTL has passed.
-  if (stateOf(record).kind === 'restored') return state.registryTimeMs < removalMs;
-  return state.level < HELD_ID_LEVEL && !isProtectedMember(state, record);
 }
 
 function checkBatch(
@@ -212,18 +200,14 @@ function checkBatch(
   body: RegisterBatch,
   limits: RegistryLimits,
 ): ApplyResult | undefined {
-  const hasCapacity = state.catalog.instanceCount + body.items.length <= limits.maxInstances;
   const generations: Revision[] = [];
   let added = 0;
   for (const item of body.items) {
     const record = findRecord(state, item.namespace, item.instanceId);
     if (record !== undefined && isUnchanged(record, item) && !awaitsHeartbeat(record)) {
       generations.push(record.generation);
-      continue;
-    }
-    // The batch is not a no-op. Keep counting new instances only if it could exceed the limit.
-    if (hasCapacity) break;
-    if (record === undefined) added += 1;
+    } else if (record === undefined) added += 1;
+    else if (holdsIdAgainst(state, record, item)) return taken(state, record);
   }
   if (generations.length === body.items.length) {
     return { kind: 'registered', revision: state.revision, generations };

@@ -361,7 +361,7 @@ export type ApplyResult =
        */
       readonly replaced?: Replaced;
     }
-  /** `ifAbsent` failed: another registration has the id. Since level 2. */
+  /** `ifAbsent` failed (since level 2), or another service has the id (since level 23). */
   | { readonly kind: 'taken'; readonly revision: Revision; readonly holder: Holder }
   | { readonly kind: 'deregistered'; readonly revision: Revision; readonly existed: boolean }
   | { readonly kind: 'statusSet'; readonly revision: Revision }

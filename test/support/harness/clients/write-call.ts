@@ -36,6 +36,7 @@ const number = (text: string): Revision => revision(Number(text));
  */
 const finalCodes: ReadonlyMap<status, string> = new Map([
   [status.NOT_FOUND, 'NOT_FOUND'],
+  [status.ALREADY_EXISTS, 'ALREADY_EXISTS'],
   [status.FAILED_PRECONDITION, 'FAILED_PRECONDITION'],
   [status.INVALID_ARGUMENT, 'INVALID_ARGUMENT'],
 ]);

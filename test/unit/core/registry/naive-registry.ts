@@ -1,7 +1,7 @@
 // Reference model of the registry, following registry.proto: a map of instances, a list of results
 // and the last change of each service. Slow, and independent of the code under test except for
 // status and fingerprints.
-import { type NaiveInstance, statusOf } from './naive-instance.ts';
+import { holderOf, keepsId, type NaiveInstance, statusOf } from './naive-instance.ts';
 import {
   type ApplyResult,
   type Command,
@@ -28,11 +28,6 @@ export interface NaiveLimits {
 
 /** How long a maintenance override outlives its instance. */
 export const DAY_MS = 86_400_000;
-
-function holderOf(instance: NaiveInstance): Holder {
-  const { namespace, instanceId, serviceName, host, port, generation } = instance;
-  return { namespace, instanceId, serviceName, host, port, generation: rev(generation) };
-}
 
 export class NaiveRegistry {
   readonly #limits: NaiveLimits;
@@ -326,10 +321,12 @@ export class NaiveRegistry {
       return was?.body !== hex(item.body) || was.lifecycle !== item.lifecycle;
     });
     const changed = items.filter((_, n) => isChanged[n]);
-    const [holder] = present;
-    if (ifAbsent && holder !== undefined && changed.length > 0) {
-      return { kind: 'taken', revision: now, holder: holderOf(holder) };
-    }
+    const holder = present.find((was, n) => {
+      const item = items[n];
+      if (was === undefined || item === undefined || !isChanged[n]) return false;
+      return ifAbsent || (this.level >= 23 && ifGeneration === 0 && keepsId(was, item));
+    });
+    if (holder !== undefined) return { kind: 'taken', revision: now, holder: holderOf(holder) };
     const added = present.filter((was) => was === undefined).length;
     const limit = this.#limits.maxInstances;
     if (added > 0 && this.instances.size + added > limit) {

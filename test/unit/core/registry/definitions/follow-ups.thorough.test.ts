@@ -21,6 +21,8 @@ import { commandOf } from '../fixtures.ts';
 import { finish, followUp, LEGACY_LEVEL, newSession } from './definition-fixture.ts';
 import { drawCommand } from './random-commands.ts';
 
+/** An agent may move its instances between services. */
+const OF_ONE_AGENT = { ttlMs: 0, origin: { source: 'agent', agent: 'a', details: '' } };
 const UNLIMITED = 1_000_000;
 const healthy = (instances: readonly ModelInstance[]): readonly ModelInstance[] =>
   instances.filter(({ status }) => status === 'healthy');
@@ -46,7 +48,7 @@ test.for(CASES)('$instances instances with a limit of $limit', ({ instances, lim
   const session = newSession(LEGACY_LEVEL);
   const { registry, contents } = session;
   for (let step = 0; step < 20; step++)
-    session.apply(drawCommand(random, registry, instances, 500));
+    session.apply(drawCommand(random, registry, instances, 500, OF_ONE_AGENT));
   registry.raiseLevel(NEWEST_LEVEL);
   finish(session, limit);
   let replica = createRegistry(registryDefaults, contents());
@@ -61,7 +63,7 @@ test.for(CASES)('$instances instances with a limit of $limit', ({ instances, lim
   for (let step = 1; step <= 60; step++) {
     // Another command gets into the log while the leader prepares a follow-up entry.
     const prepared = followUp(registry, limit);
-    apply(drawCommand(random, registry, instances, limit));
+    apply(drawCommand(random, registry, instances, limit, OF_ONE_AGENT));
     if (step % 13 === 0) replica = createRegistry(registryDefaults, contents());
     if (prepared !== undefined) apply(prepared);
     if (step % 3 !== 0) continue;

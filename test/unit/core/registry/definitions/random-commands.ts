@@ -18,6 +18,7 @@ export function drawCommand(
   registry: Registry,
   instances: number,
   memberLimit: number,
+  common: Partial<ItemFields> = {},
 ): CommandBody {
   const pick = <T>(choices: readonly T[]): T => choices[random.integer(0, choices.length)] as T;
   const first = random.integer(0, instances);
@@ -26,6 +27,7 @@ export function drawCommand(
     const { metadata, ...attributes } = drawAttributes(random);
     return {
       ...attributes,
+      ...common,
       serviceName: pick(SOURCES),
       instanceId: `i${(first + at) % instances}`,
       metadata: new Map(Object.entries(metadata)),

@@ -3,7 +3,11 @@ import { expect, test } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { LAST_RESORT_KEY } from '../../../../../src/shared/model/mirror-status.ts';
 import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/protection.ts';
-import { HELD_ID_LEVEL, PROTECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import {
+  HELD_ID_LEVEL,
+  SERVICE_ID_LEVEL,
+  PROTECTION_LEVEL,
+} from '../../../../../src/shared/model/command-levels.ts';
 import { describeDiff } from '../../../../../src/core/explain/difference.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
 import { subset } from '../definitions/definition-fixture.ts';
@@ -191,6 +195,15 @@ test('a record that the expiry brake keeps does not hold its id, from level 22',
     return session.apply(claim).result.kind;
   });
   expect(results).toEqual(['registered', 'taken']);
+});
+
+test('an instance that has missed its TTL does not hold its id against another service', () => {
+  const session = sessionOf({}, undefined, SERVICE_ID_LEVEL);
+  const claim = register({ instanceId: 'a', serviceName: 'other' });
+  session.apply(register({ instanceId: 'a' }));
+  expect(session.apply(claim).result.kind).toBe('taken');
+  session.apply(silence(['a', 1, true]));
+  expect(session.apply(claim).result.kind).toBe('registered');
 });
 
 test.for([true, false])(
