@@ -16,7 +16,7 @@ const names = (count: number) => Array.from({ length: count }, (_, at) => `t${at
 
 const accepted: readonly (readonly [string, Record<string, unknown>])[] = [
   ['namespace of 63 bytes', { namespace: 'n'.repeat(63) }],
-  ['service_name of 63 bytes', { service_name: 's'.repeat(63) }],
+  ['service_name of 63 bytes', { service_name: 's'.repeat(63), instance_id: 'other' }],
   ['instance_id of 128 bytes', { instance_id: 'i'.repeat(128) }],
   ['host of 253 bytes', { host: `${'h'.repeat(63)}.`.repeat(3) + 'h'.repeat(61) }],
   ['64 metadata pairs', { metadata: pairs(64) }],

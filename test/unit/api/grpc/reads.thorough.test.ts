@@ -150,7 +150,11 @@ describe('ListInstances', () => {
       }
     }
     // An id that moves to another service leaves this one.
-    await registerAll([instance({ namespace, service_name: 'api', instance_id: 'f0' })]);
+    const [first] = (await list({ selector })).instances;
+    await rpc(client, 'register', {
+      instance: instance({ namespace, service_name: 'api', instance_id: 'f0' }),
+      if_generation: first?.generation ?? 0,
+    });
     expect(idsOf(await list({ selector }))).toEqual(['f1', 'f2', 'f3', 'f4']);
     // An unrelated change advances the revision but leaves the list unchanged.
     const { revision } = await registerAll([instance({ namespace: 'elsewhere' })]);

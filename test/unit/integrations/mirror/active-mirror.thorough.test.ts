@@ -39,8 +39,8 @@ async function startScripted(options: Partial<MirrorOptions> = {}, maxInstances 
   const client = clientFor([proxy.address], { runtime });
   const mirror = startMirror(east, proxy, { client, source, ...options });
   const sink = await started.promise;
-  const put = (id: string, port = 8080): void => {
-    const fields = instanceMessage({ service_name: 'payment-west', host: '127.0.0.1', port });
+  const put = (id: string, port = 8080, service_name = 'payment-west'): void => {
+    const fields = instanceMessage({ service_name, host: '127.0.0.1', port });
     sink.put({ namespace: 'default', id, lifecycle: 'SERVING', fields });
   };
   return {
@@ -219,4 +219,15 @@ test('replacements and reported removals are never held', async () => {
   for (const id of TWELVE) script.remove(id);
   await script.east.shows('');
   expect(script.mirror.logged.join()).not.toContain('keeping');
+});
+
+test('records follow ids that move to another service together', async () => {
+  await using it = await startScripted();
+  await it.sync('a', 'b');
+  for (const id of ['a', 'b']) it.put(id, 8080, 'billing-west');
+  it.markCurrentAsOf();
+  const selector = { services: ['billing-west'] };
+  await expect
+    .poll(async () => (await it.east.client.listInstances({ selector })).instances)
+    .toHaveLength(2);
 });
