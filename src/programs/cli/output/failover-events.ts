@@ -121,11 +121,17 @@ async function currentFailover(
   const { failover = [], status } = found?.definition ?? {};
   const serviceOf = new Map<string, string>();
   if (failover.length === 0) return { serviceOf, activeOriginals: [] };
-  const selector = { namespace, services: [name, ...failover] };
-  const { pages } = await fetchAllPages((page_token) =>
-    client.listInstances({ selector, read, page_token }),
+  // One by one, because the client may be unable to read a failover service.
+  const lists = await Promise.all(
+    [name, ...failover].map((service) =>
+      bestEffort(() =>
+        fetchAllPages((page_token) =>
+          client.listInstances({ selector: { namespace, services: [service] }, read, page_token }),
+        ),
+      ),
+    ),
   );
-  const instances = pages.flatMap((page) => page.instances);
+  const instances = lists.flatMap((list) => list?.pages ?? []).flatMap((page) => page.instances);
   for (const one of instances) serviceOf.set(one.instance_id, one.service_name);
   const activeOriginals = instances
     .filter(({ service_name }) => service_name === name)
