@@ -79,6 +79,7 @@ test.concurrent('instances appear under the suffixed name and follow the source'
   await west.client.setStatus({ ...name, maintenance: 'OFF', status: 'DRAINING' });
   await east.shows('west:a DRAINING');
   expect((await east.list('payment-west'))[0]?.generation).toBe(a?.generation);
+  await west.client.deregister(name);
   await west.put(record('a', { namespace: 'shop', service_name: 'cart' }));
   await east.shows('west:a HEALTHY', 'cart-west');
   await east.shows('');
