@@ -95,7 +95,7 @@ async function init(texts: readonly string[], flags: Flags, context: CliContext)
         ]
       : [
           `Then enable access control: . ${settings} && ${context.command} token bootstrap --out "$ROLLCALL_TOKEN"`,
-          `For gRPC clients over xDS, run HAProxy with ${balancer} on their hosts, and use: ${context.command} xds bootstrap --server-uri ${LOCAL_BALANCER}`,
+          `For gRPC clients over xDS, run HAProxy with ${balancer} on their hosts, and use: ${context.command} xds bootstrap --server-uri ${LOCAL_BALANCER} --token-file CLIENT.token`,
           `Keep ${path} secret: it has the key of the CA.`,
         ]),
     `The certificates expire at ${utcMinute(Math.min(...expiries))} UTC. Run this daily to renew them: . ${settings} && ${context.command} certs renew`,

@@ -20,6 +20,7 @@ import {
   loadToken,
   normalizeName,
   tlsPathsOf,
+  tokenOption,
 } from '../options/client-options.ts';
 import { PORTS } from '../init/host-files.ts';
 import { envoyBootstrap, type EnvoyRoute } from '../xds/envoy-bootstrap.ts';
@@ -45,7 +46,7 @@ export function addXds(program: Command, context: CliContext): void {
     .summary('print the bootstrap file of a gRPC client or of Envoy')
     .description(
       'Prints the bootstrap file of an xDS client. A gRPC program reads it from the file named by ' +
-        'GRPC_XDS_BOOTSTRAP, and dials xds:///SERVICE. The output includes the access token.',
+        'GRPC_XDS_BOOTSTRAP, and dials xds:///SERVICE. The output includes the token of --token-file.',
     )
     .option('--envoy', "print Envoy's configuration instead")
     .option(
@@ -142,7 +143,16 @@ function connectionOf(flags: BootstrapFlags, context: CliContext): XdsConnection
   // Clients report invalid files poorly, so they are validated here.
   if (paths !== undefined) openTls(paths);
   const nodeId = flags.nodeId ?? `client-${context.randomHex(4)}`;
-  return { nodeId, zone: flags.zone, tls, token: loadToken(flags, context)?.current };
+  return { nodeId, zone: flags.zone, tls, token: clientToken(flags, context) };
+}
+
+/** The environment holds the operator's own token, which must not reach a file for clients. */
+function clientToken(flags: BootstrapFlags, context: CliContext): string | undefined {
+  const [source] = tokenOption(flags, context) ?? [];
+  if (source === undefined || source === '--token-file') return loadToken(flags, context)?.current;
+  throw new ConfigError(
+    `${source}: is not copied into a file for clients: create their token with rollcall token create NAME --allow 'read:*' --out FILE, and pass --token-file FILE. For a file without a token, unset ${source}`,
+  );
 }
 
 function pathOf({ sourceName, from }: TlsFile): string {

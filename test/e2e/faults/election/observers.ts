@@ -29,7 +29,10 @@ export async function observe(site: Site, election: Election): Promise<Observers
     'proxy',
     `proxy --http --service payment:http --listen 127.0.0.1:${PROXY_PORT}`,
   );
-  const bootstrap = cli('bootstrap', `xds bootstrap --endpoints ${endpointsOf([VOTERS[0]])}`);
+  const bootstrap = cli(
+    'bootstrap',
+    `xds bootstrap --endpoints ${endpointsOf([VOTERS[0]])} --token-file ${env.ROLLCALL_TOKEN}`,
+  );
   await bootstrap.exited();
   const grpc = new GrpcClient('gRPC', await python(), {
     GRPC_XDS_BOOTSTRAP_CONFIG: /^\{.*\}$/ms.exec(bootstrap.output)?.[0],

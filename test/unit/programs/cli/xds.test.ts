@@ -1,4 +1,7 @@
 // `rollcall xds bootstrap`. The xds-clients suite gives its output to real clients.
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { FakeContext } from '../../../support/cli-context.ts';
 import { run } from '../../../support/cli-run.ts';
@@ -28,16 +31,33 @@ test('the load balancer listens on loopback, and probes every node', async () =>
 });
 
 test('the token goes into the metadata for gRPC, and into a header for Envoy', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'rollcall-xds-'));
+  const file = join(directory.path, 'client.token');
+  writeFileSync(file, TOKEN, { mode: 0o600 });
   const bootstrap = async (flags: string): Promise<unknown> => {
     const context = new FakeContext();
-    context.environment['ROLLCALL_TOKEN'] = TOKEN;
-    return JSON.parse((await run(`xds bootstrap ${flags}`, context)).out);
+    context.environment['ROLLCALL_TOKEN'] = `rct_${'b'.repeat(43)}`;
+    return JSON.parse((await run(`xds bootstrap --token-file ${file} ${flags}`, context)).out);
   };
   expect(await bootstrap('')).toHaveProperty(['node', 'metadata', 'rollcall.token'], TOKEN);
   expect(await bootstrap('--envoy')).toHaveProperty(
     'dynamic_resources.ads_config.grpc_services.0.initial_metadata',
     [{ key: 'authorization', value: `Bearer ${TOKEN}` }],
   );
+});
+
+test.for(['ROLLCALL_TOKEN', 'ROLLCALL_TOKEN_FILE'])('%s is never copied', async (variable) => {
+  const runWith = (flags: string) => {
+    const context = new FakeContext();
+    context.environment[variable] = TOKEN;
+    return run(`xds bootstrap ${flags}`, context);
+  };
+  for (const flags of ['', '--envoy']) {
+    const { exitCode, out, err } = await runWith(flags);
+    expect([exitCode, out, err]).toEqual([2, '', expect.stringContaining('token create')]);
+    expect(err).not.toContain(TOKEN);
+  }
+  expect((await runWith('--haproxy')).exitCode).toBe(0);
 });
 
 test.for([

@@ -68,7 +68,8 @@ const throughPort =
 /** Returns the path of the file. */
 async function bootstrap(setup: CallerSetup, name: string, flags: string): Promise<string> {
   const variables = Object.entries(environmentOf(setup)).map((pair) => pair.join('='));
-  const command = setup.workspace.rollcall(`xds bootstrap ${flags}`.trim());
+  const token = `--token-file ${environmentOf(setup).ROLLCALL_TOKEN}`;
+  const command = setup.workspace.rollcall(`xds bootstrap ${token} ${flags}`.trim());
   return setup.workspace.write(name, await run('env', [...variables, ...command], '', TIMEOUT_MS));
 }
 
