@@ -141,16 +141,9 @@ const WITHOUT_ORIGIN: MappingSpec = {
   readers: { ...INSTANCE.readers, port: readPort },
 };
 
-/**
- * Called for each key next to `instances` that looks like an instance field. Without a callback,
- * such a key is an error.
- */
-type OnIgnored = (key: string) => void;
-
 /** Throws InputError, or an Error with the position if the text is neither YAML nor JSON. */
 export function readInstanceDefinitions(
   text: string,
-  onIgnored?: OnIgnored,
   readConsulFile?: (file: RawMap) => readonly InstanceDefinition[],
 ): readonly InstanceDefinition[] {
   try {
@@ -159,7 +152,7 @@ export function readInstanceDefinitions(
     if (readConsulFile !== undefined && consulFiles.length === documents.length) {
       return consulFiles.flatMap((file) => readConsulFile(file));
     }
-    const items = documents.flatMap((document) => extractInstances(document, onIgnored));
+    const items = documents.flatMap((document) => extractInstances(document));
     return items.map((item, position) =>
       readInstance(items.length === 1 ? '' : `instances[${position}]`, item),
     );
@@ -176,7 +169,7 @@ const isWrapper = (document: RawValue): boolean =>
 const RESPONSE_KEYS = new Set(['revision', 'age_ms', 'next_page_token', 'all_unhealthy']);
 
 /** Returns the raw instances in a document, for readInstance. Throws InputError. */
-export function extractInstances(document: RawValue, onIgnored?: OnIgnored): readonly RawValue[] {
+export function extractInstances(document: RawValue): readonly RawValue[] {
   if (document === null) return [];
   const foreign = isWrapper(document) ? undefined : foreignFormatError(document);
   if (foreign !== undefined) throw new InputError('', foreign);
@@ -185,20 +178,20 @@ export function extractInstances(document: RawValue, onIgnored?: OnIgnored): rea
   if (instances === undefined && instance === undefined) return [document];
   const isList = instance === undefined || (Array.isArray(instances) && !isRawMap(instance));
   const listed: RawValue | undefined = isList ? instances : [instance];
-  if (instance !== undefined && Array.isArray(instances))
-    onIgnored?.(isList ? 'instance' : 'instances');
+  if (isPresent(instance) && isPresent(instances))
+    throw new InputError('instance', 'cannot be combined with instances: move it into that list');
   if (!Array.isArray(listed)) {
     throw new InputError('instances', 'is not a list: put - before each instance');
   }
   for (const [key, value] of Object.entries(others)) {
     if (isCheckResults(key, value) || !isMisplaced(key, listed)) continue;
-    if (onIgnored === undefined) {
-      throw new InputError(key, 'is outside the instances: set it in each of them');
-    }
-    onIgnored(key);
+    throw new InputError(key, 'is outside the instances: set it in each of them');
   }
   return listed;
 }
+
+const isPresent = (value: RawValue = null): boolean =>
+  Array.isArray(value) ? value.length > 0 : value !== null;
 
 /**
  * True for the check results in a response, which use the same `checks` key as check definitions.

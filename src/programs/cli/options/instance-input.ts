@@ -8,7 +8,6 @@ import { messageOf } from '../../../shared/lib/errors.ts';
 import { checkFirstInstances, MAX_FILE_INSTANCES } from '../../../shared/input/instance-count.ts';
 import { inputName } from './input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { printable } from '../../../shared/text/printable.ts';
 import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { InputError } from '../../../shared/model/values/input-error.ts';
 import { cleanHost } from '../../../shared/model/values/host.ts';
@@ -143,15 +142,9 @@ export function instancesFromFile(
 }
 
 function readFile(path: string, context: CliContext): readonly InstanceDefinition[] {
-  // An instance field at the top level, next to `instances`, causes a warning instead of an
-  // error, because release 0.1.0 ignored all such keys.
-  const onIgnored = (key: string): void => {
-    const problem = 'is ignored here: set it inside an instance';
-    context.warn(printable(`rollcall: warning: ${path}: ${key}: ${problem}`));
-  };
   return parseFile(path, context, (text) => {
     checkFirstInstances(text);
-    return readInstanceDefinitions(text, onIgnored, (file) => readConsulFile(file, defaultLimits));
+    return readInstanceDefinitions(text, (file) => readConsulFile(file, defaultLimits));
   });
 }
 
