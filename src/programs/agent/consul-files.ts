@@ -202,6 +202,7 @@ export function withChecks(
   const local = own.map(({ command, container }) => ({
     command,
     container,
+    hasNagiosCodes: true,
     appliesFirstResult: true,
   }));
   return { file, instance, local };

@@ -37,6 +37,8 @@ interface LocalSettings {
   readonly command?: readonly string[] | undefined;
   /** Set if the command is `docker exec` in this container. */
   readonly container?: string | undefined;
+  /** As in Nagios and Consul, the command's exit code 1 is a warning instead of a failure. */
+  readonly hasNagiosCodes?: boolean;
   /** As in Consul, the thresholds apply only from the second result on. */
   readonly appliesFirstResult?: boolean;
 }

@@ -1,4 +1,4 @@
-// One run of a command check. As in Nagios and Consul, exit code 0 passes and 1 is a warning.
+// One run of a command check. Exit code 0 passes.
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { CheckOutcome } from '../../agent/check-runner.ts';
 import { OutputExcerpt } from '../../agent/output-excerpt.ts';
@@ -15,6 +15,7 @@ export async function runCommandCheck(
   timeoutMs: number,
   environment: CliContext['environment'],
   stop: AbortSignal,
+  hasNagiosCodes = false,
 ): Promise<CheckOutcome> {
   const env = { ...environment, ROLLCALL_TOKEN: undefined };
   let child: ChildProcess;
@@ -47,5 +48,5 @@ export async function runCommandCheck(
   }
   if (code === 0) return { result: 'passed', output: text };
   const output = text || (code === null ? `ended by ${signal}` : `exit code ${code}`);
-  return { result: code === 1 ? 'warning' : 'failed', output };
+  return { result: hasNagiosCodes && code === 1 ? 'warning' : 'failed', output };
 }

@@ -182,8 +182,10 @@ function checkRunner({ environment }: CliContext): RunCheck {
     isLocal: true,
     userAgent,
   });
-  return ({ definition: { target, timeoutMs }, host, port, command, container }, stop) => {
-    const run = (words: readonly string[]) => runCommandCheck(words, timeoutMs, environment, stop);
+  return ({ definition, host, port, command, container, hasNagiosCodes }, stop) => {
+    const { target, timeoutMs } = definition;
+    const run = (words: readonly string[]) =>
+      runCommandCheck(words, timeoutMs, environment, stop, hasNagiosCodes);
     if (command !== undefined)
       return container === undefined ? run(command) : runContainerCheck(container, command, run);
     assert(target.kind !== 'reported', 'the agent does not run reported checks');

@@ -114,3 +114,13 @@ test.each([
 ])('rejects %j, naming the file', async (content, problem) => {
   await expect(load({ 'a.json': content }, false)).rejects.toThrow(RegExp(`a.json: .*${problem}`));
 });
+
+test('only the commands of Consul files have the exit codes of Nagios', async () => {
+  const check = { args: ['a'], interval: '1s' };
+  const { nodes, services } = await load({
+    'a.json': { service: { name: 'consul', check }, check: { ...check, name: 'host' } },
+    'b.json': { service_name: 'native', port: 1, check: { command: 'a' } },
+  });
+  const checks = [...nodes, ...services].flatMap((one) => one.checks);
+  expect(checks.map((one) => one.hasNagiosCodes)).toEqual([true, true, undefined]);
+});

@@ -10,7 +10,7 @@ const run = (command: readonly string[], timeoutMs = 60_000) =>
 
 test.each([
   ['echo "ok$ROLLCALL_TOKEN"', 'passed', 'ok'],
-  ['echo slow >&2; exit 1', 'warning', 'slow'],
+  ['echo slow >&2; exit 1', 'failed', 'slow'],
   ['exit 2', 'failed', 'exit code 2'],
   ['kill $$', 'failed', 'ended by SIGTERM'],
   [
