@@ -34,7 +34,7 @@ export { mergeErrors } from './core/merge-errors.ts';
 export { isLiteralToken, TokenSource } from './core/token-source.ts';
 export { fetchAllPages } from './core/pagination.ts';
 export { watch } from './core/watch.ts';
-export { hasProtection, hasRules } from '../shared/model/definition-rules.ts';
+export { hasRules } from '../shared/model/definition-rules.ts';
 export { clientHeader } from './core/client-name.ts';
 export { uptimeMs } from './core/process.ts';
 export { runCandidate } from './election/candidate.ts';

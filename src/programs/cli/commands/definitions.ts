@@ -3,15 +3,15 @@ import type { Command } from 'commander';
 import {
   ClientError,
   fetchAllPages,
-  hasProtection,
   type RegistryClient,
   updateDefinition,
   type UpdateResult,
 } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
+import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import type { Definition__Output } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
-import type { CliContext } from '../context.ts';
+import { type CliContext, CommandFailed } from '../context.ts';
 import { timeText } from '../history-pages.ts';
 import {
   addClientOptions,
@@ -76,7 +76,8 @@ export function addDefine(program: Command, context: CliContext): void {
     .description(
       'Define the members and ports of a service. Flags and Kubernetes Service manifests change ' +
         'only what they state, and keep the split, failover and call policy. A Definition in a file replaces ' +
-        'the whole definition.',
+        'the whole definition, but keeps the protection unless it states protect. If it has an ' +
+        'outdated version, it needs --force.',
     )
     .argument('[name]', 'service name', normalizeName)
     .option('--select <key=value>', 'select instances by metadata; may be repeated', collect)
@@ -103,7 +104,10 @@ function defineUpdates(
   const { file, namespace = '' } = flags;
   const flag = (['select', 'from', 'port'] as const).find((one) => flags[one] !== undefined);
   if (file !== undefined) {
-    if (name === undefined && flag === undefined) return updatesFromFile(file, namespace, context);
+    if (name === undefined && flag === undefined) {
+      const updates = updatesFromFile(file, namespace, context);
+      return flags.force ? updates : updates.map((one) => rejectingOutdated(one, context));
+    }
     throw new ConfigError(`${name ?? `--${flag}`}: cannot be combined with --file`);
   }
   if (name !== undefined && flag !== undefined) {
@@ -112,6 +116,20 @@ function defineUpdates(
   throw new ConfigError(
     'specify --file, or a name with --select, --from or --port, for example: rollcall define payment --select app=payment',
   );
+}
+
+/** An exported file must not undo a later change, such as a rollback. */
+function rejectingOutdated(update: UserUpdate, context: CliContext): UserUpdate {
+  const { fileVersion = '0', source } = update;
+  if (fileVersion === '0') return update;
+  const check: UserUpdate['check'] = async ({ version }, client) => {
+    if (version === undefined || String(version) === fileVersion) return;
+    const options = { dryRun: true, force: true, newRequestId: () => newRequestId(context) };
+    if ((await updateDefinition(client, update, options)).outcome === 'unchanged') return;
+    const problem = `--file: ${source}: has version ${fileVersion}, and differs from the stored version ${String(version)}: export it again with rollcall definitions --json, or remove version from the file to replace the stored definition`;
+    throw new CommandFailed(printable(problem), EXIT.failed);
+  };
+  return { ...update, check };
 }
 
 export function addFailover(program: Command, context: CliContext): void {
@@ -321,11 +339,8 @@ async function warningsOf(
   const isOutdated =
     outcome === 'updated' && fileVersion !== '0' && fileVersion !== before?.version;
   const losesPolicy = source !== '' && before?.call_policy && !definition.call_policy;
-  const losesProtection =
-    source !== '' && hasProtection(before ?? {}) && !hasProtection(definition);
   return [
     ...emptied,
-    ...(losesProtection ? ['the file has no protect, and removes the stored setting'] : []),
     ...(losesPolicy ? ['the file has no call_policy, and removes the stored one'] : []),
     ...(isOutdated
       ? [`the file has version ${fileVersion}, and replaces version ${before?.version}`]

@@ -212,7 +212,7 @@ function changeOf(entry: FileEntry): Pick<UserUpdate, 'modify' | 'paths' | 'file
   if (entry.kind === 'definition') {
     const { definition } = entry;
     return {
-      modify: () => definition,
+      modify: (stored) => withStoredProtection(definition, stored),
       paths: new Map(),
       fileVersion: definition.version?.toString(),
     };
@@ -223,6 +223,13 @@ function changeOf(entry: FileEntry): Pick<UserUpdate, 'modify' | 'paths' | 'file
     ports: [...ports],
   });
   return { modify, paths };
+}
+
+/** As in the API, only a stated `protect` changes the protection. */
+function withStoredProtection(definition: Definition, stored: Definition): Definition {
+  if ((definition.protect ?? 'UNSPECIFIED') !== 'UNSPECIFIED') return definition;
+  const { protect = 'UNSPECIFIED', last_resort_ms = 0 } = stored;
+  return { last_resort_ms, ...definition, protect };
 }
 
 function readFile(path: string, context: CliContext): readonly FileEntry[] {

@@ -152,7 +152,7 @@ test('--dry-run shows the result and changes nothing', async () => {
   expect(await env.stored()).toEqual(before);
 });
 
-test('the JSON output restores the definitions, with a warning if they have changed', async () => {
+test('the JSON output restores the definitions, but needs --force if they have changed', async () => {
   await using env = await setup();
   await env.cli('define web --select app=pay --port http=80:8080,admin=90:admin');
   await env.cli('split pay v2=10');
@@ -160,9 +160,35 @@ test('the JSON output restores the definitions, with a warning if they have chan
   const { out: table } = await env.cli('definitions');
   await env.cli('undefine web');
   await env.cli('split pay v2=50');
-  const { err } = await env.cli('define --file f', exported);
+  const changed = await env.stored();
+  expect(await env.cli('define --file f', exported)).toMatchObject({
+    exitCode: 1,
+    err: expect.stringContaining('has version 1, and differs from the stored version 2'),
+  });
+  expect(await env.stored()).toEqual(changed);
+  const { err } = await env.cli('define --file f --force', exported);
   expect(err).toBe('rollcall: warning: pay: the file has version 1, and replaces version 2');
   expect((await env.cli('definitions')).out).toBe(table);
+});
+
+test('an edited export applies repeatedly, and a file without a version always', async () => {
+  await using env = await setup();
+  await env.cli('split pay v2=10');
+  const edited = JSON.stringify({ ...(await env.stored())[0], failover: ['west'] });
+  expect((await env.cli('define --file f', edited)).out).toMatch(/^pay: updated/);
+  expect((await env.cli('define --file f', edited)).out).toMatch(/^pay: unchanged/);
+  for (const file of ['name: pay\nfailover: [a]', 'name: pay\nfailover: [b]'])
+    expect((await env.cli('define --file f', file)).out).toMatch(/^pay: updated/);
+});
+
+test('a file changes the protection only if it states protect', async () => {
+  await using env = await setup();
+  const file = 'name: pay\nfailover: [west]';
+  await env.cli('define --file f', `${file}\nprotect: off\nlast_resort_ms: 1m`);
+  expect((await env.cli('define --file f', file)).out).toMatch(/^pay: unchanged/);
+  expect(await env.stored()).toMatchObject([{ protect: 'OFF', last_resort_ms: 60_000 }]);
+  await env.cli('define --file f', `${file}\nprotect: default`);
+  expect(await env.stored()).toMatchObject([{ protect: 'UNSPECIFIED', last_resort_ms: 0 }]);
 });
 
 const second = (name: string, ports: string): string =>
