@@ -262,11 +262,11 @@ describe('rollcall dev', () => {
       ROLLCALL_VIRTUAL_CIDR: '127.80.0.0/16',
       ROLLCALL_DNS_ZONE: 'overruled.example',
       ROLLCALL_NODE_ID: 'elsewhere',
-      ROLLCALL_VIRTUAL_CIRD: '127.0.0.0/8',
+      ROLLCALL_SUBNET: '127.0.0.0/8',
     };
     const dev = new CliProcess([...args, '--dns-zone', 'shop.example'], false, variables);
     await dev.prints('The cluster accepts writes.');
-    expect(dev.output).toContain('ROLLCALL_VIRTUAL_CIRD is not known and was ignored');
+    expect(dev.output).toContain('ROLLCALL_SUBNET is not known and was ignored');
     const endpoint = `127.0.0.1:${basePort}`;
     using client = clientFor([endpoint], { timeoutMs: 60_000 });
     const instance = { service_name: 's', instance_id: 'i', host: '10.0.0.1', port: 1 };

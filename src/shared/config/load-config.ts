@@ -221,11 +221,26 @@ function readVariables(environment: ConfigSources['environment']): {
     const key = byVariable.get(releasedName(variable));
     if (key !== undefined) settings.set(key, { value, sourceName: variable });
     else if (!OTHER_VARIABLES.has(variable)) {
+      rejectMisspelt(variable);
       warnings.push(`The variable ${variable} is not known and was ignored.`);
     }
   }
   return { settings, warnings };
 }
+
+/** Kubernetes sets these for each Service whose name begins with `rollcall`. */
+const SERVICE_LINK = /_SERVICE_HOST$|_PORT(?:_|$)/;
+
+function rejectMisspelt(variable: string): void {
+  if (SERVICE_LINK.test(variable)) return;
+  // The common prefix would make any two short names similar.
+  const known = ['ROLLCALL_CONFIG', ...fields.map((field) => field.variable)];
+  const match = nearestWord(withoutPrefix(variable), known.map(withoutPrefix));
+  if (match === undefined) return;
+  throw new ConfigError(`${variable}: no such setting: use ROLLCALL_${match}, or unset it`);
+}
+
+const withoutPrefix = (variable: string): string => variable.slice('ROLLCALL_'.length);
 
 function readFlags(flags: ConfigSources['flags']): ReadonlyMap<string, Setting> {
   const byFlag = new Map(knownFields.map((field) => [field.flag, field.key]));

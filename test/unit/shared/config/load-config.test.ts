@@ -161,6 +161,25 @@ describe('a configuration', () => {
     expect(warnings).toEqual(['The variable ROLLCALL_PORT is not known and was ignored.']);
   });
 
+  test.for([
+    ['DATADIR', 'DATA_DIR'],
+    ['data_dir', 'DATA_DIR'],
+    ['TLS_CRT', 'TLS_CERT'],
+    ['CONFG', 'CONFIG'],
+  ])('rejects ROLLCALL_%s as a misspelling', ([typed, meant]) => {
+    const variables = { ROLLCALL_NODE_ID: 'n1', [`ROLLCALL_${typed}`]: 'a' };
+    expect(() => load({ variables })).toThrow(`no such setting: use ROLLCALL_${meant}`);
+  });
+
+  test('takes no variable of Kubernetes, Compose or `run` for a misspelling', () => {
+    const names =
+      `SERVICE_HOST SERVICE_PORT_GRPC PORT_7400_TCP_ADDR HTTP_PORT AGENT_TOKEN BASE_IMAGE
+      CERTS COMMAND CPUS DOCKER_SOCKET ENDPOINT_ORDER FENCING_TOKEN IMAGE INSTANCE_ZONE MEMORY NETWORK
+      N1_HTTP_PORT PROXY_PORT PROXY_TOKEN RUN_ID SUBNET WAIT_SECONDS`.split(/\s+/);
+    const others = Object.fromEntries(names.map((name) => [`ROLLCALL_${name}`, 'a']));
+    expect(load({ variables: { ROLLCALL_NODE_ID: 'n1', ...others } }).config.nodeId).toBe('n1');
+  });
+
   test('sorts the initial members and keeps this node among them', () => {
     const { config } = load({
       flags: { 'node-id': 'n2', 'initial-members': 'n2=[::1]:1,n1=a:7401' },
