@@ -10,6 +10,7 @@ import { integerReader, quoted, readBoolean, readName } from '../../shared/model
 import { InputError } from '../../shared/model/values/input-error.ts';
 import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
+import { unquote } from '../../shared/text/unquote.ts';
 import { type Container, SIGNALS, signalNumber } from './container.ts';
 
 export const SERVICE_LABEL = 'rollcall.service';
@@ -75,19 +76,6 @@ export function drainWarning(container: Container): string | undefined {
   return `${SIGNAL_LABEL} has no effect: set the container's stop signal to SIGCONT`;
 }
 
-/** Describes the values that are valid, but look like a mistake in YAML. */
-export function valueWarnings({ labels }: Container): readonly string[] {
-  return Object.entries(labels).flatMap(([key, text]) => {
-    if (!/^rollcall\.(?:tags|version|zone|meta\..+)$/.test(key)) return [];
-    const isList = key === 'rollcall.tags';
-    const values = isList ? [text, ...text.split(',')].map((one) => one.trim()) : [text];
-    const kept = `${key}: ${quoted(text)} is registered with its`;
-    if (isList && /^\s*\[.*\]\s*$/s.test(text)) return `${kept} brackets: write the tags as a,b`;
-    if (values.some((one) => /^(["']).*\1$/s.test(one))) return `${kept} quotes: remove them`;
-    return values.some((one) => one !== one.trim()) ? `${kept} outer whitespace: remove it` : [];
-  });
-}
-
 /** Throws InputError. An empty label counts as absent, because an image's cannot be removed. */
 export function readLabels(container: Container): Labels {
   const { labels } = container;
@@ -109,17 +97,21 @@ export function readLabels(container: Container): Labels {
       .map(([key, text]) => [key.slice(prefix.length), text]);
   read(SIGNAL_LABEL, checkSignal);
   const port = read(PORT_LABEL, readPort) ?? onlyPort(container);
-  const tags = labels['rollcall.tags']?.split(',') ?? [];
+  // In a YAML list of labels, quotes after the = are part of the value.
+  const unquoted = (key: string): string => unquote(labels[key] ?? '');
+  const tags = unquoted('rollcall.tags')
+    .replace(/^\[([^[\]]*)\]$/, '$1')
+    .split(',');
   return {
     fields: {
       service_name: read(SERVICE_LABEL, readServiceName) ?? '',
       namespace: read('rollcall.namespace', readName) ?? '',
-      tags: tags.map((tag) => tag.trim()).filter(Boolean),
-      version: labels['rollcall.version'] ?? '',
-      zone: labels['rollcall.zone'] ?? '',
+      tags: tags.map(unquote).filter(Boolean),
+      version: unquoted('rollcall.version'),
+      zone: unquoted('rollcall.zone'),
       weight: read('rollcall.weight', integerReader(1, MAX_WEIGHT)) ?? 0,
       metadata: {
-        ...Object.fromEntries(below('rollcall.meta.')),
+        ...Object.fromEntries(below('rollcall.meta.').map(([key, text]) => [key, unquote(text)])),
         ...read('rollcall.restart-timeout', restartMetadata),
       },
     },

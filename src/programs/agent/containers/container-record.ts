@@ -17,7 +17,6 @@ import {
   PORT_LABEL,
   readLabels,
   SERVICE_LABEL,
-  valueWarnings,
   withLabelName,
 } from '../../../integrations/docker/labels.ts';
 import { formatAddress } from '../../../shared/net/address/address.ts';
@@ -88,11 +87,7 @@ export async function recordOf(
     if (isOneOff(container)) return { kind: 'one-off', reason: 'started by docker compose run' };
     const labels = readLabels(container);
     const service = serviceOf(container, labels, settings, addresses);
-    const warnings = [
-      drainWarning(container),
-      loopbackWarning(service, settings),
-      ...valueWarnings(container),
-    ];
+    const warnings = [drainWarning(container), loopbackWarning(service, settings)];
     return {
       kind: 'service',
       service,

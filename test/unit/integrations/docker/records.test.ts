@@ -9,7 +9,7 @@ import {
   signalNumber,
 } from '../../../../src/integrations/docker/container.ts';
 import { Engine } from '../../../../src/integrations/docker/engine.ts';
-import { drainWarning } from '../../../../src/integrations/docker/labels.ts';
+import { drainWarning, readLabels } from '../../../../src/integrations/docker/labels.ts';
 import {
   recordOf,
   recordSettings,
@@ -154,14 +154,16 @@ test('the list of Podman 6 shows the start of a stop', () => {
 });
 
 test.each([
-  ['version', '"v2"', 'quotes'],
-  ['version', 'v2 ', 'whitespace'],
-  ['tags', "a, 'b'", 'quotes'],
-  ['tags', '[a, b]', 'brackets'],
-  ['meta.team', '"pay"', 'quotes'],
-])('rollcall.%s=%s is registered with a warning', async (label, value, word) => {
-  const record = await recordOf(containerOf('plain', { [label]: value }), SETTINGS);
-  expect(record).toMatchObject({ warning: expect.stringMatching(`^rollcall.${label}: .*${word}`) });
+  ['version', '"v2"', { version: 'v2' }],
+  ['version', 'v2 ', { version: 'v2' }],
+  ['zone', "'a'", { zone: 'a' }],
+  ['tags', "a, 'b'", { tags: ['a', 'b'] }],
+  ['tags', '"a,b"', { tags: ['a', 'b'] }],
+  ['tags', '["a", "b"]', { tags: ['a', 'b'] }],
+  ['meta.team', '"pay"', { metadata: { team: 'pay' } }],
+  ['meta.ids', '["a"]', { metadata: { ids: '["a"]' } }],
+])('rollcall.%s=%s is read as %j', (label, value, fields) => {
+  expect(readLabels(containerOf('plain', { [label]: value })).fields).toMatchObject(fields);
 });
 
 test('a port on loopback causes a warning, unless the agent is on loopback too', async () => {
