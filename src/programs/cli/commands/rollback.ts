@@ -11,7 +11,11 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { newRequestId } from '../options/client-options.ts';
 import { flagUpdate, type UserUpdate } from '../options/definition-input.ts';
 import { qualifiedName } from '../output/definition-text.ts';
-import { findInstance, similarVersionHint } from '../output/definition-warnings.ts';
+import {
+  findByMetadataVersion,
+  findInstance,
+  similarVersionHint,
+} from '../output/definition-warnings.ts';
 import { onlyVersionOf, splitCommand } from '../output/split-command.ts';
 import { isOlderVersion } from '../version-order.ts';
 import { applyUpdates, type WriteFlags } from './definitions.ts';
@@ -47,6 +51,7 @@ export async function rollBack(rollback: Rollback, context: CliContext): Promise
   }));
   let undo = '';
   const check: UserUpdate['check'] = async (stored, client) => {
+    if (!flags.force) await rejectMetadataVersions(client, serviceOf(rollback), versions);
     await checkVersions(rollback, stored.split ?? [], client);
     const options = { dryRun: true, force: true, newRequestId: () => newRequestId(context) };
     const preview = await updateDefinition(client, update, options);
@@ -61,6 +66,20 @@ export async function rollBack(rollback: Rollback, context: CliContext): Promise
   const line = printable(`To undo this rollback, run: ${undo}`);
   if (flags.json) context.warn(line);
   else context.print(line);
+}
+
+/** An instance with the version only in its metadata, as from Consul, would escape the split. */
+export async function rejectMetadataVersions(
+  client: RegistryClient,
+  service: Service,
+  versions: readonly string[],
+): Promise<void> {
+  for (const version of versions) {
+    const found = await findByMetadataVersion(client, service, version);
+    if (typeof found === 'string') continue;
+    const problem = `${found.instance_id} has ${version} only as metadata.version, which this split would not match, so nothing was changed: register it with the field version, or use rollcall define --file with split: [{selector: {metadata: {version: ${version}}}, percent: N}], or add --force`;
+    throw new CommandFailed(printable(problem), EXIT.failed);
+  }
 }
 
 async function checkVersions(

@@ -12,7 +12,7 @@ import { flagUpdate, subsetsOf, type UserUpdate } from '../options/definition-in
 import { qualifiedName } from '../output/definition-text.ts';
 import { findInstance } from '../output/definition-warnings.ts';
 import { addWriteOptions, applyUpdates, type WriteFlags } from './definitions.ts';
-import { rollBack } from './rollback.ts';
+import { rejectMetadataVersions, rollBack } from './rollback.ts';
 
 interface SplitFlags extends WriteFlags {
   readonly off?: true;
@@ -63,10 +63,11 @@ function keepingStopped(
   context: CliContext,
 ): UserUpdate {
   const { namespace, name } = update;
-  const named = split.map(({ selector }) => selector?.version);
+  const named = split.flatMap(({ selector }) => selector?.version ?? []);
   let kept: readonly Subset[] = [];
   const modify: UserUpdate['modify'] = (stored) => ({ ...stored, split: [...kept, ...split] });
   const check: UserUpdate['check'] = async (stored, client) => {
+    if (!flags.force) await rejectMetadataVersions(client, { namespace, services: [name] }, named);
     kept = [];
     for (const subset of stored.split ?? []) {
       const version = subset.selector?.version;

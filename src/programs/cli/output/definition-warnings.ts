@@ -153,15 +153,21 @@ export async function similarVersionHint(
 
 const digitsOf = (version: string): string => version.replaceAll(/\D/g, '');
 
-/** Points out an instance that has the version only in its metadata, which a split does not read. */
+/** Finds an instance that has the version only in its metadata, which a split does not read. */
+export const findByMetadataVersion = (
+  client: RegistryClient,
+  service: Selector,
+  version: string,
+): ReturnType<typeof findInstance> =>
+  findInstance(client, { ...service, metadata: { version } }, (one) => one.version !== version);
+
 async function versionHint(
   client: RegistryClient,
   service: Selector,
   version = '',
 ): Promise<string> {
   if (version === '') return '';
-  const selector = { ...service, metadata: { version } };
-  const found = await findInstance(client, selector, (one) => one.version !== version);
+  const found = await findByMetadataVersion(client, service, version);
   if (typeof found === 'string') return similarVersionHint(client, service, version);
   return `: ${found.instance_id} has ${version} only as metadata.version, so register it with the field version`;
 }

@@ -191,6 +191,19 @@ test('a file changes the protection only if it states protect', async () => {
   expect(await env.stored()).toMatchObject([{ protect: 'UNSPECIFIED', last_resort_ms: 0 }]);
 });
 
+test('a split that would miss an instance with metadata.version changes nothing', async () => {
+  await using env = await setup();
+  await env.cli('register --service pay --host 127.0.0.1 --port 1 --id consul --meta version=v2');
+  for (const line of ['split pay v2=0', 'split pay v2=10', 'split pay --rollback v2']) {
+    expect(await env.cli(line)).toMatchObject({
+      exitCode: 1,
+      err: expect.stringContaining('consul has v2 only as metadata.version'),
+    });
+  }
+  expect(await env.stored()).toEqual([]);
+  expect((await env.cli('split pay --rollback v2 --force')).exitCode).toBe(0);
+});
+
 const second = (name: string, ports: string): string =>
   `${manifest('a', '{port: 80}')}---\n${manifest(name, ports)}`;
 

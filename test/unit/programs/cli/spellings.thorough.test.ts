@@ -44,8 +44,8 @@ test.for([
   ['instances prod/shop -n test', 2, 'conflicts'],
   ['watch prod/shop cart --consistency stale', 2, 'the same namespace'],
   ['define -f d.yaml', 0, 'failover'],
-  ['split prod/shop v2=0', 0, 'b has v2 only as metadata.version'],
-  ['split v2=5 --service prod/shop', 0, 'b has v2 only as metadata.version'],
+  ['split prod/shop v2=0', 1, 'b has v2 only as metadata.version'],
+  ['split v2=5 --service prod/shop --force', 0, 'b has v2 only as metadata.version'],
   ['report-check prod/a critical --output json', 0, 'use -o json'],
 ] as const)('%s exits with %i', async ([line, code, text]) => {
   const { exitCode, out, err } = await cli(line);
