@@ -142,9 +142,8 @@ function failureOf(
   { outcomes, registered, problem: drainProblem }: HostResult,
   { ignoreNotFound }: HostFlags,
 ): CommandFailed | undefined {
-  const isEmpty =
-    outcomes.length === 0 &&
-    !registered.some((one) => ['*', one.namespace].includes(namespace) && machine.includes(one));
+  const inScope = registered.filter((one) => ['*', one.namespace].includes(namespace));
+  const isEmpty = outcomes.length === 0 && !inScope.some((one) => machine.includes(one));
   if (isEmpty && ignoreNotFound !== true) {
     const where = namespace === '*' ? '' : ` in namespace ${namespace}`;
     return new CommandFailed(
@@ -153,7 +152,10 @@ function failureOf(
     );
   }
   const failure = batchFailure(outcomes);
-  const problem = drainProblem || machine.lookupProblem(registered);
+  const problem =
+    drainProblem ||
+    machine.lookupProblem(registered) ||
+    (mode === 'on' ? machine.aliasProblem(inScope) : '');
   if (failure === undefined && problem === '') return undefined;
   const state = mode === 'on' ? 'is not safe to reboot' : 'may still have instances in maintenance';
   const message = `${machine.name} ${state}: ${failure?.message ?? problem}`;

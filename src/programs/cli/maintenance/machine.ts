@@ -26,6 +26,9 @@ const spellingsOf = (location: Location): readonly string[] => namesOf(location)
 
 const firstLabel = (name: string): string => (isIP(name) === 0 ? name.replace(/\..*/, '') : name);
 
+const isShortOrLongForm = (one: string, other: string): boolean =>
+  firstLabel(one) === other || one === firstLabel(other);
+
 /** A copy follows its original, and cannot be changed itself. */
 export const isOriginal = ({ instance_id: id }: Pick<Instance__Output, 'instance_id'>): boolean =>
   parseCopyId(id) === undefined;
@@ -101,7 +104,7 @@ export class Machine {
     const hosts = [...new Set(excluded.map(({ host }) => canonical(host)))];
     const own = this.#names.flatMap((name) => this.#addresses.get(name) ?? []);
     const isSimilar = (host: string): boolean =>
-      this.#names.some((name) => firstLabel(name) === host || name === firstLabel(host)) ||
+      this.#names.some((name) => isShortOrLongForm(name, host)) ||
       (this.#addresses.get(host) ?? []).some((address) => own.includes(address));
     return hosts
       .filter(isSimilar)
@@ -109,6 +112,26 @@ export class Machine {
         (host) =>
           `instances on ${host} are not included: if it is this machine, add --host ${host}`,
       );
+  }
+
+  /** Names an excluded short or long form of a name that DNS cannot tell from it, or returns ''. */
+  aliasProblem(locations: readonly Location[]): string {
+    if (!this.#usesDns) return '';
+    // Many systems resolve their own name to a loopback address, which identifies no machine.
+    const isLocated = (name: string): boolean =>
+      (this.#addresses.get(name) ?? []).some(
+        (address) => !/^(?:127\.0\.[01]\.1|::1)$/.test(address),
+      );
+    const alias = locations
+      .filter((one) => !this.includes(one))
+      .map(({ host }) => canonical(host))
+      .find((host) =>
+        this.#names.some(
+          (name) => isShortOrLongForm(name, host) && !(isLocated(name) && isLocated(host)),
+        ),
+      );
+    if (alias === undefined) return '';
+    return `${alias} may be the same machine: add --host ${alias}, or if it is not, pass --no-resolve and a --host for each name and address of the machine`;
   }
 
   /** Why instances on this machine may have been missed, or '' if every lookup got a response. */

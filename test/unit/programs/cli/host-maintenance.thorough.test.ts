@@ -50,7 +50,6 @@ test('on covers every namespace and spelling of the machine, and no other machin
   await env.put('west:a', '127.0.0.3', '--meta rollcall.mirror=west');
   await env.put('other', '127.0.0.4');
   await env.put('pooled', 'pool');
-  await env.put('short', 'web-3');
   await env.cli('define front -n prod --from pay');
   const { exitCode, out, err } = await env.cli('maintenance on --host WEB-3.example.');
   expect([exitCode, out.split('\n').at(-1)]).toEqual([
@@ -64,8 +63,7 @@ test('on covers every namespace and spelling of the machine, and no other machin
     'address@front',
     'address',
   ]);
-  for (const text of ['add --host pool', 'add --host web-3', 'mirror west'])
-    expect(err).toContain(text);
+  for (const text of ['add --host pool', 'mirror west']) expect(err).toContain(text);
   await env.cli('maintenance off --host 127.0.0.3');
   expect(await env.inMaintenance()).toEqual([]);
 
@@ -203,4 +201,19 @@ test('a token that cannot see every instance in scope changes nothing', async ()
   await env.issue('team', 'operate:def*/*');
   expect(await cli('')).toEqual(denied);
   expect((await cli('-n default')).out).toContain('drained 1 instance in namespace default only');
+});
+
+test('on fails while an unresolvable short name may be the same machine', async () => {
+  await using env = await setup();
+  await env.put('named', 'web-3.example');
+  await env.put('short', 'web-3');
+  const line = 'maintenance on --host web-3.example';
+  expect(await env.cli(line)).toMatchObject({
+    exitCode: 1,
+    err: expect.stringContaining('not safe to reboot: web-3 may be the same machine'),
+  });
+  expect(await env.inMaintenance()).toEqual(['named']);
+  expect((await env.cli(`${line} --no-resolve`)).exitCode).toBe(0);
+  expect((await env.cli(`${line} --host web-3`)).exitCode).toBe(0);
+  expect(await env.inMaintenance()).toEqual(['named', 'short']);
 });
