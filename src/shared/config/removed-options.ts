@@ -4,7 +4,7 @@ import { ConfigError } from './config-error.ts';
 
 export interface RemovedOption {
   /** The options of `server` are also variables, and keys of the configuration file. */
-  readonly command: 'agent' | 'proxy' | 'server';
+  readonly command: 'agent' | 'proxy' | 'server' | 'xds bootstrap';
   readonly flag: string;
   /** The values that ask for today's behaviour. A flag without a value is `true`. */
   readonly accepted: readonly string[];
@@ -66,6 +66,12 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
     flag: '--http-host-check',
     accepted: ['browsers'],
     step: 'the Host header of browsers, and only theirs, is checked, so list the names that they use in --http-hosts',
+  },
+  {
+    command: 'xds bootstrap',
+    flag: '--call-policy',
+    accepted: ['true'],
+    step: "Envoy applies each service's call policy, so remove unwanted ones with rollcall policy --off",
   },
 ];
 

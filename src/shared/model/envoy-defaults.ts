@@ -1,4 +1,4 @@
-// Settings that the xDS server and Envoy's static configuration share, with Envoy's field names.
+// Settings for Envoy, from the xDS server or the bootstrap file, with Envoy's field names.
 
 /** The highest value that grpc-java reads as positive. */
 export const UNLIMITED = 2 ** 31 - 1;

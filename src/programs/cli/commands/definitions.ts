@@ -171,7 +171,7 @@ export function addPolicy(program: Command, context: CliContext): void {
     .summary("set a service's protocol, timeout, retries and outlier ejection")
     .description(
       'Set how xDS clients, the SDK and the proxy call a service. Changes only the given ' +
-        "settings; 0 restores the client's default. Envoy needs xds bootstrap --call-policy.",
+        "settings; 0 restores the client's default.",
     )
     .argument('<name>', 'service name', normalizeName)
     .option(

@@ -22,6 +22,7 @@ import {
   tlsPathsOf,
   tokenOption,
 } from '../options/client-options.ts';
+import { addRemovedOptions } from '../options/removed-options.ts';
 import { PORTS } from '../init/host-files.ts';
 import { envoyBootstrap, type EnvoyRoute } from '../xds/envoy-bootstrap.ts';
 import { grpcBootstrap, type XdsConnection } from '../xds/grpc-bootstrap.ts';
@@ -35,7 +36,6 @@ interface BootstrapFlags extends ClientFlags {
   readonly serverUri?: string;
   readonly nodeId?: string;
   readonly zone?: string;
-  readonly callPolicy?: true;
 }
 
 export function addXds(program: Command, context: CliContext): void {
@@ -53,10 +53,6 @@ export function addXds(program: Command, context: CliContext): void {
       '--route <[ip:]port=service>',
       'with --envoy: proxy HTTP and gRPC on this port to a service; repeatable (default: receive all services as clusters)',
       addRoute,
-    )
-    .option(
-      '--call-policy',
-      "with --route: apply each service's call policy; needs nodes newer than 0.3.0",
     )
     .addOption(
       new Option(
@@ -80,6 +76,7 @@ export function addXds(program: Command, context: CliContext): void {
       "the client's name in logs and `rollcall callers` (default: random)",
       normalizeName,
     );
+  addRemovedOptions(command, 'xds bootstrap', context);
   addClientOptions(command, { namespace: false }).action((flags: BootstrapFlags) => {
     checkFlags(flags);
     context.print(
@@ -96,8 +93,6 @@ function checkFlags(flags: BootstrapFlags): void {
     throw new ConfigError('--namespace: has no effect here: name a service as SERVICE.NAMESPACE');
   }
   if (routes.length > 0 && flags.envoy !== true) throw new ConfigError('--route: requires --envoy');
-  if (flags.callPolicy && routes.length === 0)
-    throw new ConfigError('--call-policy: requires --route; other clients need no flag');
   if (serverUri?.includes(',') === true && !/^ipv[46]:/.test(serverUri)) {
     throw new ConfigError(
       '--server-uri: a list needs a scheme, as in ipv4:10.0.0.1:7400,10.0.0.2:7400',
@@ -123,8 +118,7 @@ function bootstrapOf(flags: BootstrapFlags, context: CliContext): object {
   const { route: routes = [], serverUri } = flags;
   const addresses = addressesOf(flags, context);
   const connection = connectionOf(flags, context);
-  if (flags.envoy === true)
-    return envoyBootstrap(addresses, routes, connection, flags.callPolicy === true);
+  if (flags.envoy === true) return envoyBootstrap(addresses, routes, connection);
   const [first = '', ...others] = serverUri ? [serverUri] : addresses.map(formatAddress);
   if (others.length > 0) {
     context.warn(

@@ -2,13 +2,7 @@
 import { isIP } from 'node:net';
 import type { Address } from '../../../shared/net/address/address.ts';
 import type { XdsConnection } from './grpc-bootstrap.ts';
-import {
-  circuitBreakers,
-  CLUSTERS_KEY,
-  retryElsewhere,
-  UNLIMITED,
-  UNSENT_RETRY,
-} from '../../../shared/model/envoy-defaults.ts';
+import { CLUSTERS_KEY, UNLIMITED } from '../../../shared/model/envoy-defaults.ts';
 import { UNNAMED_XDS_CLUSTER } from '../../../shared/model/client-header.ts';
 
 export interface EnvoyRoute {
@@ -38,14 +32,13 @@ const protocolOptions = (fields: object): object => ({
 });
 
 /**
- * Without routes, Envoy receives a cluster SERVICE.NAMESPACE for every service. With `isDynamic`,
- * the routes and their clusters come from the nodes, which apply the call policies.
+ * Without routes, Envoy receives a cluster SERVICE.NAMESPACE for every service. The routes and
+ * their clusters come from the nodes, which apply the call policies.
  */
 export function envoyBootstrap(
   endpoints: readonly Address[],
   routes: readonly EnvoyRoute[],
   { nodeId, zone, token, tls }: XdsConnection,
-  isDynamic: boolean,
 ): object {
   const header = { key: 'authorization', value: `Bearer ${token}` };
   const grpcService = {
@@ -58,7 +51,7 @@ export function envoyBootstrap(
       id: nodeId,
       cluster: UNNAMED_XDS_CLUSTER,
       locality: zone && { zone },
-      metadata: isDynamic ? { [CLUSTERS_KEY]: services.join() } : undefined,
+      metadata: routes.length > 0 ? { [CLUSTERS_KEY]: services.join() } : undefined,
     },
     dynamic_resources: {
       ads_config: {
@@ -67,11 +60,11 @@ export function envoyBootstrap(
         set_node_on_first_message_only: true,
         grpc_services: [grpcService],
       },
-      cds_config: isDynamic || routes.length === 0 ? ADS : undefined,
+      cds_config: ADS,
     },
     static_resources: {
-      clusters: [adsCluster(endpoints, tls), ...(isDynamic ? [] : services.map(serviceCluster))],
-      listeners: routes.map((route) => listenerOf(route, isDynamic)),
+      clusters: [adsCluster(endpoints, tls)],
+      listeners: routes.map(listenerOf),
     },
   };
 }
@@ -119,36 +112,16 @@ function tlsSocket(
   };
 }
 
-const serviceCluster = (name: string): object => ({
-  name,
-  type: 'EDS',
-  eds_cluster_config: { eds_config: ADS },
-  circuit_breakers: circuitBreakers((value) => value),
-  typed_extension_protocol_options: protocolOptions({
-    use_downstream_protocol_config: { http_protocol_options: {}, http2_protocol_options: {} },
-  }),
-});
-
-const RETRY_POLICY = {
-  retry_on: UNSENT_RETRY.on,
-  num_retries: UNSENT_RETRY.count,
-  ...retryElsewhere(typed),
-};
-
-function listenerOf({ listen, service }: EnvoyRoute, isDynamic: boolean): object {
-  // Envoy's default request and idle timeouts would end gRPC streams.
-  const route = { cluster: service, timeout: '0s', retry_policy: RETRY_POLICY };
-  const host = { name: service, domains: ['*'], routes: [{ match: { prefix: '' }, route }] };
+function listenerOf({ listen, service }: EnvoyRoute): object {
   const router = typed('filters.http.router.v3.Router');
   const manager = typed('filters.network.http_connection_manager.v3.HttpConnectionManager', {
     stat_prefix: service,
+    // Envoy's default idle timeout would end gRPC streams.
     stream_idle_timeout: '0s',
     http2_protocol_options: { max_concurrent_streams: UNLIMITED },
     upgrade_configs: [{ upgrade_type: 'websocket' }],
     http_protocol_options: { accept_http_10: true, default_host_for_http_10: service },
-    ...(isDynamic
-      ? { rds: { route_config_name: service, config_source: ADS } }
-      : { route_config: { virtual_hosts: [host] } }),
+    rds: { route_config_name: service, config_source: ADS },
     http_filters: [{ name: 'envoy.filters.http.router', typed_config: router }],
   });
   const filter = { name: 'envoy.filters.network.http_connection_manager', typed_config: manager };

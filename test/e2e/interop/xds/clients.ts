@@ -15,7 +15,7 @@ export interface ClientOptions {
   readonly targets: readonly string[];
   /** For `rollcall xds bootstrap`. */
   readonly flags?: readonly string[];
-  /** Lets gRPC clients retry, and gives Envoy its routes over RDS. Omits wildcard CDS. */
+  /** Lets gRPC clients retry, and omits wildcard CDS. */
   readonly withCallPolicy?: boolean;
   readonly withoutNode?: boolean;
   /** Adds Python and Node clients that list the nodes in the `ipv4:` form. */
@@ -84,7 +84,7 @@ export class Clients implements Disposable {
     if (envoy === undefined) return;
     for (const targets of [this.#options.targets, ...(withCallPolicy ? [] : [undefined])]) {
       const proxy = await Envoy.start(envoy, targets, (name, flags) =>
-        this.#bootstrap(name, withCallPolicy ? [...flags, '--call-policy'] : flags),
+        this.#bootstrap(name, flags),
       );
       this.envoys.push(proxy);
       this.all.push(...proxy.clients);

@@ -60,6 +60,22 @@ test.for(['ROLLCALL_TOKEN', 'ROLLCALL_TOKEN_FILE'])('%s is never copied', async 
   expect((await runWith('--haproxy')).exitCode).toBe(0);
 });
 
+test('Envoy gets its routes and their clusters from the nodes, with the call policy', async () => {
+  const line = 'xds bootstrap --envoy --route 80=web --node-id a';
+  const { out } = await run(line);
+  expect(JSON.parse(out)).toMatchObject({
+    node: { metadata: { 'rollcall.clusters': 'web' } },
+    dynamic_resources: { cds_config: { ads: {} } },
+    static_resources: { clusters: [{ name: 'rollcall_ads' }] },
+  });
+  expect(out).toContain('"route_config_name": "web"');
+  expect(await run(`${line} --call-policy`)).toEqual({
+    exitCode: 0,
+    out,
+    err: expect.stringContaining('no longer needed'),
+  });
+});
+
 test.for([
   ['--route 80=web', 'requires --envoy'],
   ['--envoy --route web', 'PORT=SERVICE'],
