@@ -120,7 +120,7 @@ def settings(client: Client | None, is_async: bool, **options: Any) -> dict[str,
     transport: Any = None
     if client:
         adapter = AsyncTransport if is_async else Transport
-        transport = adapter(client, verify=verify, trust_env=True, **options)
+        transport = adapter(client, verify=verify, **options)
     elif any(options.values()):
         plain = httpx.AsyncHTTPTransport if is_async else httpx.HTTPTransport
         transport = plain(verify=verify, **options)

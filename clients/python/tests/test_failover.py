@@ -88,12 +88,13 @@ class FailoverTest(ServerTest):
         asyncio.run(run())
         self.assertTrue(is_ejected())
 
-    def test_an_ignored_proxy_causes_one_warning(self) -> None:
+    def test_other_hosts_use_the_proxy_unless_trust_env_is_false(self) -> None:
         os.environ["HTTP_PROXY"] = f"http://127.0.0.1:{self.serve('407')}"
-        url, transport = f"http://localhost:{self.serve()}", Transport(self.client, verify=False)
-        with httpx.Client(transport=transport) as web, self.assertLogs("rollcall_client") as logs:
-            self.assertEqual([web.get(url, timeout=60).status_code for _ in range(2)], [200, 200])
-        self.assertEqual(len(logs.output), 1)
+        url = f"http://localhost:{self.serve()}"
+        with httpx.Client(transport=Transport(self.client, verify=False)) as web:
+            self.assertEqual(web.get(url, timeout=60).status_code, 407)
+        with httpx.Client(transport=Transport(self.client, verify=False, trust_env=False)) as web:
+            self.assertEqual(web.get(url, timeout=60).status_code, 200)
 
     def test_watches_follow_the_services_in_use(self) -> None:
         runtime, held = self.client._runtime.get(), self.client.watch("held")

@@ -19,7 +19,7 @@ from ._attempts import (
 )
 from ._balancer import Picked, is_cancellation
 from ._client import Client
-from ._errors import RollcallError, log
+from ._errors import RollcallError
 from ._process import PerProcess
 from ._service import LIST_TIMEOUT, Service
 from ._view import View
@@ -69,12 +69,8 @@ class _Routing[Pool]:
         """httpx ignores the environment's proxies once a client has a transport."""
         proxy = self._proxies.get(url.scheme) or self._proxies.get("all")
         if proxy and not proxy_bypass(f"{url.host}:{url.port or ''}"):
-            if self._options.get("trust_env"):
-                proxy = proxy if "://" in proxy else f"http://{proxy}"
-                return self._pool(proxy, proxy=proxy)
-            self._proxies = {}
-            remedy = "pass trust_env=True to the transport to use it, or False to ignore it"
-            log.warning("calling %s without the environment's proxy: %s", url.host, remedy)
+            proxy = proxy if "://" in proxy else f"http://{proxy}"
+            return self._pool(proxy, proxy=proxy)
         return self._pool(None)
 
     def _retired_pools(self) -> Iterator[Pool]:
@@ -92,8 +88,8 @@ class Transport(_Routing[httpx.HTTPTransport], httpx.BaseTransport):
 
     Args:
         services: Watches with a filter or a named port, to use for their names.
-        options: Those of ``httpx.HTTPTransport``, such as ``verify`` and ``limits``. With
-            ``trust_env=True``, other hosts are called through the environment's proxy.
+        options: Those of ``httpx.HTTPTransport``, such as ``verify`` and ``limits``. Unless
+            ``trust_env=False``, other hosts are called through the environment's proxy.
     """
 
     _create_pool = httpx.HTTPTransport
