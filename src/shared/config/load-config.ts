@@ -236,7 +236,8 @@ function rejectMisspelt(variable: string): void {
   // The common prefix would make any two short names similar.
   const known = ['ROLLCALL_CONFIG', ...fields.map((field) => field.variable)];
   const match = nearestWord(withoutPrefix(variable), known.map(withoutPrefix));
-  if (match === undefined) return;
+  // A missing node id is an error anyway, and pods often have ROLLCALL_NODE_IP.
+  if (match === undefined || match === 'NODE_ID') return;
   throw new ConfigError(`${variable}: no such setting: use ROLLCALL_${match}, or unset it`);
 }
 

@@ -175,7 +175,7 @@ describe('a configuration', () => {
     const names =
       `SERVICE_HOST SERVICE_PORT_GRPC PORT_7400_TCP_ADDR HTTP_PORT AGENT_TOKEN BASE_IMAGE
       CERTS COMMAND CPUS DOCKER_SOCKET ENDPOINT_ORDER FENCING_TOKEN IMAGE INSTANCE_ZONE MEMORY NETWORK
-      N1_HTTP_PORT PROXY_PORT PROXY_TOKEN RUN_ID SUBNET WAIT_SECONDS`.split(/\s+/);
+      N1_HTTP_PORT NODE_IP PROXY_PORT PROXY_TOKEN RUN_ID SUBNET WAIT_SECONDS`.split(/\s+/);
     const others = Object.fromEntries(names.map((name) => [`ROLLCALL_${name}`, 'a']));
     expect(load({ variables: { ROLLCALL_NODE_ID: 'n1', ...others } }).config.nodeId).toBe('n1');
   });
