@@ -253,7 +253,7 @@ const warnings: Scenario = async (deployment) => {
   const zone = 'eureka.instance.metadata-map.zone=a';
   const [both, off, released, absent] = await Promise.all([
     deployment.run('pay', 'both', [zone, 'rollcall.instance.host=127.0.0.1']),
-    deployment.run('pay', 'both', ['eureka.client.enabled=false']),
+    deployment.run('pay', 'both', ['eureka.client.enabled=false', 'rollcall.register=true']),
     deployment.run('pay', 'both', ['eureka.client.enabled=false', 'rollcall.eureka.enabled=false']),
     deployment.run('pay', 'rollcall', ['rollcall.eureka.enabled=true']),
   ]);

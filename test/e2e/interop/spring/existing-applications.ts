@@ -57,11 +57,31 @@ export const leftoverSwitches: Scenario = async (deployment) => {
   const provider = await deployment.provider(
     ...absent.map((name) => `${name}=false`),
     'spring.cloud.consul.enabled=true',
+    'rollcall.register=true',
   );
   for (const name of absent)
     assert.equal(provider.count(`${name}=false is ignored: use rollcall.enabled=false`), 1, name);
   assert.equal(provider.count('is ignored'), absent.length);
+  await provider.prints('registered pay');
   return 'each has a warning';
+};
+
+export const forbiddenRegistration: Scenario = async (deployment) => {
+  const name = 'spring.application.name=pay';
+  for (const property of [
+    'eureka.client.enabled=false',
+    'eureka.client.registerWithEureka=false',
+    'spring.cloud.consul.discovery.register=false',
+  ]) {
+    const application = await deployment.launch(APPLICATIONS.provider, [name, property]);
+    assert.equal(await application.exited(TIMEOUT_MS), 1, application.output);
+    assert.match(application.output, /=false does not apply to Rollcall: set rollcall\.register/);
+    assert.equal(application.count('registered pay'), 0, application.output);
+  }
+  const off = 'eureka.client.enabled=false';
+  await deployment.provider(off, 'rollcall.register=false');
+  assert.deepEqual(await instancesOf(deployment), []);
+  return 'the startup fails until rollcall.register decides';
 };
 
 export const registrationBean: Scenario = async (deployment) => {

@@ -139,6 +139,7 @@ for (const release of RELEASES) {
     const add = group(release, () => Promise.resolve());
     add("a shared health indicator does not fail the guide's check", existing.sharedIndicator);
     add('a switch of an absent starter has a warning', existing.leftoverSwitches);
+    add('a switch that forbids registration fails the startup', existing.forbiddenRegistration);
     add('the Registration bean describes the instance', existing.registrationBean);
     add('a monitor lists unhealthy instances, and calls none', existing.monitor);
     if (release.boot === OLDEST.boot)

@@ -35,6 +35,9 @@ final class OtherProperties {
           "spring.cloud.consul.discovery.enabled",
           "org.springframework.cloud.consul.discovery.ConsulDiscoveryClient");
 
+  private static final List<String> REGISTRATION_SWITCHES =
+      List.of("eureka.client.register-with-eureka", "spring.cloud.consul.discovery.register");
+
   /** By a pattern for the name without punctuation, so that environment variables match too. */
   private static final Map<String, String> REPLACEMENTS =
       Map.ofEntries(
@@ -72,6 +75,34 @@ final class OtherProperties {
 
   static boolean isOff(Binder binder, String name) {
     return binder.bind(name, String.class).orElse("").matches("(?i)false");
+  }
+
+  /**
+   * Throws if a property of another starter forbids the registration, and none of Rollcall's
+   * decides. It may be meant for a laptop, or be left from a migration, so neither guess is safe.
+   */
+  static void checkMayRegister(Environment environment) {
+    if (environment.containsProperty("rollcall.register")
+        || environment.containsProperty("rollcall.enabled")) {
+      return;
+    }
+    Set<String> names = new TreeSet<>(REGISTRATION_SWITCHES);
+    SWITCHES.forEach((name, starter) -> {
+      // A starter that must not run beside this one is turned off in every profile.
+      boolean mayRunBeside =
+          starter.equals(EUREKA_STARTER) && EurekaProperties.isEnabled(environment);
+      if (mayRunBeside || !ClassUtils.isPresent(starter, null)) {
+        names.add(name);
+      }
+    });
+    for (String name : names) {
+      if (isOff(Binder.get(environment), name)) {
+        throw new IllegalStateException(
+            name
+                + "=false does not apply to Rollcall: set rollcall.register=false,"
+                + " or rollcall.register=true if this application should get traffic");
+      }
+    }
   }
 
   static void warn(Environment environment) {

@@ -108,6 +108,7 @@ final class RegistrationLifecycle
         gates.ifAvailable(ReadinessGate::open);
         return;
       }
+      OtherProperties.checkMayRegister(context.getEnvironment());
       created = registration = client.register(definition);
     }
     long deadline = System.nanoTime() + STARTUP_WAIT.toNanos();
