@@ -19,6 +19,7 @@ import {
   readInstances,
   type InstanceSourceFlags,
 } from '../options/instance-options.ts';
+import { rejectIfElected } from '../run/election-warning.ts';
 import { ServiceLifecycle } from '../run/service.ts';
 import { checkSingle, runSingle } from '../run/single.ts';
 import { Supervisor } from '../run/supervisor.ts';
@@ -177,6 +178,7 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
       successorMs: flags.waitForSuccessor,
     };
     if (flags.single) return runSingle(args, service, { ...options, once: !flags.restart });
+    await rejectIfElected(client, initial);
     const supervisor = new Supervisor(new ServiceLifecycle(service), options, context, log);
     context.host.onSignal((signal) => supervisor.onSignal(signal));
     return supervisor.run(args, initial[0]?.service_name);

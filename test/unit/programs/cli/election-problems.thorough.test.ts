@@ -1,10 +1,14 @@
 // A crash loop and an outsider appear in `status`, `explain`, `active`, the metrics and `run`'s log.
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import { runProgram } from '../../../../src/programs/cli/program.ts';
+import { START_CHECK_MS } from '../../../../src/programs/cli/run/election-warning.ts';
 import { systemRuntime } from '../../../../src/programs/server/system-clock.ts';
 import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../src/shared/model/election.ts';
 import { FakeContext } from '../../../support/cli-context.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { until } from '../../../support/poll.ts';
 import { startHttpFixture } from '../../api/http/http-fixture.ts';
 import { record, startSite } from '../../integrations/mirror/mirror-fixture.ts';
@@ -80,10 +84,14 @@ test('an outsider is reported while it is healthy and the lease exists', async (
   expect(await problems()).toEqual([]);
 });
 
-/** An ordinary `run`, whose pause between two checks for a lease is shortened and counted. */
-function startRun(site: Site) {
+/**
+ * An ordinary `run`, whose pause between two checks for a lease is shortened and counted. The limit
+ * of its check before the start is replaced with `startCheckMs`.
+ */
+function startRun(address: string, startCheckMs = 600_000) {
   let pauses = 0;
   const sleep = (ms: number, signal?: AbortSignal): Promise<void> => {
+    if (ms === START_CHECK_MS) return systemRuntime.sleep(startCheckMs, signal);
     if (ms === 60_000) pauses++;
     return systemRuntime.sleep(ms === 60_000 ? 5 : ms, signal);
   };
@@ -91,11 +99,14 @@ function startRun(site: Site) {
     runtime: { ...systemRuntime, sleep },
     randomHex: (bytes: number) => randomBytes(bytes).toString('hex'),
   });
-  context.environment['ROLLCALL_ENDPOINTS'] = site.address;
-  const exitCode = runProgram('run --service payment --port 8080 -- x'.split(' '), context, '');
+  context.environment['ROLLCALL_ENDPOINTS'] = address;
+  const line = 'run --service payment --port 8080 -- x';
+  const exitCode = runProgram(line.split(' '), context, '');
   return {
+    exitCode,
+    hasStarted: () => context.host.started.length > 0,
     pauses: () => pauses,
-    warnings: () => context.err.filter((line) => !line.includes('registered')),
+    warnings: () => context.err.filter((one) => !one.includes('registered')),
     async [Symbol.asyncDispose]() {
       context.host.end(0);
       expect(await exitCode).toBe(0);
@@ -103,16 +114,31 @@ function startRun(site: Site) {
   };
 }
 
-test('an ordinary run warns of a lease that appears later, and of one that exists', async () => {
+test('an ordinary run warns of a lease that appears later, and does not start beside one', async () => {
   await using site = await startSite();
-  await using early = startRun(site);
+  await using early = startRun(site.address);
   await until('two checks', () => early.pauses() > 1);
   expect(early.warnings()).toEqual([]);
   await site.put(LEASE);
-  await using late = startRun(site);
-  for (const run of [early, late]) {
-    await until('the warning', () => run.warnings().length > 0);
+  const late = startRun(site.address);
+  expect(await late.exitCode).toBe(1);
+  expect(late.hasStarted()).toBe(false);
+  await until('the warning', () => early.warnings().length > 0);
+  for (const run of [early, late])
     expect(run.warnings()).toEqual([expect.stringMatching(/127.0.0.1:1, .*: add --single/)]);
-  }
-  expect(late.pauses()).toBe(0);
+});
+
+test('an ordinary run starts its program while the registry refuses connections', async () => {
+  const [port] = await freePorts(1);
+  await using run = startRun(`127.0.0.1:${port}`);
+  await until('the start', run.hasStarted);
+});
+
+test('an ordinary run starts its program while the registry does not respond', async () => {
+  const server = createServer((socket) => socket.resume().on('error', () => {}));
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await using run = startRun(`127.0.0.1:${(server.address() as AddressInfo).port}`, 50);
+  await until('the start', run.hasStarted);
 });
