@@ -126,6 +126,8 @@ export const SEARCH_COST_LEVEL = 22;
 export const DEFAULT_CHECK_LEVEL = 23;
 /** A live instance holds its id against the registrations of other services. */
 export const SERVICE_ID_LEVEL = 23;
+/** A request for a maintenance mode that is already on is a change, unless it is for a host. */
+export const SEPARATE_MAINTENANCE_LEVEL = 23;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 23;

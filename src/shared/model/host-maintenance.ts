@@ -2,13 +2,10 @@
 // on, so the audit log decides whether host maintenance or an operator set it (ADR 0055).
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import { isCopyId } from './copy-id.ts';
+import { hasCode, HOST_REASON, SEPARATE_REASON, withCode } from './maintenance-reason.ts';
 import { coversName } from './name-pattern.ts';
 
-/** Starts the reason of every change by host maintenance. Later versions must recognize it. */
-const HOST_REASON = 'host_maintenance';
-
-export const hostReason = (reason: string): string =>
-  reason === '' ? HOST_REASON : `${HOST_REASON}: ${reason}`;
+export const hostReason = (reason: string): string => withCode(HOST_REASON, reason);
 
 /** Lists omit what the client may not read, so a partial view would look like a drained machine. */
 export const seesAllIn = (
@@ -94,9 +91,8 @@ export async function readOwnership(
   const byKey = new Map<string, Ownership>();
   const byAddress = new Map<string, Owner>();
   const ownerAfter = ({ instance, reason }: Entry): Owner => {
-    if (reason === HOST_REASON || reason.startsWith(`${HOST_REASON}: `)) {
-      return { kind: 'host', location: instance };
-    }
+    if (hasCode(HOST_REASON, reason)) return { kind: 'host', location: instance };
+    if (hasCode(SEPARATE_REASON, reason)) return { kind: 'separate' };
     const before = byKey.get(keyOf(instance));
     if (before?.owner !== undefined) return before.owner;
     if (reason === 'maintenance_inherited') {

@@ -3,9 +3,16 @@ import {
   FIRST_LEVEL,
   PERSISTENT_OVERRIDES_LEVEL,
   PROTECTION_LEVEL,
+  SEPARATE_MAINTENANCE_LEVEL,
   SILENCE_LEVEL,
   SPARED_EXPIRY_LEVEL,
 } from '../../../shared/model/command-levels.ts';
+import {
+  hasCode,
+  HOST_REASON,
+  SEPARATE_REASON,
+  withCode,
+} from '../../../shared/model/maintenance-reason.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
   indexed,
@@ -196,10 +203,21 @@ function checkSetStatus(state: RegistryState, body: SetStatus): ApplyResult | un
   if (isFenced(record, body.generation)) return staleGeneration(state, record);
   const { lifecycle = record.lifecycle, maintenance = record.maintenance } = body;
   const same = lifecycle === record.lifecycle && maintenance === record.maintenance;
+  if (same && repeatsMaintenance(state, record, body)) return undefined;
   if (same) return { kind: 'statusSet', revision: state.revision };
   // The lifecycle is the instance's own decision, and is never rejected.
   const isGuarded = maintenance && lifecycle === 'serving' && !body.force;
   return isGuarded ? guardRemoval(state, [record]) : undefined;
+}
+
+/** Such a request enters the audit log, so that the end of host maintenance does not undo it. */
+function repeatsMaintenance(
+  { level }: RegistryState,
+  record: InstanceRecord,
+  { maintenance, reason }: SetStatus,
+): boolean {
+  const isRepeat = record.maintenance && maintenance === true;
+  return isRepeat && level >= SEPARATE_MAINTENANCE_LEVEL && !hasCode(HOST_REASON, reason);
 }
 
 /**
@@ -266,5 +284,7 @@ function writeStatus(
     revision: at,
     lastHeartbeatMs: header.unixTimeMs,
   };
-  return updateRecord(state, changed, { reason: body.reason, actor: header.actor });
+  const isRepeat = repeatsMaintenance(state, before, body);
+  const reason = isRepeat ? withCode(SEPARATE_REASON, body.reason) : body.reason;
+  return updateRecord(state, changed, { reason, actor: header.actor });
 }

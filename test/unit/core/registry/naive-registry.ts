@@ -214,7 +214,9 @@ export class NaiveRegistry {
     }
     const lifecycle = body.lifecycle ?? instance.lifecycle;
     const maintenance = body.maintenance ?? instance.maintenance;
-    if (lifecycle === instance.lifecycle && maintenance === instance.maintenance) {
+    const isSeparate = body.maintenance && !/^host_maintenance($|: )/.test(body.reason);
+    const isSame = lifecycle === instance.lifecycle && maintenance === instance.maintenance;
+    if (isSame && !(isSeparate && this.level >= 23)) {
       return { kind: 'statusSet', revision: now };
     }
     const resumed = instance.maintenance && !maintenance;

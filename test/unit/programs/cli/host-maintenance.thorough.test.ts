@@ -170,6 +170,23 @@ test.for(SINGLE)('%s waits for watchers by default, and fails at the timeout', a
   await acknowledging;
 });
 
+test('off keeps maintenance that an operator set during host maintenance', async () => {
+  await using env = await setup();
+  for (const [at, id] of ['corrupt', 'plain', 'intact'].entries())
+    await env.put(id, '127.0.0.3', `--port ${81 + at}`);
+  await env.cli('maintenance on --host 127.0.0.3');
+  expect((await env.cli('maintenance on corrupt --reason disk')).exitCode).toBe(0);
+  expect((await env.cli('maintenance on plain')).exitCode).toBe(0);
+  await env.cli('maintenance on --host 127.0.0.3');
+  await env.cli('deregister plain');
+  const { exitCode, out } = await env.cli('maintenance off --host 127.0.0.3');
+  expect(exitCode).toBe(0);
+  expect(out).toContain('default/corrupt: maintenance stays on: set separately');
+  await env.put('plain', '127.0.0.3', '--port 82');
+  expect(await env.inMaintenance()).toEqual(['corrupt', 'plain']);
+  expect((await env.cli('history')).out).toContain('separate_maintenance: disk');
+});
+
 test('off follows restarts and removals, and keeps maintenance that was set separately', async () => {
   await using env = await setup();
   await env.put('broken', '127.0.0.3', '--port 81');
