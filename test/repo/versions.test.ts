@@ -33,7 +33,7 @@ const [, minNode = ''] = /"node": ">=([\d.]+)"/.exec(read('package.json')) ?? []
 const [major, minor] = minNode.split('.');
 
 test.for([
-  ['src/programs/cli/rollcall.cts', `{ major: ${major}, minor: ${minor} }`],
+  ['src/programs/cli/main.ts', `{ major: ${major}, minor: ${minor} }`],
   ['packaging/build.mjs', `{ major: ${major}, minor: ${minor} }`],
   ['.ci/check-toolchains', `require Node ${minNode} `],
   ['README.md', `Node ${minNode} or newer`],

@@ -2,7 +2,19 @@
 // The program's entry point. Only the modules in this directory access the process's environment
 // and arguments; lower layers get them injected.
 import { processContext } from './process-context.ts';
+import { EXIT } from '../../shared/lib/exit-codes.ts';
 import { softwareVersion } from '../../shared/package/software-version.ts';
+
+// An older Node must be able to load the imports above, to get this far.
+const MIN_NODE = { major: 26, minor: 1 };
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+if (major < MIN_NODE.major || (major === MIN_NODE.major && minor < MIN_NODE.minor)) {
+  process.stderr.write(
+    `rollcall needs Node ${MIN_NODE.major}.${MIN_NODE.minor} or newer, but ${process.execPath} is ${process.version}: upgrade Node\n`,
+  );
+  // After this code, the systemd unit does not restart a node.
+  process.exit(EXIT.usage);
+}
 
 // By default SIGUSR1 opens Node's inspector, which runs any code for any local user, and SIGUSR2
 // terminates the process. Log rotation scripts send both. `rollcall run` adds listeners that

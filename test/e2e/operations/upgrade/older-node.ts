@@ -12,7 +12,12 @@ export const installOlderNode = (): string => join(condaInstall('nodejs=24.16.0'
 export function reportsOlderNode(): Promise<string> {
   const PATH = [dirname(installOlderNode()), process.env['PATH']].join(delimiter);
   const options = { cwd: repositoryRoot(), env: { ...process.env, PATH }, timeout: 60_000 };
-  const commands = ['dist/cli/rollcall.cjs --version', 'npm run prestart', 'npm run pretest'];
+  const commands = [
+    'dist/cli/rollcall.cjs --version',
+    'dist/cli/main.js services',
+    'npm run prestart',
+    'npm run pretest',
+  ];
   for (const command of commands) {
     const { status, stderr } = spawnSync('sh', ['-c', command], options);
     assert.match(String(stderr), /needs Node 26\.1 or newer, but \S+ is v24\./, command);
