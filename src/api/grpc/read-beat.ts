@@ -11,7 +11,7 @@ import {
   readText,
 } from '../validation/wire-reader.ts';
 
-const BEAT_FIELDS = 3;
+const BEAT_FIELDS = 4;
 
 /**
  * Returns undefined, consuming nothing, if the beat has extra fields. The caller then falls back to
@@ -19,7 +19,7 @@ const BEAT_FIELDS = 3;
  */
 export function readBeat(reader: Reader, end: number): BeatInput | undefined {
   const start = reader.pos;
-  const beat = { namespace: '', instanceId: '', generation: revision(0) };
+  const beat = { namespace: '', instanceId: '', generation: revision(0), selfRegistered: false };
   for (let fields = 0; reader.pos < end; fields++) {
     if (fields === BEAT_FIELDS) {
       reader.pos = start;
@@ -29,6 +29,7 @@ export function readBeat(reader: Reader, end: number): BeatInput | undefined {
     if (tag === bytesTag(1)) beat.namespace = readText(reader, 'namespace');
     else if (tag === bytesTag(2)) beat.instanceId = readText(reader, 'instance_id');
     else if (tag === varintTag(3)) beat.generation = readRevision(reader);
+    else if (tag === varintTag(4)) beat.selfRegistered = reader.bool();
     else reader.skipType(tag & 7);
   }
   if (reader.pos !== end)

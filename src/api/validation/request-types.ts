@@ -51,12 +51,12 @@ type Optional<T, Name extends keyof T> = Omit<T, Name> & Partial<Pick<T, Name>>;
 /** AddMemberRequest.member, without the fields that the call ignores. */
 export type MemberInput = Omit<InputOf<'Member'>, 'learner' | 'httpAddress' | 'replica'>;
 
-export type RegisterInput = InputOf<'RegisterRequest'>;
-export type RegisterBatchInput = InputOf<'RegisterBatchRequest'>;
+export type RegisterInput = Optional<InputOf<'RegisterRequest'>, 'selfRegistered'>;
+export type RegisterBatchInput = Optional<InputOf<'RegisterBatchRequest'>, 'selfRegistered'>;
 export type DrainInput = InputOf<'Drain'>;
 export type DeregisterInput = Optional<InputOf<'DeregisterRequest'>, 'keepLast'>;
 export type SetStatusInput = Optional<InputOf<'SetStatusRequest'>, 'force'>;
-export type BeatInput = InputOf<'Beat'>;
+export type BeatInput = Optional<InputOf<'Beat'>, 'selfRegistered'>;
 export type ReadInput = InputOf<'ReadOptions'>;
 export type SelectorInput = InputOf<'Selector'>;
 export type WatchInput = Optional<

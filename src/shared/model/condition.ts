@@ -26,6 +26,7 @@ export const CONDITIONS = {
   maintenance: { category: 'maintenance', label: 'maintenance', exclusion: 'in maintenance' },
   last_resort: { category: 'failing', label: 'last resort', exclusion: undefined },
   missed_heartbeats: { category: 'failing', label: 'failing', exclusion: 'without heartbeats' },
+  crashed: { category: 'failing', label: 'crashed', exclusion: 'crashed' },
   failing: { category: 'failing', label: 'failing', exclusion: 'unhealthy' },
 } as const satisfies Record<
   string,
