@@ -43,7 +43,7 @@ func register(client *api.Client, service string, n int, version string) {
 	id := fmt.Sprintf("%s-%d", service, n)
 	_, err := client.Catalog().Register(&api.CatalogRegistration{
 		Node:    fmt.Sprintf("host-%d", n%100),
-		Address: fmt.Sprintf("10.0.0.%d", n%100+1),
+		Address: fmt.Sprintf("127.1.0.%d", n%100+1),
 		Service: &api.AgentService{
 			ID: id, Service: service, Port: 8080,
 			Tags: []string{"primary"}, Meta: map[string]string{"version": version},

@@ -109,7 +109,7 @@ func instance(n int, version string) *pb.Instance {
 	return &pb.Instance{
 		ServiceName: *service,
 		InstanceId:  fmt.Sprintf("%s-%d", *service, n%*instances),
-		Host:        "10.20.30.40",
+		Host:        "127.2.30.40",
 		Port:        8080,
 		Metadata: map[string]string{
 			"build":    "5f2c1a9e8d7b6c5a4f3e2d1c0b9a8f7e6d5c4b3a",

@@ -18,7 +18,7 @@ export function instanceAt(index: number, version = '1.4.2') {
   return {
     service_name: isLarge ? 'large' : `service-${Math.floor(index / 10) % SERVICES}`,
     instance_id: id,
-    host: `10.${index >> 16}.${(index >> 8) & 255}.${index & 255}`,
+    host: `127.${1 + (index >> 16)}.${(index >> 8) & 255}.${index & 255}`,
     port: 8080,
     tags: isLarge ? ['blue', id] : ['blue', 'canary'],
     metadata: { build: '5f2c1a9e8d7b6c5a4f3e2d1c0b9a8f7e6d5c4b3a', owner: 'payments-platform' },

@@ -289,7 +289,7 @@ export function dnsRequests(address: string): readonly Request[] {
     ['large.default.addr.cluster.local', 'A'],
     ['default.svc.cluster.local', 'A'],
     ['absent.default.svc.cluster.local', 'A'],
-    ['10.0.0.10.in-addr.arpa', 'PTR'],
+    ['10.0.1.127.in-addr.arpa', 'PTR'],
   ] as const;
   return queries.map(([name, type]) => ({
     operation: 'DNS',

@@ -8,7 +8,7 @@ import protobuf from 'protobufjs/minimal.js';
 export function instanceValue(service: string, id: string, version = '1.4.2'): Uint8Array {
   const writer = protobuf.Writer.create();
   writer.uint32(0x12).string(service).uint32(0x1a).string(id);
-  writer.uint32(0x22).string('10.20.30.40').uint32(0x28).uint32(8080);
+  writer.uint32(0x22).string('127.2.30.40').uint32(0x28).uint32(8080);
   for (const [key, value] of metadata) {
     writer.uint32(0x3a).fork().uint32(0x0a).string(key).uint32(0x12).string(value).ldelim();
   }
@@ -64,6 +64,6 @@ export function registerBatchRequest(service: string, ids: readonly string[]): U
 export const dnsService = {
   service: 'payment',
   domain: 'payment.default.svc.cluster.local',
-  hosts: ['10.0.0.1', '10.0.0.2', '10.0.0.3'],
+  hosts: ['127.1.0.1', '127.1.0.2', '127.1.0.3'],
   port: 8080,
 } as const;

@@ -31,7 +31,7 @@ const SERVICES = 1000;
 const ESTABLISHED = '01';
 
 function pickCosts(): readonly Figure[] {
-  const addresses = Array.from({ length: 10 }, (_, position) => `10.0.0.${position}:80`);
+  const addresses = Array.from({ length: 10 }, (_, position) => `127.1.0.${position}:80`);
   return POLICIES.map((policy) => {
     const service = fixed({ payment: addresses }).service('payment', { policy });
     const pick = (count: number): number => {

@@ -47,7 +47,7 @@ function register(
   const host = number % 100;
   const body = {
     Node: `host-${host}`,
-    Address: `10.0.0.${host + 1}`,
+    Address: `127.1.0.${host + 1}`,
     Service: { ID, Service: service, Port: 8080, Tags: ['primary'], Meta: { version } },
     Check: { CheckID: `service:${ID}`, Name: 'ready', ServiceID: ID, Status: 'passing' },
   };

@@ -51,7 +51,7 @@ async function fill(admin: RegistryClient, round: number): Promise<void> {
     ['shop', 'hidden', instanceCount],
     ['hidden', 'web', instanceCount],
   ] as const) {
-    const common = { namespace, service_name, host: '10.0.0.1', ttl_ms: 600_000 };
+    const common = { namespace, service_name, host: '127.1.0.1', ttl_ms: 600_000 };
     for (const port of [1, 2]) {
       const instances = Array.from({ length: count }, (_, at) => {
         return { ...common, port, instance_id: `${service_name}-${at}` };
