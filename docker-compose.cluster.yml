@@ -98,13 +98,13 @@ services:
   # --profile demo: sample records with a TTL, and a watch. examples/compose has real traffic.
   payment-1:
     <<: *sample
-    command: ["register", "--service", "payment", "--id", "payment-1", "--host", "payment-1", "--port", "8080", "--ttl-ms", "6000", "--keep"]
+    command: ["register", "--service", "payment", "--id", "payment-1", "--host", "127.0.0.1", "--port", "8080", "--ttl-ms", "6000", "--keep"]
   payment-2:
     <<: *sample
-    command: ["register", "--service", "payment", "--id", "payment-2", "--host", "payment-2", "--port", "8080", "--ttl-ms", "6000", "--keep"]
+    command: ["register", "--service", "payment", "--id", "payment-2", "--host", "127.0.0.2", "--port", "8080", "--ttl-ms", "6000", "--keep"]
   payment-3:
     <<: *sample
-    command: ["register", "--service", "payment", "--id", "payment-3", "--host", "payment-3", "--port", "8080", "--ttl-ms", "6000", "--keep"]
+    command: ["register", "--service", "payment", "--id", "payment-3", "--host", "127.0.0.3", "--port", "8080", "--ttl-ms", "6000", "--keep"]
   payment-caller:
     <<: *sample
     command: ["watch", "payment"]

@@ -131,7 +131,7 @@ describe('the documented runbooks', () => {
       });
       await runCommands(commandsOf('services', 'enable maintenance'), endpoints);
       const output = await runCommands('rollcall instances payment', endpoints);
-      expect(output).toMatch(/payment-1 +10\.0\.0\.9:8080 +unhealthy \(maintenance\)/);
+      expect(output).toMatch(/payment-1 +127\.0\.0\.1:8080 +unhealthy \(maintenance\)/);
       const left = await runCommands(commandsOf('services', 'drain an instance'), endpoints);
       expect(left).toMatch(/^deregistered payment-1, revision \d+$/m);
     } finally {
