@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { type Scenarios, suites, usageMessage } from './suite-list.ts';
 import { parseScenarioOptions } from './suite-options.ts';
+import { LOOPBACK_TARGETS } from './support/loopback-only.ts';
 import { repositoryRoot } from './support/repository-root.ts';
 import { requirePosix } from './support/require-posix.ts';
 import { usageOrExit } from './support/usage.ts';
@@ -36,6 +37,8 @@ if (message !== undefined) {
 } else if (suite !== undefined) {
   // Remove the name, so that the suite sees its options as a standalone program would.
   process.argv.splice(2, 1);
+  // Benchmarks measure the default settings, so they register only loopback addresses.
+  if (name !== 'bench') Object.assign(process.env, LOOPBACK_TARGETS);
   if ('file' in suite) await import(new URL(suite.file, import.meta.url).href);
   else process.exitCode = await runScenarios(name, suite);
 }

@@ -14,7 +14,8 @@ import { runAt } from '../unit/programs/cli/live-cli.ts';
 const STAND_INS = {
   rollcall: `exec '${process.execPath}' '${repositoryRoot()}/dist/cli/rollcall.cjs' "$@"`,
   ssh: `root=$PWD/\${1#root@}; mkdir -p "$root/etc"
-    exec env -i PATH="$PATH" ROOT="$root" bash -c "\${2//\\/etc/$root/etc}"`,
+    kept=(PATH="$PATH" ROLLCALL_CHECK_TARGETS="$ROLLCALL_CHECK_TARGETS" RES_OPTIONS="$RES_OPTIONS")
+    exec env -i "\${kept[@]}" ROOT="$root" bash -c "\${2//\\/etc/$root/etc}"`,
   sh: `sed -Ei "s# /(etc|var)/# $ROOT/\\1/#" "$ROOT"/etc/rollcall/{install.sh,rollcall.*}
     exec /bin/sh "$@"`,
   runuser: 'shift 3; exec "$@"',

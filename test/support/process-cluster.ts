@@ -9,6 +9,7 @@ import { setClientCertFor } from './client-credentials.ts';
 import type { Certificates } from './certificates.ts';
 import { type QueriedNode, untilEqualHashes } from './equal-hashes.ts';
 import { leaderAmong, untilLeader } from './leader.ts';
+import { NO_DNS_QUERIES } from './loopback-only.ts';
 import { pollUntil } from './poll.ts';
 import { freePorts } from './free-ports.ts';
 import { fetchStatus } from './grpc-client.ts';
@@ -120,9 +121,10 @@ export class ProcessNode implements NodeAddresses {
     this.#child = spawn(defined(program, 'a command has a program'), rest, {
       stdio: ['ignore', log, log],
       detached: this.#wrapped,
-      // The same variables as in the container image.
       env: {
         ...process.env,
+        ...NO_DNS_QUERIES,
+        // The same variables as in the container image.
         UV_THREADPOOL_SIZE: '8',
         MALLOC_ARENA_MAX: '1',
         ...this.#environment,

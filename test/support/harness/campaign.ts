@@ -82,14 +82,12 @@ const isProtected = (settings: CampaignSettings): boolean =>
 /** The default server is not named, because an earlier release (--main) lacks the setting. */
 function environmentsOf(
   settings: CampaignSettings,
-): Pick<TestbedSettings, 'environment' | 'ownEnvironment' | 'probesOnlyClients'> {
+): Pick<TestbedSettings, 'environment' | 'ownEnvironment'> {
   const { grpcServer } = settings;
   const common = isProtected(settings) ? { ...smallLimits, ...protection } : smallLimits;
   const grpcJs = { ROLLCALL_GRPC_SERVER: 'grpc-js' };
   return {
     environment: grpcServer === 'grpc-js' ? { ...common, ...grpcJs } : common,
-    // Nodes probe candidates, and most instances have made-up addresses.
-    probesOnlyClients: isProtected(settings),
     ownEnvironment: (id) => (grpcServer === 'mixed' && Number(id.slice(1)) % 2 === 1 ? grpcJs : {}),
   };
 }

@@ -79,7 +79,7 @@ async function startService(id: string): Promise<Service> {
 }
 
 async function registerProbe(client: ReturnType<typeof registryClient>, id: string): Promise<void> {
-  const address = { host: '10.0.0.1', port: 1 };
+  const address = { host: '127.0.0.1', port: 1 };
   const instance = { service_name: 'probe', instance_id: id, ...address, ttl_ms: 3_600_000 };
   await unary((options, callback) => client.register({ instance }, options, callback), 10_000);
   expected.add(id);

@@ -48,7 +48,7 @@ def register(registry, instance_id, port):
     request = registry.message("RegisterRequest")(request_id="python-" + instance_id)
     request.instance.service_name = "python"
     request.instance.instance_id = instance_id
-    request.instance.host = "10.0.0.9"
+    request.instance.host = "127.0.0.1"
     request.instance.port = port
     request.instance.metadata["written-in"] = "python"
     return registry.unary("Register", request)

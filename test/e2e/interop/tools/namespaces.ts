@@ -8,9 +8,11 @@ import { run, runSync, whyNoProgram } from '../../../support/harness/environment
 const ENV_FLAG = 'OWN_HOST';
 const NAMESPACES = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 const LOOPBACK = 'ip link set lo up && exec "$0" "$@"';
+/** No packet leaves the namespaces, so their nodes may probe what they do by default. */
+const VARIABLES = ['env', '-u', 'ROLLCALL_CHECK_TARGETS', `${ENV_FLAG}=yes`];
 
 /** The command prefix that runs a program in the namespaces. */
-export const ISOLATION = ['env', `${ENV_FLAG}=yes`, 'unshare', ...NAMESPACES, 'sh', '-c', LOOPBACK];
+export const ISOLATION = [...VARIABLES, 'unshare', ...NAMESPACES, 'sh', '-c', LOOPBACK];
 
 export const isIsolated = process.env[ENV_FLAG] !== undefined;
 

@@ -37,7 +37,7 @@ async function firstWrite({ endpoints, logTails }: ComposeCluster): Promise<Writ
   const instance = {
     service_name: 'service-0',
     instance_id: 'first',
-    host: '10.0.0.1',
+    host: '127.0.0.1',
     port: 1,
     ttl_ms: 3_600_000,
     metadata: { mark: 'first-m0' },

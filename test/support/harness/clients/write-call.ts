@@ -184,15 +184,18 @@ function paddingOf(mark: string): Record<string, string> {
   return padding;
 }
 
-/** Each registration gets a unique address, so that an address identifies its registration. */
+/**
+ * Each registration gets a unique address, so that an address identifies its registration. IPv6 has
+ * one loopback address, so these are in the local NAT64 range, which nodes do not probe by default.
+ */
 function addressOf(instanceId: string, mark: string): Pick<Instance, 'host' | 'port'> {
   const digest = createHash('sha1').update(`${instanceId} ${mark}`).digest();
   const [first = 0, ...others] = digest.subarray(0, 4);
-  const groups = Array.from({ length: 7 }, (_, at) => 0x1000 | digest.readUInt16BE(4 + 2 * at));
+  const groups = Array.from({ length: 5 }, (_, at) => 0x1000 | digest.readUInt16BE(4 + 2 * at));
   const host =
     first % 2 === 0
-      ? `10.${others.join('.')}`
-      : `fd00:${groups.map((group) => group.toString(16)).join(':')}`;
+      ? `127.${others.join('.')}`
+      : `64:ff9b:1:${groups.map((group) => group.toString(16)).join(':')}`;
   return { host, port: 1024 + (digest.readUInt16BE(18) % 60_000) };
 }
 

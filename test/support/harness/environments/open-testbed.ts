@@ -184,7 +184,8 @@ class HostTestbed implements Testbed {
       environment: {
         ...this.#settings.environment,
         ...this.#settings.ownEnvironment?.(id),
-        ...(this.#settings.probesOnlyClients && { ROLLCALL_CHECK_TARGETS: clientRangeOf(host) }),
+        // Only the clients' instances exist. The other addresses are made up.
+        ROLLCALL_CHECK_TARGETS: clientRangeOf(host),
         [claimVariable]: this.#claim.token,
       },
       controls: (owner) => ({

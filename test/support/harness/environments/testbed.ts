@@ -155,8 +155,6 @@ export interface TestbedSettings {
   readonly environment: Readonly<Record<string, string>>;
   /** Further variables for one node. Only for processes. */
   readonly ownEnvironment?: (nodeId: string) => Readonly<Record<string, string>>;
-  /** The nodes may probe only the address of the clients. */
-  readonly probesOnlyClients?: boolean;
   /** Omits the tools for disks, clocks and latency, which take seconds to set up. */
   readonly partitionsOnly?: boolean;
   /** Enables mutual TLS on the servers, with certificates from this CA. */
