@@ -84,30 +84,22 @@ func TestRetryBudgetIsAFifthOfRequests(t *testing.T) {
 	want(t, b.take(now.Add(time.Second)), true)
 }
 
-func TestProbationFollowsOnlyFailures(t *testing.T) {
-	after := func(condition string, change *wire.Change) *Service {
-		s, first := newService(), put("a", 1)
-		first.Instance.Condition, change.Instance.InstanceId = condition, "a"
-		s.apply(true, []*wire.Change{first})
+func TestOnlyALostStateStartsAProbation(t *testing.T) {
+	for _, change := range []*wire.Change{removal("a", "ttl_expired"), putWith("a", wire.Status_UNHEALTHY, "failing")} {
+		s := newService()
+		s.apply(true, []*wire.Change{put("a", 1)})
 		s.apply(false, []*wire.Change{change})
-		return s
+		want(t, len(s.currentTable().endpoints), 0)
 	}
-	removal := func(reason string) *wire.Change {
-		return &wire.Change{Kind: wire.Change_REMOVE, Instance: &wire.Instance{}, Reason: reason}
-	}
-	maintenance := &wire.Instance{Status: wire.Status_UNHEALTHY, Condition: "maintenance"}
-	want(t, len(after("", &wire.Change{Kind: wire.Change_PUT, Instance: maintenance}).retained), 0)
-	reused := &wire.Change{Kind: wire.Change_PUT, Instance: &wire.Instance{Status: wire.Status_UNHEALTHY}, Reason: "address_reused"}
-	want(t, len(after("", reused).retained), 0)
-	reused.Reason = "demoted"
-	want(t, len(after("", reused).retained), 0)
-	want(t, len(after("", removal("deregistered")).retained), 0)
-	want(t, len(after("last_resort", removal("ttl_expired")).retained), 0)
-	s := after("", removal("ttl_expired"))
+	s := newService()
+	s.apply(true, []*wire.Change{put("a", 1), put("b", 1)})
+	s.isLost = true
+	s.apply(true, []*wire.Change{put("b", 1)})
 	s.ageRetained(retention - 1)
-	wantInUse(t, s, "a")
+	list := s.currentTable().instances()
+	want(t, [2]bool{list[0].Probation, list[1].Probation}, [2]bool{true, false})
 	s.ageRetained(1)
-	want(t, len(s.currentTable().endpoints), 0)
+	want(t, len(s.currentTable().endpoints), 1)
 }
 
 func TestProbationCanBeDisabled(t *testing.T) {
@@ -118,8 +110,7 @@ func TestProbationCanBeDisabled(t *testing.T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.apply(true, []*wire.Change{put("a", 1), put("b", 1)})
-	s.apply(false, []*wire.Change{{Kind: wire.Change_REMOVE, Instance: &wire.Instance{InstanceId: "a"}, Reason: "ttl_expired"}})
-	s.markLost()
+	s.isLost = true
 	s.apply(true, nil)
 	want(t, len(s.currentTable().endpoints), 0)
 }

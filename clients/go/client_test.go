@@ -116,21 +116,18 @@ func testContract(t *testing.T, client *rollcall.Client) {
 		rollcall.Instance{Service: name, Host: "::", Version: "v1", Tags: tags, Metadata: metadata},
 		rollcall.WithListener(listen(t)), rollcall.WithCheck(rollcall.Check{Reported: &rollcall.ReportedCheck{}})))
 	service := client.Watch(rollcall.Query{Service: name, Version: "v1", Tags: tags, Metadata: metadata})
-	becomes := func(err error, count int, probation bool) {
+	becomes := func(err error, count int) {
 		t.Helper()
 		equal(t, err, nil)
-		eventually(t, func() bool {
-			list := must(service.Instances(background))
-			return len(list) == count && (count == 0 || list[0].Probation == probation)
-		})
+		eventually(t, func() bool { return len(must(service.Instances(background))) == count })
 	}
-	becomes(nil, 0, false)
+	becomes(nil, 0)
 	contains(t, registration.Report(background, "db", rollcall.Passing, ""), `use one of ["reported"]`)
-	becomes(registration.Report(background, "reported", rollcall.Passing, ""), 1, false)
-	becomes(registration.Report(background, "reported", rollcall.Critical, "disk full"), 1, true)
-	becomes(registration.Report(background, "reported", rollcall.Warning, ""), 1, false)
-	becomes(registration.SetStatus(background, rollcall.Draining), 0, false)
-	becomes(registration.SetStatus(background, rollcall.Healthy), 1, false)
+	becomes(registration.Report(background, "reported", rollcall.Passing, ""), 1)
+	becomes(registration.Report(background, "reported", rollcall.Critical, "disk full"), 0)
+	becomes(registration.Report(background, "reported", rollcall.Warning, ""), 1)
+	becomes(registration.SetStatus(background, rollcall.Draining), 0)
+	becomes(registration.SetStatus(background, rollcall.Healthy), 1)
 	for _, query := range []rollcall.Query{
 		{Version: "v2"}, {Zone: "z"}, {Region: "r"}, {Tags: []string{"b"}}, {Metadata: map[string]string{"k": "w"}},
 	} {

@@ -32,8 +32,8 @@ type Instance struct {
 	Version, Region, Zone string
 	Tags                  []string
 	Metadata              map[string]string
-	// Probation is set in a watch for an instance that has failed in the last 30 s. It is listed only
-	// while no instance is healthy, and until a request to it fails.
+	// Probation is set in a watch for an instance that is missing from a registry that has lost its
+	// state. It stays listed for 30 s, or until a request to it fails.
 	Probation bool
 }
 

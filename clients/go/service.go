@@ -30,9 +30,8 @@ func (q Query) key(namespace string) string {
 	return fmt.Sprintf("go %q %q %q", fields, slices.Sorted(slices.Values(q.Tags)), q.Metadata)
 }
 
-// A Service is a local list of healthy instances or, if there are none, of those on probation. It
-// keeps its contents while the registry is unavailable. The maps and slices in its instances are
-// shared, and must not be modified.
+// A Service is a local list of healthy instances. It keeps its contents while the registry is
+// unavailable. The maps and slices in its instances are shared, and must not be modified.
 type Service struct {
 	*view
 	closed chan struct{}
@@ -50,7 +49,7 @@ func (c *Client) Watch(query Query) *Service {
 		v = newView(c.watchCtx, c.namespace, query)
 		v.healthyOnly, v.noDefaultWait = c.healthyOnly, c.noDefaultWait
 		c.views[key] = v
-		// Probation needs to see why an instance is not healthy, so the view filters by status.
+		// A wait depends on why an instance is not healthy, so the view filters by status.
 		w := &watch{client: c, view: v, selector: &wire.Selector{
 			Namespace: c.namespace, Services: []string{query.Service},
 			Version: query.Version, Region: query.Region, Zone: query.Zone,

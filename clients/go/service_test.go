@@ -123,7 +123,7 @@ func TestLostInstanceStaysUntilTimeoutOrFailure(t *testing.T) {
 		}
 	}
 	replace(s, "a", 1)
-	s.markLost()
+	s.isLost = true
 	replace(s, "b", 1)
 	s.ageRetained(retention - time.Second)
 	replace(s, "c", 1)
@@ -134,7 +134,7 @@ func TestLostInstanceStaysUntilTimeoutOrFailure(t *testing.T) {
 	server := httptest.NewServer(nil)
 	server.Close()
 	replace(s, "stopped", server.Listener.Addr().(*net.TCPAddr).Port)
-	s.markLost()
+	s.isLost = true
 	s.apply(true, nil)
 	wantListed("stopped")
 	_, _ = (&http.Client{Transport: s.Transport(nil)}).Head("http://pay/")

@@ -26,7 +26,7 @@ type view struct {
 
 	mu         sync.Mutex
 	healthy    map[string]*endpoint // Nil before the first complete state.
-	retained   map[string]*endpoint // On probation, or lost by the registry.
+	retained   map[string]*endpoint // On probation, because the registry has lost them.
 	excluded   map[string]bool      // Registered, but not healthy or without the port.
 	wait       *wait                // Nil unless requests are held for a successor.
 	epoch      int                  // The number of waits that have ended.
@@ -35,8 +35,7 @@ type view struct {
 	policy     *wire.CallPolicy
 	budget     retryBudget
 	unreadable bool
-	isExempt   bool // Failed instances get no probation.
-	isLost     bool // See markLost.
+	isLost     bool // The next complete state comes from a registry that has lost its state.
 	fromCache  bool
 	confirmed  time.Time
 	err        error         // The last failure of the watch.
@@ -48,7 +47,7 @@ type endpoint struct {
 	Instance
 	generation uint64
 	subset     string        // Under a traffic split.
-	lastResort bool          // The registry kept it in use after it failed, so it gets no probation.
+	lastResort bool          // The registry keeps it in use although it has failed.
 	remaining  time.Duration // Of its retention.
 	breaker    breaker
 	credit     int // The requests that it has lost because of its load; negative for those gained.
@@ -104,6 +103,10 @@ func (v *view) apply(reset bool, changes []*wire.Change) {
 	}
 	if reset && !isLost {
 		departed = slices.AppendSeq(departed, maps.Values(before))
+	} else if reset && !v.healthyOnly {
+		for id, e := range before {
+			e.Probation, v.retained[id] = true, e
+		}
 	}
 	v.updateWait(departed)
 	v.notify()
@@ -133,45 +136,12 @@ func (v *view) applyChange(change *wire.Change, wasHealthy *endpoint) {
 	}
 	if e != nil {
 		v.table = nil
-		if isFailure(change) && !e.lastResort && !v.healthyOnly && !v.isExempt {
-			e.Probation, v.retained[id] = true, e
-		}
-	}
-}
-
-// isRuledOut is true if another program has the instance's address, or it has lost its role.
-func isRuledOut(change *wire.Change) bool {
-	return change.Reason == "address_reused" || change.Reason == "demoted"
-}
-
-// isFailure is false for an instance that was taken out of rotation deliberately, or is ruled out.
-func isFailure(change *wire.Change) bool {
-	if record := change.Instance; change.Kind == wire.Change_PUT && !isRuledOut(change) {
-		return record.Status == wire.Status_UNHEALTHY && !record.Maintenance && record.Condition != "maintenance"
-	}
-	return change.Reason == "ttl_expired" || change.Reason == "silent" || change.Reason == "checks_failed"
-}
-
-// markLost keeps the instances that the next complete state lacks, because it comes from a
-// registry that has lost its state.
-func (v *view) markLost() {
-	if v.isLost = true; !v.healthyOnly {
-		maps.Copy(v.retained, v.healthy)
 	}
 }
 
 func (v *view) ageRetained(elapsed time.Duration) {
 	for _, e := range v.retained {
 		if e.remaining -= elapsed; e.remaining <= 0 {
-			v.dropIfRetained(e)
-		}
-	}
-}
-
-func (v *view) setExempt(isExempt bool) {
-	v.isExempt = isExempt
-	for _, e := range v.retained {
-		if isExempt && e.Probation {
 			v.dropIfRetained(e)
 		}
 	}
@@ -193,12 +163,7 @@ func (v *view) dropCached() {
 
 func (v *view) currentTable() *table {
 	if v.table == nil {
-		endpoints := slices.Collect(maps.Values(v.healthy))
-		for _, e := range v.retained {
-			if !e.Probation || len(v.healthy) == 0 {
-				endpoints = append(endpoints, e)
-			}
-		}
+		endpoints := slices.AppendSeq(slices.Collect(maps.Values(v.healthy)), maps.Values(v.retained))
 		slices.SortFunc(endpoints, func(a, b *endpoint) int { return cmp.Compare(a.ID, b.ID) })
 		v.table = &table{endpoints: endpoints}
 		var total int64
@@ -231,11 +196,6 @@ func (v *view) acknowledgement(revision uint64) *wire.WatchRequest {
 	for t := range v.inFlight {
 		if !v.isHealthy(t) {
 			ids = append(ids, t.id)
-		}
-	}
-	for id, e := range v.retained {
-		if e.Probation && len(v.healthy) == 0 && v.inFlight[targetOf(e.Instance)] == 0 {
-			ids = append(ids, id)
 		}
 	}
 	if len(ids) == 0 {

@@ -3,6 +3,7 @@ package rollcall
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -16,6 +17,8 @@ const (
 	maxHeld               = 10_000
 )
 
+var failureReasons = []string{"ttl_expired", "silent", "checks_failed", "address_reused", "demoted"}
+
 // A wait lasts from the planned departure of the last healthy instance until a successor is listed,
 // or its restart timeout has passed. Requests are held meanwhile. The view's lock guards it.
 type wait struct {
@@ -28,7 +31,7 @@ type wait struct {
 func isDeparture(change *wire.Change) bool {
 	record := change.Instance
 	if change.Kind != wire.Change_PUT {
-		return !isFailure(change) && !isRuledOut(change)
+		return !slices.Contains(failureReasons, change.Reason)
 	}
 	return record.Condition == "draining" ||
 		(record.Condition == "" && record.Status == wire.Status_DRAINING && !record.Maintenance)

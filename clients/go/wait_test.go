@@ -61,9 +61,8 @@ func TestOnlyAPlannedDepartureOfTheLastInstanceStartsAWait(t *testing.T) {
 func TestResetStartsAWaitUnlessTheStateWasLost(t *testing.T) {
 	for _, isLost := range []bool{false, true} {
 		s := newService()
-		if s.apply(true, []*wire.Change{restarting("a", "60000")}); isLost {
-			s.markLost()
-		}
+		s.apply(true, []*wire.Change{restarting("a", "60000")})
+		s.isLost = isLost
 		s.apply(true, nil)
 		want(t, s.wait == nil, isLost)
 	}

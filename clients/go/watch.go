@@ -151,14 +151,13 @@ func (w *watch) commit(message *wire.WatchResponse) {
 		v.ageRetained(min(time.Since(w.received), idleTimeout))
 	}
 	if from.inReset && (message.Revision < w.revision || clusterOf(message.ResumeToken) != clusterOf(w.token)) {
-		v.markLost()
+		v.isLost = true
 	}
 	w.revision, w.received = message.Revision, time.Now()
 	if from.inReset {
 		v.unreadable = len(message.UnreadableServices) > 0
 	}
 	if from.inReset || len(from.buffer) == 0 {
-		v.setExempt(len(message.ExemptServices) > 0)
 		var policy *wire.CallPolicy
 		if len(message.CallPolicies) > 0 {
 			policy = message.CallPolicies[0].Policy

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"sync"
 	"testing"
 
@@ -103,5 +102,5 @@ func (r *Registry) Instances(service string) []rollcall.Instance {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return slices.DeleteFunc(instances, func(i rollcall.Instance) bool { return i.Probation })
+	return instances
 }

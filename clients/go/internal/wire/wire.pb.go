@@ -1178,11 +1178,12 @@ func (x *ReportCheckResponse) GetRevision() uint64 {
 }
 
 type RegisterRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Instance      *Instance              `protobuf:"bytes,1,opt,name=instance,proto3" json:"instance,omitempty"`
-	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Instance       *Instance              `protobuf:"bytes,1,opt,name=instance,proto3" json:"instance,omitempty"`
+	RequestId      string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	SelfRegistered bool                   `protobuf:"varint,5,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RegisterRequest) Reset() {
@@ -1227,6 +1228,13 @@ func (x *RegisterRequest) GetRequestId() string {
 		return x.RequestId
 	}
 	return ""
+}
+
+func (x *RegisterRequest) GetSelfRegistered() bool {
+	if x != nil {
+		return x.SelfRegistered
+	}
+	return false
 }
 
 type RegisterResponse struct {
@@ -1490,12 +1498,13 @@ func (x *HeartbeatRequest) GetBeats() []*Beat {
 }
 
 type Beat struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	InstanceId    string                 `protobuf:"bytes,2,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
-	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Namespace      string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	InstanceId     string                 `protobuf:"bytes,2,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
+	Generation     uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	SelfRegistered bool                   `protobuf:"varint,4,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Beat) Reset() {
@@ -1547,6 +1556,13 @@ func (x *Beat) GetGeneration() uint64 {
 		return x.Generation
 	}
 	return 0
+}
+
+func (x *Beat) GetSelfRegistered() bool {
+	if x != nil {
+		return x.SelfRegistered
+	}
+	return false
 }
 
 type HeartbeatResponse struct {
@@ -2464,7 +2480,6 @@ type WatchResponse struct {
 	MembershipIndex    uint64                 `protobuf:"varint,7,opt,name=membership_index,json=membershipIndex,proto3" json:"membership_index,omitempty"`
 	CallPolicies       []*ServiceCallPolicy   `protobuf:"bytes,8,rep,name=call_policies,json=callPolicies,proto3" json:"call_policies,omitempty"`
 	UnreadableServices []string               `protobuf:"bytes,9,rep,name=unreadable_services,json=unreadableServices,proto3" json:"unreadable_services,omitempty"`
-	ExemptServices     []string               `protobuf:"bytes,10,rep,name=exempt_services,json=exemptServices,proto3" json:"exempt_services,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -2558,13 +2573,6 @@ func (x *WatchResponse) GetCallPolicies() []*ServiceCallPolicy {
 func (x *WatchResponse) GetUnreadableServices() []string {
 	if x != nil {
 		return x.UnreadableServices
-	}
-	return nil
-}
-
-func (x *WatchResponse) GetExemptServices() []string {
-	if x != nil {
-		return x.ExemptServices
 	}
 	return nil
 }
@@ -3042,11 +3050,12 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\x06status\x18\x05 \x01(\x0e2\x1c.rollcall.client.CheckStatusR\x06status\x12\x16\n" +
 	"\x06output\x18\x06 \x01(\tR\x06output\"1\n" +
 	"\x13ReportCheckResponse\x12\x1a\n" +
-	"\brevision\x18\x01 \x01(\x04R\brevision\"g\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\"\x90\x01\n" +
 	"\x0fRegisterRequest\x125\n" +
 	"\binstance\x18\x01 \x01(\v2\x19.rollcall.client.InstanceR\binstance\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId\"f\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\x12'\n" +
+	"\x0fself_registered\x18\x05 \x01(\bR\x0eselfRegistered\"f\n" +
 	"\x10RegisterResponse\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
@@ -3067,14 +3076,15 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\x10watchers_pending\x18\x03 \x01(\rR\x0fwatchersPending\x12\x1a\n" +
 	"\bblockers\x18\x04 \x03(\tR\bblockers\"?\n" +
 	"\x10HeartbeatRequest\x12+\n" +
-	"\x05beats\x18\x01 \x03(\v2\x15.rollcall.client.BeatR\x05beats\"e\n" +
+	"\x05beats\x18\x01 \x03(\v2\x15.rollcall.client.BeatR\x05beats\"\x8e\x01\n" +
 	"\x04Beat\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1f\n" +
 	"\vinstance_id\x18\x02 \x01(\tR\n" +
 	"instanceId\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\x04R\n" +
-	"generation\"x\n" +
+	"generation\x12'\n" +
+	"\x0fself_registered\x18\x04 \x01(\bR\x0eselfRegistered\"x\n" +
 	"\x11HeartbeatResponse\x128\n" +
 	"\bfailures\x18\x02 \x03(\v2\x1c.rollcall.client.BeatFailureR\bfailures\x12)\n" +
 	"\x10membership_index\x18\x04 \x01(\x04R\x0fmembershipIndex\"~\n" +
@@ -3146,7 +3156,7 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\frequire_read\x18\t \x01(\bR\vrequireRead\"K\n" +
 	"\x16PartialAcknowledgement\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x15\n" +
-	"\x06in_use\x18\x02 \x03(\tR\x05inUse\"\x90\x03\n" +
+	"\x06in_use\x18\x02 \x03(\tR\x05inUse\"\xe7\x02\n" +
 	"\rWatchResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12!\n" +
 	"\fresume_token\x18\x02 \x01(\tR\vresumeToken\x12\x14\n" +
@@ -3156,9 +3166,7 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\x06age_ms\x18\x06 \x01(\rR\x05ageMs\x12)\n" +
 	"\x10membership_index\x18\a \x01(\x04R\x0fmembershipIndex\x12G\n" +
 	"\rcall_policies\x18\b \x03(\v2\".rollcall.client.ServiceCallPolicyR\fcallPolicies\x12/\n" +
-	"\x13unreadable_services\x18\t \x03(\tR\x12unreadableServices\x12'\n" +
-	"\x0fexempt_services\x18\n" +
-	" \x03(\tR\x0eexemptServices\"\xb8\x01\n" +
+	"\x13unreadable_services\x18\t \x03(\tR\x12unreadableServices\"\xb8\x01\n" +
 	"\n" +
 	"CallPolicy\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\tR\bprotocol\x12\x1d\n" +

@@ -197,7 +197,7 @@ class Pick:
             picked.fail(error)
         elif isinstance(error, Exception):
             with picked.view.monitor:
-                picked.view.end_probation(picked.instance.id, only_if_lost=True)
+                picked.view.end_probation(picked.instance.id)
         elif is_cancellation(error):
             picked.cancel()
         picked.release()

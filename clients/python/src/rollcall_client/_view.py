@@ -17,15 +17,14 @@ from ._restart import DEFAULT_TIMEOUT, is_draining, restart_timeout_of
 _MAX_IN_USE = 256
 # Long enough for an instance to register again.
 _PROBATION = 30.0
-_RULED_OUT_REASONS = ("address_reused", "demoted")
-_FAILURE_REASONS = ("ttl_expired", "checks_failed", "silent")
+_FAILURE_REASONS = ("ttl_expired", "checks_failed", "silent", "address_reused", "demoted")
 
 
 @dataclass(frozen=True, slots=True)
 class Instance:
     """An instance that may receive traffic. Its ``weight`` reflects traffic splits.
 
-    ``probation`` marks one that the registry has lost or considers failed, but that may still work.
+    ``probation`` marks one that is missing from a registry that has lost its state.
     """
 
     service: str
@@ -54,7 +53,6 @@ class Update(NamedTuple):
     """What a change says about one id. ``instance`` is None unless it may receive traffic."""
 
     instance: Instance | None
-    has_failed: bool = False
     is_last_resort: bool = False
     generation: int = 0
     subset: str = ""
@@ -64,7 +62,6 @@ class Update(NamedTuple):
 @dataclass
 class _Probation:
     instance: Instance
-    is_lost: bool  # That says nothing about its health, so it is used beside healthy instances.
     left: float = _PROBATION
 
 
@@ -90,7 +87,6 @@ class View:
         self.default_wait = DEFAULT_TIMEOUT
         self.epoch = 0  # Counts those waits.
         self.held = 0
-        self._is_exempt = False
         self._port_name = port_name
         self._on_unused = on_unused
         self._probations: dict[str, _Probation] = {}
@@ -102,7 +98,8 @@ class View:
         # Built on demand, so that a burst of changes is sorted once.
         if self._sorted is None:
             healthy = [one.instance for one in self.healthy.values() if one.instance]
-            self._sorted = tuple(sorted(healthy + self._on_probation(), key=lambda one: one.id))
+            lost = [one.instance for one in self._probations.values()]
+            self._sorted = tuple(sorted(healthy + lost, key=lambda one: one.id))
             self.cumulative_weights = list(accumulate(one.weight for one in self._sorted))
         return self._sorted
 
@@ -129,7 +126,7 @@ class View:
         """``is_lost``: the registry has lost its state, so what the reset lacks may still run."""
         gone = self.healthy.keys() - dict(changes).keys() if reset else set()
         is_changed, had_healthy, departed = reset, bool(self.healthy), []
-        missing = Update(None, is_lost, is_departure=not is_lost)
+        missing = Update(None, is_departure=not is_lost)
         for key, update in [*changes, *((key, missing) for key in gone)]:
             before = self.healthy.pop(key, Update(None))
             # An instance from the cache file has no generation.
@@ -141,12 +138,9 @@ class View:
             if not update.instance or update.generation != before.generation:
                 self.breakers.pop(key, None)
                 self.credits.pop(key, None)
-            is_eligible = key in gone or not (before.is_last_resort or self._is_exempt)
-            if not (update.has_failed and self.has_probation):
-                self._probations.pop(key, None)
-            elif before.instance and is_eligible:
-                instance = replace(before.instance, probation=True)
-                self._probations[key] = _Probation(instance, is_lost=key in gone)
+            self._probations.pop(key, None)
+            if is_lost and self.has_probation and key in gone and before.instance:
+                self._probations[key] = _Probation(replace(before.instance, probation=True))
         if self.healthy:
             self.wait_until = -float("inf")
         elif had_healthy:
@@ -154,26 +148,16 @@ class View:
         if is_changed:
             self._publish()
 
-    def set_exempt(self, is_exempt: bool) -> None:
-        """An exempt service has no probation, except for instances that the registry has lost."""
-        self._is_exempt = is_exempt
-        for key, probation in list(self._probations.items()):
-            if is_exempt and not probation.is_lost:
-                self.end_probation(key)
-
     def age_probations(self, elapsed: float) -> None:
         for key, probation in list(self._probations.items()):
             probation.left -= elapsed
             if probation.left <= 0:
                 self.end_probation(key)
 
-    def end_probation(self, key: str, only_if_lost: bool = False) -> None:
-        probation = self._probations.get(key)
-        if probation and (probation.is_lost or not only_if_lost):
-            del self._probations[key]
-            if probation.is_lost or not self.healthy:
-                self._publish()
-                self._on_unused()
+    def end_probation(self, key: str) -> None:
+        if self._probations.pop(key, None):
+            self._publish()
+            self._on_unused()
 
     def load_of(self, instance: Instance) -> int:
         return self._in_flight[instance.id, instance.address]
@@ -192,7 +176,7 @@ class View:
     def acknowledgement(self, revision: int) -> wire.WatchRequest:
         """Covers the revision, except for removed instances that are still in use."""
         busy = {key[0] for key in list(self._in_flight) if not self._is_healthy(*key)}
-        ids = sorted(busy | {one.id for one in self._on_probation()})
+        ids = sorted(busy | self._probations.keys())
         if not ids:
             return wire.WatchRequest(acknowledge=revision)
         in_use = ids if len(ids) <= _MAX_IN_USE else ["*"]
@@ -211,11 +195,6 @@ class View:
         self.version += 1
         self.monitor.notify_all()
 
-    def _on_probation(self) -> list[Instance]:
-        return [
-            one.instance for one in self._probations.values() if one.is_lost or not self.healthy
-        ]
-
     def _is_healthy(self, key: str, address: str) -> bool:
         # An id may move to another address while requests to it are in flight.
         listed = self.healthy.get(key, Update(None)).instance
@@ -225,13 +204,9 @@ class View:
         record = change.instance
         port = record.ports.get(self._port_name) if self._port_name else record.port
         if change.kind != wire.Change.PUT:
-            has_failed = change.reason in _FAILURE_REASONS
-            is_departure = not has_failed and change.reason not in _RULED_OUT_REASONS
-            return Update(None, has_failed, is_departure=is_departure)
+            return Update(None, is_departure=change.reason not in _FAILURE_REASONS)
         if record.status != wire.HEALTHY or not port:
-            is_deliberate = record.maintenance or record.condition == "maintenance"
-            has_failed = record.status == wire.UNHEALTHY and change.reason not in _RULED_OUT_REASONS
-            return Update(None, has_failed and not is_deliberate, is_departure=is_draining(record))
+            return Update(None, is_departure=is_draining(record))
         instance = Instance(
             service=record.service_name,
             id=record.instance_id,
@@ -246,4 +221,4 @@ class View:
             ports=dict(record.ports),
         )
         is_last_resort = record.condition == "last_resort"
-        return Update(instance, False, is_last_resort, record.generation, record.subset)
+        return Update(instance, is_last_resort, record.generation, record.subset)

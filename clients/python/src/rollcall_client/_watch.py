@@ -278,7 +278,6 @@ class Watch:
                 if stream.in_reset or not stream.buffer:
                     policies = (one.policy for one in message.call_policies)
                     view.policy.CopyFrom(next(policies, wire.CallPolicy()))
-                    view.set_exempt(bool(message.exempt_services))
                 view.error, view.confirmed_at = None, max(view.confirmed_at, confirmed_at)
                 if stream.in_reset or stream.buffer:
                     view.apply(stream.in_reset, stream.buffer, is_lost)

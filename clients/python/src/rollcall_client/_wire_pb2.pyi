@@ -232,12 +232,14 @@ class ReportCheckResponse(_message.Message):
     def __init__(self, revision: _Optional[int] = ...) -> None: ...
 
 class RegisterRequest(_message.Message):
-    __slots__ = ("instance", "request_id")
+    __slots__ = ("instance", "request_id", "self_registered")
     INSTANCE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    SELF_REGISTERED_FIELD_NUMBER: _ClassVar[int]
     instance: Instance
     request_id: str
-    def __init__(self, instance: _Optional[_Union[Instance, _Mapping]] = ..., request_id: _Optional[str] = ...) -> None: ...
+    self_registered: bool
+    def __init__(self, instance: _Optional[_Union[Instance, _Mapping]] = ..., request_id: _Optional[str] = ..., self_registered: _Optional[bool] = ...) -> None: ...
 
 class RegisterResponse(_message.Message):
     __slots__ = ("generation", "heartbeat_interval_ms")
@@ -280,14 +282,16 @@ class HeartbeatRequest(_message.Message):
     def __init__(self, beats: _Optional[_Iterable[_Union[Beat, _Mapping]]] = ...) -> None: ...
 
 class Beat(_message.Message):
-    __slots__ = ("namespace", "instance_id", "generation")
+    __slots__ = ("namespace", "instance_id", "generation", "self_registered")
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     INSTANCE_ID_FIELD_NUMBER: _ClassVar[int]
     GENERATION_FIELD_NUMBER: _ClassVar[int]
+    SELF_REGISTERED_FIELD_NUMBER: _ClassVar[int]
     namespace: str
     instance_id: str
     generation: int
-    def __init__(self, namespace: _Optional[str] = ..., instance_id: _Optional[str] = ..., generation: _Optional[int] = ...) -> None: ...
+    self_registered: bool
+    def __init__(self, namespace: _Optional[str] = ..., instance_id: _Optional[str] = ..., generation: _Optional[int] = ..., self_registered: _Optional[bool] = ...) -> None: ...
 
 class HeartbeatResponse(_message.Message):
     __slots__ = ("failures", "membership_index")
@@ -451,7 +455,7 @@ class PartialAcknowledgement(_message.Message):
     def __init__(self, revision: _Optional[int] = ..., in_use: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class WatchResponse(_message.Message):
-    __slots__ = ("revision", "resume_token", "reset", "more", "changes", "age_ms", "membership_index", "call_policies", "unreadable_services", "exempt_services")
+    __slots__ = ("revision", "resume_token", "reset", "more", "changes", "age_ms", "membership_index", "call_policies", "unreadable_services")
     REVISION_FIELD_NUMBER: _ClassVar[int]
     RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
     RESET_FIELD_NUMBER: _ClassVar[int]
@@ -461,7 +465,6 @@ class WatchResponse(_message.Message):
     MEMBERSHIP_INDEX_FIELD_NUMBER: _ClassVar[int]
     CALL_POLICIES_FIELD_NUMBER: _ClassVar[int]
     UNREADABLE_SERVICES_FIELD_NUMBER: _ClassVar[int]
-    EXEMPT_SERVICES_FIELD_NUMBER: _ClassVar[int]
     revision: int
     resume_token: str
     reset: bool
@@ -471,8 +474,7 @@ class WatchResponse(_message.Message):
     membership_index: int
     call_policies: _containers.RepeatedCompositeFieldContainer[ServiceCallPolicy]
     unreadable_services: _containers.RepeatedScalarFieldContainer[str]
-    exempt_services: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, revision: _Optional[int] = ..., resume_token: _Optional[str] = ..., reset: _Optional[bool] = ..., more: _Optional[bool] = ..., changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., age_ms: _Optional[int] = ..., membership_index: _Optional[int] = ..., call_policies: _Optional[_Iterable[_Union[ServiceCallPolicy, _Mapping]]] = ..., unreadable_services: _Optional[_Iterable[str]] = ..., exempt_services: _Optional[_Iterable[str]] = ...) -> None: ...
+    def __init__(self, revision: _Optional[int] = ..., resume_token: _Optional[str] = ..., reset: _Optional[bool] = ..., more: _Optional[bool] = ..., changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., age_ms: _Optional[int] = ..., membership_index: _Optional[int] = ..., call_policies: _Optional[_Iterable[_Union[ServiceCallPolicy, _Mapping]]] = ..., unreadable_services: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class CallPolicy(_message.Message):
     __slots__ = ("protocol", "timeout_ms", "max_attempts", "ejection_failures", "ejection_ms")

@@ -76,7 +76,6 @@ const ANY_RELEASE = Object.entries({
 
 const THIS_RELEASE = Object.entries({
   'a partitioned node costs no registration and no change': faults.partitionedNode,
-  'a watch keeps the instances that the registry has lost': faults.lostState,
   'a token that one node rejects is tried on the next': faults.rejectingNode,
   'a watch that loses its permission keeps its list': settings.lostPermission,
   'a watch leaves a stale node behind a load balancer': faults.staleNodeBehindBalancer,

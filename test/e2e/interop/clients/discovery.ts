@@ -5,9 +5,7 @@ import { until } from '../../../support/poll.ts';
 import { ScriptedRegistry } from '../../../support/scripted-registry.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { Driver } from './driver.ts';
-import { Fixture, type Scenario, type Setup } from './fixture.ts';
-
-const PROBATION_MS = 30_000;
+import { Fixture, type Scenario } from './fixture.ts';
 
 function healthy(id: string): object {
   const address = { host: '127.0.0.1', port: 1, weight: 100, status: 'HEALTHY' };
@@ -132,80 +130,4 @@ export const manyWatches: Scenario = async (setup) => {
   await clients.list(['a']);
   await clients.send('close');
   await until('the watches to end', async () => (await fixture.first.status()).watches === '0');
-};
-
-/** Such an instance gets no probation. Only a protected service detects the reuse. */
-async function failAtReusedAddress(
-  fixture: Fixture,
-  clients: ReturnType<Fixture['drivers']>,
-): Promise<void> {
-  await fixture.admin.definitions.put({ definition: { name: 'pay', protect: 'ON' } });
-  await fixture.put('pay', 'reused', { port: 3 });
-  await clients.list(['healthy', 'reused']);
-  await fixture.put('pay', 'reused', { port: 3, ttl_ms: 2000 });
-  await fixture.put('other', 'successor', { port: 3 });
-  await clients.list(['healthy']);
-}
-
-/** A failed check starts a probation, and a demotion does not. */
-async function demote({ drivers }: Setup, reason: string, left: readonly string[]): Promise<void> {
-  for (const [name, command] of Object.entries(drivers)) {
-    const instance = { ...healthy('a'), revision: 2, status: 'UNHEALTHY', condition: 'failing' };
-    const changes = [{ kind: 'PUT', reason, instance }];
-    const streams = [[put('a', 1, { reset: true }), put('a', 2, { changes })]];
-    let watches = 0;
-    await using registry = await ScriptedRegistry.start(
-      () => ({ kind: 'ok', message: {} }),
-      () => ({
-        messages: streams[watches++] ?? [],
-        end: { code: status.UNAVAILABLE, details: 'shutting_down: restart' },
-      }),
-    );
-    using client = new Driver(name, command, { ROLLCALL_ENDPOINTS: registry.endpoint });
-    await client.send('watch', { service: 'pay' });
-    // Python starts its watch at the first use.
-    await client.send('list');
-    await until(`the second watch of ${name}`, () => watches > 1);
-    assert.deepEqual(await client.send('list'), left, `${name} after ${reason}`);
-  }
-}
-
-export const probation: Scenario = async (setup) => {
-  await demote(setup, 'checks_failed', ['a']);
-  await demote(setup, 'demoted', []);
-  await using fixture = await Fixture.start(setup);
-  using clients = fixture.drivers();
-  const picks = (port: string): Promise<unknown> =>
-    clients.each(async (client) =>
-      assert.deepEqual(Object.keys(await client.send('sample')), [port], client.name),
-    );
-  await fixture.put('pay', 'expired', { port: 1 });
-  await clients.watch('pay', ['expired']);
-  await fixture.put('pay', 'expired', { port: 1, ttl_ms: 2000 });
-  await fixture.hasStatuses('pay', []);
-  await fixture.put('pay', 'healthy', { port: 2 });
-  await clients.list(['healthy']);
-  await failAtReusedAddress(fixture, clients);
-  await picks('2');
-  // A deregistered instance gets no probation.
-  await fixture.drainWaitsFor('healthy', 0);
-  await picks('1');
-};
-
-export const exemption: Scenario = async (setup) => {
-  await using fixture = await Fixture.start(setup);
-  using clients = fixture.drivers();
-  await fixture.put('pay', 'earlier', { port: 1 });
-  await clients.watch('pay', ['earlier']);
-  await fixture.put('pay', 'earlier', { port: 1, ttl_ms: 2000 });
-  await fixture.hasStatuses('pay', []);
-  await clients.list(['earlier']);
-  const startMs = performance.now();
-  await fixture.rollcall('protect pay --off');
-  await clients.list([]);
-  await fixture.put('pay', 'later', { port: 2 });
-  await clients.list(['later']);
-  await fixture.put('pay', 'later', { port: 2, ttl_ms: 2000 });
-  await clients.list([]);
-  assert.ok(performance.now() - startMs < PROBATION_MS, 'a probation has run to its end');
 };

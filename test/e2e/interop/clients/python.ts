@@ -199,20 +199,6 @@ const mainReturns: Scenario = async (setup) => {
   await exitsCleanly(program);
 };
 
-const noProbation: Scenario = async (setup) => {
-  await using fixture = await Fixture.start(setup);
-  using program = start(fixture, 'python -m no_probation');
-  const lists = (expected: string): Promise<void> =>
-    vi.waitFor(() => {
-      program.stdin.write('\n');
-      assert.ok(program.output.includes(expected), program.output);
-    }, 60_000);
-  await fixture.put('payment', 'a');
-  await lists('[[False], [False]]');
-  await fixture.put('payment', 'a', { ttl_ms: 2000 });
-  await lists('[[True], []]');
-};
-
 const checks: Scenario = async (setup) => {
   using certificates = new Certificates();
   await using fixture = await Fixture.start(setup);
@@ -258,7 +244,6 @@ const unitTests: Scenario = async ({ python }) => {
 export const SCENARIOS = {
   'Python: the tests of the adapters, the fake and invalid input pass': unitTests,
   'Python: forked children connect, and leave the parent alone': forks,
-  'Python: without probation, an expired instance is not listed': noProbation,
   'Python: a child that is forked in an outage calls a service': forkInOutage,
   'Python: every check field arrives, and a report survives a lost registration': checks,
   'Python: preloaded gunicorn workers follow changes': workersFollow(`${GUNICORN} --preload`),

@@ -4,10 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
-import { exemption, probation } from './discovery.ts';
 import type { Scenario, Setup } from './fixture.ts';
 import { only } from './installation.ts';
-import { cacheFile, learnedMembers } from './node-faults.ts';
+import { cacheFile, learnedMembers, lostState } from './node-faults.ts';
 import { hostAndCheck } from './registration.ts';
 import { accumulation, callPolicy, refusedConnections, sentRequests } from './requests.ts';
 import { heldRequests } from './restart.ts';
@@ -15,8 +14,7 @@ import { missingPermission } from './settings.ts';
 
 export const FEATURES: Readonly<Record<string, Scenario>> = {
   'Member discovery': learnedMembers,
-  Probation: probation,
-  'No probation in an exempt service': exemption,
+  Probation: lostState,
   'Cache file': cacheFile,
   'Wildcard host and check fields': hostAndCheck,
   'Missing permission in errors': missingPermission,

@@ -15,34 +15,25 @@ final class InstanceTable {
   private static final long PROBATION_MS = 30_000;
 
   private static final Set<String> FAILURE_REASONS =
-      Set.of("ttl_expired", "checks_failed", "silent");
+      Set.of("ttl_expired", "checks_failed", "silent", "address_reused", "demoted");
 
   private enum State {
     HEALTHY,
-    /** The registry keeps it in use although it has failed, so it gets no probation afterwards. */
+    /** The registry keeps it in use although it has failed. */
     LAST_RESORT,
-    /** On probation, and still registered. Listed only if there is no other instance. */
-    FAILING,
-    /** Like FAILING, but no longer registered. */
-    EXPIRED,
     /** On probation because the registry has lost its state. Listed beside healthy instances. */
     LOST
   }
 
   private record Entry(Instance instance, Endpoint endpoint, State state, long sinceMs) {
     boolean isOnProbation() {
-      return state != State.HEALTHY && state != State.LAST_RESORT;
-    }
-
-    boolean hasFailed() {
-      return state == State.FAILING || state == State.EXPIRED;
+      return state == State.LOST;
     }
   }
 
   // The lock of the service guards all fields.
   final RetryBudget budget = new RetryBudget();
   Wire.CallPolicy policy = Wire.CallPolicy.getDefaultInstance();
-  private boolean isExempt;
   boolean hasPassedProbe;
   long probesResumeMs = Long.MIN_VALUE;
 
@@ -65,25 +56,15 @@ final class InstanceTable {
 
   List<Instance> list() {
     if (listed == null) {
-      boolean allFailed = entries.values().stream().allMatch(Entry::hasFailed);
-      listed =
-          entries.values().stream()
-              .filter(entry -> allFailed || !entry.hasFailed())
-              .map(Entry::instance)
-              .toList();
+      listed = entries.values().stream().map(Entry::instance).toList();
     }
     return listed;
   }
 
-  /** An instance on probation is both listed and not healthy, and appears once. */
   Map<Instance, Boolean> registered() {
     Map<Instance, Boolean> all = new LinkedHashMap<>();
-    Map<String, Instance> others = new TreeMap<>(notHealthy);
-    for (Instance one : list()) {
-      all.put(one, true);
-      others.remove(one.id());
-    }
-    others.values().forEach(one -> all.put(one, false));
+    list().forEach(one -> all.put(one, true));
+    notHealthy.values().forEach(one -> all.put(one, false));
     return all;
   }
 
@@ -134,9 +115,12 @@ final class InstanceTable {
     Map<String, Entry> missing = new HashMap<>(entries);
     state.forEach(change -> missing.remove(change.getInstance().getInstanceId()));
     missing.forEach((id, entry) -> {
-      if (hasLostState && !entry.isOnProbation()) {
+      if (entry.isOnProbation()) {
+        return;
+      }
+      if (hasLostState) {
         entries.put(id, new Entry(entry.instance, entry.endpoint, State.LOST, connectedMs));
-      } else if (!hasLostState && entry.state != State.EXPIRED && entry.state != State.LOST) {
+      } else {
         entries.remove(id);
         depart(entry);
       }
@@ -150,8 +134,7 @@ final class InstanceTable {
     String id = record.getInstanceId();
     Entry before = entries.remove(id);
     boolean isPut = change.getKind() == Wire.Change.Kind.PUT;
-    boolean hasFailed = isPut ? isFailing(change) : FAILURE_REASONS.contains(change.getReason());
-    if (isPut ? RestartWait.isDraining(record) : !hasFailed && !isRuledOut(change)) {
+    if (isPut ? RestartWait.isDraining(record) : !FAILURE_REASONS.contains(change.getReason())) {
       depart(before);
     }
     if (isPut && record.getStatus() == Wire.Status.HEALTHY) {
@@ -166,10 +149,6 @@ final class InstanceTable {
         endpoint.subset = record.getSubset();
         entries.put(id, new Entry(instance, endpoint, state, connectedMs));
       }
-    } else if (hasFailed && before != null && before.state != State.LAST_RESORT && !isExempt) {
-      long sinceMs = before.isOnProbation() ? before.sinceMs : connectedMs;
-      State state = isPut ? State.FAILING : State.EXPIRED;
-      entries.put(id, new Entry(before.instance, before.endpoint, state, sinceMs));
     }
     listed = null;
   }
@@ -191,32 +170,11 @@ final class InstanceTable {
     }
   }
 
-  private static boolean isFailing(Wire.Change change) {
-    Wire.Instance record = change.getInstance();
-    return record.getStatus() == Wire.Status.UNHEALTHY
-        && !isRuledOut(change)
-        && !record.getMaintenance()
-        && !record.getCondition().equals("maintenance");
-  }
-
-  /** Another program has the instance's address, or the instance has lost its role. */
-  private static boolean isRuledOut(Wire.Change change) {
-    return change.getReason().equals("address_reused") || change.getReason().equals("demoted");
-  }
-
   void advance(long elapsedMs) {
     connectedMs += elapsedMs;
     if (entries
         .values()
         .removeIf(entry -> entry.isOnProbation() && connectedMs - entry.sinceMs >= PROBATION_MS)) {
-      listed = null;
-    }
-  }
-
-  /** An exempt service has no probation, except for instances that the registry has lost. */
-  void setExempt(boolean exempt) {
-    isExempt = exempt;
-    if (exempt && entries.values().removeIf(e -> e.isOnProbation() && e.state != State.LOST)) {
       listed = null;
     }
   }

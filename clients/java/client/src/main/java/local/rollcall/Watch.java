@@ -201,7 +201,6 @@ final class Watch {
           last.getCallPoliciesCount() == 0
               ? Wire.CallPolicy.getDefaultInstance()
               : last.getCallPolicies(0).getPolicy();
-      table.setExempt(last.getExemptServicesCount() > 0);
     }
     if (ageMs(last) <= STALE_MS) {
       // A longer gap is an outage.

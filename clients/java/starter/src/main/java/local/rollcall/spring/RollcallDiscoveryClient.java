@@ -181,7 +181,7 @@ final class RollcallDiscoveryClient implements DiscoveryClient, AutoCloseable {
               .retry()
               .subscribe();
     }
-    // A service whose instances are on probation keeps its route.
+    // A service that the registry has lost keeps its route.
     Set<String> names = new TreeSet<>(localLists().keySet());
     names.addAll(catalog.keySet());
     return List.copyOf(names);
