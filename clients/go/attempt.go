@@ -162,6 +162,9 @@ func (a *attempt) record(result outcome) {
 	if result == cancelled || a.hasFailed || a.isReleased {
 		return
 	}
+	if result != unreachable {
+		a.endpoint.acceptedIn = max(a.endpoint.acceptedIn, a.epoch+1)
+	}
 	if result == succeeded {
 		b.recordSuccess(a.began, now)
 		return

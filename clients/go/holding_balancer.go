@@ -82,6 +82,12 @@ func (p holdingPicker) Pick(info balancer.PickInfo) (balancer.PickResult, error)
 	v, call := p.phase.view, callOf(info.Ctx)
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	result, err := p.failing.Pick(info)
+	if v.phase() == p.phase && isRefused(err) {
+		for _, e := range v.currentTable().endpoints {
+			v.bridge(e)
+		}
+	}
 	switch w := v.wait; {
 	case v.ctx.Err() != nil:
 		return balancer.PickResult{}, ErrClosed
@@ -99,7 +105,7 @@ func (p holdingPicker) Pick(info balancer.PickInfo) (balancer.PickResult, error)
 	case v.healthy != nil && len(v.currentTable().endpoints) == 0:
 		return balancer.PickResult{}, v.noInstanceError()
 	default:
-		return p.failing.Pick(info)
+		return result, err
 	}
 	return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +28,23 @@ func WithListener(listener net.Listener) RegisterOption {
 
 func isWildcard(host string) bool {
 	return host == "" || net.ParseIP(strings.Trim(host, "[]")).IsUnspecified()
+}
+
+// isOwnHost reports whether host is this machine, without a DNS lookup.
+func isOwnHost(host string) bool {
+	ip := net.ParseIP(strings.Trim(host, "[]"))
+	if isWildcard(host) || ip.IsLoopback() || strings.EqualFold(host, "localhost") {
+		return true
+	}
+	if ip == nil {
+		name, _ := os.Hostname()
+		return strings.EqualFold(host, name)
+	}
+	addresses, _ := net.InterfaceAddrs()
+	return slices.ContainsFunc(addresses, func(address net.Addr) bool {
+		own, ok := address.(*net.IPNet)
+		return ok && own.IP.Equal(ip)
+	})
 }
 
 // resolveHost replaces a missing or wildcard host.

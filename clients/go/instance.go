@@ -61,7 +61,8 @@ func WithStatus(status Status) RegisterOption {
 }
 
 // WithRestartTimeout sets how long callers hold their requests for a successor, if this is the last
-// instance when it drains or deregisters. At most 1 h; with 0, they fail at once. Default: 30 s.
+// instance when it drains, deregisters or crashes. At most 1 h, of which a crash gets at most 10 s;
+// with 0, they fail at once. Default: 30 s.
 func WithRestartTimeout(timeout time.Duration) RegisterOption {
 	return RegisterOption{func(r *Registration) error {
 		if timeout < 0 || timeout > maxRestartTimeout || (timeout > 0 && timeout < time.Millisecond) {

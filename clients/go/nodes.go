@@ -65,6 +65,7 @@ func newNodes(config Config) (*nodes, error) {
 	}
 	options := []grpc.DialOption{
 		grpc.WithNoProxy(),
+		grpc.WithIdleTimeout(0), // See heartbeatConn.
 		grpc.WithPerRPCCredentials(clientName(config.env("CLIENT_NAME"))),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.DefaultConfig,

@@ -30,6 +30,7 @@ type Registration struct {
 	stop       context.CancelCauseFunc
 	fenced     chan struct{}
 	bound      net.IP // Of the listener, if known.
+	isSelf     bool   // The instance lives and dies with this process.
 	level      uint32 // The command level that the checks need.
 	reporters  map[string]*reporter
 	started    chan struct{} // Closed once the first registration has succeeded or set startErr.
@@ -37,6 +38,7 @@ type Registration struct {
 
 	// The heartbeat loop owns these until it closes stopped.
 	interval    time.Duration
+	conn        heartbeatConn
 	unconfirmed bool // A Register call has not succeeded yet, but may have been applied.
 	stopped     chan struct{}
 
@@ -111,7 +113,7 @@ func (c *Client) newRegistration(instance Instance, options []RegisterOption) (*
 			r.reporters[check.Name] = &reporter{sending: make(chan struct{}, 1)}
 		}
 	}
-	r.lifecycle = r.record.Lifecycle
+	r.lifecycle, r.isSelf = r.record.Lifecycle, r.bound != nil || isOwnHost(instance.Host)
 	r.ctx, r.stop = context.WithCancelCause(context.Background())
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -249,6 +251,7 @@ func (r *Registration) start(ctx context.Context) error {
 	began := time.Now()
 	if err := r.registerFirst(ctx); err != nil {
 		r.startErr = fmt.Errorf("rollcall: register %s: %w", r.record.ServiceName, err)
+		r.conn.release()
 		close(r.stopped)
 		// If this cleanup fails too, an attempt that was applied expires after its TTL.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
@@ -283,10 +286,10 @@ func (r *Registration) registerFirst(ctx context.Context) error {
 }
 
 func (r *Registration) register(ctx context.Context) error {
-	request := &wire.RegisterRequest{Instance: proto.CloneOf(r.record), RequestId: requestID()}
+	request := &wire.RegisterRequest{Instance: proto.CloneOf(r.record), RequestId: requestID(), SelfRegistered: r.isSelf}
 	request.Instance.Lifecycle = r.currentLifecycle()
 	var response wire.RegisterResponse
-	err := r.client.nodes.call(ctx, &rpc{method: "Registry/Register", request: request, response: &response})
+	err := r.client.nodes.call(ctx, &rpc{method: "Registry/Register", request: request, response: &response, onSuccess: r.conn.keep})
 	if err != nil {
 		r.unconfirmed = r.unconfirmed || errors.Is(err, ErrOutcomeUnknown)
 		return err
@@ -302,8 +305,9 @@ func (r *Registration) register(ctx context.Context) error {
 // be the stored result of an early attempt, and the immediate heartbeat detects an expiry since.
 func (r *Registration) renew(began time.Time) {
 	defer close(r.stopped)
+	defer r.conn.release()
 	var last error
-	for sleep(r.ctx, r.interval-time.Since(began)) {
+	for r.conn.sleepUntil(r.ctx, began.Add(r.interval)) {
 		began = time.Now()
 		err := r.heartbeat()
 		if errors.Is(err, ErrFenced) {
@@ -321,12 +325,13 @@ func (r *Registration) heartbeat() error {
 	if err := r.confirm(r.ctx); err != nil {
 		return err
 	}
-	beat := &wire.Beat{Namespace: r.record.Namespace, InstanceId: r.ID(), Generation: r.Generation()}
+	beat := &wire.Beat{Namespace: r.record.Namespace, InstanceId: r.ID(), Generation: r.Generation(), SelfRegistered: r.isSelf}
 	var response wire.HeartbeatResponse
 	err := r.client.nodes.call(r.ctx, &rpc{
-		method:   "Registry/Heartbeat",
-		request:  &wire.HeartbeatRequest{Beats: []*wire.Beat{beat}},
-		response: &response,
+		method:    "Registry/Heartbeat",
+		request:   &wire.HeartbeatRequest{Beats: []*wire.Beat{beat}},
+		response:  &response,
+		onSuccess: r.conn.keep,
 		// Allows for WAN latency, but leaves a frozen node within a short TTL.
 		timeout: min(attemptTimeout, max(time.Second, r.interval)),
 	})

@@ -2,6 +2,7 @@ package rollcall
 
 import (
 	"net"
+	"os"
 	"testing"
 	"time"
 
@@ -23,6 +24,30 @@ func TestAdvertisedHostIsReachable(t *testing.T) {
 		want(t, host, c.host)
 		want(t, err != nil, c.host == "")
 	}
+}
+
+func TestOnlyAnInstanceOfThisMachineIsSelfRegistered(t *testing.T) {
+	client, err := New(Config{IgnoreEnvironment: true})
+	want(t, err, nil)
+	isSelf := func(host string, options ...RegisterOption) bool {
+		r, err := client.newRegistration(Instance{Host: host}, options)
+		want(t, err, nil)
+		return r.isSelf
+	}
+	name, _ := os.Hostname()
+	own := []string{"", "0.0.0.0", "[::]", "127.0.0.2", "::1", "LocalHost", name}
+	addresses, _ := net.InterfaceAddrs()
+	for _, address := range addresses {
+		own = append(own, address.(*net.IPNet).IP.String())
+	}
+	for _, host := range own {
+		want(t, isSelf(host), true)
+	}
+	want(t, isSelf("192.0.2.1") || isSelf("db.example"), false)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	want(t, err, nil)
+	defer listener.Close()
+	want(t, isSelf("db.example", WithListener(listener)), true)
 }
 
 func TestLoopbackServerIsDetectedWithoutItsListener(t *testing.T) {

@@ -147,6 +147,28 @@ func TestGRPCHoldsCallsUntilTheyAreCancelledOrTheClientCloses(t *testing.T) {
 	contains(t, <-closed, "rollcall: closed")
 }
 
+func TestGRPCBridgesTheFirstRefusal(t *testing.T) {
+	client := rollcalltest.New(t).Client()
+	old, service := serveRestarting(t, client, "pay", time.Hour), client.Watch(rollcall.Query{Service: "pay"})
+	s := dial(t, client, "pay")
+	s.reach(t, old)
+	old.Stop()
+	// A call on the closed connection may fail first.
+	held := inBackground(func() error {
+		for {
+			if err := s.call(); err == nil || strings.Contains(err.Error(), "refused") {
+				return err
+			}
+		}
+	})
+	holds(t, service, 1)
+	next := serveRestarting(t, client, "pay", time.Hour)
+	equal(t, <-held, nil)
+
+	next.Stop()
+	eventually(t, func() bool { return strings.Contains(fmt.Sprint(s.call()), "refused") })
+}
+
 func TestGRPCFailsAfterTheRestartTimeout(t *testing.T) {
 	client := rollcalltest.New(t).Client()
 	old, s := serveRestarting(t, client, "pay", 200*time.Millisecond), dial(t, client, "pay")

@@ -25,6 +25,7 @@ type rpc struct {
 	method            string
 	request, response proto.Message
 	timeout           time.Duration // Of one attempt. Default: attemptTimeout.
+	onSuccess         func(*conn)   // Optional.
 	address           string        // Set to the node of the last attempt.
 	maybeApplied      bool          // An attempt was sent, and got no definite response.
 }
@@ -85,6 +86,9 @@ func (n *nodes) attempt(ctx context.Context, call *rpc, isFirst bool) error {
 	var node peer.Peer // Stays empty without a connection.
 	err = c.Invoke(attemptCtx, "/rollcall.v1."+call.method, call.request, call.response, grpc.Peer(&node))
 	call.maybeApplied = call.maybeApplied || (node.Addr != nil && !isRejection(err))
+	if err == nil && call.onSuccess != nil {
+		call.onSuccess(c)
+	}
 	// A node without a quorum also responds to Status.
 	if err == nil && call.method != "Cluster/Status" {
 		heartbeat, _ := call.response.(*wire.HeartbeatResponse)

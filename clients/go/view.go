@@ -50,6 +50,7 @@ type endpoint struct {
 	lastResort bool          // The registry keeps it in use although it has failed.
 	remaining  time.Duration // Of its retention.
 	breaker    breaker
+	acceptedIn int // One more than the epoch of the last attempt that was not unreachable.
 	credit     int // The requests that it has lost because of its load; negative for those gained.
 }
 
@@ -90,25 +91,35 @@ func (v *view) apply(reset bool, changes []*wire.Change) {
 	if reset {
 		v.healthy, v.excluded, v.table = make(map[string]*endpoint, len(changes)), map[string]bool{}, nil
 	}
-	var departed []*endpoint
+	var timeout time.Duration
+	hasArrival := false
 	for _, change := range changes {
 		id := change.Instance.InstanceId
 		e := before[id]
-		if v.applyChange(change, e); hadHealthy && e != nil && isDeparture(change) {
-			departed = append(departed, e)
+		v.applyChange(change, e)
+		if now := v.healthy[id]; now != nil {
+			hasArrival = hasArrival || now != e
+		} else if hadHealthy && e != nil {
+			timeout = max(timeout, v.waitAfter(change, e))
 		}
 		if reset {
 			delete(before, id)
 		}
 	}
-	if reset && !isLost {
-		departed = slices.AppendSeq(departed, maps.Values(before))
-	} else if reset && !v.healthyOnly {
+	if reset {
 		for id, e := range before {
-			e.Probation, v.retained[id] = true, e
+			if !isLost {
+				timeout = max(timeout, v.waitAfter(&wire.Change{Kind: wire.Change_REMOVE}, e))
+			} else if !v.healthyOnly {
+				e.Probation, v.retained[id] = true, e
+			}
 		}
 	}
-	v.updateWait(departed)
+	if len(v.healthy) == 0 {
+		v.startWait(timeout)
+	} else if hasArrival {
+		v.endWait()
+	}
 	v.notify()
 }
 
@@ -179,6 +190,8 @@ func (v *view) noInstanceError() error {
 	reason := "no matching instance is registered in the namespace " + v.namespace
 	if v.unreadable {
 		reason = fmt.Sprintf("the grant does not cover %s: it needs read:%s/%[1]s", v.name, v.namespace)
+	} else if len(v.healthy) > 0 {
+		reason = "connections are refused"
 	} else if v.fromCache {
 		reason = "the registry is unavailable, and the cache file lists none"
 	} else if len(v.excluded) > 0 && v.port != "" {

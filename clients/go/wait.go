@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"rollcall.local/rollcall/internal/wire"
@@ -15,16 +16,32 @@ const (
 	maxRestartTimeout     = time.Hour
 	defaultRestartTimeout = 30 * time.Second
 	maxHeld               = 10_000
+	// A crashed program may never return.
+	maxCrashTimeout = 10 * time.Second
+	// Covers the time from a crash until the watch reports it.
+	bridgeTimeout = time.Second
 )
 
 var failureReasons = []string{"ttl_expired", "silent", "checks_failed", "address_reused", "demoted"}
 
-// A wait lasts from the planned departure of the last healthy instance until a successor is listed,
+// A wait lasts from the departure or crash of the last healthy instance until a successor is listed,
 // or its restart timeout has passed. Requests are held meanwhile. The view's lock guards it.
 type wait struct {
 	held  int
 	timer *time.Timer
+	until time.Time
 	ended chan struct{}
+}
+
+// waitAfter returns the timeout of the wait that the change justifies, which has taken e out of rotation.
+func (v *view) waitAfter(change *wire.Change, e *endpoint) time.Duration {
+	switch {
+	case change.Instance.GetCondition() == "crashed", change.Kind != wire.Change_PUT && change.Reason == "crashed":
+		return min(v.restartTimeoutOf(e.Metadata), maxCrashTimeout)
+	case isDeparture(change) && !e.lastResort:
+		return v.restartTimeoutOf(e.Metadata)
+	}
+	return 0
 }
 
 // isDeparture reports whether the change takes a healthy instance out of rotation on purpose.
@@ -48,27 +65,30 @@ func (v *view) restartTimeoutOf(metadata map[string]string) time.Duration {
 	return defaultRestartTimeout
 }
 
-// updateWait follows a complete message, in which these instances have departed. It requires the
-// lock, as does endWait.
-func (v *view) updateWait(departed []*endpoint) {
-	if len(v.healthy) > 0 {
-		v.endWait()
-		return
+// bridge starts a short wait after e has refused a connection, because it may have crashed just now.
+// It does so once, until e has accepted again. It requires the lock, as do startWait and endWait.
+func (v *view) bridge(e *endpoint) {
+	if v.wait == nil && e.acceptedIn > v.epoch && v.healthy[e.ID] == e {
+		v.startWait(min(v.restartTimeoutOf(e.Metadata), bridgeTimeout))
+		v.notify()
 	}
-	var timeout time.Duration
-	for _, e := range departed {
-		if !e.lastResort {
-			timeout = max(timeout, v.restartTimeoutOf(e.Metadata))
-		}
-	}
+}
+
+// startWait starts a wait, or gives a bridge its new timeout.
+func (v *view) startWait(timeout time.Duration) {
 	if timeout == 0 {
 		return
 	}
-	w := &wait{ended: make(chan struct{})}
+	if v.wait != nil {
+		v.wait.until = time.Now().Add(timeout)
+		v.wait.timer.Reset(timeout)
+		return
+	}
+	w := &wait{until: time.Now().Add(timeout), ended: make(chan struct{})}
 	w.timer = time.AfterFunc(timeout, func() {
 		v.mu.Lock()
 		defer v.mu.Unlock()
-		if v.wait == w {
+		if v.wait == w && time.Until(w.until) <= 0 {
 			v.endWait()
 			v.notify()
 		}
@@ -126,10 +146,16 @@ func (s *Service) awaitSuccessor(ctx context.Context) (*attempt, error) {
 	return nil, s.noInstanceError()
 }
 
+// isRefused reads the text, because gRPC keeps no more of the error. It also covers Windows.
+func isRefused(err error) bool { return err != nil && strings.Contains(err.Error(), "refused") }
+
 // retryOnSuccessor continues an unsent request that has no other instance to try. It returns err
 // unless the service has restarted since the attempt, which must be released, or is restarting.
 func (s *Service) retryOnSuccessor(ctx context.Context, last *attempt, err error) (*attempt, error) {
 	s.mu.Lock()
+	if isRefused(err) && last.epoch == s.epoch {
+		s.bridge(last.endpoint)
+	}
 	isRestart := s.wait != nil || s.epoch != last.epoch
 	s.mu.Unlock()
 	if !isRestart || ctx.Err() != nil {

@@ -3,7 +3,10 @@ package rollcall
 import (
 	"context"
 	"errors"
+	"net"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rollcall.local/rollcall/internal/wire"
@@ -27,7 +30,7 @@ func removal(id, reason string) *wire.Change {
 	return &wire.Change{Kind: wire.Change_REMOVE, Instance: &wire.Instance{InstanceId: id}, Reason: reason}
 }
 
-func TestOnlyAPlannedDepartureOfTheLastInstanceStartsAWait(t *testing.T) {
+func TestOnlyADepartureOrCrashOfTheLastInstanceStartsAWait(t *testing.T) {
 	type changes = []*wire.Change
 	a, left := restarting("a", "60000"), removal("a", "deregistered")
 	for name, c := range map[string]struct {
@@ -56,6 +59,71 @@ func TestOnlyAPlannedDepartureOfTheLastInstanceStartsAWait(t *testing.T) {
 			want(t, s.wait != nil, c.waits)
 		})
 	}
+}
+
+func TestCrashStartsAWaitOfAtMostTenSeconds(t *testing.T) {
+	for _, crash := range []*wire.Change{putWith("a", wire.Status_UNHEALTHY, "crashed"), removal("a", "crashed")} {
+		for first, timeout := range map[*wire.Change]time.Duration{
+			put("a", 1): 10 * time.Second, restarting("a", "3000"): 3 * time.Second, restarting("a", "0"): 0,
+			putWith("a", wire.Status_HEALTHY, "last_resort"): 10 * time.Second,
+		} {
+			s := newService()
+			s.apply(true, []*wire.Change{first})
+			want(t, s.waitAfter(crash, s.healthy["a"]), timeout)
+			s.healthy["a"].breaker.open(time.Now(), 0)
+			s.apply(false, []*wire.Change{crash})
+			want(t, s.wait != nil, timeout > 0)
+			s.apply(false, []*wire.Change{first})
+			want(t, s.wait != nil || s.healthy["a"].breaker.isOpen(), false)
+		}
+	}
+}
+
+func TestRefusalIsBridgedOnceAfterAnAcceptedConnection(t *testing.T) {
+	s := newService()
+	s.apply(true, []*wire.Change{restarting("a", "20")})
+	attemptsWith := func(cause error) (attempts int) {
+		_ = s.Do(t.Context(), func(context.Context, Instance) error {
+			if attempts++; cause == nil {
+				return nil
+			}
+			return &net.OpError{Op: "dial", Err: cause}
+		})
+		return attempts
+	}
+	want(t, attemptsWith(syscall.ECONNREFUSED), 1)
+	for range 2 {
+		attemptsWith(nil)
+		want(t, attemptsWith(syscall.EHOSTUNREACH), 1)
+		want(t, attemptsWith(syscall.ECONNREFUSED), 2)
+		want(t, attemptsWith(syscall.ECONNREFUSED), 1)
+	}
+}
+
+func TestBridgeBecomesTheWaitOfACrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newService()
+		apply := func(change *wire.Change) {
+			synctest.Wait()
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.apply(false, []*wire.Change{change})
+		}
+		s.apply(true, []*wire.Change{put("a", 1), put("b", 2)})
+		for range 100 {
+			_ = s.Do(t.Context(), func(context.Context, Instance) error { return nil })
+		}
+		began, result := time.Now(), make(chan error)
+		go func() {
+			result <- s.Do(t.Context(), func(context.Context, Instance) error {
+				return &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+			})
+		}()
+		apply(removal("a", "crashed"))
+		apply(removal("b", "crashed"))
+		want(t, errors.Is(<-result, ErrNoInstance), true)
+		want(t, time.Since(began), maxCrashTimeout)
+	})
 }
 
 func TestResetStartsAWaitUnlessTheStateWasLost(t *testing.T) {

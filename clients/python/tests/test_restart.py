@@ -15,6 +15,7 @@ from support import CALLERS, Handler, ServerTest, settings
 
 from rollcall_client import NoInstanceError, Registration, ReportedCheck
 from rollcall_client import _wire_pb2 as wire
+from rollcall_client._breaker import Breaker
 from rollcall_client._restart import MAX_HELD, restart_timeout_of
 from rollcall_client._view import View
 from rollcall_client.httpx import Transport
@@ -49,7 +50,7 @@ class RulesTest(unittest.TestCase):
         view.apply(not changes, view.decode(changes), is_lost)
         return view.is_waiting
 
-    def test_only_a_planned_departure_of_the_last_instance_starts_a_wait(self) -> None:
+    def test_only_a_departure_or_crash_of_the_last_instance_starts_a_wait(self) -> None:
         a = put("a", metadata={KEY: "600000"})
         self.assertTrue(self.waits([a]))
         self.assertTrue(self.waits([a, put("b")], removal("a", "own reason"), removal("b")))
@@ -69,6 +70,63 @@ class RulesTest(unittest.TestCase):
         self.assertTrue(self.waits([put("a")]))
         self.assertFalse(self.waits([put("a", metadata={KEY: "0"})]))
         self.assertFalse(self.waits([put("a", "HEALTHY", "last_resort", metadata={KEY: "600000"})]))
+
+    def test_a_crash_starts_a_wait_of_at_most_ten_seconds(self) -> None:
+        for crash in (put("a", "UNHEALTHY", "crashed"), removal("a", "crashed")):
+            self.assertFalse(self.waits([put("a", metadata={KEY: "0"})], crash))
+            for first, timeout in (
+                (put("a"), 10),
+                (put("a", metadata={KEY: "3000"}), 3),
+                (put("a", "HEALTHY", "last_resort"), 10),
+            ):
+                view = View(None, lambda: None)
+                view.apply(True, view.decode([first]))
+                view.breakers["a"] = Breaker()
+                began = time.monotonic()
+                view.apply(False, view.decode([crash]))
+                self.assertTrue(began + timeout <= view.wait_until <= time.monotonic() + timeout)
+                view.apply(False, view.decode([first]))
+                self.assertFalse(view.is_waiting or view.breakers)
+
+    def test_only_a_new_instance_ends_a_bridge_and_the_last_crash_extends_it(self) -> None:
+        view = View(None, lambda: None)
+        for last, is_extended in ((put("c"), False), (removal("b", "crashed"), True)):
+            view.apply(True, view.decode([put("a"), put("b")]))
+            view.accepting.add("a")
+            view.bridge(view.instances[0])
+            until = view.wait_until
+            view.apply(False, view.decode([removal("a", "crashed"), put("b")]))
+            self.assertEqual(view.wait_until, until)
+            view.apply(False, view.decode([last]))
+            self.assertEqual((view.wait_until > until, view.is_waiting), (is_extended, is_extended))
+
+    def test_only_a_lost_state_starts_a_probation(self) -> None:
+        for has_probation in (True, False):
+            view = View(None, lambda: None)
+            view.has_probation = has_probation
+            view.apply(True, view.decode([put("a"), put("b"), put("c")]))
+            view.apply(False, view.decode([removal("a", "ttl_expired"), put("b", "UNHEALTHY")]))
+            view.apply(True, view.decode([put("d")]), is_lost=True)
+            listed = [(one.id, one.probation) for one in view.instances]
+            self.assertEqual(listed, [("c", True)] * has_probation + [("d", False)])
+            view.age_probations(30)
+            self.assertEqual(len(view.instances), 1)
+
+    def test_only_an_instance_of_this_machine_is_self_registered(self) -> None:
+        with FakeClient() as client, socket.create_server(("127.0.0.1", 0)) as server:
+            for host in (
+                "",
+                "0.0.0.0",
+                "::",
+                "127.0.0.2",
+                "::1",
+                "LocalHost",
+                socket.gethostname(),
+            ):
+                self.assertTrue(client.register("a", 1, host=host)._lease._is_self, host)
+            for host in ("192.0.2.1", "2001:db8::1", "db.example"):
+                self.assertFalse(client.register("a", 1, host=host)._lease._is_self, host)
+                self.assertTrue(client.register("a", server, host=host)._lease._is_self, host)
 
     def test_the_fake_client_holds_no_request_by_default(self) -> None:
         with FakeClient() as client, Session(client) as session:

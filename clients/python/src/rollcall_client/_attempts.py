@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Collection, Container, Iterator
 from contextlib import contextmanager
 
-from ._balancer import Picked, pick
+from ._balancer import Picked, is_refused, pick
 from ._client import Client
 from ._restart import MAX_HELD
 from ._service import Service
@@ -126,6 +126,7 @@ class Attempts:
         return shortest(_FAILOVER_CONNECT_TIMEOUT, time_left and time_left / 2)
 
     def retries_status(self, status: int) -> bool:
+        self.picked.note_accepted()
         if status >= 500 and status != 501:
             self.picked.fail()
         else:
@@ -135,13 +136,16 @@ class Attempts:
     def retries_error(self, error: Exception, *, was_sent: bool, is_timeout: bool) -> bool:
         self.picked.fail(error)
         if was_sent:
+            self.picked.note_accepted()
             return not is_timeout and self._advance(was_sent)
-        return self._advance(was_sent) or self._moves_to_successor()
+        return self._advance(was_sent) or self._moves_to_successor(error)
 
-    def _moves_to_successor(self) -> bool:
+    def _moves_to_successor(self, error: Exception) -> bool:
         """The successor may have the address that has failed."""
         view = self._view
         with view.monitor:
+            if view.epoch == self.picked.epoch and is_refused(error):
+                view.bridge(self.picked.instance)
             if not view.is_waiting and view.epoch == self.picked.epoch:
                 return False
         self.picked.release()

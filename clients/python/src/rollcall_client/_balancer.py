@@ -32,6 +32,10 @@ def is_unreachable(error: BaseException | None) -> bool:
     return False
 
 
+def is_refused(error: BaseException) -> bool:
+    return any(isinstance(one, ConnectionRefusedError) for one in causes(error))
+
+
 def is_cancellation(error: BaseException) -> bool:
     """As by asyncio or gevent, whose deadlines look the same."""
     return not isinstance(error, Exception | GeneratorExit | KeyboardInterrupt | SystemExit)
@@ -54,6 +58,13 @@ class Picked:
         if breaker and breaker.opened_at and breaker.allows(self._began):
             self._probed, breaker.probed_at = breaker, self._began
         view.hold(instance)
+
+    def note_accepted(self) -> None:
+        view = self.view
+        with view.monitor:
+            is_listed = view.record_of(self.instance).generation == self._generation > 0
+            if is_listed and view.epoch == self.epoch:
+                view.accepting.add(self.instance.id)
 
     def succeed(self) -> None:
         view = self.view

@@ -124,6 +124,11 @@ class Channel:
                 self._read()
             return not (self._failure or self._is_closing)
 
+    def wait_closed(self, stop: threading.Event, deadline: float) -> bool:
+        """Reads until the deadline, or until ``stop`` is set and ``wake`` is called."""
+        self._wait(lambda: self._is_closing or stop.is_set(), deadline)
+        return bool(self._failure or self._is_closing)
+
     def unary[Response: Message](
         self, method: str, request: Message, kind: type[Response], timeout: float, meta: Metadata
     ) -> Response:
@@ -164,7 +169,7 @@ class Channel:
             call.unsent += _PREFIX.pack(0, len(data)) + data
             self._flush()
             if self._unsent:
-                self._wake()
+                self.wake()
 
     def receive[Response: Message](
         self, call: Call, kind: type[Response], timeout: float
@@ -186,7 +191,7 @@ class Channel:
     def interrupt(self, call: Call) -> None:
         """Takes no lock, so the caller may hold any."""
         call.interrupted = True
-        self._wake()
+        self.wake()
 
     def cancel(self, call: Call) -> None:
         with self._changed:
@@ -202,7 +207,7 @@ class Channel:
             with suppress(OSError):
                 one.close()
 
-    def _wake(self) -> None:
+    def wake(self) -> None:
         with suppress(OSError):
             self._waker.send(b"\0")
 
@@ -319,7 +324,7 @@ class Channel:
             for call in self._calls.values():
                 call.end = from_status(StatusCode.UNAVAILABLE, reason, self.address)
             self._calls.clear()
-            self._wake()
+            self.wake()
 
 
 def _take_frame(received: bytearray) -> bytes | None:

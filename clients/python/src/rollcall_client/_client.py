@@ -120,7 +120,8 @@ class Client:
             weight: The relative share of traffic, 1 to 65535. Default: 100.
             ports: Additional named ports.
             restart_timeout: How long callers hold their requests for a successor, if this is the
-                last instance when it drains or deregisters. At most 3600. Default: 30.
+                last instance when it drains, deregisters or crashes. At most 3600, of which a
+                crash gets at most 10. Default: 30.
             on_fenced: Called in a background thread when another process has registered the id.
         """
         if not (ttl_ms := milliseconds("ttl", ttl)):

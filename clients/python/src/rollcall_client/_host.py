@@ -16,6 +16,20 @@ def is_wildcard(host: str) -> bool:
     return host in ("*", "0")
 
 
+def is_own_host(host: str) -> bool:
+    """Whether this machine is meant, without a DNS lookup."""
+    try:
+        address = ip_address(host.strip("[]"))
+    except ValueError:
+        return host.lower() in ("", "localhost", socket.gethostname().lower())
+    family = socket.AF_INET if address.version == 4 else socket.AF_INET6
+    # The standard library cannot list the addresses of the interfaces, but only those can be bound.
+    with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
+        probe.bind((str(address), 0))
+        return True
+    return address.is_loopback
+
+
 def advertised_host(nodes: Iterable[str], bound: str | None, port: int) -> str:
     """The local address on the route to a node. ``bound`` is the server's address, if known."""
     is_local = bool(bound and ip_address(bound).is_loopback)

@@ -20,7 +20,8 @@ from ._errors import (
     is_other_generation,
     log,
 )
-from ._host import advertised_host
+from ._heartbeat_connection import HeartbeatConnection
+from ._host import advertised_host, is_own_host
 from ._nodes import ATTEMPT_TIMEOUT, Nodes
 from ._status import StatusCode
 
@@ -41,9 +42,11 @@ class Lease:
         self.generation = 0
         self.interval = 0.0
         self.stop = threading.Event()
+        self.connection = HeartbeatConnection(nodes, self.stop)
         self._nodes = nodes
         self._record = record
         self._bound = bound
+        self._is_self = bool(bound) or is_own_host(record.host)  # It dies with this process.
         self._reports: dict[str, wire.ReportCheckRequest] = {}  # The latest of each check.
         self._unsent: set[str] = set()
         self._reporting = threading.Lock()
@@ -66,12 +69,18 @@ class Lease:
             prefix = f"{record.service_name}-{record.host}"[: _MAX_ID_LENGTH - len(suffix)]
             self.id = record.instance_id = prefix + suffix
         record.lifecycle = self._lifecycle
-        request = wire.RegisterRequest(instance=record, request_id=secrets.token_hex(16))
+        request = wire.RegisterRequest(
+            instance=record, request_id=secrets.token_hex(16), self_registered=self._is_self
+        )
         if self.stop.is_set():
             raise ClosedError(f"{self.id} was deregistered")
         try:
             response = self._nodes.call(
-                "Registry/Register", request, wire.RegisterResponse, stop=self.stop
+                "Registry/Register",
+                request,
+                wire.RegisterResponse,
+                stop=self.stop,
+                on_success=self.connection.keep,
             )
         except OutcomeUnknownError:
             self._unconfirmed = True
@@ -82,12 +91,18 @@ class Lease:
 
     def renew(self) -> None:
         self._confirm(time.monotonic() + ATTEMPT_TIMEOUT)
-        beat = wire.Beat(namespace=self._namespace, instance_id=self.id, generation=self.generation)
+        beat = wire.Beat(
+            namespace=self._namespace,
+            instance_id=self.id,
+            generation=self.generation,
+            self_registered=self._is_self,
+        )
         response = self._nodes.call(
             "Registry/Heartbeat",
             wire.HeartbeatRequest(beats=[beat]),
             wire.HeartbeatResponse,
             stop=self.stop,
+            on_success=self.connection.keep,
             # Allows for WAN latency, but leaves a frozen node within a short TTL.
             attempt_timeout=min(ATTEMPT_TIMEOUT, max(1, self.interval)),
         )

@@ -4,6 +4,7 @@ import math
 import os
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from google.protobuf.message import Message
@@ -112,6 +113,10 @@ class Nodes:
         finally:
             self.release(connection)
 
+    def retain(self, connection: Connection) -> None:
+        with self._lock:
+            connection.users += 1
+
     def release(self, connection: Connection) -> None:
         with self._lock:
             connection.users -= 1
@@ -139,6 +144,7 @@ class Nodes:
         deadline: float = math.inf,
         stop: threading.Event | None = None,
         attempt_timeout: float | None = None,
+        on_success: Callable[[Connection], None] = lambda _: None,
     ) -> Response:
         """Retries the same request, and so the same request id, on one node after another.
 
@@ -154,7 +160,7 @@ class Nodes:
                 timeout = min(attempt_timeout or ATTEMPT_TIMEOUT, left)
                 if not (attempt_timeout or failures) and self.round > 1:
                     timeout = min(timeout, max(1, left / 2))  # Leaves time for a second node.
-                result = self._attempt(method, request, response, timeout)
+                result = self._attempt(method, request, response, timeout, on_success)
             except RollcallError as error:
                 if error.code is StatusCode.UNAUTHENTICATED:
                     denials += 1
@@ -192,14 +198,21 @@ class Nodes:
             return self._current
 
     def _attempt[Response: Message](
-        self, method: str, request: Message, kind: type[Response], timeout: float
+        self,
+        method: str,
+        request: Message,
+        kind: type[Response],
+        timeout: float,
+        on_success: Callable[[Connection], None],
     ) -> Response:
         began = time.monotonic()
         connection = self.acquire(timeout)
         try:
             # Time spent behind another caller's failed connection must not count against this node.
             left = max(timeout / 2, began + timeout - time.monotonic())
-            return connection.channel.unary(method, request, kind, left, self.metadata())
+            response = connection.channel.unary(method, request, kind, left, self.metadata())
+            on_success(connection)
+            return response
         except RollcallError as error:
             # New connections would add to the load of a cluster that is at a limit.
             if depends_on_node(error) and error.code is not StatusCode.RESOURCE_EXHAUSTED:

@@ -224,10 +224,16 @@ class Registration:
     def _end(self, error: RollcallError) -> None:
         with self._monitor:
             self._error = self._error or error
-            self._lease.stop.set()
+            self._lease.connection.interrupt()
             self._monitor.notify_all()
 
     def _run(self) -> Callable[[], object] | None:
+        try:
+            return self._keep_registered()
+        finally:
+            self._lease.connection.release()
+
+    def _keep_registered(self) -> Callable[[], object] | None:
         lease = self._lease
         began = time.monotonic()
         try:
@@ -242,7 +248,7 @@ class Registration:
         logged = None
         # Each interval counts from the start of the previous call. After an outage, a response may
         # be the stored result of an early attempt, and the immediate heartbeat detects an expiry.
-        while not lease.stop.wait(began + lease.interval - time.monotonic()):
+        while lease.connection.sleep_until(began + lease.interval):
             began = time.monotonic()
             try:
                 lease.renew()

@@ -8,6 +8,10 @@ from ._config import milliseconds
 
 MAX_HELD = 10_000
 DEFAULT_TIMEOUT = 30.0
+# A crashed program may never return.
+MAX_CRASH_TIMEOUT = 10.0
+# Covers the time from a crash until the watch reports it.
+BRIDGE_TIMEOUT = 1.0
 
 _KEY = "rollcall.restart-timeout-ms"
 _MAX_MS = 3_600_000

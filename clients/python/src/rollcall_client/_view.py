@@ -12,7 +12,13 @@ from ._breaker import Breaker, RetryBudget
 from ._config import join_address
 from ._errors import RollcallError
 from ._monitor import Monitor
-from ._restart import DEFAULT_TIMEOUT, is_draining, restart_timeout_of
+from ._restart import (
+    BRIDGE_TIMEOUT,
+    DEFAULT_TIMEOUT,
+    MAX_CRASH_TIMEOUT,
+    is_draining,
+    restart_timeout_of,
+)
 
 _MAX_IN_USE = 256
 # Long enough for an instance to register again.
@@ -57,6 +63,7 @@ class Update(NamedTuple):
     generation: int = 0
     subset: str = ""
     is_departure: bool = False  # A drain or a deregistration.
+    is_crash: bool = False
 
 
 @dataclass
@@ -87,6 +94,7 @@ class View:
         self.default_wait = DEFAULT_TIMEOUT
         self.epoch = 0  # Counts those waits.
         self.held = 0
+        self.accepting: set[str] = set()  # The ids that have accepted since the last wait began.
         self._port_name = port_name
         self._on_unused = on_unused
         self._probations: dict[str, _Probation] = {}
@@ -125,28 +133,33 @@ class View:
     def apply(self, reset: bool, changes: list[tuple[str, Update]], is_lost: bool = False) -> None:
         """``is_lost``: the registry has lost its state, so what the reset lacks may still run."""
         gone = self.healthy.keys() - dict(changes).keys() if reset else set()
-        is_changed, had_healthy, departed = reset, bool(self.healthy), []
+        is_changed, had_healthy, has_arrival, timeout = reset, bool(self.healthy), False, 0.0
         missing = Update(None, is_departure=not is_lost)
         for key, update in [*changes, *((key, missing) for key in gone)]:
             before = self.healthy.pop(key, Update(None))
-            # An instance from the cache file has no generation.
-            if update.is_departure and before.generation and not before.is_last_resort:
-                departed.append(before.instance)
+            timeout = max(timeout, self._wait_after(before, update))
             is_changed |= bool(before.instance or update.instance or key in self._probations)
             if update.instance:
                 self.healthy[key] = update
             if not update.instance or update.generation != before.generation:
                 self.breakers.pop(key, None)
                 self.credits.pop(key, None)
+                self.accepting.discard(key)
+                has_arrival |= bool(update.instance)
             self._probations.pop(key, None)
             if is_lost and self.has_probation and key in gone and before.instance:
                 self._probations[key] = _Probation(replace(before.instance, probation=True))
-        if self.healthy:
+        if self.healthy and has_arrival:
             self.wait_until = -float("inf")
-        elif had_healthy:
-            self._start_wait(one for one in departed if one)
+        elif had_healthy and not self.healthy:
+            self._start_wait(timeout)
         if is_changed:
             self._publish()
+
+    def bridge(self, refusing: Instance) -> None:
+        """Starts a short wait, because the instance may have crashed just now."""
+        if refusing.id in self.accepting and not self.is_waiting:
+            self._start_wait(min(self._restart_timeout(refusing), BRIDGE_TIMEOUT))
 
     def age_probations(self, elapsed: float) -> None:
         for key, probation in list(self._probations.items()):
@@ -184,9 +197,21 @@ class View:
             partial=wire.PartialAcknowledgement(revision=revision, in_use=in_use)
         )
 
-    def _start_wait(self, departed: Iterable[Instance]) -> None:
-        timeouts = (restart_timeout_of(one.metadata, self.default_wait) for one in departed)
-        if timeout := max(timeouts, default=0):
+    def _wait_after(self, before: Update, update: Update) -> float:
+        # An instance from the cache file has no generation.
+        if not before.instance or not before.generation:
+            return 0
+        if update.is_crash:
+            return min(self._restart_timeout(before.instance), MAX_CRASH_TIMEOUT)
+        is_planned = update.is_departure and not before.is_last_resort
+        return self._restart_timeout(before.instance) if is_planned else 0
+
+    def _restart_timeout(self, instance: Instance) -> float:
+        return restart_timeout_of(instance.metadata, self.default_wait)
+
+    def _start_wait(self, timeout: float) -> None:
+        if timeout:
+            self.accepting.clear()
             self.wait_until = time.monotonic() + timeout
             self.epoch += 1
 
@@ -203,7 +228,10 @@ class View:
     def _decode(self, change: wire.Change) -> Update:
         record = change.instance
         port = record.ports.get(self._port_name) if self._port_name else record.port
-        if change.kind != wire.Change.PUT:
+        is_removal = change.kind != wire.Change.PUT
+        if record.condition == "crashed" or (is_removal and change.reason == "crashed"):
+            return Update(None, is_crash=True)
+        if is_removal:
             return Update(None, is_departure=change.reason not in _FAILURE_REASONS)
         if record.status != wire.HEALTHY or not port:
             return Update(None, is_departure=is_draining(record))

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { Certificates } from '../../../support/certificates.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { childrenOf, processState, threadsAccepting } from '../../../support/process-state.ts';

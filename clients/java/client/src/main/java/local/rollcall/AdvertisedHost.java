@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.NetworkInterface;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -70,6 +71,28 @@ final class AdvertisedHost {
             return List.of();
           }
         });
+  }
+
+  /** Returns whether the host is this machine. Only the machine's own name is looked up. */
+  static boolean isOwn(String host) {
+    try {
+      return InetAddresses.isInetAddress(host)
+          ? isOwn(InetAddresses.forString(host))
+          : host.equalsIgnoreCase("localhost")
+              || host.equalsIgnoreCase(InetAddress.getLocalHost().getHostName());
+    } catch (IOException _) {
+      return false;
+    }
+  }
+
+  static boolean isOwn(InetAddress address) {
+    try {
+      return address.isAnyLocalAddress()
+          || address.isLoopbackAddress()
+          || NetworkInterface.getByInetAddress(address) != null;
+    } catch (IOException _) {
+      return false;
+    }
   }
 
   private static Collection<String> members(Nodes nodes, long timeoutMs) {

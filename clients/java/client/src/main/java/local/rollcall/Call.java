@@ -44,6 +44,7 @@ public final class Call {
   private Instance instance;
   private Endpoint endpoint;
   private long selection;
+  private long waitsBefore;
   private long beganMs;
   private boolean isTrial;
   private boolean isOpen;
@@ -134,7 +135,7 @@ public final class Call {
   }
 
   /**
-   * Completes with whether the service has an instance. If its last one has left on purpose, that
+   * Completes with whether the service has an instance. If its last one has left or crashed, that
    * is once a successor is listed, or after the restart timeout or the call policy's timeout.
    * Cancel the result to give up. Do not block the thread that completes it.
    */
@@ -143,11 +144,15 @@ public final class Call {
       if (!table.list().isEmpty()) {
         return completedFuture(true);
       }
-      CompletableFuture<Boolean> held = service.restart.hold();
-      remaining()
-          .ifPresent(left -> held.completeOnTimeout(false, left.toMillis(), TimeUnit.MILLISECONDS));
-      return held;
+      return hold();
     }
+  }
+
+  private CompletableFuture<Boolean> hold() {
+    CompletableFuture<Boolean> held = service.restart.hold();
+    remaining()
+        .ifPresent(left -> held.completeOnTimeout(false, left.toMillis(), TimeUnit.MILLISECONDS));
+    return held;
   }
 
   /**
@@ -181,6 +186,7 @@ public final class Call {
     synchronized (service) {
       instance = chosen;
       knownWaits = Math.max(knownWaits, service.restart.ended);
+      waitsBefore = service.restart.started;
       endpoint = table.endpoint(chosen);
       selection = ++endpoint.selections;
       isTrial = endpoint.breaker.takeTrial();
@@ -225,6 +231,7 @@ public final class Call {
     synchronized (service) {
       end(Outcome.of(status));
       endpoint.setReachable(true);
+      endpoint.acceptedIn = Math.max(endpoint.acceptedIn, waitsBefore);
       endpoint.lastAccepted = Math.max(endpoint.lastAccepted, selection);
       if (hasFailedProbe && !table.hasPassedProbe) {
         hasFailedProbe = false;
@@ -254,7 +261,8 @@ public final class Call {
   }
 
   /**
-   * Decides whether another instance gets the request.
+   * Decides whether the request gets another attempt. If the last instance has begun to refuse
+   * connections, that takes up to 1 s, in which the registry may report a crash.
    *
    * @param repeatable whether it is idempotent, and its body can be sent again
    */
@@ -262,20 +270,37 @@ public final class Call {
     synchronized (service) {
       CompletableFuture<Outcome> last = outcome;
       outcome = completedFuture(Outcome.UNRELATED);
-      return last.thenApply(result -> allowsRetry(result, repeatable));
+      return last.thenCompose(result -> allowsRetry(result, repeatable));
     }
   }
 
-  private boolean allowsRetry(Outcome result, boolean repeatable) {
+  private CompletableFuture<Boolean> allowsRetry(Outcome result, boolean repeatable) {
     synchronized (service) {
-      if (result.isUnsent()) {
-        return (repeatable || !wasSent) && (canMove(attempts, false) || movesToSuccessor());
+      if (!result.isUnsent()) {
+        return completedFuture(
+            result == Outcome.UNAVAILABLE
+                && repeatable
+                && canMove(attempts, true)
+                && table.budget.take());
       }
-      return result == Outcome.UNAVAILABLE
-          && repeatable
-          && canMove(attempts, true)
-          && table.budget.take();
+      boolean isSafe = repeatable || !wasSent;
+      if (!isSafe || canMove(attempts, false)) {
+        return completedFuture(isSafe);
+      }
+      if (mayBridge() && endpoint.isRefusing) {
+        service.restart.bridge(instance);
+      }
+      boolean moves = movesToSuccessor();
+      return moves && service.restart.isBridging() ? hold() : completedFuture(moves);
     }
+  }
+
+  /** An instance gets one bridge, until it has responded again. */
+  private boolean mayBridge() {
+    return !staysWithChoice
+        && !service.restart.isOn()
+        && endpoint.acceptedIn == service.restart.started
+        && table.endpoint(instance) == endpoint;
   }
 
   /** Starts over once for each restart, because the successor may have the address that failed. */
@@ -322,10 +347,12 @@ public final class Call {
       boolean wasTrial = isTrial;
       hasNoAlternative |= reported == Outcome.UNREACHABLE && !canMove(attempts, false);
       // The failed connection may have been to the target of a redirect. That may be the instance
-      // itself, if it has stopped during this attempt.
-      wasSent |= state.lastAccepted >= selection || !service.contains(target);
+      // itself, if it has stopped during this attempt. A crash is reported too late to show that.
+      wasSent |= state.lastAccepted >= selection || !(service.contains(target) || state.hasCrashed);
+      boolean mayRestart =
+          mayBridge() || (knownWaits != service.restart.started && service.contains(target));
       CompletableFuture<Outcome> confirmed =
-          reported == Outcome.UNREACHABLE && !hasNoAlternative
+          reported == Outcome.UNREACHABLE && (!hasNoAlternative || mayRestart)
               ? probe().thenApply(probed -> probed.isUnsent() ? probed : Outcome.UNAVAILABLE)
               : completedFuture(reported);
       outcome = confirmed.thenApply(result -> record(target, state, wasTrial, result));

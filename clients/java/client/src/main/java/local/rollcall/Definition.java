@@ -11,14 +11,20 @@ import rollcall.client.Wire;
 public final class Definition {
   final Wire.Instance.Builder record = Wire.Instance.newBuilder();
   final InetAddress bound;
+  final boolean describesSocket;
 
   /** Describes a server that listens on all addresses. */
   public Definition(String service, int port) {
-    this(service, new InetSocketAddress(port));
+    this(service, new InetSocketAddress(port), false);
   }
 
   /** Describes a server by its socket. Loopback is rejected if the registry is on another host. */
   public Definition(String service, InetSocketAddress address) {
+    this(service, address, !address.isUnresolved());
+  }
+
+  private Definition(String service, InetSocketAddress address, boolean describesSocket) {
+    this.describesSocket = describesSocket;
     bound = address.getAddress();
     record
         .setServiceName(service)
@@ -98,7 +104,8 @@ public final class Definition {
 
   /**
    * Sets how long callers hold their requests for a successor, if this is the last instance when it
-   * drains or deregisters. With 0, they fail at once. Default: 30 s.
+   * drains, deregisters or crashes. A crash gets at most 10 s of it. With 0, they fail at once.
+   * Default: 30 s.
    *
    * @throws IllegalArgumentException unless it is from 0 to 1 h
    */

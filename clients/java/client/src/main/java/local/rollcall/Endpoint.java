@@ -1,6 +1,7 @@
 package local.rollcall;
 
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
@@ -25,6 +26,14 @@ final class Endpoint {
 
   /** The highest number of an attempt that has passed its probe or received a response. */
   long lastAccepted;
+
+  /** The number of waits that had started before the last attempt that got a response. */
+  long acceptedIn = -1;
+
+  boolean hasCrashed;
+
+  /** Whether the last probe was refused. */
+  volatile boolean isRefusing;
 
   /** The requests that it has lost because of its load; negative for those that it has gained. */
   int credit;
@@ -60,8 +69,10 @@ final class Endpoint {
     try (Socket socket = new Socket()) {
       socket.connect(new InetSocketAddress(host, port), (int) Math.max(1, timeoutMs));
       setReachable(true);
+      isRefusing = false;
       return Outcome.SUCCEEDED;
     } catch (IOException e) {
+      isRefusing = e instanceof ConnectException;
       return e instanceof SocketTimeoutException ? Outcome.SLOW_TO_CONNECT : Outcome.UNREACHABLE;
     }
   }

@@ -41,8 +41,9 @@ final class InstanceTable {
   private final Map<String, Entry> entries = new TreeMap<>();
   private final Map<String, Instance> notHealthy = new TreeMap<>();
 
-  /** The healthy instances that the current message has drained or deregistered. */
-  private final List<Instance> departed = new ArrayList<>();
+  // The effects of the current message.
+  private long restartTimeoutMs;
+  private boolean hasArrival;
 
   /** Stands still during an outage, in which no instance can register again. */
   private long connectedMs;
@@ -72,14 +73,15 @@ final class InstanceTable {
     return entries.values().stream().anyMatch(entry -> !entry.isOnProbation());
   }
 
-  /** Ends a message, and returns the largest restart timeout of the instances that left in it. */
-  long takeRestartTimeoutMs() {
-    long timeoutMs = 0;
-    for (Instance one : departed) {
-      timeoutMs = Math.max(timeoutMs, RestartWait.timeoutMsOf(one.metadata()));
+  /** Ends a message, which may start or end the wait for a successor. */
+  void updateWait(RestartWait restart, boolean hadHealthy) {
+    if (hasHealthy() && hasArrival) {
+      restart.end(true);
+    } else if (hadHealthy && !hasHealthy() && restartTimeoutMs > 0) {
+      restart.start(restartTimeoutMs);
     }
-    departed.clear();
-    return timeoutMs;
+    restartTimeoutMs = 0;
+    hasArrival = false;
   }
 
   /** Compares the address too, because an id may move while requests to it are in flight. */
@@ -122,7 +124,7 @@ final class InstanceTable {
         entries.put(id, new Entry(entry.instance, entry.endpoint, State.LOST, connectedMs));
       } else {
         entries.remove(id);
-        depart(entry);
+        depart(entry, false);
       }
     });
     listed = null;
@@ -134,8 +136,13 @@ final class InstanceTable {
     String id = record.getInstanceId();
     Entry before = entries.remove(id);
     boolean isPut = change.getKind() == Wire.Change.Kind.PUT;
-    if (isPut ? RestartWait.isDraining(record) : !FAILURE_REASONS.contains(change.getReason())) {
-      depart(before);
+    if (record.getCondition().equals("crashed")
+        || (!isPut && change.getReason().equals("crashed"))) {
+      depart(before, true);
+    } else if (isPut
+        ? RestartWait.isDraining(record)
+        : !FAILURE_REASONS.contains(change.getReason())) {
+      depart(before, false);
     }
     if (isPut && record.getStatus() == Wire.Status.HEALTHY) {
       Instance instance = Instance.of(record, port);
@@ -146,6 +153,7 @@ final class InstanceTable {
                 && before.endpoint.generation == record.getGeneration()
                 && before.instance.address().equals(instance.address());
         var endpoint = isSame ? before.endpoint : new Endpoint(instance, record.getGeneration());
+        hasArrival |= !isSame || before.isOnProbation();
         endpoint.subset = record.getSubset();
         entries.put(id, new Entry(instance, endpoint, state, connectedMs));
       }
@@ -164,9 +172,12 @@ final class InstanceTable {
     }
   }
 
-  private void depart(Entry entry) {
-    if (entry != null && entry.state == State.HEALTHY) {
-      departed.add(entry.instance);
+  private void depart(Entry entry, boolean hasCrashed) {
+    if (entry != null && (hasCrashed ? !entry.isOnProbation() : entry.state == State.HEALTHY)) {
+      long limitMs = hasCrashed ? RestartWait.MAX_CRASH_TIMEOUT_MS : RestartWait.MAX_TIMEOUT_MS;
+      long ownMs = Math.min(limitMs, RestartWait.timeoutMsOf(entry.instance.metadata()));
+      restartTimeoutMs = Math.max(restartTimeoutMs, ownMs);
+      entry.endpoint.hasCrashed = hasCrashed;
     }
   }
 

@@ -17,9 +17,14 @@ final class Lease {
   volatile long generation;
   volatile boolean fenced;
   long intervalMs = 5000;
+  final HeartbeatConnection connection = new HeartbeatConnection();
   private final Nodes nodes;
   private final InetAddress bound;
+  private final boolean describesSocket;
   private long lifecycleRevision;
+
+  /** The instance lives and dies with this process. */
+  private boolean isSelf;
 
   /** A Register call has not succeeded, but may have been applied. */
   private boolean unconfirmed;
@@ -28,6 +33,7 @@ final class Lease {
     this.nodes = nodes;
     record = definition.record.build().toBuilder().setNamespace(namespace).build();
     bound = definition.bound;
+    describesSocket = definition.describesSocket;
     ClientName.noteRegistration(record.getServiceName());
   }
 
@@ -42,7 +48,8 @@ final class Lease {
         Wire.Beat.newBuilder()
             .setNamespace(record.getNamespace())
             .setInstanceId(record.getInstanceId())
-            .setGeneration(generation);
+            .setGeneration(generation)
+            .setSelfRegistered(isSelf);
     var rpc =
         new Rpc<>(
             "Registry/Heartbeat",
@@ -50,7 +57,8 @@ final class Lease {
             Wire.HeartbeatResponse.getDefaultInstance());
     // Allows for WAN latency, but leaves a frozen node within a short TTL.
     long attemptMs = Math.clamp(intervalMs, 1000, Nodes.ATTEMPT_MS);
-    for (var failure : nodes.call(rpc, Tasks.FOREVER_MS, attemptMs).getFailuresList()) {
+    var response = nodes.call(rpc, Tasks.FOREVER_MS, attemptMs, connection::keep);
+    for (var failure : response.getFailuresList()) {
       fenced = failure.getReason() == Wire.BeatFailure.Reason.FENCED;
       if (!fenced) {
         recallLifecycle();
@@ -69,13 +77,20 @@ final class Lease {
     synchronized (this) {
       instance = record = record.toBuilder().setHost(host).setInstanceId(id).build();
     }
-    var request = Wire.RegisterRequest.newBuilder().setInstance(instance).setRequestId(requestId());
+    isSelf = (describesSocket && AdvertisedHost.isOwn(bound)) || AdvertisedHost.isOwn(host);
+    var request =
+        Wire.RegisterRequest.newBuilder()
+            .setInstance(instance)
+            .setRequestId(requestId())
+            .setSelfRegistered(isSelf);
     unconfirmed = true;
     var response =
         nodes.call(
             new Rpc<>(
                 "Registry/Register", request.build(), Wire.RegisterResponse.getDefaultInstance()),
-            Tasks.FOREVER_MS);
+            Tasks.FOREVER_MS,
+            Nodes.ATTEMPT_MS,
+            connection::keep);
     unconfirmed = false;
     generation = response.getGeneration();
     intervalMs = Math.max(100, response.getHeartbeatIntervalMs());

@@ -21,8 +21,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import rollcall.client.Wire;
 
 /**
@@ -34,8 +34,6 @@ final class Nodes {
   static final long ATTEMPT_MS = 3000;
 
   private static final int CONNECT_MS = 2000;
-
-  record Connection(String endpoint, ManagedChannel channel, AtomicLong membershipIndex) {}
 
   final Credentials credentials;
   final List<String> configured;
@@ -72,8 +70,13 @@ final class Nodes {
     return call(rpc, timeoutMs, Math.clamp(timeoutMs / 2, 1000, ATTEMPT_MS));
   }
 
-  /** Retries on one node after another, until one accepts or rejects the call. */
   <R extends MessageLite> R call(Rpc<R> rpc, long timeoutMs, long attemptMs) {
+    return call(rpc, timeoutMs, attemptMs, _ -> {});
+  }
+
+  /** Retries on one node after another, until one accepts or rejects the call. */
+  <R extends MessageLite> R call(
+      Rpc<R> rpc, long timeoutMs, long attemptMs, Consumer<Connection> onSuccess) {
     long deadlineMs = Tasks.nowMs() + timeoutMs;
     int denials = 0;
     for (int failures = 0; ; failures++) {
@@ -85,6 +88,7 @@ final class Nodes {
                 node.channel,
                 credentials.headers(),
                 Math.min(attemptMs, deadlineMs - Tasks.nowMs()));
+        onSuccess.accept(node);
         if (response instanceof Wire.HeartbeatResponse heartbeat) {
           learnMembers(node, heartbeat.getMembershipIndex());
         }
@@ -154,6 +158,8 @@ final class Nodes {
             .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MS)
             .maxInboundMessageSize(64 << 20)
             .disableRetry()
+            // This turns the timeout off. See HeartbeatConnection.
+            .idleTimeout(Long.MAX_VALUE, TimeUnit.DAYS)
             .directExecutor();
     SslContext tls = credentials.tls();
     ManagedChannel channel;
@@ -173,7 +179,7 @@ final class Nodes {
       channel.shutdownNow();
       throw e;
     }
-    return new Connection(endpoint, channel, new AtomicLong());
+    return new Connection(endpoint, channel);
   }
 
   private InetSocketAddress nextAddress() {
@@ -201,7 +207,7 @@ final class Nodes {
         && !current.isCompletedExceptionally()
         && current.join() == node) {
       current = null;
-      node.channel.shutdown();
+      node.retire();
     }
   }
 

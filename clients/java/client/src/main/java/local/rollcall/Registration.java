@@ -31,6 +31,7 @@ public final class Registration implements AutoCloseable {
   Registration(Lease lease, Consumer<Registration> onRemoved) {
     this.lease = lease;
     this.onRemoved = onRemoved;
+    lease.connection.onClose = this::wake;
   }
 
   void start() {
@@ -170,7 +171,19 @@ public final class Registration implements AutoCloseable {
     }
   }
 
+  private synchronized void wake() {
+    notifyAll();
+  }
+
   private void run() {
+    try {
+      keepRegistered();
+    } finally {
+      lease.connection.release();
+    }
+  }
+
+  private void keepRegistered() {
     // The first heartbeat follows the registration at once. It finds the members, and detects an
     // expiry if the response was the stored result of an attempt before an outage.
     long dueMs = Tasks.nowMs();
@@ -180,9 +193,16 @@ public final class Registration implements AutoCloseable {
         Lifecycle unsent;
         synchronized (this) {
           long seen = attempted;
-          Tasks.await(this, dueMs - Tasks.nowMs(), () -> stopped || requestedChanges != seen);
+          Tasks.await(
+              this,
+              dueMs - Tasks.nowMs(),
+              () -> stopped || requestedChanges != seen || lease.connection.hasClosed());
           if (stopped) {
             return;
+          }
+          if (lease.connection.hasClosed()) {
+            dueMs = lease.connection.scheduleExtra(dueMs);
+            continue;
           }
           attempted = requestedChanges;
           unsent = appliedChanges == attempted ? null : status;

@@ -10,12 +10,18 @@ import java.util.concurrent.CompletableFuture;
 import rollcall.client.Wire;
 
 /**
- * Holds requests from the planned departure of a service's last instance until a successor is
+ * Holds requests from the departure or crash of a service's last instance until a successor is
  * listed, or the restart timeout has passed. The lock of the service guards it.
  */
 final class RestartWait {
   static final String TIMEOUT_KEY = "rollcall.restart-timeout-ms";
   static final long MAX_TIMEOUT_MS = 3_600_000;
+
+  /** A crashed program may never return. */
+  static final long MAX_CRASH_TIMEOUT_MS = 10_000;
+
+  /** Covers the time from a crash until the watch reports it. */
+  private static final long BRIDGE_MS = 1000;
 
   private static final long DEFAULT_TIMEOUT_MS = 30_000;
   private static final int MAX_HELD = 10_000;
@@ -24,6 +30,7 @@ final class RestartWait {
   long started;
   long ended;
 
+  private boolean isBridge;
   private final Service service;
   private final Set<CompletableFuture<Boolean>> held = new LinkedHashSet<>();
 
@@ -52,7 +59,23 @@ final class RestartWait {
     return held.size();
   }
 
+  /** Starts a short wait after a refused connection, because the instance may have just crashed. */
+  void bridge(Instance refusing) {
+    long timeoutMs = Math.min(BRIDGE_MS, timeoutMsOf(refusing.metadata()));
+    if (timeoutMs > 0) {
+      start(timeoutMs);
+      isBridge = true;
+    }
+  }
+
+  boolean isBridging() {
+    return isOn() && isBridge;
+  }
+
+  /** The requests of a bridge pick again, and then wait within their own limits. */
   void start(long timeoutMs) {
+    end(true);
+    isBridge = false;
     long number = ++started;
     Tasks.later(
         "restart",
@@ -60,23 +83,23 @@ final class RestartWait {
         () -> {
           synchronized (service) {
             if (started == number) {
-              end(false);
+              end(isBridge);
             }
           }
         });
   }
 
   /** Resumes the requests on another thread, so that they delay neither the watch nor picks. */
-  void end(boolean hasSuccessor) {
+  void end(boolean mayPick) {
     ended = started;
     if (!held.isEmpty()) {
       var resumed = List.copyOf(held);
       held.clear();
-      Tasks.daemon("restart", () -> resumed.forEach(one -> one.complete(hasSuccessor))).start();
+      Tasks.daemon("restart", () -> resumed.forEach(one -> one.complete(mayPick))).start();
     }
   }
 
-  /** Completes with whether a successor is listed. Cancelling the result frees its capacity. */
+  /** Completes with whether to pick again. Cancelling the result frees its capacity. */
   CompletableFuture<Boolean> hold() {
     if (!isOn() || held.size() == MAX_HELD) {
       return completedFuture(false);

@@ -118,7 +118,7 @@ public final class Service {
     return Optional.ofNullable(confirmed);
   }
 
-  /** Returns whether the last instance has left on purpose, and calls wait for its successor. */
+  /** Returns whether the last instance has left or crashed, and calls wait for its successor. */
   public synchronized boolean isRestarting() {
     return restart.isOn();
   }

@@ -221,12 +221,7 @@ final class Watch {
     }
     if (active.inReset || !active.buffer.isEmpty()) {
       active.buffer.forEach(table::apply);
-      long restartMs = table.takeRestartTimeoutMs();
-      if (table.hasHealthy()) {
-        service.restart.end(true);
-      } else if (hadHealthy && restartMs > 0) {
-        service.restart.start(restartMs);
-      }
+      table.updateWait(service.restart, hadHealthy);
       active.buffer.clear();
       active.inReset = false;
       active.applied = last.getRevision();
@@ -244,7 +239,7 @@ final class Watch {
   }
 
   /** Records an error, and schedules the next attempt. */
-  private void fail(Nodes.Connection node, RollcallException error) {
+  private void fail(Connection node, RollcallException error) {
     if (error.dependsOnNode()) {
       nodes.failOver(node);
     }
@@ -277,7 +272,7 @@ final class Watch {
 
   private static RollcallException notCurrent(WatchStream stream) {
     return new RollcallException(
-        Code.UNAVAILABLE, stream.node.endpoint() + " has sent no current list");
+        Code.UNAVAILABLE, stream.node.endpoint + " has sent no current list");
   }
 
   private static long ageMs(Wire.WatchResponse message) {

@@ -14,7 +14,7 @@ import rollcall.client.Wire;
 
 /** One Watch call. It reads a message only when the previous one has been taken. */
 final class WatchStream extends ClientCall.Listener<Wire.WatchResponse> {
-  final Nodes.Connection node;
+  final Connection node;
   final List<Wire.Change> buffer = new ArrayList<>();
   boolean inReset;
 
@@ -26,12 +26,12 @@ final class WatchStream extends ClientCall.Listener<Wire.WatchResponse> {
   private final BlockingQueue<Object> events = new LinkedBlockingQueue<>();
   private Wire.WatchRequest acknowledged;
 
-  WatchStream(Nodes.Connection node, Wire.WatchRequest request) {
+  WatchStream(Connection node, Wire.WatchRequest request) {
     this.node = node;
     this.request = request;
     var rpc = new Rpc<>("Registry/Watch", request, Wire.WatchResponse.getDefaultInstance());
     call =
-        node.channel()
+        node.channel
             .newCall(
                 rpc.descriptor(MethodDescriptor.MethodType.BIDI_STREAMING), CallOptions.DEFAULT);
   }
