@@ -11,25 +11,19 @@ x-container: &container
     driver: json-file
     options: {max-size: "20m", max-file: "3"}
 
-# Running containers stay reachable as a last resort while the only agent is down.
-x-protected: &protected {ROLLCALL_PROTECT_SERVICES: "true"}
-
 services:
   # The addresses are fixed because `dns:` and CoreDNS accept no host names.
   n1:
     extends: {file: docker-compose.cluster.yml, service: n1}
-    environment: *protected
     # n1 builds the image.
     pull_policy: never
     networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.11"}}
   n2:
     extends: {file: docker-compose.cluster.yml, service: n2}
-    environment: *protected
     pull_policy: never
     networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.12"}}
   n3:
     extends: {file: docker-compose.cluster.yml, service: n3}
-    environment: *protected
     pull_policy: never
     networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.13"}}
 

@@ -18,7 +18,7 @@ const instance = (at: number) => ({
 });
 
 test('50,000 instances become a last resort and recover without an election', async () => {
-  await using cluster = await ProcessCluster.start({ flags: ['--protect-services', 'true'] });
+  await using cluster = await ProcessCluster.start();
   const leader = await cluster.waitForLeader();
   using registry = registryClient(leader.clientAddress);
   using definitions = definitionsClient(leader.clientAddress);

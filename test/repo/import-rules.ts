@@ -83,7 +83,7 @@ const EXPLICIT: ReadonlySet<string> = new Set([
  * joined to by `|`. `.` stands for the files directly in the folder.
  */
 const SUBFOLDER_ORDER: Readonly<Record<string, string>> = {
-  'core/node': `runtime peers requests state leases watches history drains callers checks members
+  'core/node': `runtime peers requests state leases watches history drains callers checks crashes members
     snapshots disk loop status lifecycle .`,
   'core/registry': `instance model codec catalog state access health agents routing protection
     definitions commands queries .`,

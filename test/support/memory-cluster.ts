@@ -54,7 +54,6 @@ export interface MemoryClusterOptions {
   readonly raftLimits?: Partial<RaftLimits>;
   readonly holdCommandLevel?: boolean;
   readonly expiryBrake?: boolean;
-  readonly protectServices?: boolean;
   readonly replacesLostCluster?: boolean;
   readonly autopilot?: AutopilotOptions | undefined;
   /** Default 50; the election timeout is six times as long. */
@@ -205,7 +204,6 @@ export class MemoryCluster {
       retention: this.#options.retention ?? {},
       holdCommandLevel: this.legacyNodes.has(id) || this.#options.holdCommandLevel === true,
       expiryBrake: this.#options.expiryBrake ?? true,
-      protectServices: this.#options.protectServices ?? false,
       replacesLostCluster: this.#options.replacesLostCluster ?? false,
       autopilot: this.#options.autopilot && autopilotWith(this.#options.autopilot),
       raftLimits: this.#options.raftLimits ?? {},

@@ -31,7 +31,6 @@ ipv6:
 consul:
   enabled: false
 # Further server settings, with the keys of the configuration file, as in `log_level: debug`.
-# In production, set `protect_services: true`.
 config: {}
 
 tls:

@@ -15,6 +15,7 @@ import {
 import type { ApiLimits } from '../listener/limits.ts';
 import type { BeatInput } from '../validation/request-types.ts';
 import { parseBeat } from '../validation/request.ts';
+import { linkToCaller } from './self-registration.ts';
 
 /**
  * Beats validated per step. A message with no more than this bypasses time slicing, so it never
@@ -55,12 +56,27 @@ export async function heartbeat(
     const current = await reauthenticate(context, caller, result.revision);
     if (hasNewGrant(current, principal)) result = await send(current);
   }
+  linkRenewed(context, caller, valid, result);
   if (valid.length === beats.length) return { result, beats };
   const failures = mergeFailures(beats.length, positions, result.failures);
   return {
     result: { ...result, failures },
     beats: beats.map((beat) => truncateBeat(beat, limits)),
   };
+}
+
+function linkRenewed(
+  context: CallContext,
+  caller: Caller,
+  beats: readonly BeatInput[],
+  { failures }: HeartbeatResult,
+): void {
+  // The failures are in request order.
+  let failed = 0;
+  for (const [position, beat] of beats.entries()) {
+    if (failures[failed]?.position === position) failed++;
+    else if (beat.selfRegistered === true) linkToCaller(context, caller, beat);
+  }
 }
 
 const withGrant = (grant: Revision, { namespace, instanceId, generation }: BeatInput): Beat => ({

@@ -39,7 +39,7 @@ export async function getProtection(
   const conflicts = input.diagnose ? protection.addressConflicts().filter(isVisible) : [];
   return {
     revision,
-    protect: protection.isOn === undefined ? 'unspecified' : protection.isOn ? 'on' : 'off',
+    protect: protection.isOn ? 'on' : 'off',
     lastResortMs: protection.lastResortMs,
     lastResorts: all
       .slice(0, MAX_LISTED)

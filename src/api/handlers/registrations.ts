@@ -14,6 +14,7 @@ import {
   findReportedCheck,
   fingerprintOf,
   isElectionLease,
+  type RegisterItem,
   type ReportCheck,
   sharedInterval,
   visibleRegistry,
@@ -22,6 +23,7 @@ import type { MessageOf } from '../../shared/schema/messages.ts';
 import { accessDenied } from '../auth/access-error.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { checkDrainable, withDrain, parseDrain } from './drains.ts';
+import { linkToCaller } from './self-registration.ts';
 import { submitAsClient, type Principal, viewOf } from '../auth/principal.ts';
 import type {
   DeregisterInput,
@@ -51,6 +53,7 @@ export async function register(
   const guard = context.registrationGuard;
   if (guard.appliesTo(command.item)) await guard.authorize(context, [command.item], caller);
   const result = await write(context, command, input.requestId, caller, 'registered');
+  if (input.selfRegistered === true) linkRegistered(context, caller, [command.item], result);
   return {
     revision: result.revision,
     generation: result.generations[0] ?? result.revision,
@@ -91,6 +94,7 @@ export async function registerBatch(
   const guarded = command.items.filter(guard.appliesTo);
   if (guarded.length > 0) await guard.authorize(context, guarded, caller);
   const result = await write(context, command, input.requestId, caller, 'registered');
+  if (input.selfRegistered === true) linkRegistered(context, caller, command.items, result);
   return {
     revision: result.revision,
     generations: result.generations,
@@ -98,6 +102,18 @@ export async function registerBatch(
     replaced: result.replaced?.reported ?? [],
     replacedCount: result.replaced?.count ?? 0,
   };
+}
+
+function linkRegistered(
+  context: CallContext,
+  caller: Caller,
+  items: readonly RegisterItem[],
+  { generations }: ResultOf<'registered'>,
+): void {
+  for (const [position, { namespace, instanceId }] of items.entries()) {
+    const generation = generations[position];
+    if (generation) linkToCaller(context, caller, { namespace, instanceId, generation });
+  }
 }
 
 export function deregister(

@@ -8,6 +8,7 @@ import {
   type DecodedInstance,
   type HealthCheck,
   type InstanceRecord,
+  hasCrashed,
   hasMissedTtl,
   isLastResort,
   type RecordedResult,
@@ -70,6 +71,8 @@ function stateChanges(before: InstanceRecord, after: InstanceRecord): readonly s
   if (before.lifecycle !== after.lifecycle) parts.push(`reported ${after.lifecycle}`);
   if (hasMissedTtl(before) && !hasMissedTtl(after))
     parts.push(before.generation === after.generation ? 'heartbeats resumed' : 'registered again');
+  else if (hasCrashed(after) && !hasCrashed(before))
+    parts.push('closed its connection, and its port refuses connections');
   else if (removalTimeOf(before) !== removalTimeOf(after))
     parts.push(hasMissedTtl(before) ? 'held by the expiry brake' : 'missed heartbeats');
   return parts;

@@ -145,7 +145,11 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
     const why = `it is in maintenance${attributionText(changes, 'maintenance', nowMs)}`;
     causes.push({ why, remedy });
   }
-  if (hasMissedTtl(record)) {
+  if (stateOf(record).kind === 'crashed') {
+    const why =
+      'it has crashed: its connection to the registry closed, and its port refuses connections';
+    causes.push({ why, remedy: 'A heartbeat restores traffic.', action: 'Restart its process.' });
+  } else if (hasMissedTtl(record)) {
     const hasSent = heartbeatMs !== undefined && heartbeatMs > record.registeredAtMs;
     const last = hasSent ? `, last heartbeat ${timeAgo(heartbeatMs, nowMs)}` : '';
     const why =

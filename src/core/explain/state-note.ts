@@ -1,7 +1,13 @@
 // Describes an instance's state: why it is still registered, and the evidence for or against its use
 // as a last resort.
 import { EXTENDED_CANDIDATE, FINDINGS } from '../../shared/model/explanation-text.ts';
-import { type Failure, failureOf, type InstanceRecord, stateOf } from '../registry/index.ts';
+import {
+  candidateOf,
+  type Failure,
+  failureOf,
+  type InstanceRecord,
+  stateOf,
+} from '../registry/index.ts';
 
 /**
  * Sentences to append to the causes of a failure, each with a leading space. Unless the instance can
@@ -12,6 +18,7 @@ export function stateNote(record: InstanceRecord, isCandidate: boolean): string 
   switch (state.kind) {
     case 'live':
     case 'failing':
+    case 'crashed':
       return '';
     case 'held':
       return ' Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.';
@@ -30,8 +37,12 @@ export function stateNote(record: InstanceRecord, isCandidate: boolean): string 
   }
 }
 
-function evidenceNote({ finding, isContested }: Failure): string {
-  const probe = finding === undefined ? '' : ` Its address ${FINDINGS[finding]}.`;
+const NO_CONNECTION =
+  ' It has no connection of its own to the registry, so that needs a second failed instance, and both must accept connections.';
+
+function evidenceNote({ kind, finding, isContested, isConnected, extendedMs }: Failure): string {
+  const lacksProof = kind === 'failed' && !isConnected && extendedMs === undefined;
+  const probe = `${lacksProof ? NO_CONNECTION : ''}${finding ? ` Its address ${FINDINGS[finding]}.` : ''}`;
   return isContested
     ? `${probe} Another tenant has registered its address since: if this instance has stopped, deregister it.`
     : probe;
@@ -40,13 +51,17 @@ function evidenceNote({ finding, isContested }: Failure): string {
 /** The evidence that a change has added, as phrases. */
 export function evidenceChanges(before: InstanceRecord, after: InstanceRecord): readonly string[] {
   const known = evidenceOf(failureOf(before));
-  return evidenceOf(failureOf(after)).filter((phrase) => !known.includes(phrase));
+  const added = evidenceOf(failureOf(after)).filter((phrase) => !known.includes(phrase));
+  const isCut =
+    candidateOf(before)?.isConnected && candidateOf(after) && !failureOf(after)?.isConnected;
+  return isCut ? [...added, 'connection to the registry closed'] : added;
 }
 
 function evidenceOf(failure: Failure | undefined): readonly string[] {
   if (failure === undefined) return [];
-  const { kind, finding, extendedMs, isContested } = failure;
+  const { kind, finding, extendedMs, isContested, isConnected } = failure;
   return [
+    isConnected && 'still connected to the registry',
     finding && FINDINGS[finding],
     kind === 'failed' && extendedMs !== undefined && EXTENDED_CANDIDATE,
     kind === 'stopped' && 'counts as stopped after a refused connection',

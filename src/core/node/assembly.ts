@@ -3,6 +3,8 @@
 import type { NodeOptions } from '../ports/registry-node.ts';
 import { Checks } from './checks/checks.ts';
 import { type Component, Components } from './runtime/component.ts';
+import { CrashDetector } from './crashes/crash-detector.ts';
+import { RegistrantLinks } from './crashes/registrant-links.ts';
 import { Barrier } from './drains/barrier.ts';
 import { StateHolders } from './watches/holders.ts';
 import { PendingWatchers } from './drains/pending-watchers.ts';
@@ -17,12 +19,7 @@ import { HeartbeatRouter } from './leases/heartbeat-router.ts';
 import { Leases } from './leases/lease-table.ts';
 import { OverloadGrace } from './leases/overload-grace.ts';
 import { AddressAllocator } from './requests/allocations.ts';
-import {
-  definitionWork,
-  FollowUps,
-  protectionWork,
-  storedNodeWork,
-} from './requests/follow-ups.ts';
+import { definitionWork, FollowUps, restoreWork, storedNodeWork } from './requests/follow-ups.ts';
 import { Applier, appliedPointOf } from './state/applier.ts';
 import { IdleSleep } from './loop/idle-sleep.ts';
 import { LeadershipTracker } from './loop/leadership-tracker.ts';
@@ -185,6 +182,8 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
   const pinnedWatchers = new PinnedWatchers({ ...base, holders });
   const labels = new MemberLabels(base);
   const lookups = new LookupTable(base);
+  const checks = new Checks({ ...base, leases });
+  const crashDetector = new CrashDetector({ ...base, leases, checks });
   return {
     ...base,
     leases,
@@ -197,11 +196,13 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     barrier: new Barrier({ ...base, holders, hub, pendingWatchers, pinnedWatchers, labels }),
     lookups,
     callers: new CallerSearch({ ...base, holders, hub, lookups }),
-    checks: new Checks({ ...base, leases }),
+    checks,
+    crashDetector,
+    registrants: new RegistrantLinks({ ...base, checks, crashDetector }),
     allocations: new AddressAllocator(base),
     followUps: new FollowUps(base, definitionWork(base)),
     nodeFollowUps: new FollowUps(base, storedNodeWork(base)),
-    protectionStart: new FollowUps(base, protectionWork(base)),
+    restoreStart: new FollowUps(base, restoreWork(base)),
     reachability: new Reachability(base),
     clockOffset: new ClockOffset(base),
     readmission: new Readmission(base),
@@ -296,7 +297,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.allocations,
     node.followUps,
     node.nodeFollowUps,
-    node.protectionStart,
+    node.restoreStart,
     node.streams,
     node.freshness,
     node.health,
@@ -307,6 +308,8 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.pinnedWatchers,
     node.pendingWatchers,
     node.barrier,
+    node.registrants,
+    node.crashDetector,
     node.checks,
     node.checks.containers,
     node.grantUses,

@@ -33,6 +33,7 @@ import { shutDown } from './lifecycle/shutdown.ts';
 import { nodeStatus } from './status/status.ts';
 import type { ContainerEvidence } from '../ports/container-evidence.ts';
 import type { CrashLoops } from '../ports/crash-loops.ts';
+import type { Registrants } from '../ports/registrants.ts';
 import type { WatchHub } from '../ports/watch-hub.ts';
 import type { LookupRecorder } from '../ports/callers.ts';
 
@@ -80,6 +81,10 @@ class Node implements RegistryNode {
 
   get containers(): ContainerEvidence {
     return this.#parts.checks.containers;
+  }
+
+  get registrants(): Registrants {
+    return this.#parts.registrants;
   }
 
   get crashLoops(): CrashLoops {

@@ -9,6 +9,7 @@ import type {
   PresentedCredentials,
   Authentication,
   CheckResultItem,
+  RegistrationRef,
   RuleScope,
 } from '../registry/index.ts';
 import type { ProbeOutcome } from './prober.ts';
@@ -19,7 +20,8 @@ import type { CallersPage, CallersQuery } from './callers.ts';
  */
 export const PROTOCOL_VERSION = 1;
 /** The highest frame type number in this protocol version (core/transport/frame-wire.ts). */
-export const NEWEST_FRAME = 35;
+export const NEWEST_FRAME = 36;
+export const CONNECTION_REPORT_FRAME = 36;
 
 /**
  * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
@@ -531,6 +533,21 @@ interface OverloadReport {
   readonly waitMs: number;
 }
 
+/** The connection on which a self-registered instance last renewed its lease at the sender. */
+export interface ConnectionItem extends RegistrationRef {
+  /** The client's side has closed it. One that the sender has closed counts as silent. */
+  readonly isClosed: boolean;
+  /** The sender has connected to the instance's port. */
+  readonly wasReached: boolean;
+  /** Unix time of that renewal. */
+  readonly renewedAtMs: number;
+}
+/** Sent to the leader for each change, and for all connections if it may not know them. */
+export interface ConnectionReport {
+  readonly kind: 'connectionReport';
+  readonly items: readonly ConnectionItem[];
+}
+
 export type PeerFrame =
   | { readonly kind: 'raft'; readonly message: Message }
   | FormationFrame
@@ -558,6 +575,7 @@ export type PeerFrame =
   | ShutdownNotice
   | PinnedReport
   | OverloadReport
+  | ConnectionReport
   | CallerFrame
   | ProbeRequest
   | ProbeResponse

@@ -33,6 +33,7 @@ import type {
 import type { Clock, Fatal, LogStore, PeerTransport, StateStore } from './ports.ts';
 import type { EngineDns } from '../../shared/net/sockets/engine-dns.ts';
 import type { ContainerEvidence } from './container-evidence.ts';
+import type { Registrants } from './registrants.ts';
 import type { CrashLoops } from './crash-loops.ts';
 import type { Prober } from './prober.ts';
 import type { WatchHub } from './watch-hub.ts';
@@ -104,8 +105,6 @@ export interface NodeOptions {
    * false.
    */
   readonly holdCommandLevel?: boolean;
-  /** As leader, protect all services unless the cluster already has a default. Default: false. */
-  readonly protectServices?: boolean;
   /** Withhold empty services for a while if the cluster is new. Default: false. */
   readonly replacesLostCluster?: boolean;
   /**
@@ -476,6 +475,7 @@ export interface RegistryNode {
   readonly callers: CallerFinder;
   readonly lookups: LookupRecorder;
   readonly containers: ContainerEvidence;
+  readonly registrants: Registrants;
   readonly crashLoops: CrashLoops;
   /** Time-slices the long-running work of all requests. */
   readonly slicer: Slicer;

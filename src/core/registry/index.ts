@@ -59,6 +59,7 @@ export {
   awaitsHeartbeat,
   candidateOf,
   failureOf,
+  hasCrashed,
   hasMissedTtl,
   isFailingAtSource,
   type RemovalTimeout,
@@ -66,7 +67,7 @@ export {
   removalTimeoutOf,
   stateOf,
 } from './instance/instance-state.ts';
-export { CANDIDATE_PROBE, isAtOwnAddress } from './health/evidence.ts';
+export { afterConnectionChange, CANDIDATE_PROBE, CONNECTION_CHANGE } from './health/evidence.ts';
 export { heartbeatInterval, sharedInterval } from './instance/heartbeat-interval.ts';
 export {
   type DecodedInstance,

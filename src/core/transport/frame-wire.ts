@@ -24,6 +24,7 @@ import {
 import type {
   Beat,
   BeatFailure,
+  ConnectionItem,
   GrantUse,
   HeartbeatOutcome,
   PeerFrame,
@@ -131,6 +132,13 @@ const callerRow = struct<CallerRow>('caller', {
   inUse: list(text),
   idleMs: uint,
 });
+const connection = struct<ConnectionItem>('connection', {
+  ...instance,
+  generation: revision,
+  isClosed: flag,
+  wasReached: flag,
+  renewedAtMs: roundedMs,
+});
 const probeResult = enumeration({ passed: 0, warning: 1, failed: 2, unknown: 3 });
 
 export const { encode: frameToArray, decode: frameFromArray } = union<PeerFrame>('frame', {
@@ -173,4 +181,5 @@ export const { encode: frameToArray, decode: frameFromArray } = union<PeerFrame>
   callersRequest: [33, { id, ...callersQuery, limit: uint }],
   callersResponse: [34, { id, rows: list(callerRow), observedMs: roundedMs, evicted: flag }],
   overloadReport: [35, { waitMs: uint }],
+  connectionReport: [36, { items: list(connection) }],
 });

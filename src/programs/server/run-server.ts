@@ -247,12 +247,11 @@ async function startNode(
 function settingsOf(config: NodeConfig) {
   const { heartbeatMs, electionMs, holdCommandLevel, expiryBrake } = config;
   const limits = { ...config.limits, reserveShares: config.reserveShares };
-  const { virtualRange, protectServices, replacesLostCluster } = config;
+  const { virtualRange, replacesLostCluster } = config;
   const policies = {
     holdCommandLevel,
     expiryBrake,
     virtualRange,
-    protectServices,
     replacesLostCluster,
   };
   return { heartbeatMs, electionMs, limits, retention: retentionOf(limits), ...policies };

@@ -71,7 +71,6 @@ export interface NodeConfig {
     | undefined;
   /** Remove instances gradually when many miss their heartbeats at once. */
   readonly expiryBrake: boolean;
-  readonly protectServices: boolean;
   readonly reserveShares: boolean;
   readonly replacesLostCluster: boolean;
   readonly waitForListen: boolean;
@@ -330,7 +329,6 @@ function buildConfig(
     replica: parsed.replica,
     autopilot: autopilotOf(parsed),
     expiryBrake: parsed.expiry_brake,
-    protectServices: parsed.protect_services,
     reserveShares: parsed.reserve_shares,
     replacesLostCluster: parsed.replaces_lost_cluster,
     waitForListen: parsed.wait_for_listen,

@@ -68,6 +68,12 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
     step: 'the Host header of browsers, and only theirs, is checked, so list the names that they use in --http-hosts',
   },
   {
+    command: 'server',
+    flag: '--protect-services',
+    accepted: ['true'],
+    step: 'every service is protected, so exempt those that must not be with rollcall protect --off',
+  },
+  {
     command: 'xds bootstrap',
     flag: '--call-policy',
     accepted: ['true'],

@@ -196,14 +196,6 @@ export const configSchema = z.strictObject({
       "them gradually; off: remove all at once. The leader's value applies, so use the same on " +
       'all nodes',
   ),
-  protect_services: withHelp(
-    flag().prefault(false),
-    'BOOL',
-    'flag',
-    'true, false',
-    'protect all services, unless the cluster already has a default: rollcall protect --all ' +
-      "changes that later. The leader's value applies, so use the same on all nodes",
-  ),
   reserve_shares: withHelp(
     flag().prefault(false),
     'BOOL',

@@ -128,6 +128,10 @@ export const DEFAULT_CHECK_LEVEL = 23;
 export const SERVICE_ID_LEVEL = 23;
 /** A request for a maintenance mode that is already on is a change, unless it is for a host. */
 export const SEPARATE_MAINTENANCE_LEVEL = 23;
+/** A crash is recorded, and a last resort needs an instance's connection or a second failure. */
+export const CONNECTION_LEVEL = 23;
+/** Every service is protected, unless it or the cluster has a setting. */
+export const DEFAULT_PROTECTION_LEVEL = 23;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 23;

@@ -57,6 +57,7 @@ export interface InstanceState {
     readonly result?: { readonly status: string } | undefined;
   }[];
   readonly hasMissedTtl: boolean;
+  readonly hasCrashed?: boolean;
   /** The instance is healthy, but a traffic split reports it as starting. */
   readonly hasZeroShare: boolean;
   /** The instance has failed, but a protected service reports it as healthy. */
@@ -69,6 +70,7 @@ export function deriveCondition(state: InstanceState): Condition {
   if (state.maintenance || checks.at(-1)?.name === AGENT_MAINTENANCE) return 'maintenance';
   if (status === 'draining') return serviceMaintenanceOf(state.origin) ? 'maintenance' : status;
   if (status === 'starting') return state.hasZeroShare ? 'zero_share' : status;
+  if (state.hasCrashed === true) return 'crashed';
   if (status !== 'healthy') return state.hasMissedTtl ? 'missed_heartbeats' : 'failing';
   if (state.isLastResort === true) return 'last_resort';
   return checks.some(({ result }) => result?.status === 'warning') ? 'warning' : status;

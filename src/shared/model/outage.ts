@@ -10,6 +10,7 @@ export type LastInstance = Readonly<LastInstance__Output> | null | undefined;
 const FAILURES = new Map([
   ['ttl_expired', 'missed heartbeats'],
   ['silent', 'missed heartbeats'],
+  ['crashed', 'crashed'],
   ['checks_failed', 'failed its checks'],
   ['demoted', 'failed its checks'],
   ['no_longer_matches', 'stopped matching'],

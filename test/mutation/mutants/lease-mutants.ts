@@ -96,8 +96,8 @@ export const leaseMutants: readonly Mutant[] = [
     'the heartbeat of a held instance is acknowledged before it is committed',
     tests('unit/core/node/leases/expiry-brake.thorough.test.ts'),
     'core/node/leases/lease-expirer.ts',
-    '    this.#slots.setPendingProposal(slot, true);\n    this.#revived.push(this.#slots.handle(slot));',
-    '    this.#revived.push(this.#slots.handle(slot));',
+    '    this.#slots.setPendingProposal(slot, true);\n    // Deferred',
+    '    // Deferred',
   ),
   leases(
     'a held instance expires while its registration is in flight',

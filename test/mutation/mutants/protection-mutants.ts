@@ -83,7 +83,7 @@ export const protectionMutants: readonly Mutant[] = [
     'a candidate that refuses stays for a recovery',
     recomputed,
     LAST_RESORT,
-    "[] : ['refuses']",
+    "[] : (['refuses'] as const)",
     '[] : []',
   ),
   protection(
@@ -111,8 +111,8 @@ export const protectionMutants: readonly Mutant[] = [
     'running candidates are forgotten after one TTL',
     recomputed,
     EVIDENCE,
-    'return isMost &&',
-    'return false &&',
+    'if (!isMost ||',
+    'if (true ||',
   ),
   protection(
     'a single failure stays a candidate',
@@ -232,27 +232,6 @@ export const protectionMutants: readonly Mutant[] = [
     EVIDENCE,
     '(sendsHeartbeats(record) && {',
     '(false && {',
-  ),
-  protection(
-    'a refusal before the last heartbeat counts',
-    probed,
-    'core/node/checks/check-results.ts',
-    '(heartbeatMs ?? Infinity)',
-    '0',
-  ),
-  protection(
-    'the refusal of one member counts',
-    probed,
-    'core/node/checks/check-task.ts',
-    ' || outcome.isDisputed',
-    '',
-  ),
-  protection(
-    'a refusal at another port counts',
-    probed,
-    'core/node/checks/candidate-probes.ts',
-    'isAtOwnAddress(check, instance)',
-    'true',
   ),
   protection(
     'a demoted primary is a last resort',

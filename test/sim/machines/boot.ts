@@ -147,7 +147,6 @@ export async function boot(env: MachineContext, options: BootOptions): Promise<R
     scrubPauseMs: SCRUB_REST_MS,
     autopilot: parameters.autopilot && autopilotWith(parameters.autopilot),
     virtualRange: rangeOf(id),
-    protectServices: parameters.protection === true,
     holdCommandLevel: timeline.nowMs < (parameters.holdLevelUntilMs ?? 0),
   });
   clocks.set(node, clock);

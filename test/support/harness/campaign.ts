@@ -69,7 +69,7 @@ const smallLimits = {
 };
 
 /** The settings that `rollcall init` writes for services. */
-const protection = { ROLLCALL_PROTECT_SERVICES: 'true', ROLLCALL_RESERVE_SHARES: 'true' };
+const protection = { ROLLCALL_RESERVE_SHARES: 'true' };
 
 /** Other releases may lack access control and protection. */
 const isOwnBuild = ({ main, open }: CampaignSettings): boolean =>

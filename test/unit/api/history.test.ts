@@ -140,7 +140,7 @@ describe('Explain', () => {
 
   test('reports who put an instance into maintenance', async () => {
     const on = { instance_id: 'p1', maintenance: 'ON', reason: 'disk swap' } as const;
-    await rpc(registry, 'SetStatus', on);
+    await rpc(registry, 'SetStatus', { ...on, force: true });
     await rpc(registry, 'SetStatus', { instance_id: 'p1', status: 'STARTING' });
     expect((await summary({ instance_id: 'p1' })).replaceAll(new RegExp(when, 'g'), 'WHEN')).toBe(
       'p1 gets no traffic: it is in maintenance, set by a client at 127.0.0.1 WHEN: "disk swap". To end maintenance, run rollcall maintenance off p1. Also, it is starting, set by a client at 127.0.0.1 WHEN. It gets traffic once it reports healthy, or after rollcall set-status p1 healthy.',

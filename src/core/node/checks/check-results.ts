@@ -3,7 +3,7 @@
 // assignment. Lost results are not resent, because a check is probed at least once a second while
 // its status differs from the recorded one.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL, EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { CheckResults } from '../../ports/peer-protocol.ts';
 import { CANDIDATE_PROBE, type CheckResultItem } from '../../registry/index.ts';
 import { recordedResult } from './check-task.ts';
@@ -61,8 +61,8 @@ export class CheckResultQueue {
   }
 
   onResults(from: NodeId, { items, ...spec }: CheckResults): void {
-    for (const reported of items) {
-      const item = this.#withoutOutdatedRefusal(reported);
+    // Members of 0.7.0 report refusals that a heartbeat may have disproved.
+    for (const { refusedAtMs: _, ...item } of items) {
       const isOwner = this.#dispatcher.isOwner(from, spec, instanceHash(item));
       if (isOwner && item.nodeId === from && this.#isNewResult(item)) this.addAsLeader(item);
     }
@@ -70,14 +70,6 @@ export class CheckResultQueue {
 
   addAsLeader(item: CheckResultItem): void {
     this.#unproposed.set(`${item.namespace}/${item.instanceId}/${item.check}`, item);
-  }
-
-  /** Heartbeats are not replicated, so only the leader knows whether one followed the refusal. */
-  #withoutOutdatedRefusal(item: CheckResultItem): CheckResultItem {
-    if (item.refusedAtMs === undefined) return item;
-    const { refusedAtMs, ...rest } = item;
-    const heartbeatMs = this.#node.leases.lastHeartbeat(item.namespace, item.instanceId);
-    return refusedAtMs > (heartbeatMs ?? Infinity) ? item : rest;
   }
 
   #sendToLeader(nowMs: number): void {
@@ -98,7 +90,7 @@ export class CheckResultQueue {
     }
   }
 
-  #item({ task, status, output, body, refusedAtMs }: CheckResult): CheckResultItem {
+  #item({ task, status, output, body }: CheckResult): CheckResultItem {
     const { self, clock, registry } = this.#node;
     const { namespace, instanceId, generation } = task.instance.record;
     const checkedAtMs = clock.unixNow();
@@ -116,7 +108,6 @@ export class CheckResultQueue {
       checkedAtMs,
       nodeId: self.nodeId,
       ...(body !== undefined && { body }),
-      ...(refusedAtMs !== undefined && { refusedAtMs }),
       ...(isFailure && {
         aliveAtMs: Math.floor(Math.max(task.passedAtMs ?? 0, known.checkedAtMs)),
       }),
@@ -140,6 +131,15 @@ export class CheckResultQueue {
     return isChanged && recorded.sinceMs === result.sinceMs;
   }
 
+  /** Only the leader knows the connections, and a failed check may make its instance a candidate. */
+  #withConnection(item: CheckResultItem): CheckResultItem {
+    const { registry, leases } = this.#node;
+    if (item.status !== 'unhealthy' || registry.level < CONNECTION_LEVEL) return item;
+    const record = registry.get(item.namespace, item.instanceId);
+    const connection = record && leases.connections.stateOf(record);
+    return connection === undefined ? item : { ...item, connection };
+  }
+
   #propose(): void {
     const { core, proposals, registry } = this.#node;
     const batch = registry.definitions.batchOf(
@@ -147,7 +147,7 @@ export class CheckResultQueue {
       ([, item]) => registry.get(item.namespace, item.instanceId),
     );
     for (const [key] of batch) this.#unproposed.delete(key);
-    const items = batch.map(([, item]) => item);
+    const items = batch.map(([, item]) => this.#withConnection(item));
     this.#proposedTerm = core.raftStatus?.term;
     proposals.propose({ kind: 'recordChecks', items }, () => {
       this.#proposedTerm = undefined;

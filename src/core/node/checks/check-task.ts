@@ -3,7 +3,7 @@
 import { isOutputDue } from '../../../shared/model/check-output.ts';
 import { expectsRestart, restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
 import { isDefaultTcpLabel } from '../../../shared/model/consul/names.ts';
-import { CONNECTION_REFUSED, type ProbeOutcome } from '../../ports/prober.ts';
+import type { ProbeOutcome } from '../../ports/prober.ts';
 import {
   type CheckStatus,
   type CheckTarget,
@@ -77,8 +77,6 @@ export interface CheckTask {
   readonly reason: FailureReason;
   /** The latest Unix time at which this node knows that the check passed. */
   passedAtMs?: number;
-  /** The Unix time at which the latest run of refused connections began, unless it has passed since. */
-  refusedAtMs?: number | undefined;
 }
 
 /** The failure output as seen by this node. */
@@ -213,22 +211,6 @@ export function resetCounts(task: CheckTask): void {
   task.successes = 0;
   task.failures = 0;
   task.reason.repeats = 0;
-  task.refusedAtMs = undefined;
-}
-
-/** A probe's outcome after its confirmation by another member. */
-export interface ConfirmedOutcome extends ProbeOutcome {
-  /** This node was refused, and the other member failed for another reason. */
-  readonly isDisputed?: true;
-}
-
-/** Updates `refusedAtMs`. Call after `countResult`. */
-export function noteRefusal(task: CheckTask, outcome: ConfirmedOutcome, unixNowMs: number): void {
-  const isFirst = outcome.output === CONNECTION_REFUSED && task.reason.repeats === 1;
-  if (outcome.result !== 'failed' || outcome.isDisputed) task.refusedAtMs = undefined;
-  // A recorded refusal began under an earlier owner, at an unknown time.
-  else if (isFirst && recordedResult(task)?.output !== CONNECTION_REFUSED)
-    task.refusedAtMs = unixNowMs;
 }
 
 /**

@@ -19,6 +19,7 @@ import {
   CANDIDATE_PROBE,
   candidateOf,
   type Change,
+  type CheckResultItem,
   decodeWithoutMetadata,
   type HealthCheck,
   type InstanceRecord,
@@ -40,8 +41,9 @@ import { Confirmation } from './confirmation.ts';
 import { Connectivity } from './connectivity.ts';
 import { ContainerAddresses } from './container-addresses.ts';
 import { CheckResultQueue } from './check-results.ts';
-import { areOnLoopback } from './loopback.ts';
-import { PeerProbes, QUEUE_QUERY } from './peer-probes.ts';
+import { loopbackTest } from './loopback.ts';
+import { PeerProbes, QUEUE_QUERY, type Verdict } from './peer-probes.ts';
+import { portProbeOf } from './port-probe.ts';
 import { type CheckCounts, ProbeRunner, type ProbeRunnerParts } from './probing.ts';
 import { Removals } from './removals.ts';
 import { hashKey, instanceHash, type Assignment } from './assignment.ts';
@@ -76,8 +78,6 @@ const MAX_SCANNED = 2000;
 const MAX_DECODED = 100;
 /** A check that has been queued for longer is reported as overdue. */
 const BEHIND_MS = 5000;
-/** How long the result of `areOnLoopback` is cached. */
-const LOOPBACK_CACHE_MS = 1000;
 
 interface Entry {
   readonly instance: CheckedInstance;
@@ -106,12 +106,13 @@ export class Checks implements Component {
   /** Incremented whenever an instance is added or removed, which invalidates `#countCache`. */
   #changeCount = 0;
   #countCache = { assignment: undefined as Assignment | undefined, changes: 0, owned: 0 };
-  /** The cached result of `areOnLoopback`. */
-  #onLoopback = { value: false, untilMs: Number.NEGATIVE_INFINITY };
+  /** Whether probes may target loopback addresses. */
+  readonly #allowsLoopback: () => boolean;
 
   constructor(node: Context) {
     this.#node = node;
     const { clock, options } = node;
+    this.#allowsLoopback = loopbackTest(clock, () => node.peers.members());
     const probe = (task: CheckTask): Promise<ProbeOutcome> => this.#probe(task);
     const schedule = new CheckSchedule<CheckTask>(clock);
     this.#schedule = schedule;
@@ -136,18 +137,27 @@ export class Checks implements Component {
       },
     };
     this.#runner = new ProbeRunner(node, parts);
-    this.#candidates = new CandidateProbes(node, {
-      ...parts,
-      probeLocally: probe,
-      checksOf: (key) => this.#entries.get(key)?.tasks ?? [],
-    });
+    this.#candidates = new CandidateProbes(node, { ...parts, probeLocally: probe });
     this.containers = new ContainerAddresses(node, {
       askLeader: (record) => this.#peerProbes.confirmsAddress(node.core.leader, record),
-      propose: (result) => {
-        this.#results.addAsLeader(result);
-        node.core.wake();
-      },
+      propose: (result) => this.propose(result),
     });
+  }
+
+  /** As leader, records a result that needs no check assignment. */
+  propose(result: CheckResultItem): void {
+    this.#results.addAsLeader(result);
+    this.#node.core.wake();
+  }
+
+  /** Whether `probePort` can get a verdict from the member. */
+  canAsk(member: NodeId): boolean {
+    return this.#node.options.prober !== undefined && this.#peerProbes.canAsk(member);
+  }
+
+  /** Runs a task of `portProbeOf` on one member. Never rejects. */
+  probePort(task: CheckTask, member = this.#node.self.nodeId): Promise<Verdict> {
+    return this.#peerProbes.ask(this.canAsk(member) ? [member] : [], task);
   }
 
   get counts(): CheckCounts {
@@ -306,9 +316,10 @@ export class Checks implements Component {
 
   #requestedTask(request: ProbeRequest): CheckTask | undefined {
     if (this.#node.options.prober === undefined) return undefined;
+    const record = this.#node.registry.get(request.namespace, request.instanceId);
     const task =
       request.check === CANDIDATE_PROBE
-        ? this.#candidates.taskOf(keyOf(request))
+        ? record && portProbeOf(record)
         : this.#entries
             .get(keyOf(request))
             ?.tasks.find(({ check }) => check.name === request.check);
@@ -395,20 +406,6 @@ export class Checks implements Component {
     const loopback = this.#allowsLoopback();
     const prober = defined(this.#node.options.prober, 'only a node with a prober runs checks');
     return prober.probe({ host, port, target, timeoutMs, loopback, registeredFrom });
-  }
-
-  /**
-   * Whether probes may target loopback addresses. Re-evaluated periodically, because the membership
-   * changes and a member announces its addresses only once it is connected.
-   */
-  #allowsLoopback(): boolean {
-    const { clock, peers } = this.#node;
-    const nowMs = clock.now();
-    if (nowMs >= this.#onLoopback.untilMs) {
-      const value = areOnLoopback(peers.members());
-      this.#onLoopback = { value, untilMs: nowMs + LOOPBACK_CACHE_MS };
-    }
-    return this.#onLoopback.value;
   }
 }
 

@@ -1,14 +1,13 @@
 // Confirms failures from other members, so that a fault that affects one node neither makes a
 // healthy instance unhealthy nor removes it (docs/adr/0058).
 import { plural } from '../../../shared/text/plural.ts';
-import { CONNECTION_REFUSED, isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
+import { isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Assignment } from './assignment.ts';
 import {
   awaitsConnection,
   type CheckedInstance,
   type CheckTask,
-  type ConfirmedOutcome,
   hostOf,
   recordedStatus,
 } from './check-task.ts';
@@ -38,8 +37,6 @@ const MAX_UNANSWERED = 2;
 /** One contradiction may only mean that the instance started between the two probes. */
 const MIN_CONTRADICTED = 2;
 
-const isRefusal = ({ output }: Verdict): boolean => output === CONNECTION_REFUSED;
-
 export class Confirmation {
   readonly #node: Context;
   readonly #parts: Parts;
@@ -53,7 +50,7 @@ export class Confirmation {
   }
 
   /** Probes from this node. If that fails, another member's passing probe counts instead. */
-  async probe(task: CheckTask, assignment: Assignment): Promise<ConfirmedOutcome> {
+  async probe(task: CheckTask, assignment: Assignment): Promise<ProbeOutcome> {
     if (awaitsConnection(task)) return this.#parts.probe(task);
     const known = this.#suspicions.get(task);
     // After a first failure the probes run in parallel, so that two timeouts do not add up.
@@ -78,9 +75,7 @@ export class Confirmation {
     suspicion.contradicted = 0;
     suspicion.unanswered = second.result === 'unknown' ? suspicion.unanswered + 1 : 0;
     const isPending = suspicion.unanswered > 0 && suspicion.unanswered <= MAX_UNANSWERED;
-    if (isPending) return { ...own, result: 'unknown' };
-    const isDisputed = second.result === 'failed' && isRefusal(own) && !isRefusal(second);
-    return isDisputed ? { ...own, isDisputed } : own;
+    return isPending ? { ...own, result: 'unknown' } : own;
   }
 
   /**

@@ -3,6 +3,9 @@
 import { splitAddress } from '../../../shared/net/address/address.ts';
 import { isLoopback } from '../../../shared/net/address/address-range.ts';
 import type { Member } from '../../ports/peer-protocol.ts';
+import type { Clock } from '../../ports/ports.ts';
+
+const CACHE_MS = 1000;
 
 /**
  * True only if every listener of every member is on loopback: a remote client that can register
@@ -17,4 +20,17 @@ export function areOnLoopback(members: readonly Member[]): boolean {
   return (
     addresses.length > 0 && addresses.every((address) => isLoopback(splitAddress(address).host))
   );
+}
+
+/**
+ * Evaluates `areOnLoopback` again periodically, because the membership changes and a member announces
+ * its addresses only once it is connected.
+ */
+export function loopbackTest(clock: Clock, members: () => readonly Member[]): () => boolean {
+  let cached = { value: false, untilMs: Number.NEGATIVE_INFINITY };
+  return () => {
+    if (clock.now() >= cached.untilMs)
+      cached = { value: areOnLoopback(members()), untilMs: clock.now() + CACHE_MS };
+    return cached.value;
+  };
 }

@@ -4,14 +4,12 @@ import type { CheckStatus, CheckTarget } from '../../registry/index.ts';
 import {
   awaitsConnection,
   type CheckTask,
-  type ConfirmedOutcome,
   countResult,
   resetCounts,
   hasNewBody,
   hasNewReason,
   hostOf,
   nextStatus,
-  noteRefusal,
   probeInterval,
 } from './check-task.ts';
 import type { Connectivity } from './connectivity.ts';
@@ -19,6 +17,7 @@ import type { LeasedAssignment } from './leased-assignment.ts';
 import type { Assignment } from './assignment.ts';
 import { type Backlog, ProbeQueue } from './probe-queue.ts';
 import type { CheckSchedule } from './schedule.ts';
+import type { ProbeOutcome } from '../../ports/prober.ts';
 import type { Environment } from '../runtime/environment.ts';
 
 type Context = Pick<Environment, 'clock' | 'self'>;
@@ -27,7 +26,7 @@ export interface ProbeRunnerParts {
   readonly schedule: CheckSchedule<CheckTask>;
   readonly lease: LeasedAssignment;
   readonly connectivity: Connectivity;
-  readonly probe: (task: CheckTask, assignment: Assignment) => Promise<ConfirmedOutcome>;
+  readonly probe: (task: CheckTask, assignment: Assignment) => Promise<ProbeOutcome>;
   readonly report: (result: CheckResult) => void;
 }
 
@@ -37,7 +36,6 @@ export interface CheckResult {
   readonly status: CheckStatus;
   readonly output: string;
   readonly body?: string | undefined;
-  readonly refusedAtMs?: number | undefined;
   /** The assignment under which the probe ran. */
   readonly assignment: Assignment;
 }
@@ -198,7 +196,7 @@ export class ProbeRunner {
     if (this.#deferred.delete(task)) this.#enqueue(task);
   }
 
-  #count(task: CheckTask, outcome: ConfirmedOutcome, run: Run): void {
+  #count(task: CheckTask, outcome: ProbeOutcome, run: Run): void {
     if (outcome.result === 'unknown') return;
     const { kind } = task.check.target;
     this.#run[kind]++;
@@ -208,14 +206,13 @@ export class ProbeRunner {
     if (this.#parts.schedule.has(task)) this.#evaluate(task, outcome, run);
   }
 
-  #evaluate(task: CheckTask, outcome: ConfirmedOutcome, { assignment, beganMs }: Run): void {
+  #evaluate(task: CheckTask, outcome: ProbeOutcome, { assignment, beganMs }: Run): void {
     const { connectivity, report } = this.#parts;
     const { result, output, body, reached } = outcome;
     countResult(task, result, output);
     this.#arm(task);
     const { clock } = this.#node;
     if (result !== 'failed') task.passedAtMs = clock.unixNow();
-    noteRefusal(task, outcome, clock.unixNow());
     const status =
       nextStatus(task) ??
       (hasNewReason(task, clock.now()) || hasNewBody(task, outcome, clock.unixNow())

@@ -2,15 +2,17 @@
 // rule 2). An overdue check fails. An overdue instance is removed, or kept as unhealthy for a
 // protected service or by the expiry brake, in which case its next heartbeat restores it.
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL, EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import {
   type CheckResultItem,
   type CommandBody,
   type Expire,
+  type FailureRef,
   isElectionLease,
   type MissedTtlItem,
 } from '../../registry/index.ts';
+import type { ConnectionTable } from './connection-table.ts';
 import type { LeaseExtensions } from './lease-extensions.ts';
 import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -32,6 +34,7 @@ export interface LeaseState {
   readonly rounds: HeartbeatRounds;
   readonly brake: ExpiryBrake;
   readonly extensions: LeaseExtensions;
+  readonly connections: ConnectionTable;
   /**
    * Returns the lease slot of an instance. If a new leader has not yet granted that instance's
    * lease, grants it first.
@@ -57,6 +60,11 @@ interface OverdueLease {
    */
   readonly logEnd: number;
 }
+/** A crash or a recovery. Unlike an expiry, it needs no quorum round before it is proposed. */
+interface Transition {
+  readonly handle: LeaseHandle;
+  readonly item: MissedTtlItem;
+}
 interface ProposedLease {
   readonly handle: LeaseHandle;
   readonly generation: Revision;
@@ -79,8 +87,7 @@ export class LeaseExpirer {
   #unconfirmed: LeaseHandle[] = [];
   /** Overdue leases whose quorum round has succeeded, waiting to be proposed. */
   #confirmed: OverdueLease[] = [];
-  /** Silent instances that have sent a heartbeat again. */
-  #revived: LeaseHandle[] = [];
+  #transitions: Transition[] = [];
   #roundInFlight = false;
   #entriesInFlight = 0;
   #stopped = false;
@@ -96,10 +103,14 @@ export class LeaseExpirer {
    * heartbeat.
    */
   revive(slot: number): void {
-    this.#slots.setPendingProposal(slot, true);
-    this.#revived.push(this.#slots.handle(slot));
-    // Deferred, so that all instances that recover in this iteration share one entry.
-    if (this.#revived.length === 1) this.#node.clock.defer(() => this.#propose());
+    this.#addTransition(slot, { ...this.#refTo(slot), removeAtMs: undefined });
+  }
+
+  /** The instance stays registered for a TTL, so a wrong verdict never shortens its lease (G7). */
+  markCrashed(slot: number): void {
+    if (this.#slots.hasPendingProposal(slot)) return;
+    const removeAtMs = this.#node.registryTime.now() + this.#slots.ttl(slot);
+    this.#addTransition(slot, { ...this.#refTo(slot), removeAtMs, connection: 'crashed' });
   }
 
   /** Whether a tick may have work to do. */
@@ -123,7 +134,14 @@ export class LeaseExpirer {
     this.#stopped = true;
     this.#unconfirmed = [];
     this.#confirmed = [];
-    this.#revived = [];
+    this.#transitions = [];
+  }
+
+  #addTransition(slot: number, item: MissedTtlItem): void {
+    this.#slots.setPendingProposal(slot, true);
+    // Deferred, so that all transitions of this iteration share one entry.
+    if (this.#transitions.push({ handle: this.#slots.handle(slot), item }) === 1)
+      this.#node.clock.defer(() => this.#propose());
   }
 
   #beginRound(): void {
@@ -162,12 +180,21 @@ export class LeaseExpirer {
   }
 
   #propose(): void {
-    while (this.#revived.length > 0 && this.#entriesInFlight < MAX_ENTRIES_IN_FLIGHT) {
-      const taken = this.#batchOf(this.#revived.slice(0, MAX_ITEMS_PER_ENTRY), (handle) => handle);
-      this.#revived = this.#revived.slice(taken.length);
-      const slots = taken.flatMap((handle) => this.#slots.resolve(handle) ?? []);
-      const items = slots.map((slot) => ({ ...this.#refTo(slot), removeAtMs: undefined }));
-      this.#proposeEntry({ kind: 'markMissedTtl', items }, slots);
+    while (this.#transitions.length > 0 && this.#entriesInFlight < MAX_ENTRIES_IN_FLIGHT) {
+      const next = this.#transitions.slice(0, MAX_ITEMS_PER_ENTRY);
+      const taken = this.#batchOf(next, ({ handle }) => handle);
+      this.#transitions = this.#transitions.slice(taken.length);
+      // A new registration keeps the slot, but has ended the pending proposal.
+      const current = taken.flatMap(({ handle, item }) => {
+        const slot = this.#slots.resolve(handle);
+        const isCurrent = slot !== undefined && this.#refTo(slot).generation === item.generation;
+        return isCurrent ? { slot, item } : [];
+      });
+      if (current.length < taken.length) this.#leadership.rounds.onProposalOutcome();
+      this.#proposeEntry(
+        { kind: 'markMissedTtl', items: current.map(({ item }) => item) },
+        current.map(({ slot }) => slot),
+      );
     }
     while (this.#entriesInFlight < MAX_ENTRIES_IN_FLIGHT) {
       const taken = this.#takeConfirmed();
@@ -231,14 +258,15 @@ export class LeaseExpirer {
         continue;
       }
       // If the rest of its service follows within one TTL, the instance becomes a last resort.
-      const removeAtMs = registry.protection.retains(record)
+      const evidence = this.#evidenceOf(slot);
+      const removeAtMs = registry.protection.retains(record, evidence.connection !== undefined)
         ? registryTime.now() + record.ttlMs
         : this.#leadership.brake.holdUntil(record);
       if (removeAtMs === undefined) {
         expired.push(slot);
       } else {
         held.push(slot);
-        items.push({ ...this.#refTo(slot), ...this.#lastSignOfLife(slot), removeAtMs });
+        items.push({ ...this.#refTo(slot), ...evidence, removeAtMs });
       }
     }
     this.#proposeEntry(
@@ -254,16 +282,20 @@ export class LeaseExpirer {
     const check = this.#slots.check(slot) ?? '';
     return {
       ...this.#refTo(slot),
-      ...this.#lastSignOfLife(slot),
+      ...this.#evidenceOf(slot),
       check,
       ...result,
       checkedAtMs: sinceMs,
     };
   }
 
-  #lastSignOfLife(slot: number): Pick<MissedTtlItem, 'aliveAtMs'> {
-    if (this.#node.registry.level < EVIDENCE_LEVEL) return {};
-    return { aliveAtMs: Math.floor(this.#slots.lastHeartbeat(slot)) };
+  #evidenceOf(slot: number): Pick<FailureRef, 'aliveAtMs' | 'connection'> {
+    const { level } = this.#node.registry;
+    if (level < EVIDENCE_LEVEL) return {};
+    const connection =
+      level >= CONNECTION_LEVEL && this.#leadership.connections.stateOf(this.#slots.record(slot));
+    const aliveAtMs = Math.floor(this.#slots.lastHeartbeat(slot));
+    return { aliveAtMs, ...(connection && { connection }) };
   }
 
   #refTo(slot: number): Expire['items'][number] {

@@ -76,7 +76,8 @@ export class LeaseExtensions {
   /** `via` is the member that received the renewal from the client, if that is known. */
   onRenewal(slot: number, nowMs: number, via: NodeId | undefined): void {
     if (via !== undefined) {
-      if (this.#routes.get(via)?.isClear !== true) this.#routes.set(via, { isClear: true });
+      if (this.#routes.get(via)?.isClear !== true)
+        this.#routes.set(via, { member: via, isClear: true });
       this.#slots.setRoute(slot, this.#routes.get(via));
     }
     if (!this.#slots.isAwaited(slot)) return;

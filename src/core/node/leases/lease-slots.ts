@@ -2,6 +2,7 @@
 // reported check. Slots are reused. A handle combines the slot with its reuse count, so that a stale
 // handle cannot reach the slot's next lease.
 import { assert } from '../../../shared/lib/assert.ts';
+import type { NodeId } from '../../../shared/lib/ids.ts';
 import { type CheckState, type InstanceRecord, hasMissedTtl } from '../../registry/index.ts';
 import type { LeaseWheel } from './lease-wheel.ts';
 
@@ -10,6 +11,7 @@ export type LeaseHandle = number;
 
 /** A member that receives renewals. It is clear until it is overloaded, disconnects or fails one. */
 export interface Route {
+  readonly member: NodeId;
   isClear: boolean;
 }
 
@@ -158,6 +160,11 @@ export class LeaseSlots {
   /** Whether the slot's renewals are known to arrive at a member that reads them in time. */
   hasClearRoute(slot: number): boolean {
     return this.#routes[slot]?.isClear === true && this.#unsettled[slot] === 0;
+  }
+
+  /** The member that received the slot's latest renewal, if that is known. */
+  via(slot: number): NodeId | undefined {
+    return this.#routes[slot]?.member;
   }
 
   setRoute(slot: number, route: Route | undefined): void {

@@ -4,6 +4,7 @@ import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { isCopyId } from '../../../shared/model/copy-id.ts';
 import { type Change, type InstanceRecord, removalTimeOf } from '../../registry/index.ts';
+import { ConnectionTable } from './connection-table.ts';
 import { ExpiryBrake } from './expiry-brake.ts';
 import { HeartbeatRounds, type LeaseLimits } from './heartbeat-rounds.ts';
 import { LeaseExpirer, type LeaseState } from './lease-expirer.ts';
@@ -46,6 +47,12 @@ const LEASES_PER_STEP = 2048;
 const DEFAULT_LIMITS: LeaseLimits = { maxPendingBeats: 200_000 };
 
 export class Leases {
+  readonly connections = new ConnectionTable(({ namespace, instanceId }) => {
+    const slot = this.#current?.find(namespace, instanceId);
+    if (slot === undefined || this.#current === undefined) return undefined;
+    const { slots } = this.#current;
+    return { atMs: slots.lastHeartbeat(slot), via: slots.via(slot) };
+  });
   readonly #node: Context;
   readonly #limits: LeaseLimits;
   readonly #time: LeaseTime;
@@ -189,6 +196,12 @@ export class Leases {
     return !renewed.some((slot) => slots.hasPendingProposal(slot));
   }
 
+  /** Proposes that the instance has crashed. Its next heartbeat undoes that. */
+  markCrashed({ namespace, instanceId }: InstanceRecord): void {
+    const slot = this.#current?.find(namespace, instanceId);
+    if (slot !== undefined) this.#current?.expirer.markCrashed(slot);
+  }
+
   /** Records the grant with which a client has registered an instance or reported its check. */
   noteGrant(
     { namespace, instanceId }: Pick<InstanceRecord, 'namespace' | 'instanceId'>,
@@ -278,7 +291,14 @@ export class Leases {
       return slots.find(namespace, instanceId);
     };
     const extensions = new LeaseExtensions(slots, startMs);
-    const base = { time: this.#time, wheel, slots, find, extensions };
+    const base = {
+      time: this.#time,
+      wheel,
+      slots,
+      find,
+      extensions,
+      connections: this.connections,
+    };
     const brake = new ExpiryBrake(this.#node);
     const revive = (slot: number): void => expirer.revive(slot);
     const rounds = new HeartbeatRounds(this.#node, { ...base, revive }, this.#limits);

@@ -30,6 +30,7 @@ import type { Component } from '../runtime/component.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Barrier } from '../drains/barrier.ts';
 import type { PendingWatchers } from '../drains/pending-watchers.ts';
+import type { CrashDetector } from '../crashes/crash-detector.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Freshness } from '../runtime/freshness.ts';
 import type { Health } from '../runtime/health.ts';
@@ -79,6 +80,7 @@ interface Context
   readonly hashes: HashReports;
   readonly diskReports: DiskSpaceReports;
   readonly checks: Checks;
+  readonly crashDetector: CrashDetector;
   readonly health: Health;
   readonly freshness: Freshness;
   readonly rounds: QuorumRounds;
@@ -254,6 +256,7 @@ export class PeerDispatcher implements Component {
       case 'freshnessReport':
       case 'diskReport':
       case 'overloadReport':
+      case 'connectionReport':
         return this.#onMemberFrame(from, frame);
       case 'snapshotRequest':
         if (!this.#isTrusted(from)) return;
@@ -296,13 +299,14 @@ export class PeerDispatcher implements Component {
       | PinnedReport
       | CallerFrame
       | Extract<PeerFrame, { kind: 'shutdownNotice' | 'freshnessReport' }>
-      | Extract<PeerFrame, { kind: 'diskReport' | 'overloadReport' }>,
+      | Extract<PeerFrame, { kind: 'diskReport' | 'overloadReport' | 'connectionReport' }>,
   ): void {
     const { peers, clockOffset, grantUses, pinnedWatchers, callers } = this.#node;
     if (!peers.isFromMember(from)) return;
     if (frame.kind === 'freshnessReport') this.#node.freshness.onReport(from, frame);
     else if (frame.kind === 'diskReport') this.#node.diskReports.onReport(from, frame.lowOnSpace);
     else if (frame.kind === 'overloadReport') this.#node.overloadGrace.onReport(from, frame.waitMs);
+    else if (frame.kind === 'connectionReport') this.#node.crashDetector.onReport(from, frame);
     else if (frame.kind === 'shutdownNotice') this.#node.labels.stops.onShutdownNotice(from);
     else if (frame.kind === 'grantUseRequest') void grantUses.serve(frame, this.#reply(from));
     else if (frame.kind === 'grantUseResponse') grantUses.onResponse(frame);

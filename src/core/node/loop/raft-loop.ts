@@ -14,6 +14,8 @@ import { ReadyRunner, type ConfigurationListener } from './ready-runner.ts';
 import { TICK_MS, type Ticker } from './ticker.ts';
 import { isRequest } from '../peers/raft-traffic.ts';
 import type { Checks } from '../checks/checks.ts';
+import type { CrashDetector } from '../crashes/crash-detector.ts';
+import type { RegistrantLinks } from '../crashes/registrant-links.ts';
 import type { Components } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Freshness } from '../runtime/freshness.ts';
@@ -59,6 +61,8 @@ interface Context
   readonly leases: Leases;
   readonly overloadGrace: OverloadGrace;
   readonly checks: Checks;
+  readonly crashDetector: CrashDetector;
+  readonly registrants: RegistrantLinks;
   readonly crashLoops: CrashLoopDetector;
   readonly snapshotPull: SnapshotPull;
   readonly snapshotInstaller: SnapshotInstaller;
@@ -223,11 +227,13 @@ export class RaftLoop {
 
   /** Passes the changes of one entry to the watchers first, then to leases and checks. */
   publish(group: RevisionChanges, unixTimeMs: number): void {
-    const { hub, leases, checks, counters, crashLoops } = this.#node;
+    const { hub, leases, checks, crashDetector, registrants, counters, crashLoops } = this.#node;
     hub.publish(group);
     for (const change of group.changes) {
       leases.applied(change);
       checks.applied(change);
+      crashDetector.applied(change);
+      registrants.applied(change);
       counters.applied(change);
       crashLoops.applied(change, unixTimeMs);
     }

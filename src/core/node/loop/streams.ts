@@ -8,6 +8,7 @@ import type { FormationFrame, Hello, PeerFrame, Rejection } from '../../ports/pe
 import type { TransportHandlers } from '../../ports/ports.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
+import type { RegistrantLinks } from '../crashes/registrant-links.ts';
 import type { HeartbeatRouter } from '../leases/heartbeat-router.ts';
 import type { Writes } from './writes.ts';
 import type { Members } from '../members/members.ts';
@@ -23,6 +24,7 @@ interface Context
   readonly core: RaftHandle;
   readonly writes: Writes;
   readonly router: HeartbeatRouter;
+  readonly registrants: RegistrantLinks;
   readonly membership: MembershipView;
   readonly members: Members;
   readonly peers: Peers;
@@ -224,7 +226,9 @@ export class Streams implements Component {
     members.tracker.peerBroken(peer);
     const { leader } = core;
     // If no leader is known, heartbeats may have gone to this peer, which may lead again.
-    if (leader === undefined || leader === peer) router.requeue();
+    if (leader !== undefined && leader !== peer) return;
+    router.requeue();
+    this.#node.registrants.reportAgain();
   }
 
   #onConnected(hello: Hello): void {

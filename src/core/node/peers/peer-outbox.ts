@@ -94,6 +94,7 @@ function laneOf(frame: PeerFrame): Lane {
     case 'writeResponse':
     case 'heartbeatRelay':
     case 'heartbeatRelayResponse':
+    case 'connectionReport':
     case 'lastHeartbeatRequest':
     case 'lastHeartbeatResponse':
     case 'authRequest':
@@ -139,6 +140,8 @@ export function frameBytes(frame: PeerFrame): number {
       return 16 + frame.beats.length * 64;
     case 'heartbeatRelayResponse':
       return 64 + (frame.outcome.kind === 'acknowledged' ? frame.outcome.failures.length * 16 : 0);
+    case 'connectionReport':
+      return 16 + frame.items.length * 96;
     case 'formation':
       return 64 + frame.known.length * 256;
     case 'lastHeartbeatRequest':

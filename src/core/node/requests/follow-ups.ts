@@ -9,7 +9,7 @@ import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { RegistryTime } from '../runtime/registry-time.ts';
 import type { Proposals } from './proposals.ts';
 
-interface Context extends Pick<Environment, 'registry' | 'limits' | 'slicer' | 'options'> {
+interface Context extends Pick<Environment, 'registry' | 'limits' | 'slicer'> {
   readonly registryTime: RegistryTime;
   readonly core: RaftHandle;
   readonly proposals: Proposals;
@@ -34,22 +34,11 @@ export const storedNodeWork = ({ registry }: Context): Work => ({
   prepare: () => singleStep(() => registry.agents.nextFollowUp()),
 });
 
-/** Writes the configured protection to a cluster that has no such setting yet. */
-export function protectionWork({ registry, options }: Context): Work {
-  const { protectServices: turnsOn = false } = options;
-  const { protection } = registry;
-  return {
-    isPending: () =>
-      ((turnsOn && protection.isOn === undefined) || protection.awaitsRestore) &&
-      registry.level >= PROTECTION_LEVEL,
-    prepare: () =>
-      singleStep(() => ({
-        kind: 'startProtection',
-        turnsOn,
-        origin: protection.awaitsRestore ? 'empty' : 'own',
-      })),
-  };
-}
+/** Records that this cluster replaces a lost one. */
+export const restoreWork = ({ registry }: Context): Work => ({
+  isPending: () => registry.protection.awaitsRestore && registry.level >= PROTECTION_LEVEL,
+  prepare: () => singleStep(() => ({ kind: 'startProtection', turnsOn: false, origin: 'empty' })),
+});
 
 export class FollowUps implements Component {
   readonly #node: Context;

@@ -7,6 +7,7 @@ import type { Raft, SnapshotInstall } from '../../raft/index.ts';
 import type { PulledSnapshot, SnapshotPull } from './snapshot-pull.ts';
 import type { LogIndex } from '../../../shared/lib/ids.ts';
 import type { Checks } from '../checks/checks.ts';
+import type { RegistrantLinks } from '../crashes/registrant-links.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { GrantEvents } from '../runtime/grant-events.ts';
 import type { Health } from '../runtime/health.ts';
@@ -25,6 +26,7 @@ interface Context extends Pick<Environment, 'registry' | 'lifecycle' | 'fatal' |
   readonly proposals: Proposals;
   readonly hub: NodeWatchHub;
   readonly checks: Checks;
+  readonly registrants: RegistrantLinks;
   readonly health: Health;
   readonly loop: { snapshotInstalled(index: LogIndex): void };
 }
@@ -84,6 +86,7 @@ export class SnapshotInstaller {
     hub.restart();
     this.#node.grantEvents.poll();
     this.#node.checks.reset();
+    this.#node.registrants.reset();
     snapshotPull.onInstalled();
     health.changed();
     loop.snapshotInstalled(index);

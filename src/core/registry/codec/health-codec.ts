@@ -90,7 +90,15 @@ export const healthCodec = struct<Health>('health', {
   failingSinceMs: added(uint, undefined),
   failure: independent(
     struct<Failure>('failure', {
-      kind: indexed(['failed', 'restored', 'superseded', 'stopped', 'mirrored', 'demoted']),
+      kind: indexed([
+        'failed',
+        'restored',
+        'superseded',
+        'stopped',
+        'mirrored',
+        'demoted',
+        'crashed',
+      ]),
       atMs: uint,
       windowMs: uint,
       finding: independent(indexed<Finding>(['accepts', 'unknown', 'refuses'])),
@@ -98,6 +106,7 @@ export const healthCodec = struct<Health>('health', {
       extendedMs: independent(uint),
       isContested: independent(literal(true)),
       isProvisional: independent(literal(true)),
+      isConnected: independent(literal(true)),
     }),
   ),
   isUnverified: independent(literal(true)),

@@ -7,7 +7,7 @@ export const SETTINGS_KEY = 'p/cluster/settings';
 export const lastResortKey = (namespace: string, name: string): string => `l/${namespace}/${name}`;
 
 export interface ProtectionSettings {
-  /** For services whose definition does not say. Undefined until it is set, which means off. */
+  /** For services whose definition does not say. Undefined until an operator sets it. */
   readonly isOn: boolean | undefined;
   readonly lastResortMs: number;
   /** Set while a cluster that has lost data waits for instances to register again. */

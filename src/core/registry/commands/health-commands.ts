@@ -4,6 +4,7 @@ import {
   AGENT_EXPIRY_LEVEL,
   CHECK_REFUSAL_LEVEL,
   CHECK_RESULTS_LEVEL,
+  CONNECTION_LEVEL,
   EVIDENCE_LEVEL,
   FAILURE_BODY_LEVEL,
   PROTECTION_LEVEL,
@@ -17,6 +18,7 @@ import {
   type Codec,
   convert,
   independent,
+  indexed,
   list,
   literal,
   maybe,
@@ -40,6 +42,7 @@ import {
 import type {
   CheckResultItem,
   CommandHeader,
+  ConnectionState,
   FailureRef,
   FollowNode,
   MarkMissedTtl,
@@ -59,7 +62,7 @@ import {
   resolveRef,
 } from '../health/health.ts';
 import { failureOf } from '../instance/instance-state.ts';
-import { CANDIDATE_PROBE } from '../health/evidence.ts';
+import { CANDIDATE_PROBE, CONNECTION_CHANGE } from '../health/evidence.ts';
 import { guardRemoval } from '../protection/guard.ts';
 import { timeAsPrimaryIn } from '../health/roles.ts';
 import type { RegistryState } from '../state/registry-state.ts';
@@ -67,6 +70,8 @@ import { followNodes } from '../agents/stored-nodes.ts';
 import { type CommandSpec, commitWrite, updated } from './command-spec.ts';
 
 const hasAliveAt = ({ aliveAtMs }: FailureRef): boolean => aliveAtMs !== undefined;
+const hasConnection = ({ connection }: FailureRef): boolean => connection !== undefined;
+const connectionField = independent(indexed<ConnectionState>(['open', 'reached', 'crashed']));
 
 function commitHealth(
   state: RegistryState,
@@ -76,13 +81,16 @@ function commitHealth(
 ): ApplyOutcome {
   // The flag of an agent without instances notifies no watcher.
   if (healths.size === 0) return { result: updated(state, 0), group: undefined };
-  const aliveAt = new Map(
-    items.filter(hasAliveAt).map((one) => [resolveRef(state, one), one.aliveAtMs]),
+  const evidence = new Map(
+    items
+      .filter((one) => hasAliveAt(one) || hasConnection(one))
+      .map((one) => [resolveRef(state, one), one]),
   );
   const timeAsPrimary = timeAsPrimaryIn(state);
-  const changes = Array.from(healths, ([before, health]) =>
-    setHealth(state, header, { before, health, at, aliveAtMs: aliveAt.get(before), timeAsPrimary }),
-  );
+  const changes = Array.from(healths, ([before, health]) => {
+    const { aliveAtMs, connection } = evidence.get(before) ?? {};
+    return setHealth(state, header, { before, health, at, aliveAtMs, connection, timeAsPrimary });
+  });
   const group = commitWrite(state, header, changes, at);
   return { result: updated(state, changes.length), group };
 }
@@ -105,6 +113,7 @@ const checkResult = struct<CheckResultItem>('check result', {
   ...checkResultLayout,
   aliveAtMs: independent(uint),
   refusedAtMs: independent(uint),
+  connection: connectionField,
 });
 
 export const recordChecks: CommandSpec<RecordChecks> = {
@@ -112,6 +121,8 @@ export const recordChecks: CommandSpec<RecordChecks> = {
   codec: [6, { items: list(checkResult) }],
   sizeBytes: ({ items }) => items.reduce((sum, { body }) => sum + (body ? 1024 : 512), 0),
   level({ items }) {
+    if (items.some((one) => hasConnection(one) || one.check === CONNECTION_CHANGE))
+      return CONNECTION_LEVEL;
     if (items.some((one) => one.refusedAtMs !== undefined)) return CHECK_REFUSAL_LEVEL;
     if (
       items.some(
@@ -129,13 +140,17 @@ export const recordChecks: CommandSpec<RecordChecks> = {
 const missedTtl = struct<MissedTtlItem>('missed TTL', {
   ...refLayout,
   removeAtMs: removalTimeField,
-  aliveAtMs: optional(uint),
+  aliveAtMs: independent(uint),
+  connection: connectionField,
 });
 
 export const markMissedTtl: CommandSpec<MarkMissedTtl> = {
   ...healthBatch<MarkMissedTtl>(missedTtlChanges),
   codec: [7, { items: list(missedTtl) }],
-  level: ({ items }) => (items.some(hasAliveAt) ? EVIDENCE_LEVEL : SILENCE_LEVEL),
+  level({ items }) {
+    if (items.some(hasConnection)) return CONNECTION_LEVEL;
+    return items.some(hasAliveAt) ? EVIDENCE_LEVEL : SILENCE_LEVEL;
+  },
 };
 
 export const reportCheck: CommandSpec<ReportCheck> = {

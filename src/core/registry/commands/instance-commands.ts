@@ -51,7 +51,7 @@ import {
 } from '../state/overrides.ts';
 import { guardRemoval } from '../protection/guard.ts';
 import { mustKeep } from '../protection/retention.ts';
-import { hasMissedTtl } from '../instance/instance-state.ts';
+import { hasCrashed, hasMissedTtl } from '../instance/instance-state.ts';
 import { type Cause, type RegistryState, removeRecord } from '../state/registry-state.ts';
 import { deriveStatus } from '../instance/status.ts';
 import type { Change, InstanceRecord } from '../instance/types.ts';
@@ -107,8 +107,10 @@ export const expire: CommandSpec<Expire> = {
       ? undefined
       : { kind: 'expired', revision: state.revision, count: 0 },
   apply(state, header, body, at) {
-    const cause = { reason: body.reason ?? 'ttl_expired', actor: header.actor };
-    const changes = recordsToExpire(state, body).map((record) => remove(state, record, at, cause));
+    const changes = recordsToExpire(state, body).map((record) => {
+      const reason = hasCrashed(record) ? 'crashed' : (body.reason ?? 'ttl_expired');
+      return remove(state, record, at, { reason, actor: header.actor });
+    });
     const group = commitWrite(state, header, changes, at);
     return { result: { kind: 'expired', revision: at, count: changes.length }, group };
   },

@@ -161,7 +161,7 @@ export class Resolver {
     const key = JSON.stringify(candidates);
     return this.#lastResortSources.getOrInsertComputed(
       key,
-      () => new FailoverSources(this.#state, lastResortView(candidates)),
+      () => new FailoverSources(this.#state, lastResortView(this.#state, candidates)),
     );
   }
 

@@ -2,9 +2,9 @@
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { findInstance } from '../catalog/catalog.ts';
-import type { CommandHeader } from '../model/command.ts';
+import type { CommandHeader, ConnectionState } from '../model/command.ts';
 import { hasLostAddress, withAddressCheck } from '../instance/address-check.ts';
-import { failureOf, hasMissedTtl, stateOf } from '../instance/instance-state.ts';
+import { failureOf, hasCrashed, hasMissedTtl, stateOf } from '../instance/instance-state.ts';
 import { unverified } from '../instance/unverified.ts';
 import { withFailure } from './failures.ts';
 import type { TimeAsPrimary } from './roles.ts';
@@ -26,6 +26,7 @@ export function setHealth(
     readonly health: Health | undefined;
     readonly at: Revision;
     readonly aliveAtMs?: number | undefined;
+    readonly connection?: ConnectionState | undefined;
     readonly timeAsPrimary?: TimeAsPrimary;
   },
 ): Change {
@@ -42,7 +43,6 @@ export function setHealth(
   const resumed = hasMissedTtl(before) && health?.removeAtMs === undefined;
   const lastHeartbeatMs = resumed ? header.unixTimeMs : before.lastHeartbeatMs;
   const changed = { ...before, health, status, revision: at, lastHeartbeatMs };
-  // Clients keep a failed instance on probation, and recognize it by the reason.
   const isReused =
     (usesEvidence && !failureOf(before) && stateOf(changed).kind === 'superseded') ||
     (hasLostAddress(changed) && !hasLostAddress(before));
@@ -55,6 +55,7 @@ export function setHealth(
  * that the instance missed its TTL, and `heard` that its heartbeats resumed.
  */
 function changeReason(before: InstanceRecord, after: InstanceRecord): string {
+  if (hasCrashed(after) && !hasCrashed(before)) return 'crashed';
   if (stateOf(after).kind === 'demoted' && stateOf(before).kind !== 'demoted') return 'demoted';
   if (hasMissedTtl(before) !== hasMissedTtl(after)) return hasMissedTtl(after) ? 'silent' : 'heard';
   if (ownStatus(before) === after.status) return '';

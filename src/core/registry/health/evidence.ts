@@ -1,25 +1,37 @@
-// What a TCP probe of a candidate proves (docs/adr/0104). Read-only. Changing a rule here requires a
-// new command level.
+// What a TCP probe of a candidate proves, and what its own connection to a node does (docs/adr/0104).
+// Read-only. Changing a rule here requires a new command level.
+import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { entriesOf, findService, type ServiceEntry } from '../catalog/catalog.ts';
-import type { CheckResultItem } from '../model/command.ts';
+import type { CheckResultItem, ConnectionState } from '../model/command.ts';
 import { candidateOf, failureOf, hasMissedTtl } from '../instance/instance-state.ts';
 import type { RegistryState } from '../state/registry-state.ts';
-import type { Failure, Finding, HealthCheck, InstanceRecord } from '../instance/types.ts';
-import { limitMsOf } from '../state/protection-state.ts';
+import type { Failure, Finding, InstanceRecord } from '../instance/types.ts';
+import { activeLastResort, hasEndedFor, limitMsOf } from '../state/protection-state.ts';
 
 /** The check name under which `recordChecks` carries a finding. No registered check can have it. */
 export const CANDIDATE_PROBE = '_candidate';
+/** The same for the `connection` of an instance that is already a candidate. */
+export const CONNECTION_CHANGE = '_connection';
 
 const FINDINGS = { healthy: 'accepts', warning: 'unknown', unhealthy: 'refuses' } as const;
 
 export type ProbeResult = Pick<CheckResultItem, 'status' | 'refusedAtMs'>;
 
-/** Whether the nodes run the check against the instance's host and main port, as they do a probe. */
-export const isAtOwnAddress = (
-  { target, address }: HealthCheck,
-  { host, port }: { readonly host: string; readonly port: number },
-): boolean =>
-  target.kind !== 'reported' && (target.port || port) === port && (address ?? host) === host;
+export function withConnection(failure: Failure, connection: ConnectionState | undefined): Failure {
+  const { isConnected: _, ...rest } = failure;
+  if (connection === undefined) return rest;
+  return { ...rest, isConnected: true, ...(connection === 'reached' && { wasReached: true }) };
+}
+
+/** Returns the candidate's failure with that connection, or undefined if nothing changes. */
+export function afterConnectionChange(
+  record: InstanceRecord,
+  connection: ConnectionState | undefined,
+): Failure | undefined {
+  const failure = candidateOf(record);
+  const isSame = (failure?.isConnected === true) === (connection !== undefined);
+  return failure === undefined || isSame ? undefined : withConnection(failure, connection);
+}
 
 const sendsHeartbeats = (record: InstanceRecord): boolean =>
   record.ttlMs > 0 && !hasMissedTtl(record);
@@ -59,13 +71,24 @@ export const isMostOf = (failed: number, healthy: number): boolean => failed > M
 function extensionOf(
   state: RegistryState,
   { namespace, serviceName: name }: InstanceRecord,
-  { kind, atMs, windowMs }: Failure,
+  failure: Failure,
 ): number | undefined {
+  const { kind, atMs, windowMs } = failure;
   const service = findService(state.catalog, namespace, name);
   if (kind !== 'failed' || service === undefined) return undefined;
-  const { lastMs, isMost } = lastIncidentOf(service);
-  return isMost && atMs + windowMs >= lastMs ? limitMsOf(state, { namespace, name }) : undefined;
+  const { lastMs, isMost, running } = lastIncidentOf(service);
+  if (!isMost || atMs + windowMs < lastMs) return undefined;
+  if (state.level >= CONNECTION_LEVEL) {
+    if (running - Number(seemsToRun(failure)) === 0) return undefined;
+    // An extension after the time limit would start a second last resort for the same failure.
+    const sinceMs = activeLastResort(state, service)?.stored.sinceMs ?? state.registryTimeMs;
+    if (atMs + windowMs < sinceMs || hasEndedFor(state, service, failure)) return undefined;
+  }
+  return limitMsOf(state, { namespace, name });
 }
+
+const seemsToRun = ({ kind, finding, isConnected }: Failure): boolean =>
+  kind === 'failed' && (finding === 'accepts' || isConnected === true);
 
 interface Incident {
   readonly revision: number;
@@ -73,6 +96,8 @@ interface Incident {
   readonly lastMs: number;
   /** Most of the service failed within a window before then. */
   readonly isMost: boolean;
+  /** The number of those instances that accept connections or have their own. */
+  readonly running: number;
 }
 
 /** Every probe asks, so the service is scanned once for each of its revisions. */
@@ -87,7 +112,8 @@ function lastIncidentOf(service: ServiceEntry): Incident {
   );
   const lastMs = failures.reduce((max, { atMs }) => Math.max(max, atMs), 0);
   const together = failures.filter(({ atMs, windowMs }) => atMs + windowMs >= lastMs);
-  const incident = { revision, lastMs, isMost: isMostOf(together.length, service.ownHealthy) };
+  const isMost = isMostOf(together.length, service.ownHealthy);
+  const incident = { revision, lastMs, isMost, running: together.filter(seemsToRun).length };
   incidents.set(service, incident);
   return incident;
 }

@@ -6,15 +6,21 @@ import { EVIDENCE_LEVEL, ROLE_CHECK_LEVEL } from '../../../shared/model/command-
 import { LAST_RESORT_KEY } from '../../../shared/model/mirror-status.ts';
 import { hasMetadataKey } from '../instance/body-scan.ts';
 import { decodeChecks } from '../instance/instance-codec.ts';
-import type { RegisterItem } from '../model/command.ts';
+import type { FailureRef, RegisterItem } from '../model/command.ts';
 import { afterClaims, isSameEndpoint, othersAtAddress } from './address-reuse.ts';
-import { isAtOwnAddress } from './evidence.ts';
+import { withConnection } from './evidence.ts';
 import { isProtectedMember, limitMsOf } from '../state/protection-state.ts';
 import type { TimeAsPrimary } from './roles.ts';
 import type { RegistryState } from '../state/registry-state.ts';
-import type { CheckState, Failure, Health, InstanceRecord } from '../instance/types.ts';
+import type {
+  CheckState,
+  Failure,
+  Health,
+  HealthCheck,
+  InstanceRecord,
+} from '../instance/types.ts';
 import { isFailing } from '../instance/check-list.ts';
-import { candidateOf, hasMissedTtl } from '../instance/instance-state.ts';
+import { candidateOf, hasCrashed, hasMissedTtl } from '../instance/instance-state.ts';
 import { ownStatus } from '../instance/status.ts';
 
 /** For checks that an agent runs, whose interval the registry does not know. */
@@ -37,10 +43,9 @@ export const isOutInvoluntarily = ({ lifecycle, maintenance, health }: InstanceR
     isFailing(check) ? failedInvoluntarily(check, health) : check.result !== undefined,
   );
 
-/** Unix times. See `FailureRef` for `aliveAtMs`. */
-interface Times {
+/** What the command states about an instance. */
+interface Evidence extends Pick<FailureRef, 'aliveAtMs' | 'connection'> {
   readonly unixTimeMs: number;
-  readonly aliveAtMs?: number | undefined;
   /** Needed only for the results of checks. */
   readonly timeAsPrimary?: TimeAsPrimary | undefined;
 }
@@ -50,12 +55,12 @@ export function withFailure(
   state: RegistryState,
   before: InstanceRecord,
   health: Health | undefined,
-  times: Times,
+  evidence: Evidence,
 ): Health | undefined {
   if (health === undefined) return undefined;
-  const next = nextFailure(state, before, health, times);
+  const next = nextFailure(state, before, health, evidence);
   const failure: Failure | undefined =
-    next && isDemotion(state, before, { ...health, failure: next }, times)
+    next && isDemotion(state, before, { ...health, failure: next }, evidence)
       ? { kind: 'demoted', atMs: next.atMs, windowMs: next.windowMs }
       : next;
   if (failure === health.failure) return health;
@@ -68,7 +73,7 @@ function isDemotion(
   state: RegistryState,
   before: InstanceRecord,
   health: Health,
-  { timeAsPrimary }: Times,
+  { timeAsPrimary }: Evidence,
 ): boolean {
   if (state.level < ROLE_CHECK_LEVEL || candidateOf({ health }) === undefined) return false;
   const timeMs = timeAsPrimary?.(before, health) ?? 0;
@@ -82,7 +87,8 @@ export function withRegisteredFailure(
   { namespace, serviceName, instanceId, ttlMs, body }: RegisterItem,
   health: Health | undefined,
 ): Health | undefined {
-  const known = before?.serviceName === serviceName ? before.health?.failure : undefined;
+  const isUpdate = before?.serviceName === serviceName && !hasCrashed(before);
+  const known = isUpdate ? before.health?.failure : undefined;
   // Hot path: only the id of a mirrored record needs a colon.
   if (known === undefined && !instanceId.includes(':')) return health;
   const after = { serviceName, encoded: body, bodyLength: body.length };
@@ -111,10 +117,12 @@ function nextFailure(
   state: RegistryState,
   before: InstanceRecord,
   health: Health,
-  { unixTimeMs, aliveAtMs }: Times,
+  { unixTimeMs, aliveAtMs, connection }: Evidence,
 ): Failure | undefined {
   const { removeAtMs, failingSinceMs, failure: known = before.health?.failure } = health;
   if (removeAtMs === undefined && failingSinceMs === undefined) return undefined;
+  if (connection === 'crashed') return { kind: 'crashed', atMs: state.registryTimeMs, windowMs: 0 };
+  if (known?.kind === 'crashed' && removeAtMs === undefined) return undefined;
   if (known !== undefined) {
     if (!hasMissedTtl(before)) return known;
     if (removeAtMs === undefined) return withoutFindings(known);
@@ -135,11 +143,18 @@ function nextFailure(
   );
   const wasReached = state.level >= EVIDENCE_LEVEL && passesAtOwnAddress(before);
   const failure: Failure = { kind: 'failed', atMs, windowMs, ...(wasReached && { wasReached }) };
-  return afterClaims(state, failure, claims);
+  return afterClaims(state, withConnection(failure, connection), claims);
 }
 
 const checksOf = ({ encoded, bodyLength }: InstanceRecord): ReturnType<typeof decodeChecks> =>
   decodeChecks(encoded.subarray(0, bodyLength));
+
+/** Whether the nodes run the check against the instance's host and main port, as they do a probe. */
+const isAtOwnAddress = (
+  { target, address }: HealthCheck,
+  { host, port }: { readonly host: string; readonly port: number },
+): boolean =>
+  target.kind !== 'reported' && (target.port || port) === port && (address ?? host) === host;
 
 /** Whether a node has run a check of this healthy instance against its host and main port. */
 function passesAtOwnAddress(record: InstanceRecord): boolean {

@@ -1,14 +1,25 @@
 // Computes an instance's health after a check result or a missed TTL. These functions do not
 // modify the state.
+import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
 import { findInstance } from '../catalog/catalog.ts';
-import type { RegistrationRef, MarkMissedTtl, RecordChecks } from '../model/command.ts';
-import { afterProbe, CANDIDATE_PROBE } from './evidence.ts';
+import type {
+  RegistrationRef,
+  MarkMissedTtl,
+  MissedTtlItem,
+  RecordChecks,
+} from '../model/command.ts';
+import {
+  afterConnectionChange,
+  afterProbe,
+  CANDIDATE_PROBE,
+  CONNECTION_CHANGE,
+} from './evidence.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import type { CheckState, Health, InstanceRecord, RecordedResult } from '../instance/types.ts';
 import { afterLookup } from '../instance/address-check.ts';
 import { EMPTY_HEALTH, isFailing, withChecks } from '../instance/check-list.ts';
-import { awaitsHeartbeat, isFailingAtSource } from '../instance/instance-state.ts';
+import { awaitsHeartbeat, hasCrashed, isFailingAtSource } from '../instance/instance-state.ts';
 
 /** Restarts the removal timers of an instance with failing checks. */
 export function restartRemovalTimer(health: Health, registryTimeMs: number): Health {
@@ -65,17 +76,18 @@ export function resolveRef(state: RegistryState, ref: RegistrationRef): Instance
 export type HealthChanges = ReadonlyMap<InstanceRecord, Health | undefined>;
 
 export function missedTtlChanges(state: RegistryState, { items }: MarkMissedTtl): HealthChanges {
-  const last = new Map<InstanceRecord, number | undefined>();
+  const last = new Map<InstanceRecord, MissedTtlItem>();
   for (const item of items) {
     const record = resolveRef(state, item);
-    if (record !== undefined) last.set(record, item.removeAtMs);
+    if (record !== undefined) last.set(record, item);
   }
   const changes = new Map<InstanceRecord, Health | undefined>();
-  for (const [record, removeAtMs] of last) {
+  for (const [record, { removeAtMs, connection }] of last) {
     const isKnown =
       removeAtMs === undefined
         ? !awaitsHeartbeat(record)
-        : record.health?.removeAtMs === removeAtMs;
+        : record.health?.removeAtMs === removeAtMs &&
+          (connection !== 'crashed' || hasCrashed(record));
     if (isKnown) continue;
     const { health = EMPTY_HEALTH } = record;
     changes.set(
@@ -94,7 +106,12 @@ export function checkResultChanges(state: RegistryState, { items }: RecordChecks
     const record = resolveRef(state, item);
     const health = record && (changes.get(record) ?? record.health);
     if (record === undefined || health === undefined) continue;
-    const failure = item.check === CANDIDATE_PROBE && afterProbe(state, record, item);
+    // Both kinds of evidence can be in one command.
+    const current = state.level < CONNECTION_LEVEL ? record : { ...record, health };
+    const failure =
+      item.check === CONNECTION_CHANGE
+        ? afterConnectionChange(current, item.connection)
+        : item.check === CANDIDATE_PROBE && afterProbe(state, current, item);
     const next = failure
       ? { ...health, failure }
       : applyCheckResult(health, item.check, item, state.registryTimeMs);

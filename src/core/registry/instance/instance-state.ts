@@ -4,7 +4,7 @@ import type { Failure, InstanceRecord } from './types.ts';
 
 type Observed = Pick<InstanceRecord, 'health'>;
 
-/** A `Failure` is the state of a protected instance that left rotation involuntarily. */
+/** A `Failure` is the state of a crashed instance, or of a protected one that has failed. */
 export type InstanceState =
   | { readonly kind: 'live' }
   /** A check fails. */
@@ -40,9 +40,12 @@ export function candidateOf(record: Observed): Failure | undefined {
     case 'superseded':
     case 'stopped':
     case 'demoted':
+    case 'crashed':
       return undefined;
   }
 }
+
+export const hasCrashed = (record: Observed): boolean => stateOf(record).kind === 'crashed';
 
 /** The last registry time at which a candidate can become a last resort. */
 export const candidateUntilMs = ({ atMs, windowMs, extendedMs = 0 }: Failure): number =>

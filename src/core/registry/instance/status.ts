@@ -47,6 +47,7 @@ export function recordCondition(
     origin: status === 'draining' ? decodeOrigin(body) : undefined,
     checks: health?.checks ?? [],
     hasMissedTtl: health?.removeAtMs !== undefined,
+    hasCrashed: health?.failure?.kind === 'crashed',
     hasZeroShare: status !== deriveStatus(lifecycle, maintenance, health),
     isLastResort: health?.failure !== undefined,
   });

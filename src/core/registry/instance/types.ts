@@ -63,7 +63,7 @@ export interface Health {
    * Registry time from which failing checks count towards removal; undefined if none is failing.
    */
   readonly failingSinceMs: number | undefined;
-  /** Set while a member of a protected service fails. Since command level 20. */
+  /** Set while a member of a protected service fails, and after a crash. Since command level 20. */
   readonly failure?: Failure | undefined;
   /**
    * Set if the registration has the address of another service, and its client had neither that
@@ -77,15 +77,24 @@ export type Finding = 'accepts' | 'unknown' | 'refuses';
 
 /**
  * The moment at which an instance left rotation involuntarily (health/failures.ts), and the evidence
- * since. The optional fields, `stopped` and `mirrored` require command level 21, and `demoted` 22.
+ * since. The optional fields, `stopped` and `mirrored` require command level 21, `demoted` 22, and
+ * `crashed` 23.
  */
 export interface Failure {
   /**
    * `restored`: it has sent no heartbeat since a restore. `superseded`: a later registration has its
    * address. `stopped`: it has refused connections. `mirrored`: it is a last resort in its source.
-   * `demoted`: it fails a check that selects a role.
+   * `demoted`: it fails a check that selects a role. `crashed`: its connection has closed, and its
+   * port refuses connections. It then counts as having missed its TTL.
    */
-  readonly kind: 'failed' | 'restored' | 'superseded' | 'stopped' | 'mirrored' | 'demoted';
+  readonly kind:
+    | 'failed'
+    | 'restored'
+    | 'superseded'
+    | 'stopped'
+    | 'mirrored'
+    | 'demoted'
+    | 'crashed';
   /** Registry time. */
   readonly atMs: number;
   /** How long the detection takes: its TTL, or one cycle of its check. */
@@ -98,8 +107,10 @@ export interface Failure {
   readonly extendedMs?: number | undefined;
   /** A later registration has its address, but is unverified. */
   readonly isContested?: true | undefined;
-  /** It counts as stopped within its TTL, so a heartbeat may yet disprove that. Since level 22. */
+  /** It counts as stopped within its TTL, so a heartbeat may yet disprove that. Only at level 22. */
   readonly isProvisional?: true | undefined;
+  /** Its own connection to a node is open or silent, so it still has its port. Since level 23. */
+  readonly isConnected?: true | undefined;
 }
 
 /** A registered instance in the catalogue. Immutable: a change creates a new record. */
@@ -148,7 +159,7 @@ export interface Change {
   /**
    * The client's reason, or `deregistered`, `ttl_expired`, `checks_failed`, `checks_passed`,
    * `silent` (missed its TTL), `heard` (heartbeats resumed), `last_resort`, `last_resort_ended`,
-   * `demoted` or `address_reused`; '' for a registration or update without a reason.
+   * `demoted`, `crashed` or `address_reused`; '' for a registration or update without a reason.
    */
   readonly reason: string;
   readonly actor: string;

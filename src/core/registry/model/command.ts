@@ -167,6 +167,12 @@ export interface RecordChecks {
   readonly kind: 'recordChecks';
   readonly items: readonly CheckResultItem[];
 }
+/**
+ * What the leader knows of a self-registered instance's connection. `open` includes silent. `reached`:
+ * the node that has it has also connected to the instance's port. `crashed`: it has closed, and that
+ * port now refuses connections.
+ */
+export type ConnectionState = 'open' | 'reached' | 'crashed';
 /** An item that can report a failure. */
 export interface FailureRef extends RegistrationRef {
   /**
@@ -174,13 +180,15 @@ export interface FailureRef extends RegistrationRef {
    * check cycle before the command. Since level 21.
    */
   readonly aliveAtMs?: number | undefined;
+  /** Undefined if it has no connection. Only a missed TTL can have `crashed`. Since level 23. */
+  readonly connection?: ConnectionState | undefined;
 }
 export interface CheckResultItem extends FailureRef, RecordedResult {
-  /** Name of the check, or CANDIDATE_PROBE or ADDRESS_CHECK since level 21. */
+  /** Name of the check, CANDIDATE_PROBE or ADDRESS_CHECK (level 21), or CONNECTION_CHANGE (23). */
   readonly check: string;
   /**
    * For CANDIDATE_PROBE: the Unix time at which the instance's address began to refuse its checks.
-   * The leader proposes it only if no heartbeat has arrived since. Since level 22.
+   * Only logs of 0.7.0 have it.
    */
   readonly refusedAtMs?: number | undefined;
 }

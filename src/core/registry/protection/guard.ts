@@ -142,7 +142,7 @@ function emptinessTest(
   return (stored, candidates = []) => {
     if (examined >= MAX_EXAMINED) return false;
     const sinceMs = activeLastResort(state, stored.definition)?.stored.sinceMs ?? Infinity;
-    const withFailed = lastResortView({ sinceMs });
+    const withFailed = lastResortView(state, { sinceMs });
     const view: StatusView = (entry) => (leaving.has(entry) ? 'unhealthy' : withFailed(entry));
     const sources = bySince.getOrInsertComputed(
       sinceMs,

@@ -1,10 +1,9 @@
 // Starts and ends the last resort of a protected service: while no member is healthy, those that
 // failed in the same incident are listed as healthy. The resolver calls this for every service.
-import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL, EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { isLastResort } from '../catalog/catalog.ts';
 import type { StoredLastResort } from '../codec/protection-codec.ts';
 import type { DefinedService } from '../state/defined-services.ts';
-import type { Definition } from '../model/definition.ts';
 import { isServing, type Member, type StatusView } from '../routing/members.ts';
 import type { Membership } from '../routing/membership.ts';
 import { isOutInvoluntarily } from '../health/failures.ts';
@@ -14,12 +13,15 @@ import {
   failureOf,
   hasMissedTtl,
 } from '../instance/instance-state.ts';
+import { addressResultOf } from '../instance/address-check.ts';
+import { mainPortOf } from '../instance/body-scan.ts';
 import type { RegistryState } from '../state/registry-state.ts';
-import type { Failure, Finding } from '../instance/types.ts';
+import type { Failure, Finding, InstanceRecord } from '../instance/types.ts';
 import {
   activeLastResort,
   dropLastResort,
   findLastResort,
+  hasEndedFor,
   isProtected,
   type LastResort,
   limitMsOf,
@@ -36,13 +38,27 @@ export interface Candidates {
   readonly isUnprotected?: boolean;
 }
 
+/** Whether only probes can show that the candidate's own process still has its port. */
+function needsProbe({ level }: RegistryState, record: InstanceRecord): boolean {
+  const failure = failureOf(record);
+  if (level < CONNECTION_LEVEL || failure?.kind !== 'failed' || failure.isConnected) return false;
+  // The engine's DNS identifies a container as well as a connection does.
+  return addressResultOf(record.health)?.status !== 'healthy';
+}
+
 /** Shows the candidates as healthy. */
 export const lastResortView =
-  ({ sinceMs, without = [], isUnprotected = false }: Candidates): StatusView =>
+  (
+    state: RegistryState,
+    { sinceMs, without = [], isUnprotected = false }: Candidates,
+  ): StatusView =>
   ({ record }) => {
     const failure = candidateOf(record);
     if (failure === undefined || candidateUntilMs(failure) < sinceMs) return undefined;
-    if (failure.finding !== undefined && without.includes(failure.finding)) return undefined;
+    const { finding = 'accepts' } = failure;
+    if (without.includes(finding)) return undefined;
+    if (needsProbe(state, record) && (finding !== 'accepts' || mainPortOf(record) === 0))
+      return undefined;
     if (isUnprotected && (failure.kind !== 'mirrored' || hasMissedTtl(record))) return undefined;
     return isOutInvoluntarily(record) ? 'healthy' : undefined;
   };
@@ -58,6 +74,15 @@ function withBest(withView: WithView, candidates: Candidates): Membership {
   if (failuresInUse(all).every(({ finding = 'accepts' }) => finding === 'accepts')) return all;
   const best = withView({ ...candidates, without: ['refuses', 'unknown'] });
   return failuresInUse(best).some(({ finding }) => finding === 'accepts') ? best : all;
+}
+
+/** One accepted probe may be another program's. An extension records that a second was accepted. */
+function isLoneFailure(state: RegistryState, { members, shares }: Membership): boolean {
+  const [first, second] = members
+    .values()
+    .filter((member) => isServing(member, shares) && failureOf(member.record) !== undefined);
+  if (first === undefined || second !== undefined) return false;
+  return needsProbe(state, first.record) && failureOf(first.record)?.extendedMs === undefined;
 }
 
 /**
@@ -76,8 +101,11 @@ export function decideLastResort(
   const isUnprotected = !isProtected(state, definition.namespace, definition.name);
   const isOff = isUnprotected && state.level < EVIDENCE_LEVEL;
   const sinceMs = active?.stored.sinceMs ?? state.registryTimeMs;
-  const withCandidates = (): Membership =>
-    withBest(withView, { sinceMs, isUnprotected, without: healthy.isEmpty ? [] : ['refuses'] });
+  const withCandidates = (): Membership => {
+    const without = healthy.isEmpty ? [] : (['refuses'] as const);
+    const best = withBest(withView, { sinceMs, isUnprotected, without });
+    return isLoneFailure(state, best) ? healthy : best;
+  };
   if (active === undefined) return (!isOff && start(state, service, withCandidates())) || healthy;
   const update = (fields: Partial<StoredLastResort>): void =>
     saveLastResort(state, service, { ...active.stored, ...fields });
@@ -108,16 +136,6 @@ export function decideLastResort(
 
 const longestWindowMs = (failures: readonly Failure[]): number =>
   failures.reduce((max, one) => Math.max(max, candidateUntilMs(one) - one.atMs), 0);
-
-/** Whether an operator or the time limit has ended the last resort for this failure. */
-export function hasEndedFor(
-  state: RegistryState,
-  service: Pick<Definition, 'namespace' | 'name'>,
-  { atMs }: Failure,
-): boolean {
-  const { untilMs = 0, forgetAtMs = 0 } = findLastResort(state, service)?.stored ?? {};
-  return state.registryTimeMs < forgetAtMs && atMs <= untilMs;
-}
 
 function start(
   state: RegistryState,

@@ -3,15 +3,14 @@ import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { compareBytewise } from '../instance/byte-order.ts';
 import { copiesOf, findService } from '../catalog/catalog.ts';
 import { definedServices } from '../state/defined-services.ts';
-import { candidateOf, failureOf, hasMissedTtl } from '../instance/instance-state.ts';
-import { ownStatus } from '../instance/status.ts';
+import { candidateOf } from '../instance/instance-state.ts';
 import { hostAndPort } from '../model/holder.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import type { InstanceRecord } from '../instance/types.ts';
 import { afterProbe, isMostOf, type ProbeResult } from '../health/evidence.ts';
 import { emptiedWithout, type RemovalEffect } from '../protection/guard.ts';
-import { getsTraffic, isEligible, mustKeep } from '../protection/retention.ts';
-import { isProtected, isProtectedMember } from '../state/protection-state.ts';
+import { getsTraffic, isEligible, mustKeep, retains } from '../protection/retention.ts';
+import { isProtected, protectsByDefault } from '../state/protection-state.ts';
 import { awaitsRestore, isUnknown } from '../protection/restore.ts';
 
 interface ServiceName {
@@ -40,8 +39,8 @@ interface AddressConflict extends ServiceName {
 
 /** Consistent with the catalogue within one event loop iteration. */
 export interface ProtectionTable {
-  /** The cluster's default. Undefined if it has never been set, which means off. */
-  readonly isOn: boolean | undefined;
+  /** Whether a service without a setting of its own is protected. */
+  readonly isOn: boolean;
   readonly lastResortMs: number;
   /** Whether this new cluster replaces a lost one, and no command has recorded that yet. */
   readonly awaitsRestore: boolean;
@@ -54,7 +53,7 @@ export interface ProtectionTable {
   servicesUsing(record: InstanceRecord): readonly string[];
   isProtected(namespace: string, name: string): boolean;
   /** Whether the instance must stay registered for one more TTL when it misses its own. */
-  retains(record: InstanceRecord): boolean;
+  retains(record: InstanceRecord, isConnected: boolean): boolean;
   /** Whether the instance must not be removed: it is a last resort, or a candidate that runs. */
   mustKeep(record: InstanceRecord): boolean;
   /** Whether the instance is a last resort of any service, or can become one. */
@@ -83,7 +82,7 @@ export const protectionTable = (
   replacesLostCluster: boolean,
 ): ProtectionTable => ({
   get isOn() {
-    return state.protection.settings.isOn;
+    return protectsByDefault(state);
   },
   get lastResortMs() {
     return state.protection.settings.lastResortMs;
@@ -105,10 +104,7 @@ export const protectionTable = (
       one.record.status === 'healthy' ? one.record.serviceName : [],
     ),
   isProtected: (namespace, name) => isProtected(state, namespace, name),
-  retains: (record) =>
-    !hasMissedTtl(record) &&
-    (failureOf(record) !== undefined || ownStatus(record) === 'healthy') &&
-    isProtectedMember(state, record),
+  retains: (record, isConnected) => retains(state, record, isConnected),
   mustKeep: (record) => mustKeep(state, record),
   isCandidate: (record) =>
     candidateOf(record) !== undefined && (getsTraffic(state, record) || isEligible(state, record)),

@@ -1,5 +1,6 @@
 // The replicated state of protected services (docs/adr/0078): the cluster's default, and a record
 // for each service that has a last resort.
+import { DEFAULT_PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
 import { coversName } from '../../../shared/model/name-pattern.ts';
 import { DEFAULT_LAST_RESORT_MS } from '../../../shared/model/protection.ts';
@@ -32,7 +33,7 @@ import {
   type RecordTracker,
   replaceRecord,
 } from '../catalog/record-tracker.ts';
-import type { InstanceRecord } from '../instance/types.ts';
+import type { Failure, InstanceRecord } from '../instance/types.ts';
 
 export interface LastResort extends RecordHash {
   readonly key: string;
@@ -51,6 +52,8 @@ export interface ProtectionState {
 
 /** The part of the registry state that this module uses. */
 interface State {
+  readonly level: number;
+  readonly registryTimeMs: number;
   readonly protection: ProtectionState;
   readonly definitions: Definitions;
   readonly catalog: Catalog;
@@ -65,15 +68,19 @@ export const emptyProtection = (): ProtectionState => ({
   lastResorts: new Map(),
 });
 
+/** Whether a service without a setting of its own is protected. */
+export const protectsByDefault = ({ protection, level }: State): boolean =>
+  protection.settings.isOn ?? level >= DEFAULT_PROTECTION_LEVEL;
+
 /** False if no service can be protected. */
-export const mayProtect = ({ protection, definitions }: State): boolean =>
-  protection.settings.isOn === true || definitions.count > 0;
+export const mayProtect = (state: State): boolean =>
+  protectsByDefault(state) || state.definitions.count > 0;
 
 export function isProtected(state: State, namespace: string, name: string): boolean {
   // The records of these services describe other things than endpoints.
   if (name === NODE_SERVICE || name === MIRROR_SERVICE) return false;
   const own = findStored(state.definitions, namespace, name)?.definition.protection?.isOn;
-  return own ?? state.protection.settings.isOn === true;
+  return own ?? protectsByDefault(state);
 }
 
 /** The time limit of the service's last resort. */
@@ -122,6 +129,12 @@ export const findLastResort = (
 export function activeLastResort(state: State, service: Name): LastResort | undefined {
   const found = findLastResort(state, service);
   return found?.stored.forgetAtMs === undefined ? found : undefined;
+}
+
+/** Whether an operator or the time limit has ended the last resort for this failure. */
+export function hasEndedFor(state: State, service: Name, { atMs }: Failure): boolean {
+  const { untilMs = 0, forgetAtMs = 0 } = findLastResort(state, service)?.stored ?? {};
+  return state.registryTimeMs < forgetAtMs && atMs <= untilMs;
 }
 
 /** The object under which the resolver and its queue know a service, with or without a definition. */

@@ -39,7 +39,7 @@ export async function prepareRestore(
   const registry = await load(backup);
   const definitions = registry.definitions.list('*').map(({ definition }) => definition);
   const hasProtection =
-    registry.protection.isOn === true || definitions.some(({ protection }) => protection?.isOn);
+    registry.protection.isOn || definitions.some(({ protection }) => protection?.isOn);
   if (registry.level < PROTECTION_LEVEL || !hasProtection)
     return { ...backup, definitions, unconfirmed: 0 };
   const unconfirmed = markUnconfirmed(registry, unixTimeMs);
@@ -70,7 +70,8 @@ function markUnconfirmed(registry: Registry, unixTimeMs: number): number {
   const apply = (body: CommandBody): void => void registry.apply({ header, fingerprint: '', body });
   apply({ kind: 'startProtection', turnsOn: false, origin: 'backup' });
   const records = [...registry.records()].filter(
-    (record) => registry.protection.retains(record) && (record.ttlMs > 0 || timedCheck(record)),
+    (record) =>
+      registry.protection.retains(record, true) && (record.ttlMs > 0 || timedCheck(record)),
   );
   const times = { sinceMs: header.unixTimeMs, checkedAtMs: header.unixTimeMs };
   const expired = { status: 'unhealthy', output: TTL_EXPIRED, nodeId: '', ...times } as const;

@@ -118,25 +118,12 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
       for (const problem of new Set(node.problems))
         context.warn(printable(`${node.node_id}: ${problem}`));
     }
-    reportProtection(protection, nodes, context);
+    for (const line of protection ? protectionReport(protection, context.command) : [])
+      context.warn(line);
     for (const { sentence } of mirrors) context.warn(printable(sentence));
     if (nodes.every(({ leader_id: leader }) => leader === '')) return;
     await Promise.all([warnOfGrants(client, flags, context), warnOfSplits(client, context)]);
   });
-}
-
-function reportProtection(
-  protection: Protection | undefined,
-  nodes: readonly StatusResponse[],
-  context: CliContext,
-): void {
-  if (protection === undefined) return;
-  for (const line of protectionReport(protection, context.command)) context.warn(line);
-  if (protection.protect !== 'UNSPECIFIED' || !nodes.some((one) => Number(one.instances) > 0))
-    return;
-  context.warn(
-    `note: services are not protected by default: choose with ${context.command} protect --all, or protect --all --off`,
-  );
 }
 
 async function warnOfSplits(client: RegistryClient, context: CliContext): Promise<void> {

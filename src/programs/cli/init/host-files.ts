@@ -80,8 +80,6 @@ tls_client_auth: token
 dns_require_grant: true
 # Lets the operator run that command from another host. It has no effect afterwards.
 allow_remote_admin: true
-# The last instances of a service stay in use when all fail. Change it with rollcall protect --all.
-protect_services: true
 # No namespace can use up the instances or the virtual addresses of the cluster.
 reserve_shares: true
 # At boot, the host may get its address and the time after the node has started.

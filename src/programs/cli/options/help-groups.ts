@@ -35,7 +35,7 @@ export const SERVER_GROUPS: Groups = {
     --listen-peer --listen-http --listen-dns --log-level --log-format --help`,
   'Other addresses': '--listen-* --advertise-* --wait-for-listen',
   Security: '--tls-* --http-* --allow-remote-admin --check-targets --failure-body-targets',
-  Services: '--protect-services --expiry-brake --reserve-shares --virtual-cidr',
+  Services: '--expiry-brake --reserve-shares --virtual-cidr',
   Backups: '--backup-*',
   'Cluster and maintenance': '--*',
   DNS: '--dns-*',

@@ -27,6 +27,7 @@ const REASONS = new Map([
   ['checks_failed', 'a check failed'],
   ['checks_passed', 'its checks passed'],
   ['silent', 'missed heartbeats'],
+  ['crashed', 'it crashed'],
   ['heard', 'heartbeats resumed'],
   ['last_resort', 'no instance is healthy'],
   ['last_resort_ended', 'the last resort ended'],

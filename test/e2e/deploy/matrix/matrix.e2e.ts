@@ -44,7 +44,6 @@ beforeAll(async () => {
   if (noNamespaces) return;
   cluster = await ProcessCluster.start({
     nodeFlags: [],
-    flags: ['--protect-services=true'],
     ownFlags: (id) => [`--listen-dns=${dnsAddress(id)}:53`],
   });
   const resolvConf = join(cluster.directory, 'resolv.conf');

@@ -176,7 +176,7 @@ describe('no wait starts', () => {
 test.for([
   [{ status: 'DRAINING' }, {}, true],
   [{ status: 'DRAINING' }, { [RESTART_TIMEOUT_KEY]: '0' }, false],
-  [{ maintenance: 'ON' }, {}, false],
+  [{ maintenance: 'ON', force: true }, {}, false],
 ] as const)(
   'setStatus with %j and the metadata %j on a real node',
   async ([change, metadata, waits]) => {

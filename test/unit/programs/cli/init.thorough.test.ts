@@ -69,7 +69,6 @@ test('where hosts differ, an added node follows the majority, and is no replica'
   edit('b', (text) => `${text}replica: true\nreplaces_lost_cluster: true\n`);
   expect((await init('--add d')).err).toMatch(/differ in log_level: .* settings of b$/);
   expect(read('d/rollcall.yaml')).not.toMatch(/^(log_level|replica|replaces_lost_cluster):/m);
-  expect(read('d/rollcall.yaml')).toContain('protect_services: true');
 });
 
 test.for([

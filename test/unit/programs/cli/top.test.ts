@@ -28,6 +28,7 @@ beforeAll(async () => {
     namespace: 'shop',
     instance_id: 'c1',
     maintenance: 'ON',
+    force: true,
   });
 });
 

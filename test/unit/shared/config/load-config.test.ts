@@ -62,7 +62,6 @@ describe('a configuration', () => {
       join: undefined,
       allowRemoteAdmin: false,
       holdCommandLevel: false,
-      protectServices: false,
       reserveShares: false,
       replacesLostCluster: false,
       waitForListen: false,

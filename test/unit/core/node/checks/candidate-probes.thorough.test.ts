@@ -10,7 +10,7 @@ const LEASED = { ttlMs: TTL_MS, checks: [] };
 const FAST = { intervalMs: 1000, timeoutMs: 500, failuresToUnhealthy: 1, successesToHealthy: 1 };
 
 async function start(): Promise<CheckCluster> {
-  const env = await checkCluster({ protectServices: true });
+  const env = await checkCluster();
   onTestFinished(() => env.cluster.stop());
   await env.cluster.clock.advance(1000);
   return env;

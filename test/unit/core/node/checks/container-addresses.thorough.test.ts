@@ -19,7 +19,6 @@ const ALL = (state: string): string[] => [state, state, state];
 async function start(first: EngineAnswer) {
   const engine = { answer: (_node: string): EngineAnswer => first, lookups: 0 };
   const cluster = await MemoryCluster.start({
-    protectServices: true,
     engineDns: (id) => async () => {
       engine.lookups++;
       return engine.answer(id);

@@ -80,7 +80,7 @@ test('status names the delay and its source, and any node knows which check is o
 });
 
 test('the candidates of one namespace delay no last resort of another', async () => {
-  const env = await start({ protectServices: true });
+  const env = await start();
   await breakMany(env, 4000, 'dead', { ttlMs: 2000 });
   env.targets.set(addressOf('i8001'), 200);
   await env.cluster.clock.advance(3000);

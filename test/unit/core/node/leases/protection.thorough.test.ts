@@ -13,7 +13,7 @@ async function start(
   fields: ItemFields = {},
   options: MemoryClusterOptions = {},
 ): Promise<MemoryCluster> {
-  const cluster = await MemoryCluster.elected({ protectServices: true, ...options });
+  const cluster = await MemoryCluster.elected(options);
   await cluster.clock.advance(1000);
   const items = Array.from({ length: count }, (_, at) => ({
     instanceId: `i${at}`,

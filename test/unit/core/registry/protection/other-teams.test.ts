@@ -36,7 +36,7 @@ test.for([
   for (const rules of [SELECTOR, { failover: ['web'] }]) {
     const { web, send, record } = copying(author, rules, level);
     const { protection } = web.registry;
-    expect(protection.retains(record())).toBe(guards);
+    expect(protection.retains(record(), true)).toBe(guards);
     expect(protection.emptiedWithout([record()]).some((one) => one.isRejected)).toBe(guards);
     expect(send('bootstrap', setStatus('a', { maintenance: true })).kind).toBe(
       guards ? 'wouldEmpty' : 'statusSet',
@@ -51,7 +51,7 @@ test.for([
 test('an unchanged put takes the permissions of its client', () => {
   const { web, define, record } = copying('reader', SELECTOR);
   define('bootstrap');
-  expect(web.registry.protection.retains(record())).toBe(true);
+  expect(web.registry.protection.retains(record(), true)).toBe(true);
 });
 
 test('a copy shares the last resort of its original, but cannot keep it registered', () => {

@@ -6,10 +6,12 @@ import {
   type CommandBody,
   type Definition,
   EMPTY_HTTP_TARGET,
+  type FailureRef,
   type Finding,
   isLastResort,
   type Registry,
 } from '../../../../../src/core/registry/index.ts';
+import { CONNECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import { LIVENESS_CHECK } from '../../../../../src/shared/model/condition.ts';
 import { MEMBER_LIMIT, newSession, put } from '../definitions/definition-fixture.ts';
 import {
@@ -51,6 +53,8 @@ const STATUS_OF = { accepts: 'healthy', unknown: 'warning', refuses: 'unhealthy'
 export class Protected {
   readonly session: Session;
   nowMs: number;
+  /** Whether the instances that fail from now on have their own connection to a node. */
+  isConnected = true;
   #lastPort = 0;
 
   constructor(session?: Session) {
@@ -61,6 +65,11 @@ export class Protected {
 
   get registry(): Registry {
     return this.session.registry;
+  }
+
+  get #connection(): Pick<FailureRef, 'connection'> {
+    const isKnown = this.isConnected && this.registry.level >= CONNECTION_LEVEL;
+    return isKnown ? { connection: 'open' } : {};
   }
 
   /** Applies only this command. */
@@ -102,6 +111,7 @@ export class Protected {
       instanceId,
       generation,
       removeAtMs,
+      ...(hasMissed && this.#connection),
       ...(aliveAtMs !== undefined && { aliveAtMs }),
     }));
     return { kind: 'markMissedTtl', items };
@@ -116,7 +126,8 @@ export class Protected {
   }
 
   probe(id: string, status: 'healthy' | 'unhealthy'): void {
-    this.apply(verdicts(verdict(id, this.registry.get('default', id)?.generation ?? 0, status)));
+    const generation = this.registry.get('default', id)?.generation ?? 0;
+    this.apply(verdicts(verdict(id, generation, status, this.#connection)));
   }
 
   /** The command that records this output of the check in `checked`. Only 200 passes. */
@@ -126,6 +137,7 @@ export class Protected {
       check: 'http',
       output,
       sinceMs: this.nowMs,
+      ...this.#connection,
       ...(aliveAtMs !== undefined && { aliveAtMs }),
     };
     const status = output === '200' ? 'healthy' : 'unhealthy';
