@@ -30,6 +30,7 @@ test.each([
   'paused for $stopsMs ms of every $everyMs, it expires silent instances in time, and no others (G8, G9)',
   async (cycle) => {
     const { cluster, leader, follower } = await electedCluster();
+    await cluster.unprotect();
     const { term } = cluster.node(leader).status();
     const has = (id: string): boolean =>
       cluster.node(leader).registry.get('default', id) !== undefined;
@@ -49,6 +50,7 @@ test.each([
 
 test('paused for 70 ms of every 250 and partitioned, it steps down and rejects writes with noQuorum', async () => {
   const { cluster, leader } = await electedCluster();
+  await cluster.unprotect();
   cluster.network.partition(`${leader} | ${cluster.followers().join(' ')}`);
   const cycle = { stopsMs: 70, everyMs: 250 };
   await throttle(cluster, leader, cycle, 1250);

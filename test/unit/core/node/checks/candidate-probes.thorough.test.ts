@@ -1,8 +1,7 @@
 // G27 on full nodes: the members probe the candidates for a last resort.
 import { expect, onTestFinished, test } from 'vitest';
-import { revision } from '../../../../../src/shared/lib/ids.ts';
-import { type HealthCheck, isLastResort } from '../../../../../src/core/registry/index.ts';
-import { checkOf, registerBatch, reportedCheck } from '../../registry/fixtures.ts';
+import { isLastResort } from '../../../../../src/core/registry/index.ts';
+import { registerBatch, reportedCheck } from '../../registry/fixtures.ts';
 import { addressOf, type CheckCluster, checkCluster } from './check-cluster.ts';
 
 const TTL_MS = 3000;
@@ -67,14 +66,16 @@ test('candidates are removed at the time limit, and the probes end', async () =>
 test('a port that has only refused stays in use, until another program listens there', async () => {
   const env = await start();
   const id = await env.add(8001, LEASED);
+  await env.connect(id);
   expect(await after(env, 4 * TTL_MS, id)).toEqual(['last resort']);
   env.targets.set(addressOf(id), 200);
-  expect(await after(env, 500, id)).not.toEqual(['last resort']);
+  expect(await after(env, 1500, id)).not.toEqual(['last resort']);
 });
 
 test('neither refusals on one member nor a partition of all ends a last resort', async () => {
   const env = await start();
   const id = await addRunning(env, 8001, LEASED);
+  await env.connect(id);
   await after(env, 2 * TTL_MS);
   const [owner] = env.probers(id, env.cluster.clock.now() - 1500);
   env.targets.fault = (by) => (by === owner ? 'gone' : undefined);
@@ -96,6 +97,7 @@ test.for([
     const { cluster } = env;
     const id = await addRunning(env, 8001, fields, { ...FAST, failuresToUnhealthy: 3 });
     await env.until(id, 'healthy');
+    await env.connect(id);
     env.targets.set(addressOf(id), 404);
     await after(env, 100);
     await env.add(8001, { serviceName: 'other', instanceId: 'other', ttlMs: 600_000, checks: [] });
@@ -104,6 +106,7 @@ test.for([
     await cluster.clock.advance(20_000);
     for (const node of ids) await cluster.startNode(node);
     await cluster.settled();
+    await env.connect(id);
     expect((await after(env, 3 * TTL_MS, id))[0]).toMatch(/unhealthy|removed/);
   },
 );
@@ -126,81 +129,38 @@ test('probes of a mass failure that time out delay no check', async () => {
   expect([own.length, targets.probes.length > 1000]).toEqual([4, true]);
 });
 
-const DEFAULT_CHECK = {
-  intervalMs: 10_000,
-  timeoutMs: 2000,
-  failuresToUnhealthy: 3,
-  successesToHealthy: 1,
-};
+/** Every port accepts connections, and every HTTP check gets 404. */
+const notFound: CheckCluster['targets']['fault'] = (_by, _address, { target }) =>
+  target.kind === 'tcp' ? 200 : 404;
 
-async function heartbeat({ cluster }: CheckCluster, instanceId: string): Promise<void> {
-  const beats = [{ namespace: 'default', instanceId, generation: revision(0) }];
-  await cluster.finish(cluster.node(cluster.leader() ?? '').heartbeat(beats, {}));
-}
-
-/** Starts an instance with the default TTL, which has just sent a heartbeat and passed its check. */
-async function startChecked(check: Partial<HealthCheck>, ttlMs = 30_000) {
+test('two instances without a connection are a last resort while both accept probes', async () => {
   const env = await start();
-  const id = await addRunning(env, 8001, { ttlMs }, { ...DEFAULT_CHECK, ...check });
-  await env.until(id, 'healthy');
-  await heartbeat(env, id);
-  return { env, id };
-}
-
-test('an instance whose check is refused leaves before its port is reused within its TTL', async () => {
-  const { env, id } = await startChecked({ intervalMs: 1000 });
-  env.targets.set(addressOf(id), 'gone');
-  expect(await after(env, 4000, id)).toEqual(['unhealthy']);
+  const ids = [await addRunning(env, 8001, {}, FAST), await addRunning(env, 8002, {}, FAST)];
+  await after(env, 2000);
+  env.targets.fault = notFound;
+  expect(await after(env, 10_000, ...ids)).toEqual(['last resort', 'last resort']);
+  env.targets.fault = () => 'dead';
+  expect(await after(env, 15_000, ...ids)).toEqual(['unhealthy', 'unhealthy']);
 });
 
-test.for([
-  ['its check', 60_000],
-  ['its TTL', 20_000],
-] as const)(
-  'a refusal counts although the port is reused before %s fails the instance',
-  async ([, ttlMs]) => {
-    const { env, id } = await startChecked({}, ttlMs);
+test.for([0, 1000, 12_000])(
+  'a program that takes the port of an instance without a connection after %i ms is not used',
+  async (ms) => {
+    const env = await start();
+    const id = await addRunning(env, 8001, {}, { ...FAST, intervalMs: 10_000 });
+    await env.until(id, 'healthy');
     env.targets.set(addressOf(id), 'gone');
-    await after(env, 12_000);
-    env.targets.set(addressOf(id), 404);
-    expect(await after(env, 20_000, id)).toEqual(['unhealthy']);
+    await after(env, ms);
+    env.targets.fault = notFound;
+    expect(await after(env, 12_000, id)).toEqual(['unhealthy']);
   },
 );
 
-test('a refusal before the last heartbeat does not count', async () => {
-  const { env, id } = await startChecked({});
-  env.targets.set(addressOf(id), 'gone');
-  await after(env, 12_000);
-  await heartbeat(env, id);
-  expect(await after(env, 22_000, id)).toEqual(['last resort']);
-});
-
-test('a heartbeat makes an instance behind a new firewall a last resort again', async () => {
-  const { env, id } = await startChecked({ intervalMs: 1000 });
-  env.targets.fault = () => 'gone';
-  expect(await after(env, 10_000, id)).toEqual(['unhealthy']);
-  await heartbeat(env, id);
-  expect(await after(env, 100, id)).toEqual(['last resort']);
-  await env.cluster.crash(env.probers(id, env.cluster.clock.now() - 3000)[0] ?? '');
-  expect(await after(env, 20_000, id)).toEqual(['last resort']);
-});
-
-test('a refusal on one member does not count while the others get a response', async () => {
-  const { env, id } = await startChecked({ intervalMs: 1000 }, 0);
-  const [owner] = env.probers(id, 0);
-  env.targets.fault = (by, _, { target }) => {
-    if (by === owner) return 'gone';
-    return target.kind === 'tcp' ? 200 : 404;
-  };
-  expect(await after(env, 10_000, id)).toEqual(['last resort']);
-});
-
-test('a refusal of a check of another port does not count', async () => {
+test('an instance whose connection is open stays in use behind a new firewall', async () => {
   const env = await start();
-  const other = checkOf('admin', { ...FAST, target: { kind: 'tcp', port: 9001 } });
-  env.targets.set('10.0.0.1:9001', 200);
-  const id = await addRunning(env, 8001, { checks: [other] });
+  const id = await addRunning(env, 8001, { ttlMs: 30_000 }, FAST);
   await env.until(id, 'healthy');
-  env.targets.set('10.0.0.1:9001', 'gone');
+  await env.connect(id);
+  env.targets.fault = () => 'gone';
   expect(await after(env, 10_000, id)).toEqual(['last resort']);
 });

@@ -16,6 +16,8 @@ export interface CheckCluster {
    * Registers an instance at 10.0.0.<port - 8000> with one HTTP check and no TTL. Returns its id.
    */
   add(port: number, fields?: ItemFields, check?: Partial<HealthCheck>): Promise<string>;
+  /** Gives the instance an open connection to a follower, as if it had registered itself there. */
+  connect(instanceId: string): Promise<void>;
   record(instanceId: string): InstanceRecord | undefined;
   /** `healthy`, or `unhealthy: 503 by n2`. */
   status(instanceId: string): string;
@@ -83,6 +85,12 @@ export async function checkCluster(options: MemoryClusterOptions = {}): Promise<
       const body = register({ instanceId, host, port, ttlMs: 0, checks, ...fields });
       await cluster.finish(cluster.write(leading(), body));
       return instanceId;
+    },
+    async connect(instanceId) {
+      const { generation } = defined(record(instanceId), 'a registered instance');
+      const { registrants } = cluster.node(cluster.followers()[0] ?? leading());
+      registrants.link({}, { namespace: 'default', instanceId, generation });
+      await cluster.clock.advance(STEP_MS);
     },
     probers(instanceId, sinceMs) {
       const probes = fixture.probes.filter(

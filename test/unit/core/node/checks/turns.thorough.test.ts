@@ -85,6 +85,7 @@ test('the candidates of one namespace delay no last resort of another', async ()
   env.targets.set(addressOf('i8001'), 200);
   await env.cluster.clock.advance(3000);
   const id = await env.add(8001, { ttlMs: 2000, checks: [] });
+  await env.connect(id);
   await env.cluster.clock.advance(4000);
   expect(isLastResort(defined(env.record(id), 'it is kept'))).toBe(true);
   env.targets.set(addressOf(id), 'gone');

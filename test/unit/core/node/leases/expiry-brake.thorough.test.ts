@@ -28,6 +28,7 @@ class Fleet {
 
   static async start(options: MemoryClusterOptions = {}): Promise<Fleet> {
     const cluster = await MemoryCluster.elected(options);
+    if (!options.holdCommandLevel) await cluster.unprotect();
     await cluster.clock.advance(1000);
     return new Fleet(cluster);
   }

@@ -6,6 +6,7 @@ import { register, reportedCheck } from '../../registry/fixtures.ts';
 
 async function startFixture(role: 'leader' | 'follower') {
   const elected = await electedCluster();
+  await elected.cluster.unprotect();
   const { cluster, leader } = elected;
   const node = cluster.node(elected[role]);
   for (const id of ['running', 'stopped']) await cluster.register(leader, id, { ttlMs: 3000 });

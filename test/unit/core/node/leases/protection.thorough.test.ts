@@ -1,6 +1,7 @@
 // Protected services on full nodes (G27): leases, elections and time limits.
 import { expect, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
+import type { Clock } from '../../../../../src/core/ports/ports.ts';
 import { isLastResort } from '../../../../../src/core/registry/index.ts';
 import { InstanceFixture } from '../../../../support/instance-fixture.ts';
 import { MemoryCluster, type MemoryClusterOptions } from '../../../../support/memory-cluster.ts';
@@ -23,6 +24,12 @@ async function start(
   }));
   await cluster.finish(cluster.write('n1', registerBatch(...items)));
   return cluster;
+}
+
+function runningInstances(clock: Clock): InstanceFixture {
+  const instances = new InstanceFixture(clock);
+  instances.fault = () => 200;
+  return instances;
 }
 
 const leaderOf = (cluster: MemoryCluster) => cluster.node(cluster.leader() ?? '');
@@ -74,7 +81,7 @@ test('one instance that fails leaves rotation on time, and is removed one TTL la
 });
 
 test('the time limit passes despite elections, but not without a leader', async () => {
-  const cluster = await start(1);
+  const cluster = await start(2);
   await cluster.finish(
     cluster.write('n1', { kind: 'setProtection', isOn: true, lastResortMs: 40_000 }),
   );
@@ -102,7 +109,7 @@ test('expired check TTLs leave a last resort, which their removal timeout spares
   const cluster = await start(
     3,
     { ttlMs: 0, checks: [check] },
-    { prober: (id, clock) => new InstanceFixture(clock).prober(id, clock) },
+    { prober: (id, clock) => runningInstances(clock).prober(id, clock) },
   );
   await cluster.clock.advance(10 * TTL_MS);
   expect(stateOf(cluster, 'i1')).toBe('last resort');
@@ -121,7 +128,7 @@ test('a cluster that holds its command level behaves as released', async () => {
   await cluster.stop();
 });
 
-test('the setting never overrides the choice of an operator', async () => {
+test('the default never overrides the choice of an operator', async () => {
   const cluster = await start(1);
   await cluster.finish(
     cluster.write('n1', { kind: 'setProtection', isOn: false, lastResortMs: 0 }),

@@ -1,5 +1,8 @@
 // Builds definition commands, and reads a service as its clients see it.
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import {
+  DEFAULT_PROTECTION_LEVEL,
+  NEWEST_LEVEL,
+} from '../../../../../src/shared/model/command-levels.ts';
 import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import {
   type CommandBody,
@@ -18,6 +21,14 @@ export const MEMBER_LIMIT = 2000;
 export const LEGACY_LEVEL = 13;
 
 export const newSession = (level = NEWEST_LEVEL): Session => sessionOf({}, undefined, level);
+
+/** Without protection, whose guard would reject the commands that empty a service. */
+export function unprotectedSession(level = NEWEST_LEVEL): Session {
+  const session = newSession(level);
+  if (level >= DEFAULT_PROTECTION_LEVEL)
+    session.apply({ kind: 'setProtection', isOn: false, lastResortMs: 0 });
+  return session;
+}
 
 export const definitionOf = (fields: Partial<Definition> = {}): Definition => ({
   namespace: 'default',

@@ -26,7 +26,7 @@ import {
   label,
   LEGACY_LEVEL,
   MEMBER_LIMIT,
-  newSession,
+  unprotectedSession,
   portMap,
   put,
   subset,
@@ -101,7 +101,7 @@ function run(
   check: (registry: Registry) => void,
   level?: number,
 ): Registry {
-  const { registry, apply, contents } = newSession(level);
+  const { registry, apply, contents } = unprotectedSession(level);
   let replica = createRegistry(registryDefaults, contents());
   for (const [position, one] of steps.entries()) {
     if (position % 3 === 0) replica = createRegistry(registryDefaults, contents());
@@ -129,7 +129,7 @@ const visible = (registry: Registry): readonly object[] =>
   }));
 
 function expectSameAsRebuilt(registry: Registry): void {
-  const rebuilt = newSession();
+  const rebuilt = unprotectedSession();
   for (const one of SERVICES.flatMap((name) => instancesOf(registry, name))) {
     if (one.copyOf !== '') continue;
     rebuilt.apply(register({ ...one, weight: one.registeredWeight || one.weight }));

@@ -13,7 +13,7 @@ import {
   instancesOf,
   label,
   LEGACY_LEVEL,
-  newSession,
+  unprotectedSession,
   put,
   subset,
   undefine,
@@ -24,7 +24,7 @@ const range = (count: number): readonly number[] => Array.from({ length: count }
 
 /** A registry that also applies the follow-up entries, and sums the weights of `web` by version. */
 function fleet(memberLimit = 250_000, level = NEWEST_LEVEL) {
-  const session = newSession(level);
+  const session = unprotectedSession(level);
   const { registry } = session;
   const weights: Record<string, number> = {};
   const entries: { changes: number; share: number }[] = [];

@@ -1,6 +1,9 @@
 // A registry in which the namespace `shop` writes whatever it likes, and `bank` needs its share.
 // It keeps no changes, so that its heap is that of the registry.
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import {
+  DEFAULT_PROTECTION_LEVEL,
+  NEWEST_LEVEL,
+} from '../../../../../src/shared/model/command-levels.ts';
 import {
   type ApplyResult,
   type CommandBody,
@@ -52,6 +55,8 @@ export class Tenants {
   constructor(limit: number, level = NEWEST_LEVEL) {
     this.limit = limit;
     this.registry.raiseLevel(level);
+    if (level >= DEFAULT_PROTECTION_LEVEL)
+      this.write({ kind: 'setProtection', isOn: false, lastResortMs: 0 });
   }
 
   apply(body: CommandBody): ApplyResult {

@@ -49,7 +49,8 @@ test('a published port needs no confirmation', () => {
   const web = new Protected();
   web.add('a', { ...container, metadata: new Map() });
   record(web, LIVENESS_CHECK, 'unhealthy');
-  expect(web.serving()).toBe('a*');
+  const { health } = web.registry.get('default', 'a') ?? {};
+  expect([health?.checks.length, health?.failure?.kind]).toEqual([1, 'failed']);
 });
 
 test('entries of the previous level replay as before', () => {

@@ -173,7 +173,7 @@ test('an expired check TTL counts, but not a failure that the instance reports',
   const web = new Protected();
   web.add('a b c', { checks: [reportedCheck('up', 5000, { initialStatus: 'healthy' })] });
   web.apply(report('a', 'up', 'unhealthy', 'disk full'));
-  const expired = { check: 'up', output: TTL_EXPIRED };
+  const expired = { check: 'up', output: TTL_EXPIRED, connection: 'open' } as const;
   web.apply(verdicts(verdict('b', 2, 'unhealthy', expired), verdict('c', 3, 'unhealthy', expired)));
   expect(web.serving()).toBe('b* c*');
   web.apply(report('b', 'up', 'unhealthy', 'disk full'));
