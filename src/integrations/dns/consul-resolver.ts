@@ -19,9 +19,9 @@ import { addressRecords, type Answer, nameRecord, NO_RECORDS, typeOf } from './r
 import type { Reply } from './reply.ts';
 import {
   localAddressOf,
-  namesService,
   NODATA,
   NXDOMAIN,
+  type Outcome,
   type Pending,
   type Query,
   SOA,
@@ -54,7 +54,7 @@ export class ConsulResolver {
     this.#services = services;
   }
 
-  find(query: Query, nowMs: number, view?: View): Reply | 'refused' | 'failed' | Pending {
+  find(query: Query, nowMs: number, view?: View): Outcome {
     const { type } = query;
     const qname = parseConsulName(query.name, this.#names);
     switch (qname.kind) {
@@ -76,12 +76,13 @@ export class ConsulResolver {
         return addressReply(type, localAddressOf(query));
       case 'address':
         return addressReply(type, qname.address);
-      case 'node':
-        if (!canSeeAnyIn(view, DEFAULT_NAMESPACE)) return NXDOMAIN;
-        return this.#nodeReply(nodeLookup(qname.node, view), type, nowMs);
+      case 'node': {
+        if (!canSeeAnyIn(view, DEFAULT_NAMESPACE)) return 'denied';
+        const reply = this.#nodeReply(nodeLookup(qname.node, view), type, nowMs);
+        return reply === NXDOMAIN && !canSeeAllIn(view, DEFAULT_NAMESPACE) ? 'denied' : reply;
+      }
       case 'service':
-        if (!canSee(view, DEFAULT_NAMESPACE, qname.service))
-          return namesService(type, qname.tag === undefined) ? 'failed' : NXDOMAIN;
+        if (!canSee(view, DEFAULT_NAMESPACE, qname.service)) return 'denied';
         return this.#serviceReply(qname, query, nowMs);
     }
   }

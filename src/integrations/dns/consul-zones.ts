@@ -9,11 +9,9 @@ import { CONSUL_TTL_SECONDS } from './consul-records.ts';
 import { ConsulResolver } from './consul-resolver.ts';
 import { type Answer, firstRecord, NO_RECORDS } from './records.ts';
 import { type Reply, ReplyWriter } from './reply.ts';
-import type { Pending, Query, Resolver } from './resolver.ts';
+import type { Outcome, Pending, Query, Resolver } from './resolver.ts';
 import type { ServiceCache } from './service-cache.ts';
 import { RCODE, RR_TYPE } from './wire.ts';
-
-type Outcome = Reply | 'refused' | 'failed' | Pending;
 
 interface Domain {
   readonly resolver: ConsulResolver;
@@ -68,7 +66,7 @@ export class ConsulZones {
     const { resolver } = this.domainOf(query.name);
     const reply = resolver.find(query, nowMs, view);
     if (reply === 'refused') return resolver.findReverse(query, nowMs, view);
-    const target = reply !== 'failed' && 'answer' in reply && this.#targetOf(reply.answer);
+    const target = typeof reply !== 'string' && 'answer' in reply && this.#targetOf(reply.answer);
     return target ? this.#follow(query, nowMs, view, [target]) : reply;
   }
 
@@ -92,7 +90,7 @@ export class ConsulZones {
     let reply: Outcome = this.#native.find(next, nowMs, view);
     if (reply === 'refused') reply = resolver.find(next, nowMs, view);
     if (reply === 'refused' && this.#hasRecursors) reply = resolver.findExternal(next, nowMs);
-    if (typeof reply === 'string') return bare;
+    if (typeof reply === 'string') return reply === 'denied' ? reply : bare;
     if ('lookup' in reply) return { ...reply, aliases };
     const target = this.#targetOf(reply.answer);
     if (target === undefined) return { ...bare, answer: reply.answer };

@@ -24,6 +24,13 @@ export interface Pending {
   readonly aliases?: readonly string[];
 }
 
+/**
+ * `refused`: the name is outside the zone. `denied`: the client's grant does not cover it, which
+ * gets SERVFAIL. After NXDOMAIN a load balancer drops its instances, and after REFUSED glibc skips
+ * the rest of its search list.
+ */
+export type Outcome = Reply | Pending | 'refused' | 'denied' | 'failed';
+
 export interface Query {
   /** In wire format and lower case. */
   readonly name: string;
@@ -63,7 +70,7 @@ export class Resolver {
     services.onInvalidated = (name) => void this.#names.delete(name);
   }
 
-  find(query: Query, nowMs: number, scope: ClientScope): Reply | 'refused' | 'failed' | Pending {
+  find(query: Query, nowMs: number, scope: ClientScope): Outcome {
     if (scope === 'denied') return 'refused';
     const { name, type } = query;
     // A client with a restricted scope bypasses the cache of parsed names. Otherwise the response
@@ -87,8 +94,7 @@ export class Resolver {
       case 'port':
       case 'instance':
         return (
-          (scope && hiddenReply(qname, type, scope)) ??
-          this.#serviceReply(qname, query, nowMs, scope)
+          (scope && hiddenReply(qname, scope)) ?? this.#serviceReply(qname, query, nowMs, scope)
         );
     }
   }
@@ -133,7 +139,7 @@ export class Resolver {
     query: Query,
     nowMs: number,
     view: View | undefined,
-  ): Reply | 'refused' | Pending {
+  ): Outcome {
     const lookup = { kind: 'address', key: `address ${octets.join('.')}`, octets } as const;
     const entry = this.#services.find(lookup.key, nowMs);
     if (entry === undefined) return { lookup };
@@ -141,6 +147,7 @@ export class Resolver {
     const zoneBytes = reverseZoneBytes(octets.slice(0, zoneOctets));
     const isVisible = virtual !== undefined && canSee(view, virtual.namespace, virtual.serviceName);
     if (!exists && !isVisible) return 'refused';
+    if (view && !isVisible && isExact && octets.length === 4) return 'denied';
     const target = isVisible ? endpoints.healthy[0]?.target : undefined;
     const { type } = query;
     let reply = NXDOMAIN;
@@ -164,24 +171,13 @@ export const localAddressOf = ({ localAddress }: Query): string =>
  * The reply for a name outside the client's visible scope, or undefined if the name is visible. It
  * ignores the registry's content, so that it reveals nothing.
  */
-function hiddenReply(qname: ServiceName, type: number, view: View): Reply | 'failed' | undefined {
+function hiddenReply(qname: ServiceName, view: View): Reply | 'denied' | undefined {
   const { namespace, service } = qname;
-  const isVisible =
-    service === undefined ? canSeeAllIn(view, namespace) : canSee(view, namespace, service);
-  if (isVisible) return undefined;
-  if (hasHiddenChildren(qname, view)) return NODATA;
-  const isOwnNamespace = view.scopes.some((scope) => scope.namespace === namespace);
-  const isNamed = namesService(type, isOwnNamespace && qname.kind !== 'instance');
-  return service !== undefined && isNamed ? 'failed' : NXDOMAIN;
+  // NXDOMAIN for a namespace would deny the services below it (RFC 8020).
+  if (service === undefined) return canSeeAllIn(view, namespace) ? undefined : NODATA;
+  if (canSee(view, namespace, service)) return undefined;
+  return hasHiddenChildren(qname, view) ? NODATA : 'denied';
 }
-
-/**
- * Whether a query for a hidden service gets SERVFAIL, after which clients keep their instances. A
- * search list turns `example.com` into such names too, and musl then stops at anything but NXDOMAIN.
- * `isUnambiguous`: no external name with a dot can become this name.
- */
-export const namesService = (type: number, isUnambiguous: boolean): boolean =>
-  isUnambiguous || type === RR_TYPE.srv;
 
 /**
  * Whether the name is a namespace (or its `virtual` subdomain) in which the client may see only

@@ -91,7 +91,8 @@ export class Responder {
       consul === undefined || scope === 'denied'
         ? native
         : consul.find(request, clock.now(), scope, earlier);
-    if (reply === 'failed') return this.#reject(message, RCODE.serverFailure, query);
+    if (reply === 'failed' || reply === 'denied')
+      return this.#reject(message, RCODE.serverFailure, query);
     if (reply === 'refused') return this.#reject(message, RCODE.refused, query);
     if ('lookup' in reply) return reply;
     const rotationOffset = consul?.nextRotation() ?? client.rotationOffset;

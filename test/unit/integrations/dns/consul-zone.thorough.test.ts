@@ -290,8 +290,14 @@ test('hidden services and nodes are indistinguishable from absent ones', async (
     .map((start) => `${start}.consul`)) {
     // The unrestricted query fills the cache first.
     expect(await resolve(name, 'A'), name).not.toBe('NXDOMAIN');
-    const isService = name === 'order_api.service.consul';
-    expect(await queryFrom('127.0.1.1', name), name).toBe(isService ? 'SERVFAIL' : 'NXDOMAIN');
+    expect(await queryFrom('127.0.1.1', name), name).toBe('SERVFAIL');
   }
-  expect(await queryFrom('127.0.1.1', 'absent.service.consul')).toBe('SERVFAIL');
+  for (const start of [
+    'absent.service',
+    'tag.absent.service',
+    '_absent._tag.service',
+    'absent.node',
+  ])
+    expect(await queryFrom('127.0.1.1', `${start}.consul`), start).toBe('SERVFAIL');
+  expect(await queryFrom('127.0.1.1', 'absent.payment.service.consul')).toBe('NXDOMAIN');
 });

@@ -36,7 +36,7 @@ test('a dns grant resolves the names it covers, and gRPC still needs a token', a
     const message = encode(queryOf(`${service}.default.svc.cluster.local`, 'A'));
     return queryOverUdp({ host: '127.0.0.1', port: dns.port }, [message], 5000);
   };
-  const isHidden = async (): Promise<boolean> => (await query('ledger')).rcode === 'NXDOMAIN';
+  const isHidden = async (): Promise<boolean> => (await query('ledger')).rcode === 'SERVFAIL';
   await pollUntil(isHidden, { what: 'the grant to take effect' });
   expect((await query('payment')).answers).toHaveLength(1);
   const denied = await failure(rpc(dns.env.registry(), 'listInstances', {}));
@@ -106,3 +106,37 @@ test.for(['a', 'z'])(
     expect(grant?.name).toBe('office');
   },
 );
+
+test('a name that the grant does not cover fails in every form, whether or not it exists', async () => {
+  await using dns = await startDnsFixture();
+  const { node } = dns.env;
+  await newestLevel(node);
+  await dns.register('a', { host: '127.0.0.2' });
+  for (const namespace of ['default', 'shop'])
+    await dns.register('b', { namespace, serviceName: 'ledger', host: '127.0.0.3' });
+  const options = { requestId: '', actor: '', from: '' };
+  await node.writes.execute(bootstrapGrant, options);
+  const grant = node.registry.grants.byName('bootstrap')?.number;
+  const office = network('office', 'dns:default/payment', '127.0.0.0/8');
+  await node.writes.execute(office, { ...options, grant });
+  const codeOf = async (start: string, type: 'A' | 'AAAA' | 'SRV' = 'A'): Promise<string> => {
+    const message = encode(queryOf(`${start}.cluster.local`, type));
+    return (await queryOverUdp({ host: '127.0.0.1', port: dns.port }, [message], 5000)).rcode;
+  };
+  const isApplied = async (): Promise<boolean> =>
+    (await codeOf('ledger.default.svc')) === 'SERVFAIL';
+  await pollUntil(isApplied, { what: 'the grant to take effect' });
+
+  const forms = ['S.N.svc', 'S.virtual.N.svc', '_tcp.S.N.svc', '_http._tcp.S.N.svc', 'b.S.N.addr'];
+  const names = ['default', 'shop', 'nowhere'].flatMap((namespace) =>
+    ['ledger', 'absent'].flatMap((service) =>
+      forms.map((form) => form.replace('S', service).replace('N', namespace)),
+    ),
+  );
+  for (const name of names)
+    for (const type of ['A', 'AAAA', 'SRV'] as const)
+      expect(await codeOf(name, type), `${type} ${name}`).toBe('SERVFAIL');
+  // A resolver that minimises its queries would take NXDOMAIN for the services below (RFC 8020).
+  for (const name of ['shop.svc', 'nowhere.svc']) expect(await codeOf(name)).toBe('NOERROR');
+  expect(await codeOf('absent.payment.default.addr')).toBe('NXDOMAIN');
+});
