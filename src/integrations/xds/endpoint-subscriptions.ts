@@ -22,7 +22,7 @@ interface Entry extends FeedListener {
   readonly name: string;
   /** Undefined if the name is invalid or the service is hidden. */
   feed: EndpointFeed | undefined;
-  /** The client can no longer read the service, and keeps its endpoints. Nothing is sent. */
+  /** The client may not read the service. Nothing is sent, so it keeps any endpoints that it has. */
   isFrozen: boolean;
   /** What was sent last. */
   assignment: Assignment | undefined;
@@ -65,7 +65,7 @@ export class EndpointSubscriptions {
 
   /**
    * `resumedAt` is set if the client has these endpoints, as of a revision, from an earlier stream.
-   * `isDenied` tells whether the client's grant can no longer read a service.
+   * `isDenied` tells whether the client's grant does not cover a service.
    */
   *update(
     names: ReadonlySet<string>,
@@ -81,9 +81,8 @@ export class EndpointSubscriptions {
     for (const name of names) {
       const entry = this.#entries.get(name) ?? this.#add(name);
       const target = targetOf(name);
-      const hasEndpoints = entry.isFrozen || entry.feed !== undefined || resumedAt !== undefined;
       this.#bind(entry, target, 1 + names.size - this.#entries.size);
-      entry.isFrozen = target === undefined && isDenied(name) && hasEndpoints;
+      entry.isFrozen = target === undefined && isDenied(name);
       if (entry.isFrozen) this.#forget(entry, SETTLE_MS);
       if (resumedAt !== undefined) entry.oldest ??= entry.feed?.holdResumed(resumedAt);
       if (++count % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;

@@ -13,6 +13,8 @@ import type { XdsClient } from './xds-client.ts';
 export interface ClientOptions {
   /** The xDS names that the test calls. */
   readonly targets: readonly string[];
+  /** The token may not read one of them. */
+  readonly hasHiddenTarget?: boolean;
   /** For `rollcall xds bootstrap`. */
   readonly flags?: readonly string[];
   /** Lets gRPC clients retry, and omits wildcard CDS. */
@@ -88,7 +90,7 @@ export class Clients implements Disposable {
       );
       this.envoys.push(proxy);
       this.all.push(...proxy.clients);
-      await proxy.untilLive();
+      await proxy.untilLive(targets !== undefined && this.#options.hasHiddenTarget === true);
     }
   }
 

@@ -98,10 +98,10 @@ export class Envoy {
     return new Envoy(name, program, adminPort, portOf);
   }
 
-  /** Envoy goes live without its resources after a timeout, which must not be the reason. */
-  async untilLive(): Promise<void> {
+  /** Envoy goes live without its resources after a timeout, which only a hidden service may cause. */
+  async untilLive(hasHiddenRoute: boolean): Promise<void> {
     await eventually(this.#name, () => this.#admin('ready'), 'LIVE', this.#program);
-    await this.assertZero('init_fetch_timeout');
+    if (!hasHiddenRoute) await this.assertZero('init_fetch_timeout');
   }
 
   /** Asserts that the clusters have this counter, and that it is 0 for all of them. */

@@ -7,7 +7,6 @@ import { Backend } from './backend.ts';
 import { Clients, sample } from './clients.ts';
 import { Cluster } from './cluster.ts';
 import type { Scenario } from './scenario.ts';
-import { assertUnavailable } from './xds-client.ts';
 
 export const tokens: Scenario = async ({ grpcServer, installation }) => {
   await using cluster = await Cluster.start(grpcServer);
@@ -19,10 +18,15 @@ export const tokens: Scenario = async ({ grpcServer, installation }) => {
   await cluster.rollcall('token bootstrap --out admin.token');
   cluster.environment['ROLLCALL_TOKEN_FILE'] = 'admin.token';
   const flags = ['--token-file', 'checkout.token'];
-  using clients = new Clients(cluster, { targets: ['payment', 'ledger'], flags });
+  using clients = new Clients(cluster, {
+    targets: ['payment', 'ledger'],
+    hasHiddenTarget: true,
+    flags,
+  });
   await clients.start(installation);
   await clients.reach('payment', 'a');
-  await clients.each((client) => assertUnavailable(client, 'ledger'));
+  // Without the resource, a call ends at its deadline or at the client's resource timeout.
+  await clients.each(async (client) => assert.match(await client.call('ledger'), /^error /));
 
   await cluster.rollcall('token revoke checkout');
   await eventually('a rejection', () => cluster.logged('xds_rejected').length > 0, true);

@@ -290,7 +290,8 @@ test('access control applies to the header and to the metadata token, also after
   grpc.subscribe('eds', ['open'], { node: { id: 'a', metadata } });
   expect((await grpc.accept('eds')).endpoints['open']).toHaveLength(1);
   grpc.subscribe('eds', ['open', 'secret']);
-  expect((await grpc.accept('eds')).endpoints).toEqual({ secret: [] });
+  const isDenied = (): boolean => JSON.stringify(cluster.logged).includes('read default/secret');
+  await until('the denial', isDenied);
 
   await rpc(admin, 'changeGrant', { name: 'app', allow: ['read:default/secret'] });
   expect((await envoy.accept('cds')).names).toEqual(['secret.default']);
@@ -303,10 +304,12 @@ test('access control applies to the header and to the metadata token, also after
   expect((await resumed.accept('eds')).endpoints).toEqual({ secret });
   expect(JSON.stringify(cluster.logged)).toContain('app has no permission to read default/open');
   using fresh = new AdsClient(cluster.address);
-  fresh.subscribe('eds', ['open'], { node: { id: 'b', metadata } });
-  expect((await fresh.accept('eds')).endpoints).toEqual({ open: [] });
+  // A new client gets no resource for a hidden service, whether or not that exists.
+  fresh.subscribe('eds', ['open', 'absent.other', 'secret'], { node: { id: 'b', metadata } });
+  expect((await fresh.accept('eds')).endpoints).toEqual({ secret });
   await rpc(admin, 'changeGrant', { name: 'app', allow: ['read:default/*'] });
-  expect((await grpc.accept('eds')).endpoints['open']).toHaveLength(1);
+  for (const client of [grpc, fresh])
+    expect((await client.accept('eds')).endpoints['open']).toHaveLength(1);
 
   await rpc(admin, 'revokeGrant', { name: 'app' });
   for (const { ended } of [envoy, grpc]) expect((await ended).code).toBe(status.UNAUTHENTICATED);
