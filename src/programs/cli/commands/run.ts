@@ -154,7 +154,7 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
     );
   // Validate the instances before starting anything.
   const initial = instancesFor('localhost');
-  if (flags.single) checkSingle(initial);
+  if (flags.single) checkSingle(initial, args);
   const work = async (client: RegistryClient): Promise<number> => {
     // Default to the local address used to reach the registry, so that the registry's other clients
     // can reach this host too.

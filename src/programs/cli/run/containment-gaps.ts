@@ -1,5 +1,5 @@
 // The conditions in which `run --single` cannot find or kill a descendant, each with its remedy.
-import { readFileSync, statSync } from 'node:fs';
+import { scriptOf } from './launchers.ts';
 import type { Markers } from './markers.ts';
 import { allPids, readProcessFile } from './process-table.ts';
 
@@ -7,6 +7,7 @@ import { allPids, readProcessFile } from './process-table.ts';
 const command = (names: string): RegExp =>
   new RegExp(`(?:^|[\\s;&|('"])(?:\\S*/)?(${names})(?=$|[\\s;&|)'"])`);
 
+/** `rejectLaunchers` has rejected the uses that are known to start the work. */
 const DELEGATES = [
   command('docker|docker-compose|podman|nerdctl|kubectl|systemd-run|systemctl|run0|ssh'),
   command('pm2|supervisorctl|tmux|screen'),
@@ -27,22 +28,7 @@ export function containmentGaps(args: readonly string[], markers: Markers): read
   return gaps.filter((gap) => gap !== undefined);
 }
 
-const MAX_SCRIPT_BYTES = 1 << 16;
-
-/** The commands of a shell script that an argument names, or ''. */
-function scriptOf(path: string): string {
-  try {
-    const stat = statSync(path);
-    const text = stat.isFile() && stat.size <= MAX_SCRIPT_BYTES ? readFileSync(path, 'latin1') : '';
-    const isShell = path.endsWith('.sh') || /^#!.*\b(?:a|ba|da|k|z)?sh\b/.test(text);
-    return isShell ? text.replaceAll(/(?:^|\s)#.*/gm, '') : '';
-  } catch {
-    // Most arguments are not files.
-    return '';
-  }
-}
-
-const isRoot = (): boolean => process.geteuid?.() === 0;
+export const isRoot = (): boolean => process.geteuid?.() === 0;
 
 function hostGap({ lockLimit, timerSlack }: Markers): string | undefined {
   if (allPids() === undefined)

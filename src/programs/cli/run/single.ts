@@ -14,7 +14,9 @@ import { activeId, LEASE_TTL_MS } from '../../../shared/model/election.ts';
 import { newRequestId } from '../options/client-options.ts';
 import { untilReachable } from '../until-reachable.ts';
 import { Containment } from './containment.ts';
+import { isRoot } from './containment-gaps.ts';
 import { failureAdvice } from './failure-advice.ts';
+import { rejectLaunchers } from './launchers.ts';
 import { requireProgram } from './process-host.ts';
 import { isStopSignal } from './program-host.ts';
 import {
@@ -32,8 +34,11 @@ import {
   Supervisor,
 } from './supervisor.ts';
 
-/** Throws ConfigError unless the instances can be one candidate. */
-export function checkSingle([instance, ...others]: readonly InstanceSpec[]): void {
+/** Throws ConfigError unless the instances can be one candidate, whose program `run` can stop. */
+export function checkSingle(
+  [instance, ...others]: readonly InstanceSpec[],
+  args: readonly string[],
+): void {
   if (instance === undefined || others.length > 0)
     throw new ConfigError('--file: --single takes one instance');
   if (instance.permanent)
@@ -42,6 +47,7 @@ export function checkSingle([instance, ...others]: readonly InstanceSpec[]): voi
     throw new ConfigError('--status: cannot be combined with --single, which sets it');
   if (instance.instance_id === activeId(instance.service_name ?? ''))
     throw new ConfigError('--id: names the standby, and must differ on each host: omit it');
+  rejectLaunchers(args, isRoot());
 }
 
 export interface SingleOptions extends StopOptions {
