@@ -1,4 +1,5 @@
 // The end of a run: all faults end, and the cluster must converge, serve and stay stable.
+import { verifyAddresses } from './ledgers/addresses.ts';
 import { LAST_RESORT_MS } from './plan/incident-plan.ts';
 import type { Plan } from './plan/plan.ts';
 import type { Simulation } from './simulation.ts';
@@ -20,6 +21,7 @@ const TIMEOUT_MS = 6000;
  * this (G8).
  */
 const SILENCE_MS = 3400;
+const ALLOCATION_MS = 1000;
 const POLL_MS = 20;
 
 export async function settle(sim: Simulation): Promise<StableTime | undefined> {
@@ -37,6 +39,11 @@ export async function settle(sim: Simulation): Promise<StableTime | undefined> {
   // No instance fails after the silence, so every last resort has begun.
   const isOverdue = await timesOut(sim, LAST_RESORT_MS, () => !hasShortLastResort(sim));
   await converge(sim, 'at the end');
+  // A leader that was elected just now may still be replicating its own range of addresses.
+  if (verifyAddresses(sim.members).length > 0) {
+    await timesOut(sim, ALLOCATION_MS, () => verifyAddresses(sim.members).length === 0);
+    await converge(sim, 'after the allocation');
+  }
   const hadLongDelay = sim.network.counts.doubleRetransmits > doubleRetransmits;
   // The leader may wait for the target of a transfer after the operator has given up.
   const wasRequested = hasTransfer(sim.plan) && sim.coverage.of('transfersStarted') > transfers;
