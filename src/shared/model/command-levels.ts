@@ -132,6 +132,8 @@ export const SEPARATE_MAINTENANCE_LEVEL = 23;
 export const CONNECTION_LEVEL = 23;
 /** Every service is protected, unless it or the cluster has a setting. */
 export const DEFAULT_PROTECTION_LEVEL = 23;
+/** An empty service at a copy limit also searches for an instance that its own split has at 0%. */
+export const STANDBY_SEARCH_LEVEL = 23;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 23;

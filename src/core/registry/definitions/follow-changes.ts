@@ -1,6 +1,6 @@
 // Updates the defined services after a command has changed registered instances. The records of the
 // changed instances come first, at a constant cost each. The resolver then does what the budget allows.
-import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { PROTECTION_LEVEL, STANDBY_SEARCH_LEVEL } from '../../../shared/model/command-levels.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import {
   copiesOf,
@@ -155,7 +155,7 @@ function resolveAffected(
 function affect(
   { affected }: Update,
   service: DefinedService,
-  record: InstanceRecord | undefined,
+  record: Pick<InstanceRecord, 'status'> | undefined,
 ): void {
   affected.set(service, record?.status === 'healthy' || affected.get(service) === true);
 }
@@ -313,7 +313,9 @@ function offer(
     fitsEntry(update, record) && capacityOf(state, definition, stored.memberLimit).free > 0;
   if (!fits && !rescues(update, service, record)) {
     markIfLacking(update, service, entry);
-    return affect(update, service, record);
+    // The split of its own service may list a healthy instance as starting.
+    const status = state.level < STANDBY_SEARCH_LEVEL ? record.status : ownStatus(record);
+    return affect(update, service, { status });
   }
   if (!selects(definition, record) || !lacksCopy(state.catalog, definition, entry)) return;
   const member = newMember(state, definition, entry);

@@ -39,41 +39,49 @@ function faults(registry: Registry): Record<'empty' | 'wrong', readonly string[]
   };
 }
 
-const CASES = [6, 20, 120].flatMap((instances) =>
-  [1, 100, UNLIMITED].map((limit) => ({ instances, limit })),
-);
+const CASES = [
+  ...[6, 20, 120].flatMap((instances) =>
+    [1, 100, UNLIMITED].map((limit) => ({ instances, limit, moves: true })),
+  ),
+  // An empty service at its limit gets a standby that has 0% in its own service.
+  { instances: 6, limit: 1, moves: false },
+];
 
-test.for(CASES)('$instances instances with a limit of $limit', ({ instances, limit }) => {
-  const random = seededRandom(instances + limit + 1000);
-  const session = newSession(LEGACY_LEVEL);
-  const { registry, contents } = session;
-  for (let step = 0; step < 20; step++)
-    session.apply(drawCommand(random, registry, instances, 500, OF_ONE_AGENT));
-  registry.raiseLevel(NEWEST_LEVEL);
-  finish(session, limit);
-  let replica = createRegistry(registryDefaults, contents());
-  const apply = (body: CommandBody): void => {
-    const { result, group } = session.apply(body);
-    expect(replica.apply(decodeCommand(encodeCommand(commandOf(body)))).result).toEqual(result);
-    expect(replica.meta()).toEqual(registry.meta());
-    const ids = group?.changes.map(({ before, after }) => (after ?? before)?.instanceId) ?? [];
-    expect(new Set(ids).size).toBe(ids.length);
-    expect(faults(registry).empty).toEqual([]);
-  };
-  for (let step = 1; step <= 60; step++) {
-    // Another command gets into the log while the leader prepares a follow-up entry.
-    const prepared = followUp(registry, limit);
-    apply(drawCommand(random, registry, instances, limit, OF_ONE_AGENT));
-    if (step % 13 === 0) replica = createRegistry(registryDefaults, contents());
-    if (prepared !== undefined) apply(prepared);
-    if (step % 3 !== 0) continue;
-    finish({ registry, apply }, limit);
-    expect(faults(registry).wrong).toEqual([]);
-    if (limit !== UNLIMITED && step < 60) continue;
-    finish({ registry, apply }, UNLIMITED);
-    expect(checkDefinitions(definedState('', registry))).toEqual([]);
-  }
-});
+test.for(CASES)(
+  '$instances instances, limit $limit, moves $moves',
+  ({ instances, limit, moves }) => {
+    const common = moves ? OF_ONE_AGENT : {};
+    const random = seededRandom(instances + limit + 1000);
+    const session = newSession(LEGACY_LEVEL);
+    const { registry, contents } = session;
+    for (let step = 0; step < 20; step++)
+      session.apply(drawCommand(random, registry, instances, 500, common));
+    registry.raiseLevel(NEWEST_LEVEL);
+    finish(session, limit);
+    let replica = createRegistry(registryDefaults, contents());
+    const apply = (body: CommandBody): void => {
+      const { result, group } = session.apply(body);
+      expect(replica.apply(decodeCommand(encodeCommand(commandOf(body)))).result).toEqual(result);
+      expect(replica.meta()).toEqual(registry.meta());
+      const ids = group?.changes.map(({ before, after }) => (after ?? before)?.instanceId) ?? [];
+      expect(new Set(ids).size).toBe(ids.length);
+      expect(faults(registry).empty).toEqual([]);
+    };
+    for (let step = 1; step <= 60; step++) {
+      // Another command gets into the log while the leader prepares a follow-up entry.
+      const prepared = followUp(registry, limit);
+      apply(drawCommand(random, registry, instances, limit, common));
+      if (step % 13 === 0) replica = createRegistry(registryDefaults, contents());
+      if (prepared !== undefined) apply(prepared);
+      if (step % 3 !== 0) continue;
+      finish({ registry, apply }, limit);
+      expect(faults(registry).wrong).toEqual([]);
+      if (limit !== UNLIMITED && step < 60) continue;
+      finish({ registry, apply }, UNLIMITED);
+      expect(checkDefinitions(definedState('', registry))).toEqual([]);
+    }
+  },
+);
 
 test('entries of 0.3.0 give the state hash that they gave in that version', () => {
   const hashes = [50, 500].map((limit) => {
