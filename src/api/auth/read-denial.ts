@@ -24,3 +24,9 @@ export function readDenial(
     ? undefined
     : missingPermission(name, 'read', `${namespace}/${denied}`);
 }
+
+/** Throws the denial for a service that the grant cannot read. '' names no service. */
+export function requireReadable(grant: Grant | undefined, namespace: string, name: string): void {
+  const denial = readDenial(grant, { namespace, services: name === '' ? [] : [name] });
+  if (denial !== undefined) throw denial;
+}

@@ -22,6 +22,7 @@ import {
   type Selector,
   type VersionedDefinition,
   withEffectivePolicy,
+  withoutRules,
 } from '../../core/registry/index.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import {
@@ -31,6 +32,7 @@ import {
   submitAsClient,
   viewOf,
 } from '../auth/principal.ts';
+import { requireReadable } from '../auth/read-denial.ts';
 import { parseDefinition } from '../validation/definition.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validation/request.ts';
@@ -38,6 +40,7 @@ import { defaultRead, type InputOf } from '../validation/request-types.ts';
 import { checkLabel, checkText, parseNamespace } from '../../shared/model/values/text.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { forceOf, toError } from './registrations.ts';
+import { rejectResumed } from './stopped-versions.ts';
 import { readOptions } from './lists.ts';
 
 type Response = MessageOf<'DefinitionResponse'>;
@@ -100,6 +103,7 @@ export async function putDefinition(
     grant: principal.grant?.number,
     unixTimeMs: Math.floor(clock.unixNow()),
   };
+  if (!force) await rejectResumed(context, command, caller);
   const { revision, version, status } = dryRun
     ? throwIfRejected(node.registry.definitions.preview(command, author), principal, context)
     : await write(context, command, requestId, caller);
@@ -142,6 +146,10 @@ export async function deleteDefinition(
     ...(input.version > 0 && input.withProtection && { withProtection: true as const }),
     ...forceOf(context, input),
   } as const;
+  if (!input.force) {
+    const put = { definition: withoutRules(target), ifVersion: input.version, ifAbsent: false };
+    await rejectResumed(context, put, caller);
+  }
   const { revision, version, status } = await write(context, command, input.requestId, caller);
   const empty = { selector: undefined, ports: [], split: [], failover: [], minHealthy: 0 };
   const definition =
@@ -166,6 +174,7 @@ export async function getDefinition(
   const { namespace, name } = parseName(input, context.limits);
   const read = readOptions(parseCurrentRead(input.read), caller);
   const { principal } = await authorizeRead(context, read, caller);
+  requireReadable(principal.grant, namespace, name);
   const { definitions, revision } = context.node.registry;
   const found = definitions.get(namespace, name);
   if (found === undefined || !canSee(viewOf(principal), namespace, name)) {

@@ -20,6 +20,7 @@ import {
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
+import { requireReadable } from '../auth/read-denial.ts';
 import { countFitting, readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parsePageSize, parseCurrentRead, parseNamespaceOrAll } from '../validation/request.ts';
@@ -51,6 +52,7 @@ export async function history(
     readOptions(parseCurrentRead(input.read), caller),
     caller,
   );
+  requireReadable(principal.grant, namespace, serviceName);
   const view = viewOf(principal);
   const { registry } = node;
   const { revision } = registry;

@@ -80,7 +80,10 @@ export const sinceMs = (
 ): number => (since === undefined ? 0 : unixTimeOf(since, clock.unixNow()));
 
 export const FORCE = {
-  force: [readBoolean, 'Applies the change even if it leaves a protected service without traffic.'],
+  force: [
+    readBoolean,
+    'Applies the change even if it leaves a protected service without traffic, or gives traffic to a running version at 0% that it does not name.',
+  ],
 } as const;
 
 export const GENERATION = {

@@ -46,6 +46,7 @@ export {
   type Protection,
   type Subset,
   withEffectivePolicy,
+  withoutRules,
 } from './model/definition.ts';
 export { MAX_RULES_BYTES, maxDefinitions } from './routing/capacity.ts';
 export { MAX_MEMBERS_PER_DEFINITION } from './definitions/legacy/members.ts';

@@ -46,8 +46,13 @@ export type ErrorCondition =
   | 'no_such_check'
   | 'no_such_instance'
   | 'protected_service'
+  | 'stopped_version'
   | 'tls_required'
   | 'version_mismatch';
+
+/** Whether the field `force` overrides the rejection. Its message then ends with that word. */
+export const isForceable = (condition: string | undefined): boolean =>
+  condition === 'protected_service' || condition === 'stopped_version';
 
 /** The machine-readable part of an error. All but the reason is sent in `ErrorInfo.metadata`. */
 export interface ErrorDetails {

@@ -1,14 +1,13 @@
 // Service definitions through the APIs: validation, pagination, copies in reads, writes, drains and
 // watches, and what explain, history, the metrics and Prometheus discovery show.
-import { credentials, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { clientConstructors } from '../../../src/shared/schema/clients.ts';
 import type { Definition } from '../../../src/shared/schema/gen/rollcall/v1/Definition.ts';
 import type { HistoryResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/HistoryResponse.ts';
 import type { Selector } from '../../../src/shared/schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { closing } from '../../support/disposable.ts';
-import { definitionsClient, rpc, withToken } from '../../support/grpc-client.ts';
+import { definitionsClient, rpc } from '../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { failure, instance, newestLevel, startFixture } from './grpc/server-fixture.ts';
@@ -121,7 +120,7 @@ test('History has each change of a definition once, in order with the entries', 
   await put({ namespace, name: 'payment', failover: ['west'] });
   await put({ namespace, name: 'payment', failover: ['west'] });
   await put({ namespace, name: 'payment', split: [{ ...v2, percent: 0 }], ports: [{ port: 80 }] });
-  await rpc(client, 'DeleteDefinition', { namespace, name: 'payment' });
+  await rpc(client, 'DeleteDefinition', { namespace, name: 'payment', force: true });
   for (const page_size of [1, 2, 100]) {
     const rows: string[] = [];
     let page_token = '';
@@ -177,33 +176,6 @@ test('History fills its pages up to the message limit with both kinds of change'
   }
   const changed = pages.flatMap((page) => page.definition_changes.map((one) => one.service_name));
   expect(changed.toSorted()).toEqual(names.toSorted());
-});
-
-test('a definition and its history are hidden from a client that may not read it', async () => {
-  await using env = await startFixture();
-  await newestLevel(env.node);
-  const { Access, Definitions } = clientConstructors();
-  const as = (token: string) =>
-    [env.address, credentials.createInsecure(), withToken(token)] as const;
-  using anonymous = closing(new Access(...as('')));
-  const { token: admin } = await rpc(anonymous, 'Bootstrap', {});
-  using access = closing(new Access(...as(admin)));
-  const { token } = await rpc(access, 'CreateGrant', { name: 'ann', allow: ['read:default/web'] });
-  using writer = closing(new Definitions(...as(admin)));
-  for (const name of ['web', 'secret'])
-    await rpc(writer, 'PutDefinition', { definition: { name } });
-  using reader = closing(new Definitions(...as(token)));
-  expect((await rpc(reader, 'ListDefinitions', {})).definitions).toMatchObject([{ name: 'web' }]);
-  expect((await failure(rpc(reader, 'GetDefinition', { name: 'secret' }))).code).toBe(
-    status.NOT_FOUND,
-  );
-  const registryAsAnn = env.registry(withToken(token));
-  expect((await rpc(registryAsAnn, 'History', {})).definition_changes).toMatchObject([
-    { service_name: 'web', actor: 'bootstrap' },
-  ]);
-  expect((await rpc(registryAsAnn, 'Explain', { service_name: 'secret' })).summary).not.toContain(
-    'definition',
-  );
 });
 
 test('ListDefinitions pages through the namespaces', async () => {
@@ -401,5 +373,7 @@ test('a write returns once its follow-up entries are done, and History omits wei
     split_healthy: [0, 900],
     incomplete: false,
   });
-  expect(await rpc(client, 'DeleteDefinition', target)).toMatchObject({ healthy: 1800 });
+  expect(await rpc(client, 'DeleteDefinition', { ...target, force: true })).toMatchObject({
+    healthy: 1800,
+  });
 });

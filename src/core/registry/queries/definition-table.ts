@@ -29,6 +29,7 @@ import { type Scan, type Definition, type DefinitionStatus, selects } from '../m
 import { needsFollowUp, prepareFollowUp } from '../definitions/follow-up.ts';
 import { ENTRY_BUDGET } from '../definitions/resolver.ts';
 import { scanNamespace } from '../routing/selection.ts';
+import { findResumed } from '../routing/stopped-subsets.ts';
 
 export interface VersionedDefinition {
   readonly definition: Definition;
@@ -84,6 +85,11 @@ export interface DefinitionTable {
   ): ApplyResult;
   /** The effect on each version of a put that `preview` has accepted. */
   previewTraffic(body: PutDefinition): readonly VersionShare[];
+  /**
+   * A running instance at 0% that this definition would let get traffic without naming it.
+   * Undefined if the grant may not write the definition.
+   */
+  findResumed(next: Definition, grant: CommandHeader['grant']): InstanceRecord | undefined;
 }
 
 export function definitionTable(state: RegistryState): DefinitionTable {
@@ -150,6 +156,8 @@ export function definitionTable(state: RegistryState): DefinitionTable {
     preview: (body, author) =>
       checkAccess(state, body, author.grant) ?? previewPut(state, body, author),
     previewTraffic: (body) => previewTraffic(state, body),
+    findResumed: (next, grant) =>
+      mayDefine(state, next, grant) ? findResumed(state, next) : undefined,
   };
 }
 

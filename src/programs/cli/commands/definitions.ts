@@ -65,7 +65,10 @@ export const addWriteOptions = (command: Command): Command =>
   addClientOptions(
     command
       .option('--dry-run', 'show the result without changing anything')
-      .option('--force', FORCE_HELP),
+      .option(
+        '--force',
+        `${FORCE_HELP}, or a running version at 0% gets traffic without being named`,
+      ),
     { namespace: true },
   );
 

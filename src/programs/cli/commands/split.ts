@@ -35,7 +35,10 @@ export function addSplit(program: Command, context: CliContext): void {
       'stop the traffic to this version, keep the other subsets, and print the command that undoes that; needs --force if a newer version would gain traffic',
       collect,
     )
-    .option('--off', 'remove the split, so that all versions get traffic');
+    .option(
+      '--off',
+      'remove the split, so that all versions get traffic; needs --force while a version at 0% is running',
+    );
   addWriteOptions(command).action((name: string, shares: readonly string[], flags: SplitFlags) => {
     const { namespace = '', off, rollback } = flags;
     if ([shares.length > 0, off, rollback].filter(Boolean).length !== 1) {

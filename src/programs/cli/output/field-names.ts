@@ -1,5 +1,9 @@
 // Maps request field names in server errors to the flags and arguments that the user typed.
-import { type DetailedError, problemOf } from '../../../shared/model/error-catalogue.ts';
+import {
+  type DetailedError,
+  isForceable,
+  problemOf,
+} from '../../../shared/model/error-catalogue.ts';
 import { CHECK_FIELDS } from '../../../shared/model/instance/check-fields.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 
@@ -34,7 +38,7 @@ const REQUEST_FLAGS: Readonly<Record<string, string>> = {
 
 /** The error's message, with the API's field `force` replaced by the flag. */
 export const withForceFlag = ({ condition, message }: DetailedError): string =>
-  condition === 'protected_service' ? message.replace(/\bforce$/, '--force') : message;
+  isForceable(condition) ? message.replace(/\bforce$/, '--force') : message;
 
 /**
  * Replaces the field path at the start of an error with the matching flag, argument or field of

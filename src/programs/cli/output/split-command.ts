@@ -45,11 +45,12 @@ export function splitCommand(
   context: CliContext,
   stopped: readonly string[] = [],
 ): string {
-  const scope = scopeOf(running);
   const { name = '', split = [] } = definition;
   const shares = split.map((subset) => `${onlyVersionOf(subset) ?? ''}=${subset.percent ?? 0}`);
   const named = split.map(onlyVersionOf);
-  const isComplete = split.length === 0 || stopped.every((version) => named.includes(version));
+  const namesAll = stopped.every((version) => named.includes(version));
+  const isComplete = split.length === 0 || namesAll;
+  const scope = `${namesAll ? '' : ' --force'}${scopeOf(running)}`;
   if (isComplete && shares.every((share) => /^\w[\w.:/+-]*=\d+$/.test(share)))
     return `${context.command} split ${shellWord(name)} ${shares.join(' ') || '--off'}${scope}`;
   const file = JSON.stringify({ ...definition, version: null, status: null }, withoutDefaults);

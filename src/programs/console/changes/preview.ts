@@ -6,7 +6,7 @@ export interface Preview {
   /** What the change affects, each with a detail. */
   readonly rows?: readonly (readonly [name: string, detail: string])[];
   readonly warnings?: readonly string[];
-  /** The change would leave a protected service without traffic. */
+  /** The change would leave a protected service without traffic, or end a share of 0%. */
   readonly needsForce?: boolean;
   /** Resolves with a message for the user. Undefined if there is nothing to change. */
   readonly apply: ((reason: string, force: boolean) => Promise<string>) | undefined;

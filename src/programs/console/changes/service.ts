@@ -1,5 +1,6 @@
 // Previews and makes changes to a service: its split, and its retirement. Both use compare-and-swap.
 import { hasRules } from '../../../shared/model/definition-rules.ts';
+import { isForceable } from '../../../shared/model/error-catalogue.ts';
 import type { SelectorFields } from '../../../shared/model/rule-text.ts';
 import {
   overloadWarnings,
@@ -60,7 +61,7 @@ export async function previewSplit(
   const { definition } = await session
     .dryRun<Found>('PUT', path(true, false), body)
     .catch((error: unknown) => {
-      if (!(error instanceof ApiError) || error.condition !== 'protected_service') throw error;
+      if (!(error instanceof ApiError) || !isForceable(error.condition)) throw error;
       needsForce = true;
       return session.dryRun<Found>('PUT', path(true, true), body);
     })

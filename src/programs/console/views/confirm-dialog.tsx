@@ -1,6 +1,7 @@
 // A dialog that previews a change, and makes it only if the preview still holds on confirmation.
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { isForceable } from '../../../shared/model/error-catalogue.ts';
 import { ApiError } from '../api-client/request.ts';
 import { isSamePreview, type Preview } from '../changes/preview.ts';
 
@@ -59,7 +60,7 @@ function usePreview({
         return update({ input, shown: current, problem: OUTDATED });
       onEnd(await current.apply(((form.get('reason') ?? '') as string).trim(), form.has('force')));
     } catch (error) {
-      const isGuarded = error instanceof ApiError && error.condition === 'protected_service';
+      const isGuarded = error instanceof ApiError && isForceable(error.condition);
       // A change of several instances may have been applied in part.
       const current = await preview().catch(() => shown);
       update({ input, shown: current, wasGuarded: isGuarded, problem: (error as Error).message });
@@ -99,7 +100,7 @@ export function ConfirmDialog(props: ConfirmDialogProps): VNode {
         {needsForce && (
           <label class="force" key={shown?.warnings?.join()}>
             <input type="checkbox" name="force" required />
-            Force: leave a protected service without traffic
+            Force: leave a protected service without traffic, or give traffic to a version at 0%
           </label>
         )}
         <p class="unhealthy" role="alert">

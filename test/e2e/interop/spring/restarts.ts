@@ -186,7 +186,7 @@ export const readinessWithoutTraffic: Scenario = async (deployment) => {
   await deployment.put(stable.port, { version: 'v1' });
   await deployment.cluster.rollcall('split pay v2=0');
   await starts('STARTING', CHECK_HEALTH, 'rollcall.instance.version=v2');
-  await deployment.cluster.rollcall('split pay --off');
+  await deployment.cluster.rollcall('split pay --off --force');
 
   const instance_id = `${stable.port}`;
   await deployment.admin.setStatus({ instance_id, maintenance: 'ON', request_id: randomUUID() });

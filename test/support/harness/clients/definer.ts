@@ -147,7 +147,7 @@ class Definer {
       } catch (error) {
         const { code, details } = error as ServiceError;
         if (code === status.INVALID_ARGUMENT) throw error;
-        if (code === status.FAILED_PRECONDITION && details.includes('protected:')) {
+        if (code === status.FAILED_PRECONDITION && details.endsWith('use force')) {
           if (previous === undefined) this.#definitions.delete(name);
           else this.#definitions.set(name, previous);
           return true;

@@ -118,7 +118,9 @@ test('the HTTP API rejects the same, and a definition can be read and written ba
   expect((await http.send('PUT', `${path}?force=true`, split)).status).toBe(200);
   expect((await http.send('PUT', '/v1/protection', { protect: true })).status).toBe(200);
   expect((await http.fetch('/v1/protection')).json).toMatchObject({ protect: 'on' });
-  expect(await succeed(http.env, 'split pay --off')).toContain('protect    on, last resort 5 min');
+  expect(await succeed(http.env, 'split pay --off --force')).toContain(
+    'protect    on, last resort 5 min',
+  );
   expect(await succeed(http.env, 'protect pay --default')).toContain('definition removed');
 });
 

@@ -44,7 +44,10 @@ test('every command that ends a rollback names the version, also in a dry run', 
   for (const line of ['split cart --off', 'undefine cart', 'split cart v2=5', 'define --file f']) {
     await env.cli('split cart v2=0');
     const file = 'name: cart\nfailover: [other]';
-    const results = [await env.cli(`${line} --dry-run`, file), await env.cli(line, file)];
+    const results = [
+      await env.cli(`${line} --force --dry-run`, file),
+      await env.cli(`${line} --force`, file),
+    ];
     const after = await env.share('v2');
     for (const { out, err } of results) {
       expect(out).toContain(
@@ -53,6 +56,40 @@ test('every command that ends a rollback names the version, also in a dry run', 
       expect(err).toContain(`version v2 had 0% of the traffic, and will get ${after}%`);
     }
   }
+});
+
+const SHADOWED = '[{selector: {zone: a}, percent: 50}, {selector: {version: v2}, percent: 0}]';
+
+test.for([
+  ['v2=0', 'split cart --off', ''],
+  ['v2=0', 'undefine cart', ''],
+  ['v2=0', 'define --file f', 'failover: [other]'],
+  ['v2=0', 'define --file f', 'split: [{selector: {version: v1}, percent: 100}]'],
+  ['v2=0', 'define --file f', `split: ${SHADOWED}`],
+  ['v1=100', 'split cart --off', ''],
+  ['v1=100', 'split cart v3=0', ''],
+] as const)('after %s, %s %s needs --force while v2 runs', async ([shares, line, rules]) => {
+  await using env = await setup();
+  await env.cli(`split cart ${shares}`);
+  const file = `name: cart\n${rules}`;
+  for (const flag of [' --dry-run', '']) {
+    const { exitCode, err } = await env.cli(line + flag, file);
+    expect([exitCode, await env.share('v2')]).toEqual([1, 0]);
+    expect(err).toMatch(/version v2 is running at 0%.*or use --force$/m);
+  }
+  expect((await env.cli(`${line} --force`, file)).exitCode).toBe(0);
+});
+
+test.for([
+  ['v2=0', 'define --file f', 'split: [{selector: {version: v2}, percent: 20}]', 20],
+  ['v2=0', 'failover cart other', '', 0],
+  ['v1=100', 'split cart v1=60', '', 40],
+  ['v3=0', 'split cart --off', '', 33],
+] as const)('after %s, %s %s needs no --force', async ([shares, line, rules, share]) => {
+  await using env = await setup();
+  await env.cli(`split cart ${shares}`);
+  const { exitCode } = await env.cli(line, `name: cart\n${rules}`);
+  expect([exitCode, await env.share('v2')]).toEqual([0, share]);
 });
 
 test('a rolled-back version stays at 0% while it runs, until a command names it', async () => {
@@ -108,7 +145,7 @@ test('a rollback works from any split, and gives no traffic to a standby', async
     ['split cart v1=90 v2=10', 0],
     ['split cart v1=90 v0=0', 0],
     ['split cart v2=100 v0=0', 0],
-    ['define --file f', 50],
+    ['define --file f --force', 50],
   ] as const) {
     await env.cli(line, 'name: cart\nsplit: [{selector: {zone: a}, percent: 50}]');
     const force = line.includes('v1=90 v0') ? ' --force' : '';

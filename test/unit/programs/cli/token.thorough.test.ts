@@ -56,7 +56,11 @@ describe('rollcall token', () => {
     for (const command of ['explain', 'explain --service', 'history', 'history --service']) {
       const errorFor = async (name: string) =>
         (await run([...command.split(' '), name, '--token-file', out])).err;
-      expect(await errorFor('ledger')).toContain('The grant narrow does not cover ledger');
+      expect(await errorFor('ledger')).toContain(
+        command === 'history --service'
+          ? 'no permission to read default/ledger'
+          : 'The grant narrow does not cover ledger',
+      );
       expect(await errorFor('payroll')).not.toContain('does not cover');
     }
     await token('revoke narrow', admin());

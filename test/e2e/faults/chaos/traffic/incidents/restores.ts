@@ -54,7 +54,7 @@ export const RESTORES = {
       await cluster.command('split payment --off');
       await loseCluster(fixture, timing, () => cluster.restore(BACKUP));
       await timing.last(TTL_MS + REFRESH_MS);
-      await cluster.command('split payment --off');
+      await cluster.command('split payment --off --force');
       await fixture.confirmRecovery();
     },
   },

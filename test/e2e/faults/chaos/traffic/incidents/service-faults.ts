@@ -39,7 +39,7 @@ const mistake = (
 });
 
 export const SERVICE_FAULTS = {
-  'split-to-zero': mistake('split payment v1=0', 'split payment --off', (fixture) =>
+  'split-to-zero': mistake('split payment v1=0', 'split payment --off --force', (fixture) =>
     fixture.deploy(USUAL),
   ),
 
