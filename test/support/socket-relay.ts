@@ -8,6 +8,8 @@ export interface SocketRelay extends AsyncDisposable {
   readonly address: string;
   /** The number of connections accepted so far. */
   readonly accepted: () => number;
+  /** The connections that have closed, numbered from 1 in the order of their acceptance. */
+  readonly closed: () => readonly number[];
   /** Resets every connection; new ones are relayed as before. */
   cut(): void;
   /** Resets the most recently accepted connection. */
@@ -34,6 +36,7 @@ export async function startSocketRelay(
   const stops = new Set<() => void>();
   const sockets = new Set<Socket>();
   let accepted = 0;
+  const closed: number[] = [];
   let isPartitioned = false;
   let newest: Socket | undefined;
   const track = (socket: Socket): Socket => {
@@ -43,7 +46,8 @@ export async function startSocketRelay(
     return socket;
   };
   const server = createServer({ noDelay: true }, (inbound) => {
-    accepted += 1;
+    const position = ++accepted;
+    inbound.on('close', () => closed.push(position));
     newest = inbound;
     track(inbound);
     if (target === undefined || isPartitioned) return;
@@ -70,6 +74,7 @@ export async function startSocketRelay(
   return {
     address,
     accepted: () => accepted,
+    closed: () => closed,
     cut,
     cutNewest: () => newest?.resetAndDestroy(),
     stall,

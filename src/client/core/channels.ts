@@ -15,6 +15,7 @@ import type { ClusterClient } from '../../shared/schema/gen/rollcall/v1/Cluster.
 import type { RegistryClient as RegistryStub } from '../../shared/schema/gen/rollcall/v1/Registry.ts';
 import { connectUntil, unrefConnections } from '../../shared/schema/grpc-internals.ts';
 import { tryConnect } from './addresses.ts';
+import { ConnectionHolds, IDLE_TIMEOUT_MS } from './connection-holds.ts';
 import { isDialStuck } from './dial-timeout.ts';
 import { processRuntime } from './process.ts';
 import type { ClientRuntime } from './runtime.ts';
@@ -39,10 +40,11 @@ export interface ChannelSettings {
   readonly windowBytes?: number;
 }
 
-/** Both use the same channel. */
+/** All use the same channel. */
 interface Stubs {
   readonly registry: RegistryStub;
   readonly cluster: ClusterClient;
+  readonly holds: ConnectionHolds;
 }
 
 /** A call with this metadata sends no token. */
@@ -58,7 +60,7 @@ const CHANNEL_OPTIONS = {
   'grpc.max_reconnect_backoff_ms': 1000,
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5000,
-  'grpc.client_idle_timeout_ms': 45_000,
+  'grpc.client_idle_timeout_ms': IDLE_TIMEOUT_MS,
   'grpc.enable_retries': 0,
   // Otherwise the clients of a process would share a connection, and its limit on watches.
   'grpc.use_local_subchannel_pool': 1,
@@ -94,13 +96,13 @@ export class Channels {
     return channel?.getConnectivityState(false) === connectivityState.READY;
   }
 
-  /** Later calls to the endpoint get a new connection. Open calls continue on the old one. */
+  /** Later calls to the endpoint get a new connection. Open calls and holds keep the old one. */
   release(endpoint: string): void {
     const stubs = this.#open.get(endpoint);
     if (stubs === undefined) return;
     this.#open.delete(endpoint);
     const delay = this.#settings.runtime.sleep(RELEASE_DELAY_MS, this.#closed);
-    void delay.then(() => stubs.registry.close());
+    void delay.then(() => stubs.holds.retire(this.#closed));
   }
 
   close(): void {
@@ -140,7 +142,8 @@ export class Channels {
       registry.close();
       abandoned.abort();
     });
-    return { registry, cluster: new Cluster(target, security, { ...calls, channelOverride }) };
+    const cluster = new Cluster(target, security, { ...calls, channelOverride });
+    return { registry, cluster, holds: new ConnectionHolds(channelOverride) };
   }
 
   #onStuckDial(channel: ChannelInterface, endpoint: string, abandon: () => void): void {

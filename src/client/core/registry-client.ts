@@ -18,6 +18,7 @@ import type { StatusResponse__Output } from '../../shared/schema/gen/rollcall/v1
 import type { TlsFiles } from '../../shared/net/tls/tls-files.ts';
 import { ANONYMOUS, type ChannelSettings, Channels } from './channels.ts';
 import { ClientError, clientErrorFrom } from './client-error.ts';
+import type { HoldConnection } from './connection-holds.ts';
 import type { TokenSource } from './token-source.ts';
 import { type Attempt, changeCluster } from './cluster-change.ts';
 import { NodeSelector, PROBE_TIMEOUT_MS } from './node-selector.ts';
@@ -50,6 +51,8 @@ export interface CallContext {
   readonly timeoutMs?: number;
   /** The timeout of one attempt, in milliseconds. Default: 3000. */
   readonly attemptMs?: number;
+  /** Called with the connection that carried the response. */
+  readonly onResponse?: (hold: HoldConnection) => void;
 }
 
 /** An RPC method definition from proto-loader. */
@@ -331,7 +334,7 @@ export class RegistryClient {
       const longestMs = attemptMs ?? ATTEMPT_TIMEOUT_MS;
       const checksLiveness = longestMs > Math.min(ATTEMPT_TIMEOUT_MS, timeoutMs / 2);
       return withFailover(options, async (endpoint, limitMs) => {
-        const [stub, [preferred]] = [this.stub(endpoint), nodes.route];
+        const [{ registry: stub, holds }, [preferred]] = [this.#channels.to(endpoint), nodes.route];
         const call = (cancel: AbortSignal | undefined): Promise<Response> =>
           this.#callOnce(stub, endpoint, method, request, limitMs, cancel);
         try {
@@ -341,6 +344,7 @@ export class RegistryClient {
           // A call that began before a move must not undo it.
           if (endpoint !== preferred) nodes.prefer(endpoint);
           onResponse?.(endpoint, response);
+          context.onResponse?.(holds.hold);
           return response;
         } catch (error) {
           if (error instanceof ClientError && signal?.aborted !== true)

@@ -76,6 +76,7 @@ class Candidate {
     this.#registrar = new Registrar({
       client: api,
       newRequestId,
+      isOwn: () => true,
       report: (event) => event.kind === 'outage' && this.#onError(event.error),
     });
   }
@@ -213,6 +214,7 @@ class Candidate {
       api,
       { ...instance, instance_id: id, lifecycle: 'STARTING' },
       newRequestId,
+      { selfRegistered: true },
     );
     const campaign = newRequestId();
     for (let conflicts = 0; !signal.aborted;) {

@@ -159,11 +159,11 @@ export class Holder implements Tenure {
   }
 
   async #keepRenewing(): Promise<void> {
-    const { api, onDeadline } = this.#options;
+    const { onDeadline } = this.#options;
     const lease = this.#lease;
     const { signal } = this.#ended;
     for (;;) {
-      await api.runtime.sleep(RENEW_AT * lease.ttlMs, signal);
+      await lease.pause(RENEW_AT * lease.ttlMs, signal);
       if (signal.aborted || lease.remainingMs === 0) return;
       await this.#attempt(lease.renew({ signal, attemptMs: ATTEMPT_FRACTION * lease.ttlMs }));
       if (signal.aborted) return;

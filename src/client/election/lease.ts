@@ -2,6 +2,7 @@
 import { conditionOf } from '../../shared/model/condition.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { ClientError } from '../core/client-error.ts';
+import { HeartbeatConnection } from '../core/heartbeat-connection.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 import type { CallContext } from '../core/registry-client.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
@@ -42,15 +43,24 @@ export class Lease {
   readonly #client: RegistryCalls;
   readonly #spec: LeaseSpec;
   readonly #requestId: () => string;
+  readonly #flag: { readonly self_registered?: true };
+  readonly #connection: HeartbeatConnection;
   #generation = '0';
   #isLost = false;
   #renewed: Timestamp = { nowMs: Number.NEGATIVE_INFINITY, uptimeMs: Number.NaN };
 
-  constructor(client: RegistryCalls, spec: LeaseSpec, requestId: () => string) {
+  constructor(
+    client: RegistryCalls,
+    spec: LeaseSpec,
+    requestId: () => string,
+    { selfRegistered = false } = {},
+  ) {
     this.ttlMs = spec.ttl_ms;
     this.#client = client;
     this.#spec = spec;
     this.#requestId = requestId;
+    this.#flag = selfRegistered ? { self_registered: true } : {};
+    this.#connection = new HeartbeatConnection(client.runtime);
   }
 
   get identity(): Identity {
@@ -89,10 +99,12 @@ export class Lease {
     const request = {
       instance: { ...this.#spec, metadata: { ...this.#spec.metadata, ...metadata } },
       ...(generation === undefined ? { if_absent: true } : { if_generation: generation }),
+      ...this.#flag,
       request_id: this.#requestId(),
     };
     try {
-      this.#generation = (await this.#client.register(request, context)).generation;
+      const options = { ...context, onResponse: this.#connection.keep };
+      this.#generation = (await this.#client.register(request, options)).generation;
       this.#renewed = sent;
       return true;
     } catch (error) {
@@ -101,12 +113,17 @@ export class Lease {
     }
   }
 
+  /** Waits between renewals. Returns early if the connection of the last one closes. */
+  pause(delayMs: number, stop: AbortSignal): Promise<void> {
+    return this.#connection.sleepUntil(this.#client.runtime.now() + delayMs, stop);
+  }
+
   /** Returns the revision of the responding node. */
   async renew(context: CallContext): Promise<string> {
     const sent = this.#timestamp();
     const { failures, revision } = await this.#client.heartbeat(
-      { beats: [this.identity] },
-      { ...context, timeoutMs: this.remainingMs },
+      { beats: [{ ...this.identity, ...this.#flag }] },
+      { ...context, timeoutMs: this.remainingMs, onResponse: this.#connection.keep },
     );
     if (failures.length === 0) this.#renewed = sent;
     else this.markLost();
@@ -115,6 +132,7 @@ export class Lease {
 
   markLost(): void {
     this.#isLost = true;
+    this.#connection.release();
   }
 
   /** Lets a standby take over at once. Returns the error if the lease has to expire instead. */

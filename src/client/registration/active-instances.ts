@@ -14,6 +14,8 @@ import { blockersOf } from '../../shared/model/blockers-text.ts';
 /** An active registration. */
 export interface ActiveInstance {
   readonly instance: InstanceSpec;
+  /** The instance lives and dies with this process. */
+  readonly isOwn: boolean;
   /** Aborted when another process has registered the id. */
   readonly takenOver: AbortController;
   /** Set in a worker of node:cluster, whose siblings may have registered the same id. */
@@ -46,7 +48,8 @@ export class ActiveInstances {
     this.#outage = outage;
     this.#emit = emit;
     const report = (event: RegistrarEvent): void => this.#report(event);
-    this.#registrar = new Registrar({ client: api, newRequestId, report });
+    const isOwn = (one: InstanceSpec): boolean => this.#active.get(keyOf(one))?.isOwn === true;
+    this.#registrar = new Registrar({ client: api, newRequestId, report, isOwn });
   }
 
   /**

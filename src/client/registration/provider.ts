@@ -17,7 +17,7 @@ import type { InstanceSpec } from './registration.ts';
 import { buildInstance, withoutWildcardHost } from './definition.ts';
 import { OwnInstance } from './own-instance.ts';
 import { type ActiveInstance, ActiveInstances } from './active-instances.ts';
-import { untilListening, type OtherServer } from './server-address.ts';
+import { isOwnServer, untilListening, type OtherServer } from './server-address.ts';
 import { Shutdown, TIMEOUT_OPTIONS, parseTimeouts } from './shutdown.ts';
 import { shutDownOnSignal } from './signals.ts';
 import { workerGroup } from './worker-group.ts';
@@ -108,7 +108,8 @@ export class Provider {
       const activate = (instance: InstanceSpec): ActiveInstance => {
         const group = definition.id === undefined ? undefined : workerGroup(instance, emit);
         const reports = new CheckReports(this.#api, instance);
-        return { instance, takenOver: new AbortController(), group, reports };
+        const isOwn = isOwnServer(server, instance.host ?? '');
+        return { instance, isOwn, takenOver: new AbortController(), group, reports };
       };
       let active = activate(instanceAt(bound.host));
       // A shutdown may begin while the registration is still waiting for the registry.

@@ -15,6 +15,7 @@ import {
 } from './registration.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 import { runBounded } from '../core/bounded-concurrency.ts';
+import { HeartbeatConnection } from '../core/heartbeat-connection.ts';
 import { actionableProblem } from '../core/outage.ts';
 import type { CallContext } from '../core/registry-client.ts';
 import { blockersOf } from '../../shared/model/blockers-text.ts';
@@ -71,6 +72,8 @@ export interface RegistrarOptions {
   readonly report: (event: RegistrarEvent) => void;
   /** Never replaces another process's instance. For a single instance only. Default: false. */
   readonly ifAbsent?: boolean;
+  /** Whether an instance lives and dies with this process. Default: none does. */
+  readonly isOwn?: (instance: InstanceSpec) => boolean;
 }
 
 /** `stopped`: the signal was aborted. `takenOver`: other processes have taken over all ids. */
@@ -92,6 +95,8 @@ export class Registrar {
   readonly #newRequestId: () => string;
   readonly #report: (event: RegistrarEvent) => void;
   readonly #ifAbsent: boolean;
+  readonly #isSelfRegistered: (instance: InstanceSpec) => boolean;
+  readonly #connection: HeartbeatConnection;
   readonly #entries = new Map<string, Registration>();
   /** Keys whose records must be reread because the registry's revision changed. */
   #staleKeys: readonly string[] = [];
@@ -104,11 +109,13 @@ export class Registrar {
   /** Keys excluded from heartbeats, because they are not registered yet or being deregistered. */
   readonly #paused = new Set<string>();
 
-  constructor({ client, newRequestId, report, ifAbsent = false }: RegistrarOptions) {
+  constructor({ client, newRequestId, report, ifAbsent = false, isOwn }: RegistrarOptions) {
     this.#client = client;
     this.#newRequestId = newRequestId;
     this.#report = report;
     this.#ifAbsent = ifAbsent;
+    this.#isSelfRegistered = (instance) => !instance.permanent && isOwn?.(instance) === true;
+    this.#connection = new HeartbeatConnection(client.runtime);
   }
 
   /**
@@ -124,9 +131,7 @@ export class Registrar {
     const requestId = this.#newRequestId();
     while (!stop.aborted) {
       try {
-        const options = { stopRetries: stop, ifAbsent: this.#ifAbsent };
-        const result = await register(this.#client, instances, requestId, options);
-        this.#track(instances, result);
+        const result = await this.#registerOnce(instances, requestId, stop);
         // After an outage, this may be the stored response to an earlier attempt, and the instance
         // may have expired since. An immediate heartbeat finds that out.
         if (this.#outageKey !== undefined) this.#dueAtMs = this.#client.runtime.now();
@@ -153,10 +158,10 @@ export class Registrar {
   async renew(stop: AbortSignal): Promise<RenewOutcome> {
     const { runtime } = this.#client;
     while (this.#renewableKeys().length > 0 && !stop.aborted) {
-      const pauseMs = this.#dueAtMs - runtime.now();
-      if (pauseMs > 0) await runtime.sleep(pauseMs, stop);
+      await this.#connection.sleepUntil(this.#dueAtMs, stop);
       if (stop.aborted) break;
       const startedAtMs = runtime.now();
+      this.#dueAtMs = startedAtMs;
       const keepsSchedule = await this.#heartbeatRound(stop);
       // An interrupted heartbeat stays due, so the next `renew` sends it at once.
       if (stop.aborted) break;
@@ -164,6 +169,7 @@ export class Registrar {
         ? startedAtMs + this.#intervalMs()
         : runtime.now() + Math.min(RETRY_MS, this.#intervalMs());
     }
+    this.#releaseUnusedConnection();
     return this.#entries.size === 0 && !stop.aborted ? 'takenOver' : 'stopped';
   }
 
@@ -179,6 +185,7 @@ export class Registrar {
       const removal = await this.#deregisterOne(entry, options);
       if (removal !== undefined) removals.push(removal);
     });
+    this.#releaseUnusedConnection();
     options.onDeregistered?.();
     await Promise.all(
       removals.map(async ({ instance, existed, request }) => {
@@ -250,6 +257,10 @@ export class Registrar {
     return [...this.#entries.keys()].filter((key) => !this.#paused.has(key));
   }
 
+  #releaseUnusedConnection(): void {
+    if (this.#renewableKeys().length === 0) this.#connection.release();
+  }
+
   #intervalMs(): number {
     return Math.min(...[...this.#entries.values()].map((one) => one.intervalMs));
   }
@@ -282,12 +293,13 @@ export class Registrar {
       const entry = this.#entries.get(key);
       if (entry === undefined) return [];
       const { instance, generation } = entry;
-      return [
-        { namespace: instance.namespace ?? '', instance_id: instance.instance_id, generation },
-      ];
+      const { namespace = '', instance_id } = instance;
+      const flag = this.#isSelfRegistered(instance) && { self_registered: true };
+      return [{ namespace, instance_id, generation, ...flag }];
     });
     const attemptMs = Math.min(MAX_ATTEMPT_MS, Math.max(MIN_ATTEMPT_MS, this.#intervalMs()));
-    const result = await this.#client.heartbeat({ beats }, { signal: stop, attemptMs });
+    const context = { signal: stop, attemptMs, onResponse: this.#connection.keep };
+    const result = await this.#client.heartbeat({ beats }, context);
     const lost: Registration[] = [];
     for (const failure of result.failures) {
       const entry = this.#entries.get(keyOf(failure));
@@ -308,9 +320,7 @@ export class Registrar {
   async #registerAgain(lost: readonly Registration[], stop: AbortSignal): Promise<void> {
     const instances = await withLastLifecycle(this.#client, lost, stop);
     try {
-      const options = { stopRetries: stop, ifAbsent: this.#ifAbsent };
-      const result = await register(this.#client, instances, this.#newRequestId(), options);
-      this.#track(instances, result);
+      const result = await this.#registerOnce(instances, this.#newRequestId(), stop);
       instances.forEach((instance, position) => {
         const generation = result.generations[position] ?? '0';
         this.#report({ kind: 'registeredAgain', instance, generation });
@@ -329,7 +339,17 @@ export class Registrar {
     }
   }
 
-  #track(instances: readonly InstanceSpec[], result: RegisterResult): void {
+  async #registerOnce(
+    instances: readonly InstanceSpec[],
+    requestId: string,
+    stop: AbortSignal,
+  ): Promise<RegisterResult> {
+    const result = await register(this.#client, instances, requestId, {
+      stopRetries: stop,
+      ifAbsent: this.#ifAbsent,
+      selfRegistered: instances.every(this.#isSelfRegistered),
+      onResponse: this.#connection.keep,
+    });
     instances.forEach((instance, position) => {
       const generation = result.generations[position] ?? '0';
       const { intervalMs } = result;
@@ -338,6 +358,7 @@ export class Registrar {
       this.#paused.delete(keyOf(instance));
     });
     this.#dueAtMs = Math.min(this.#dueAtMs, this.#client.runtime.now() + result.intervalMs);
+    return result;
   }
 
   #markUncertain(instances: readonly InstanceSpec[]): void {

@@ -54,6 +54,8 @@ export interface RegisterOptions extends CallContext {
    * Fails with ALREADY_EXISTS, naming the existing instance, if the id is taken. Not for batches.
    */
   readonly ifAbsent?: boolean;
+  /** All instances live and die with this process. Default: false. */
+  readonly selfRegistered?: boolean;
 }
 
 /** Long enough for a healthy node. */
@@ -83,13 +85,14 @@ export async function register(
   client: RegistryCalls,
   instances: readonly InstanceSpec[],
   requestId: string,
-  { ifAbsent = false, ...context }: RegisterOptions = {},
+  { ifAbsent = false, selfRegistered = false, ...context }: RegisterOptions = {},
 ): Promise<RegisterResult> {
   await requireFieldSupport(client, instances, context.signal);
   const [instance] = instances;
+  const common = { request_id: requestId, ...(selfRegistered && { self_registered: true }) };
   if (instance !== undefined && instances.length === 1) {
     if (ifAbsent) await requireIfAbsentSupport(client);
-    const request = { instance, request_id: requestId, if_absent: ifAbsent };
+    const request = { ...common, instance, if_absent: ifAbsent };
     const response = await client.register(request, context);
     const { generation, heartbeat_interval_ms: intervalMs, replaced } = response;
     return {
@@ -99,7 +102,7 @@ export async function register(
       replaced: replaced === null ? [] : [replaced],
     };
   }
-  const request = { instances: [...instances], request_id: requestId };
+  const request = { ...common, instances: [...instances] };
   const response = await client.registerBatch(request, context);
   const { generations, heartbeat_interval_ms: intervalMs, replaced } = response;
   return { response, generations, intervalMs, replaced };

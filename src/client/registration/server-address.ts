@@ -1,5 +1,6 @@
 // The servers that can be registered, and the address that they listen on.
 import type { Server } from 'node:net';
+import { isThisHost } from '../../shared/net/address/this-host.ts';
 import { parsePort } from '../core/number-field.ts';
 
 /** Describes a server that is not a Node `net.Server`, such as a gRPC server. */
@@ -21,6 +22,10 @@ export interface BoundAddress {
 /** Checked at run time: untyped code may pass a framework's app instead of its server. */
 export const isServer = (server: Server | OtherServer): server is Server =>
   typeof (server as Partial<Server> | undefined)?.address === 'function';
+
+/** Whether the server runs in this process. A bare port and host may describe another machine. */
+export const isOwnServer = (server: Server | OtherServer, advertisedHost: string): boolean =>
+  isServer(server) || isThisHost(advertisedHost);
 
 /** Resolves once the server is listening. Rejects if it closes first or has no port. */
 export async function untilListening(server: Server | OtherServer): Promise<BoundAddress> {

@@ -98,6 +98,7 @@ const beat = (id: string, generation: string): object => ({
   namespace: '',
   instance_id: id,
   generation,
+  self_registered: false,
 });
 const failure = (id: string, reason: 'UNKNOWN' | 'FENCED', namespace = ''): object => ({
   namespace,
@@ -112,7 +113,10 @@ describe('registrations', () => {
     expect(played.outcome).toBe('stopped');
     expect(played.slept).toEqual([INTERVAL_MS, INTERVAL_MS, INTERVAL_MS]);
     expect(requests(played, 'Heartbeat')[2]?.['beats']).toEqual([beat('a', '5'), beat('b', '6')]);
-    expect(requests(played, 'Deregister')).toMatchObject([beat('a', '5'), beat('b', '6')]);
+    expect(requests(played, 'Deregister')).toMatchObject([
+      { instance_id: 'a', generation: '5' },
+      { instance_id: 'b', generation: '6' },
+    ]);
     expect(eventsOf(played)).toEqual(['deregistered a', 'deregistered b']);
   });
 
@@ -250,7 +254,7 @@ describe('a registry outage', () => {
     const own = ok({ instance: { ...instance('a'), generation: 5, revision: 5 } });
     const script = { Register: [lostReply], GetInstance: [own] };
     const played = await play([instance('a')], script, ['Register', 20]);
-    expect(requests(played, 'Deregister')).toMatchObject([beat('a', '5')]);
+    expect(requests(played, 'Deregister')).toMatchObject([{ instance_id: 'a', generation: '5' }]);
     expect(eventsOf(played)).toEqual(['outage', 'deregistered a']);
   });
 });
@@ -278,7 +282,7 @@ describe('a registration that the registry has lost', () => {
       { instance_id: 'a', lifecycle: 'DRAINING' },
     ]);
     expect(eventsOf(played)).toEqual(['registeredAgain a', 'deregistered a']);
-    expect(requests(played, 'Deregister')).toMatchObject([beat('a', '9')]);
+    expect(requests(played, 'Deregister')).toMatchObject([{ instance_id: 'a', generation: '9' }]);
   });
 
   test('adopts the newer generation if the re-registration response was lost', async () => {

@@ -87,6 +87,7 @@ export class ServiceLifecycle {
     this.#registrar = new Registrar({
       client,
       ifAbsent,
+      isOwn: () => true,
       newRequestId: () => newRequestId(context),
       report: (event) => this.#report(event),
     });
