@@ -15,6 +15,7 @@ import { judge } from './verdict.ts';
 import { bulk } from './workloads/bulk.ts';
 import { client } from './workloads/client.ts';
 import { consul, consulGo, consulWaiting } from './workloads/consul.ts';
+import { crash } from './workloads/crash.ts';
 import { fleet, fleetStarts, smallServices } from './workloads/fleet.ts';
 import { overload, overloadHttp } from './workloads/overload.ts';
 import { election } from './workloads/election.ts';
@@ -40,6 +41,7 @@ const workloads: readonly Workload[] = [
   pausing,
   survival,
   election,
+  crash,
   bulk,
   read,
   startup,

@@ -64,6 +64,10 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     scenarios: 'interop/consul/migration.e2e.ts',
     about: 'applications move from Consul and back under continuous lookups',
   },
+  crashes: {
+    scenarios: 'faults/crashes/crashes.e2e.ts',
+    about: 'killed instances leave at once, and running ones stay when connections close',
+  },
   damage: {
     file: './e2e/faults/damage/run.js',
     about: 'corrupts each file of a node in several ways',

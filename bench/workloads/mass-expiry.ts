@@ -109,7 +109,6 @@ export const massExpiry: Workload = {
   summary:
     'elections and delayed checks after 50,000 instances in 2000 protected services miss their heartbeats',
   inFlight: [50_000],
-  flags: ['--protect-services', 'true'],
   peers: [],
   cold: true,
   async run(target, { inFlight, seconds }) {
