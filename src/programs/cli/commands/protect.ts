@@ -30,8 +30,9 @@ export function addProtect(program: Command, context: CliContext): void {
     .command('protect')
     .summary('keep the last instances of a service in use when all of them fail')
     .description(
-      'Protect a service, or all with --all. If all its instances miss heartbeats or fail checks ' +
-        'together, they stay in use as a last resort, and a command that would leave it without ' +
+      'Services are protected unless --off exempts one, or all with --all. If all instances of a ' +
+        'protected service miss heartbeats or fail checks together, they stay in use as a last ' +
+        'resort, and a command that would leave it without ' +
         "traffic needs --force. Without arguments, show the cluster's default and the last resorts.",
     )
     .argument('[name]', 'service name', normalizeName)

@@ -233,14 +233,12 @@ scenario(
     await using client = rollcall({ endpoints: env.cluster.endpoints, token, logger: SILENT });
     const service = client.service('pay');
     await service.ready();
-    const counts: number[] = [];
-    service.subscribe((instances) => counts.push(instances.length));
     const variables = { ...env.env(), ROLLCALL_TOKEN: token };
     const revoke = new SpawnedProgram([...CLI, 'token', 'revoke', 'pay'], { env: variables });
     expect(await revoke.exited(), revoke.output).toBe(0);
     // Longer than the idle timeout of the SDK's connections.
-    await delay(2.5 * TTL_MS);
-    expect([service.instances.length, counts.includes(0)]).toEqual([1, false]);
+    for (const endMs = performance.now() + 2.5 * TTL_MS; performance.now() < endMs; await delay(20))
+      expect(service.instances).toHaveLength(1);
     provider.program.kill('SIGKILL');
     const ms = (await untilAllShow(watchView(client, 'pay'), 0)).get('watch');
     expect(ms).toBeLessThan(1000);
