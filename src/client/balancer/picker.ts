@@ -169,7 +169,7 @@ export class Picker {
 
   /**
    * Keeps the drain of an instance pending while this client still uses it: a removed instance with
-   * requests in flight, or a failed instance kept as a last resort (`probation`).
+   * requests in flight, or an instance on `probation`.
    */
   #updateHold(endpoint: Endpoint): void {
     const { instance, inFlight, idle } = endpoint;

@@ -62,6 +62,5 @@ function entryOf(service: WatchedService): ReturnType<CacheSource> {
   const healthy = [...records].flatMap(({ instance }) =>
     instance.status === 'healthy' ? instance : [],
   );
-  const value = healthy.length > 0 ? [...healthy, ...service.forgotten] : onProbation;
-  return { confirmedMs: watchStatus.lastMessageMs, value };
+  return { confirmedMs: watchStatus.lastMessageMs, value: [...healthy, ...onProbation] };
 }

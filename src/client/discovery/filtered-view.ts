@@ -1,5 +1,5 @@
-// A view of a service filtered by tags and port. Lists the healthy instances or, if there are none,
-// recently failed instances as a last resort (`probation`).
+// A view of a service filtered by tags and port. Lists the healthy instances, and those that the
+// registry has lost (`probation`).
 import { portOf } from '../../shared/model/endpoint.ts';
 import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
 import { countEach, trafficSummary } from '../../shared/model/no-traffic-reason.ts';
@@ -178,8 +178,7 @@ export class FilteredView implements ServiceView {
     for (const { instance } of this.#service.records) {
       if (instance.status === 'healthy' && this.#matches(instance)) healthy.push(instance);
     }
-    const others = healthy.length > 0 ? this.#service.forgotten : this.#service.onProbation;
-    const chosen = [...healthy, ...others.filter((one) => this.#matches(one))];
+    const chosen = [...healthy, ...this.#service.onProbation.filter((one) => this.#matches(one))];
     return chosen.map((one) => this.#withPort(one));
   }
 

@@ -47,8 +47,8 @@ export interface Instance {
   /** When the instance was registered, as Unix time in milliseconds. */
   readonly registeredAtMs: number;
   /**
-   * True if the instance missed heartbeats or failed a health check, but is used temporarily
-   * because no healthy instance remains. Also true while it registers again after a restore.
+   * True if the registry has lost the instance, as after a restore. It stays in use for 30 s, until
+   * it has registered again or a request to it fails.
    */
   readonly probation: boolean;
 }

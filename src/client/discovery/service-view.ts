@@ -50,9 +50,8 @@ export interface ServiceView {
   /** Keeps drains of this instance pending until the returned function is called. */
   hold(instanceId: string): () => void;
   /**
-   * Reports a failed request. An instance that was kept only as a last resort (`probation`) is
-   * dropped from the list. Any other instance stays listed, and the caller decides whether to avoid
-   * it.
+   * Reports a failed request. An instance on `probation` is dropped from the list. Any other instance
+   * stays listed, and the caller decides whether to avoid it.
    */
   reportFailure(instance: Instance): void;
   /**

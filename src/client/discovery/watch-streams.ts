@@ -332,9 +332,8 @@ function markOffline(stream: Stream): void {
 }
 
 function setPolicies({ services }: Stream, message: WatchResponse__Output): void {
-  const { call_policies, exempt_services } = message;
+  const { call_policies } = message;
   for (const service of services) {
-    service.setExempt(exempt_services.includes(service.name));
     service.callPolicy = policyFrom(
       call_policies.find((one) => one.service_name === service.name)?.policy,
     );

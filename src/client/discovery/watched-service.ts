@@ -1,5 +1,5 @@
-// The local cache of one watched service: all its records, and the instances on probation (recently
-// failed, but usable as a last resort).
+// The local cache of one watched service: all its records, and the instances on probation (lost by
+// the registry, and used until they have registered again).
 import { AGENT_MAINTENANCE, categoryOf, conditionOf } from '../../shared/model/condition.ts';
 import { noTrafficReason } from '../../shared/model/no-traffic-reason.ts';
 import { clusterOfToken } from '../../shared/model/token-cluster.ts';
@@ -24,30 +24,27 @@ export interface CachedRecord {
   readonly instance: Instance;
   /** A short reason why the instance receives no traffic; undefined if it does. */
   readonly exclusion: string | undefined;
-  /** The registry has kept it in use although it has failed, so it gets no probation afterwards. */
+  /** The registry has kept it in use although it has failed. */
   readonly isLastResort?: boolean;
 }
 
-/** An instance that the registry considers failed, but that may still work. */
+/** An instance whose record the registry has lost, which says nothing about its health. */
 interface Probation {
   /** The last healthy record, with `probation` set. */
   readonly instance: Instance;
   readonly untilMs: number;
-  /** The registry lost the record. That says nothing about the instance's health. */
-  readonly isForgotten: boolean;
 }
 
-/**
- * How long a failed instance stays usable: enough for heartbeats to resume after a network fault.
- */
+/** Enough for an instance to register again. */
 const PROBATION_MS = 30_000;
-/**
- * Removal reasons that indicate a failure (`silent` means missed heartbeats). Any other removal is
- * deliberate.
- */
-const FAILURE_REASONS = new Set(['ttl_expired', 'checks_failed', 'silent', 'forgotten']);
-/** Another program has the instance's address, or the instance has lost its role. */
-const RULED_OUT_REASONS = new Set(['address_reused', 'demoted']);
+/** Any other removal is a departure. `silent` means missed heartbeats. */
+const FAILURE_REASONS = new Set([
+  'ttl_expired',
+  'checks_failed',
+  'silent',
+  'address_reused',
+  'demoted',
+]);
 /** Records in a snapshot carry no reason, because they are not changes. */
 const NO_REASON = '';
 /**
@@ -99,7 +96,6 @@ export class WatchedService {
   readonly #listeners = new Set<() => void>();
   /** When the watch disconnected; undefined while it is connected. */
   #offlineAtMs: number | undefined;
-  #isExempt = false;
   #isExpiring = false;
   #lookups = 0;
   /** The cluster that sent the last snapshot; undefined before the first. */
@@ -118,24 +114,14 @@ export class WatchedService {
   }
 
   /**
-   * Instances marked failed in the last 30 s with no request error since. Time without a connected
-   * watch does not count.
+   * The instances that the registry has lost in the last 30 s of connected time. They are used even
+   * beside healthy instances, which a restore may have brought back although they have stopped.
    */
   get onProbation(): readonly Instance[] {
-    return this.#activeProbations.map((one) => one.instance);
-  }
-
-  /**
-   * Those on probation that the registry has lost. They are used even beside healthy instances,
-   * which a restore may have brought back although they have stopped.
-   */
-  get forgotten(): readonly Instance[] {
-    return this.#activeProbations.flatMap((one) => (one.isForgotten ? one.instance : []));
-  }
-
-  get #activeProbations(): readonly Probation[] {
     const nowMs = this.#offlineAtMs ?? this.#runtime.now();
-    return [...this.#probations.values()].filter((one) => one.untilMs > nowMs);
+    return [...this.#probations.values()].flatMap((one) =>
+      one.untilMs > nowMs ? one.instance : [],
+    );
   }
 
   /** Subscribes to changes. Returns a function that unsubscribes. */
@@ -218,15 +204,6 @@ export class WatchedService {
     this.#notifyListeners();
   }
 
-  /** An exempt service has no probation, except for instances that the registry has lost. */
-  setExempt(isExempt: boolean): void {
-    this.#isExempt = isExempt;
-    if (!isExempt) return;
-    const before = this.#probations.size;
-    for (const [id, one] of this.#probations) if (!one.isForgotten) this.#probations.delete(id);
-    if (this.#probations.size < before) this.#notifyListeners();
-  }
-
   /** Drops an instance on probation after a failed request. */
   reportFailure({ id, probation }: Instance): void {
     if (probation && this.#probations.delete(id)) this.#notifyListeners();
@@ -249,8 +226,7 @@ export class WatchedService {
       this.departed.push(before.instance);
     if (!isUnchanged && hasFailed && !missedHeartbeats && record.checks.length > 0)
       void this.#loadCheckOutput(instance, record);
-    if (!hasFailed || RULED_OUT_REASONS.has(reason)) this.#probations.delete(id);
-    else if (wasHealthy(before)) this.#startProbation(before.instance);
+    this.#probations.delete(id);
   }
 
   /** Fetches the check output, which the watch does not carry. */
@@ -275,22 +251,16 @@ export class WatchedService {
   #remove(id: string, reason: string): void {
     const before = this.#records.get(id);
     this.#records.delete(id);
-    const hasFailed = FAILURE_REASONS.has(reason);
-    if (!hasFailed && !RULED_OUT_REASONS.has(reason) && wasHealthy(before))
+    this.#probations.delete(id);
+    if (reason === FORGOTTEN) {
+      if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
+    } else if (!FAILURE_REASONS.has(reason) && wasHealthy(before))
       this.departed.push(before.instance);
-    if (!hasFailed) this.#probations.delete(id);
-    else if (wasHealthy(before) || (before?.isLastResort && reason === FORGOTTEN))
-      this.#startProbation(before.instance, reason === FORGOTTEN);
   }
 
-  #startProbation(instance: Instance, isForgotten = false): void {
-    if (this.#isExempt && !isForgotten) return;
+  #startProbation(instance: Instance): void {
     const untilMs = this.#runtime.now() + PROBATION_MS;
-    this.#probations.set(instance.id, {
-      instance: { ...instance, probation: true },
-      untilMs,
-      isForgotten,
-    });
+    this.#probations.set(instance.id, { instance: { ...instance, probation: true }, untilMs });
     if (!this.#isExpiring) void this.#expireProbations();
   }
 

@@ -85,6 +85,6 @@ export const MAX_WATCHED = 256;
 
 /**
  * How long a route outlives its service. A service that is being replaced, or whose instances all
- * expired, may return. Until then its last known instances can still be tried.
+ * expired, may return.
  */
 export const KEEP_ROUTE_MS = 60_000;
