@@ -76,9 +76,14 @@ export class ServiceCaller {
     return this.#parts.view.ready(options);
   }
 
-  /** Whether the last instance has left on purpose, so that requests wait for its successor. */
+  /** Whether the last instance has left or crashed, so that requests wait for its successor. */
   get isWaiting(): boolean {
     return this.#parts.view.restart.isOn;
+  }
+
+  /** See `RestartWait.epoch`. @internal */
+  get epoch(): number {
+    return this.#parts.view.restart.epoch;
   }
 
   /** The number of requests that wait for a successor. */
@@ -136,6 +141,8 @@ export class ServiceCaller {
     const { restart } = this.#parts.view;
     // The successor may leave in the same batch of messages that lists it.
     while (restart.isOn && (await restart.hold(signal)));
+    // Too many requests are held.
+    if (restart.isOn) throw new NoInstanceError(this.#parts.view.name, this.explain());
     return this.pick(key);
   }
 

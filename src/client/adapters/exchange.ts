@@ -95,6 +95,7 @@ export class Exchange implements Dispatcher {
     return observeHandler(handler, {
       onSend: () => {
         cancelLimit();
+        picked.connected();
         if (isAbandoned) return false;
         this.wasSent = true;
         if (this.#parts.dispatcher === undefined) closeWhenIdle();

@@ -134,6 +134,9 @@ export class ServiceAgent extends Agent {
         awaitConnection(socket, deadlineMs - performance.now(), destroyed, (failure) => {
           // The request or the agent was destroyed.
           if (socket.destroyed && failure === undefined) request.destroy();
+          else if (failure === undefined && !socket.connecting) picked.connected();
+          // A refusal may start a wait.
+          if (failure !== undefined && !request.destroyed) picked.fail(failure);
           const isFailed = failure !== undefined || (socket.connecting && attempts.hasAlternative);
           const next = isFailed && !request.destroyed ? attempts.another(false) : undefined;
           const isHeld = next === undefined && failure !== undefined && caller.isWaiting;

@@ -39,6 +39,8 @@ interface Subchannel {
   calls: number;
   /** When the channel last began to connect. */
   dialedAtMs: number;
+  /** The caller's epoch when the channel was last picked. */
+  epoch: number;
 }
 
 interface Connecting {
@@ -156,11 +158,14 @@ export class ServiceChannel implements ChannelInterface {
       const picked = this.#parts.caller.picker.pick(tried, key);
       if (picked === undefined) return { ready: undefined, connecting };
       tried.add(keyOf(picked.instance));
-      const subchannel = this.#subchannel(picked.instance);
+      const subchannel = this.#subchannelToTry(picked.instance);
       const { channel } = subchannel;
       const state = channel.getConnectivityState(true);
       if (state === connectivityState.IDLE) subchannel.dialedAtMs = performance.now();
-      if (state === connectivityState.READY) return { ready: picked, connecting };
+      if (state === connectivityState.READY) {
+        picked.connected();
+        return { ready: picked, connecting };
+      }
       if (state === connectivityState.TRANSIENT_FAILURE) {
         picked.fail(UNREACHABLE_ERROR);
         picked[Symbol.dispose]();
@@ -187,9 +192,14 @@ export class ServiceChannel implements ChannelInterface {
       if (waitForReady) await caller.ready({ signal });
       const fallback = await caller.first(signal, key);
       const { ready, connecting } = this.#pickConnected(key, affinityMs);
-      if (ready === undefined && connecting.length === 0 && !waitForReady) return fallback;
+      const hasFailed = ready === undefined && connecting.length === 0 && !waitForReady;
+      if (hasFailed && !caller.isWaiting) return fallback;
       fallback.cancel();
       if (ready !== undefined) return ready;
+      if (hasFailed) {
+        (await caller.successor(signal, key)).cancel();
+        continue;
+      }
       // The list may change meanwhile.
       await (connecting.length > 0
         ? Promise.race(connecting.map(nextStateChange))
@@ -248,7 +258,21 @@ export class ServiceChannel implements ChannelInterface {
     return call;
   }
 
-  #subchannel(instance: Instance): Subchannel {
+  /** Replaces a failed channel, whose reconnect backoff would hide a successor at its address. */
+  #subchannelToTry(instance: Instance): Subchannel {
+    const known = this.#subchannel(instance);
+    const { epoch } = this.#parts.caller;
+    if (known.epoch === epoch || known.calls > 0) return known;
+    known.epoch = epoch;
+    if (known.channel.getConnectivityState(false) !== connectivityState.TRANSIENT_FAILURE)
+      return known;
+    known.channel.close();
+    this.#subchannels.delete(formatAddress(instance));
+    // The global pool would return the same connection, in the same backoff.
+    return this.#subchannel(instance, { 'grpc.use_local_subchannel_pool': 1 });
+  }
+
+  #subchannel(instance: Instance, overrides?: ChannelOptions): Subchannel {
     const address = formatAddress(instance);
     const known = this.#subchannels.get(address);
     if (known !== undefined) return known;
@@ -258,11 +282,13 @@ export class ServiceChannel implements ChannelInterface {
       'grpc.ssl_target_name_override': service,
       'grpc.max_reconnect_backoff_ms': MAX_BACKOFF_MS,
       ...options,
+      ...overrides,
     };
     const subchannel = {
       channel: new this.#grpc.Channel(address, credentials, merged),
       calls: 0,
       dialedAtMs: performance.now(),
+      epoch: this.#parts.caller.epoch,
     };
     this.#subchannels.set(address, subchannel);
     this.#coveringInstances = undefined;

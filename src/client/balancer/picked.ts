@@ -6,8 +6,8 @@ import type { Breaker } from './breaker.ts';
 import type { Endpoint } from './endpoint.ts';
 
 export interface Failure {
-  /** The connection was refused, or the host is unreachable. */
-  readonly refused: boolean;
+  /** The error code, if the connection was refused or the host is unreachable. */
+  readonly connectError: string | undefined;
   /** The request was the circuit breaker's half-open probe. */
   readonly wasProbe: boolean;
 }
@@ -67,6 +67,11 @@ export class Picked implements Disposable {
     return new URL(path, `${protocol}://${formatAddress(this.instance)}`).href;
   }
 
+  /** Reports that the request has a connection to the instance. @internal */
+  connected(): void {
+    this.#endpoint.hasAccepted = true;
+  }
+
   /**
    * Reports that the response has started, and records the time since the pick as latency. Call it
    * early for long or streamed responses.
@@ -87,8 +92,8 @@ export class Picked implements Disposable {
     this.#hasFailed = true;
     this.#stopWaiting();
     if (this.#breaker !== this.#endpoint.breaker) return;
-    const refused = isConnectError(error);
-    this.#listener.failed(this.#endpoint, { refused, wasProbe: this.#isProbe });
+    const connectError = connectErrorOf(error);
+    this.#listener.failed(this.#endpoint, { connectError, wasProbe: this.#isProbe });
   }
 
   /**
@@ -145,13 +150,15 @@ export class Picked implements Disposable {
   }
 }
 
-const CONNECT_ERRORS = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND']);
+const CONNECT_ERRORS = ['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND'];
 
 /** Follows the `cause` chain, because fetch wraps errors. */
-function isConnectError(error: unknown): boolean {
-  if (!(error instanceof Error)) return false;
-  if (CONNECT_ERRORS.has(errorCode(error))) return true;
+function connectErrorOf(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
   // Both IPv4 and IPv6 were tried.
-  if (error instanceof AggregateError) return error.errors.some(isConnectError);
-  return isConnectError(error.cause);
+  if (error instanceof AggregateError) {
+    const codes = new Set(error.errors.map(connectErrorOf));
+    return CONNECT_ERRORS.find((code) => codes.has(code));
+  }
+  return CONNECT_ERRORS.includes(errorCode(error)) ? errorCode(error) : connectErrorOf(error.cause);
 }

@@ -106,7 +106,8 @@ export class Picker {
     useChanged: (endpoint: Endpoint): void => {
       if (endpoint.inFlight > 0 || this.#drainHolds.has(endpoint)) this.#updateHold(endpoint);
     },
-    failed: (endpoint: Endpoint, { refused, wasProbe }: Failure): void => {
+    failed: (endpoint: Endpoint, { connectError, wasProbe }: Failure): void => {
+      const refused = connectError !== undefined;
       const nowMs = this.#parts.runtime.now();
       endpoint.recordFailure(nowMs);
       if (endpoint.instance.probation) this.#parts.view.reportFailure(endpoint.instance);
@@ -117,8 +118,15 @@ export class Picker {
       // instances, since a shared dependency may be at fault.
       const opens = breaker.isOpen ? wasProbe : refused || (isOverThreshold && this.#canEject);
       if (opens) breaker.open(nowMs, ejectionMs);
+      if (connectError === 'ECONNREFUSED' && endpoint.hasAccepted && this.#wasLastUsable(endpoint))
+        this.#parts.view.bridge(endpoint.instance);
+      if (refused) endpoint.hasAccepted = false;
     },
   };
+
+  #wasLastUsable(endpoint: Endpoint): boolean {
+    return this.#all.includes(endpoint) && this.#openBreakers === this.#endpoints.size;
+  }
 
   get #canEject(): boolean {
     return this.#openBreakers + 1 <= this.#endpoints.size / 2;

@@ -18,6 +18,11 @@ export interface Filter {
   readonly port: string | undefined;
 }
 
+/** A crashed program may never return, and held requests occupy their callers. */
+const MAX_CRASH_WAIT_MS = 10_000;
+/** Covers the time from a crash until the watch reports it. */
+const BRIDGE_MS = 1000;
+
 export class FilteredView implements ServiceView {
   readonly restart: RestartWait;
   readonly #service: WatchedService;
@@ -83,6 +88,10 @@ export class FilteredView implements ServiceView {
 
   reportFailure(instance: Instance): void {
     this.#service.reportFailure(instance);
+  }
+
+  bridge(instance: Instance): void {
+    if (!this.restart.isOn) this.restart.start(this.#timeoutOf(instance, BRIDGE_MS));
   }
 
   explain(remarks: readonly string[] = []): string {
@@ -192,12 +201,16 @@ export class FilteredView implements ServiceView {
     for (const listener of this.#listeners) listener(next);
   }
 
-  /** The longest restart timeout of this view's instances that have just left on purpose. */
+  /** The longest restart timeout of this view's instances that have just departed. */
   #restartTimeoutMs(): number {
-    const defaultMs = this.#runtime.defaultRestartTimeoutMs;
     return this.#service.departed
-      .filter((one) => this.#matches(one))
-      .reduce((ms, { metadata }) => Math.max(ms, restartTimeoutOf(metadata, defaultMs)), 0);
+      .filter(({ instance }) => this.#matches(instance))
+      .map((one) => this.#timeoutOf(one.instance, one.hasCrashed ? MAX_CRASH_WAIT_MS : Infinity))
+      .reduce((longestMs, ms) => Math.max(longestMs, ms), 0);
+  }
+
+  #timeoutOf({ metadata }: Instance, maxMs: number): number {
+    return Math.min(maxMs, restartTimeoutOf(metadata, this.#runtime.defaultRestartTimeoutMs));
   }
 }
 

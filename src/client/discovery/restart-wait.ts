@@ -1,10 +1,12 @@
-// Holds requests between the planned departure of a service's last instance and its successor.
+// Holds requests between the departure or crash of a service's last instance and its successor.
 import type { ClientRuntime } from '../core/runtime.ts';
 
 /** Further requests fail at once. */
 const MAX_HELD = 10_000;
 
 export class RestartWait {
+  /** Increases whenever an address that has refused connections is worth another attempt. */
+  epoch = 0;
   readonly #runtime: ClientRuntime;
   readonly #closed: AbortSignal;
   /** For each held request, in the order of arrival, the function that releases it. */
@@ -26,11 +28,17 @@ export class RestartWait {
     return this.#held.size;
   }
 
+  /** Replaces the deadline of a wait that is on. */
   start(timeoutMs: number): void {
     this.#deadlineMs = this.#runtime.now() + timeoutMs;
+    if (this.#held.size === 0) return;
+    if (timeoutMs === 0) return this.end();
+    this.#timer?.abort();
+    void this.#endAtDeadline();
   }
 
   end(): void {
+    this.epoch++;
     this.#deadlineMs = Number.NEGATIVE_INFINITY;
     for (const release of this.#held) release();
   }

@@ -2,6 +2,7 @@
 // the registry, and used until they have registered again).
 import { AGENT_MAINTENANCE, categoryOf, conditionOf } from '../../shared/model/condition.ts';
 import { noTrafficReason } from '../../shared/model/no-traffic-reason.ts';
+import { hasCrashCode } from '../../shared/model/outage.ts';
 import { clusterOfToken } from '../../shared/model/token-cluster.ts';
 import type { Change__Output } from '../../shared/schema/gen/rollcall/v1/Change.ts';
 import type { CheckResult__Output } from '../../shared/schema/gen/rollcall/v1/CheckResult.ts';
@@ -26,6 +27,12 @@ export interface CachedRecord {
   readonly exclusion: string | undefined;
   /** The registry has kept it in use although it has failed. */
   readonly isLastResort?: boolean;
+}
+
+/** An instance that has left rotation in a way after which a successor is expected. */
+interface Departure {
+  readonly instance: Instance;
+  readonly hasCrashed: boolean;
 }
 
 /** An instance whose record the registry has lost, which says nothing about its health. */
@@ -85,8 +92,8 @@ export class WatchedService {
   rejection: ClientError | undefined;
   /** The instances that this process still uses, whose drains must wait. */
   readonly holds = new DrainHolds();
-  /** While listeners are notified of a message: the healthy instances that it withdrew on purpose. */
-  departed: Instance[] = [];
+  /** While listeners are notified of a message: the instances that departed in it. */
+  departed: Departure[] = [];
   /** Aborted when the client closes. */
   readonly closed: AbortSignal;
   readonly #runtime: ClientRuntime;
@@ -222,8 +229,9 @@ export class WatchedService {
     const isLastResort = record.condition === 'last_resort';
     this.#records.set(id, { instance, exclusion, ...(isLastResort && { isLastResort }) });
     const hasFailed = !isLastResort && categoryOf(record) === 'failing';
-    if (wasHealthy(before) && conditionOf(record) === 'draining')
-      this.departed.push(before.instance);
+    const condition = conditionOf(record);
+    if (condition === 'draining' || condition === 'crashed')
+      this.#depart(before, condition === 'crashed');
     if (!isUnchanged && hasFailed && !missedHeartbeats && record.checks.length > 0)
       void this.#loadCheckOutput(instance, record);
     this.#probations.delete(id);
@@ -254,8 +262,12 @@ export class WatchedService {
     this.#probations.delete(id);
     if (reason === FORGOTTEN) {
       if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
-    } else if (!FAILURE_REASONS.has(reason) && wasHealthy(before))
-      this.departed.push(before.instance);
+    } else if (!FAILURE_REASONS.has(reason)) this.#depart(before, hasCrashCode(reason));
+  }
+
+  #depart(before: CachedRecord | undefined, hasCrashed: boolean): void {
+    if (before?.instance.status === 'healthy' && (hasCrashed || before.isLastResort !== true))
+      this.departed.push({ instance: before.instance, hasCrashed });
   }
 
   #startProbation(instance: Instance): void {
@@ -287,11 +299,6 @@ export class WatchedService {
     this.departed = [];
   }
 }
-
-const wasHealthy = (
-  record: CachedRecord | undefined,
-): record is CachedRecord & { readonly isLastResort?: false } =>
-  record?.instance.status === 'healthy' && record.isLastResort !== true;
 
 /**
  * Compares more than the revision, because revisions may repeat in a cluster that was restored from

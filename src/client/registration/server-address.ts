@@ -25,7 +25,7 @@ export const isServer = (server: Server | OtherServer): server is Server =>
 
 /** Whether the server runs in this process. A bare port and host may describe another machine. */
 export const isOwnServer = (server: Server | OtherServer, advertisedHost: string): boolean =>
-  isServer(server) || isThisHost(advertisedHost);
+  isServer(server) || server.close !== undefined || isThisHost(advertisedHost);
 
 /** Resolves once the server is listening. Rejects if it closes first or has no port. */
 export async function untilListening(server: Server | OtherServer): Promise<BoundAddress> {

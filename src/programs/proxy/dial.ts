@@ -81,6 +81,7 @@ export async function connectTo(
   timeoutMs: number,
 ): Promise<Error | undefined> {
   const failure = await connect(socket, picked, timeoutMs);
+  if (failure === undefined) picked.connected();
   const owner = parseAddressOwner(picked.instance.metadata[ADDRESS_OWNER_KEY]);
   if (failure !== undefined || owner === undefined || engineDns === undefined) return failure;
   // The list may be outdated, or the address may have moved while the SYN was retransmitted.

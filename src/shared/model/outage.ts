@@ -19,10 +19,17 @@ const FAILURES = new Map([
 /** `rollcall run` and the host agent deregister a crashed process. 130 and 143 are stop signals. */
 const CRASH = /exited with code (?!(?:0|130|143)\b)|^container (?:exited|has no address)$/;
 
+/** Marks the reason of a deregistration if it states a crash, so that callers can recognize it. */
+export const withCrashCode = (reason: string): string =>
+  CRASH.test(reason) ? `crashed: ${reason}` : reason;
+
+/** Whether the reason of a removal is `crashed` or `crashed: TEXT`. */
+export const hasCrashCode = (reason: string): boolean => /^crashed(?::|$)/.test(reason);
+
 /** The cause, if the code of a removal's reason states a failure. */
 export function failureOfRemoval(reason: string): string | undefined {
   const code = releaseCodeOf(reason);
-  if (code === undefined) return FAILURES.get(reason);
+  if (code === undefined) return FAILURES.get(hasCrashCode(reason) ? 'crashed' : reason);
   return code === 'lease_released' ? undefined : reason.slice(code.length + 1).trim();
 }
 

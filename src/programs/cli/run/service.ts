@@ -18,6 +18,7 @@ import { CLOSED_PORT_KEY } from './closed-port.ts';
 import { warnOfElection } from './election-warning.ts';
 import type { PortState } from './program-host.ts';
 import { lastInstanceNotice, lastInstanceText } from '../../../shared/model/last-instance.ts';
+import { withCrashCode } from '../../../shared/model/outage.ts';
 import { blockersText } from '../../../shared/model/blockers-text.ts';
 
 export interface ServiceOptions {
@@ -174,7 +175,13 @@ export class ServiceLifecycle {
     };
     try {
       const wait = drainMs > 0 ? { drainMs } : {};
-      const common = { reason, signal, timeoutMs, onDeregistered, onLastInstance };
+      const common = {
+        reason: withCrashCode(reason),
+        signal,
+        timeoutMs,
+        onDeregistered,
+        onLastInstance,
+      };
       await this.#registrar.deregister({ ...common, ...wait });
       this.#mayBeRegistered = this.#stays;
     } catch (error) {

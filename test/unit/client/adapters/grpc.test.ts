@@ -90,6 +90,25 @@ function downRegistry(): TestRegistry {
 }
 
 describe('a gRPC client', () => {
+  test('holds a call that a crashed instance refuses, for a successor at its address', async () => {
+    await using old = await echo('old');
+    const registry = testRegistry();
+    await using client = registry.client();
+    const id = registry.put('echo', { ...old, restartTimeoutMs: 10_000 });
+    const { ask, close, state } = echoStub(client, 'echo');
+    expect(await ask()).toBe('old');
+    await old[Symbol.asyncDispose]();
+    await until('the connection to close', () => state() !== connectivityState.READY);
+    const held = ask();
+    const service = client.service('echo', { policy: 'round-robin' });
+    await until('a held call', () => service.heldRequests === 1);
+    registry.remove(id, { reason: 'crashed' });
+    await using successor = await echo('new', `127.0.0.1:${old.port}`);
+    registry.put('echo', successor);
+    expect(await held).toBe('new');
+    close();
+  });
+
   test('holds a call for a successor at the same address, within its deadline', async () => {
     await using old = await echo('old');
     const registry = testRegistry();

@@ -120,7 +120,7 @@ describe('the test registry', () => {
     registry.fail('a');
     await registry.advance(180_000);
     expect((await client.explain('a')).summary).toBe(
-      'a gets no traffic: its check /healthz fails (503), checked by test, failing since 3 min ago (00:00:00 UTC). Traffic resumes after 2 consecutive successful checks.',
+      'a gets no traffic: its check /healthz fails (503), checked by test, failing since 3 min ago (00:00:00 UTC). Traffic resumes after 2 consecutive successful checks. Its service is protected, so it stays registered while it can be a last resort. It has no connection of its own to the registry, so that needs a second failed instance, and both must accept connections.',
     );
     expect((await client.explain('b')).summary).toMatch(
       /^b was removed 2 min ago .*because it sent no heartbeat within its TTL of 30 s\.$/,

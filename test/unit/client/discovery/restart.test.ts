@@ -1,19 +1,25 @@
-// Requests wait for the successor of a last instance that has left on purpose.
+// Requests wait for the successor of a last instance that has left on purpose or crashed.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
+import { Picker } from '../../../../src/client/balancer/picker.ts';
+import { FilteredView } from '../../../../src/client/discovery/filtered-view.ts';
+import { WatchedService } from '../../../../src/client/discovery/watched-service.ts';
 import { NoInstanceError, rollcall, type Rollcall } from '../../../../src/client/sdk.ts';
+import { ManualClock } from '../../../../src/client/testing/manual-clock.ts';
 import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
 import {
   RESTART_TIMEOUT_KEY,
   restartTimeoutOf,
 } from '../../../../src/shared/model/restart-timeout.ts';
+import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { rpc } from '../../../support/grpc-client.ts';
+import { instanceMessage } from '../../../support/instance-message.ts';
 import { until } from '../../../support/poll.ts';
 import { instance, startFixture } from '../../api/grpc/server-fixture.ts';
-import { deadPort, named } from '../adapters/http-instances.ts';
+import { deadPort, named, serve } from '../adapters/http-instances.ts';
 
 const OLD = { id: 'old', host: '127.0.0.1', port: 1, restartTimeoutMs: 10_000 };
 const at = (address: string) => ({ host: '127.0.0.1', port: Number(address.split(':')[1]) });
@@ -59,6 +65,15 @@ const ADAPTERS: Readonly<Record<string, Post>> = {
     return text(response as IncomingMessage);
   },
 };
+
+/** The only instance has responded once, and its port is now closed. */
+async function afterDeath(post: Post, restartTimeoutMs = 30_000) {
+  const old = await serve((_request, response) => response.setHeader('connection', 'close').end());
+  const env = await setUp({ ...at(old.address), restartTimeoutMs });
+  await post(env.client);
+  await old[Symbol.asyncDispose]();
+  return env;
+}
 
 describe.for(Object.entries(ADAPTERS))('a POST through %s', ([, post]) => {
   test('waits for the successor, unless it is cancelled', async () => {
@@ -109,7 +124,103 @@ describe.for(Object.entries(ADAPTERS))('a POST through %s', ([, post]) => {
     env.registry.put('pay', at(successor.address));
     expect(await sent).toBe('new');
   });
+
+  describe('to an instance that has just died', () => {
+    test('is held until the crash is reported, and then for the successor', async () => {
+      await using successor = await named('new');
+      await using env = await afterDeath(post);
+      const sent = post(env.client);
+      await env.holds(1);
+      env.registry.remove('old', { reason: 'crashed' });
+      await env.registry.advance(9999);
+      expect(env.service.heldRequests).toBe(1);
+      env.registry.put('pay', at(successor.address));
+      expect(await sent).toBe('new');
+    });
+
+    test('fails after 1 s without a report, and the next one fails at once', async () => {
+      await using env = await afterDeath(post);
+      const sent = post(env.client).catch((error: Error) => error.cause ?? error);
+      await env.holds(1);
+      await env.registry.advance(999);
+      expect(env.service.heldRequests).toBe(1);
+      await env.registry.advance(1);
+      expect(await sent).toMatchObject({ code: 'ECONNREFUSED' });
+      await expect(post(env.client)).rejects.toThrow();
+      expect(env.caller.isWaiting).toBe(false);
+    });
+
+    test('fails at once with a restart timeout of 0', async () => {
+      await using env = await afterDeath(post, 0);
+      await expect(post(env.client)).rejects.toThrow();
+    });
+
+    test('starts no wait if another instance is left', async () => {
+      await using other = await named('other');
+      await using env = await afterDeath(post);
+      env.registry.put('pay', at(other.address));
+      await env.service.ready({ min: 2 });
+      await until(
+        'a refusal',
+        async () =>
+          (await post(env.client)) === 'other' && env.service.explain().includes('breaker'),
+      );
+      expect(env.caller.isWaiting).toBe(false);
+    });
+  });
+
+  test('fails at once if the instance has never accepted a connection', async () => {
+    await using env = await setUp({ ...OLD, ...at(await deadPort()) });
+    await expect(post(env.client)).rejects.toThrow();
+    expect(env.caller.isWaiting).toBe(false);
+  });
 });
+
+test.for([
+  ['crashed', 30_000, 10_000],
+  ['crashed: the program exited with code 137', 30_000, 10_000],
+  ['crashed', 4000, 4000],
+  ['crashed into a wall', 30_000, 30_000],
+] as const)(
+  'after the reason "%s", a timeout of %i ms holds for %i ms',
+  async ([reason, restartTimeoutMs, waitMs]) => {
+    await using env = await setUp({ ...OLD, restartTimeoutMs });
+    env.registry.remove('old', { reason });
+    await until('the wait', () => env.caller.isWaiting);
+    await env.registry.advance(waitMs - 1);
+    expect(env.caller.isWaiting).toBe(true);
+    await env.registry.advance(1);
+    expect(env.caller.isWaiting).toBe(false);
+  },
+);
+
+test.for(['healthy', 'last_resort'])(
+  'a crash of a %s record starts a wait, and its return closes the breaker',
+  (condition) => {
+    const runtime = new ManualClock();
+    const closed = new AbortController().signal;
+    const service = new WatchedService({
+      namespace: 'default',
+      name: 'pay',
+      runtime,
+      closed,
+      fetchChecks: () => Promise.resolve([]),
+    });
+    const view = new FilteredView(service, { tags: [], port: undefined }, runtime);
+    const picker = new Picker({ view, runtime, policy: 'round-robin', zone: undefined });
+    const put = (revision: number, fields: Partial<Instance__Output>): void => {
+      const record = instanceMessage({ status: 'HEALTHY', revision: String(revision), ...fields });
+      service.apply(revision, [{ kind: 'PUT', instance: record, reason: '', actor: '' }]);
+    };
+    put(1, { condition, metadata: { [RESTART_TIMEOUT_KEY]: '5000' } });
+    picker.pick()?.fail(Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }));
+    expect([view.restart.isOn, picker.leftOut.length]).toEqual([false, 1]);
+    put(2, { status: 'UNHEALTHY', condition: 'crashed' });
+    expect(view.restart.isOn).toBe(true);
+    put(3, { condition: 'healthy' });
+    expect([view.restart.isOn, picker.leftOut.length]).toEqual([false, 0]);
+  },
+);
 
 test('a held request of node:http gets the event of its timeout option', async () => {
   await using env = await setUp();
@@ -160,14 +271,15 @@ describe('no wait starts', () => {
   test('at an expiry', async () => {
     await using env = await setUp({ ...OLD, ttlMs: 2000 });
     await env.registry.advance(3000);
-    await until('the probation', () => env.service.instances[0]?.probation === true);
+    await until('the expiry', () => env.service.instances.length === 0);
     expect(env.caller.isWaiting).toBe(false);
   });
 
   test('at a failed check, or at the deregistration that follows it', async () => {
     await using env = await setUp({ ...OLD, check: '/healthz' });
     env.registry.fail('old');
-    await until('the probation', () => env.service.instances[0]?.probation === true);
+    await until('the failure', () => env.service.explain().includes('/healthz'));
+    expect(env.caller.isWaiting).toBe(false);
     await env.leave();
     expect(env.caller.isWaiting).toBe(false);
   });

@@ -1,4 +1,4 @@
-// The in-memory registry, whose manual clock covers probation, expiry and long outages.
+// The in-memory registry, whose manual clock covers expiry and long outages.
 import { createServer } from 'node:http';
 import { describe, expect, test } from 'vitest';
 import { fixed } from '../../../../src/client/sdk.ts';
@@ -7,45 +7,18 @@ import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
 const at = (port: number) => ({ host: '10.0.0.1', port });
 
 describe('a service that loses its instances', () => {
-  test('keeps the last expired ones on probation for 30 s, or until they fail', async () => {
+  test('is empty once they have expired', async () => {
     const registry = testRegistry();
     await using client = registry.client();
-    const silent = registry.put('pay', { ...at(1), ttlMs: 30_000 });
-    const other = registry.put('pay', { ...at(2), ttlMs: 30_000 });
+    registry.put('pay', { ...at(1), ttlMs: 30_000 });
     const pay = client.service('pay');
     await pay.ready();
     await registry.advance(31_000);
     expect(registry.instances).toEqual([]);
-    expect(pay.instances).toMatchObject([
-      { id: silent, probation: true },
-      { id: other, probation: true },
-    ]);
-    expect(pay.explain()).toBe(
-      '0 instances registered as pay in namespace default: 2 on probation',
-    );
-    await registry.advance(30_000);
     expect(pay.instances).toEqual([]);
   });
 
-  test('keeps the last ones while the registry is unavailable', async () => {
-    const registry = testRegistry();
-    await using client = registry.client();
-    const id = registry.put('pay', { ...at(1), ttlMs: 30_000 });
-    const pay = client.service('pay');
-    await pay.ready();
-    await registry.advance(40_000);
-    registry.goAway();
-    await registry.advance(3_600_000);
-    expect(pay.instances).toMatchObject([{ id, probation: true }]);
-    registry.comeBack();
-    await registry.advance(6000);
-    expect(pay.freshness.live).toBe(true);
-    expect(pay.instances).toMatchObject([{ id, probation: true }]);
-    await registry.advance(30_000);
-    expect(pay.instances).toEqual([]);
-  });
-
-  test('keeps those with failing checks until a healthy one appears', async () => {
+  test('is empty while their checks fail', async () => {
     const registry = testRegistry();
     await using client = registry.client();
     const id = registry.put('pay', { ...at(1), check: '/healthz' });
@@ -53,11 +26,8 @@ describe('a service that loses its instances', () => {
     await pay.ready();
     registry.fail(id);
     await registry.advance(0);
-    expect(pay.instances).toMatchObject([{ id, probation: true }]);
-    expect(pay.explain()).toBe('1 registered: 1 failing /healthz (503), 1 on probation');
-    const next = registry.put('pay', at(2));
-    await registry.advance(0);
-    expect(pay.instances).toMatchObject([{ id: next, probation: false }]);
+    expect(pay.instances).toEqual([]);
+    expect(pay.explain()).toBe('1 registered: 1 failing /healthz (503)');
   });
 
   test('is empty at once if they deregistered', async () => {

@@ -127,14 +127,24 @@ describe('rollcall run', () => {
     await run.exitCode;
   });
 
-  test('deregisters a program that exits by itself, and returns its exit code', async () => {
-    const run = new Run('crashing');
-    await run.logged('registered crashing');
-    run.host.end(139);
-    expect(await run.exitCode).toBe(139);
-    expect(registered('crashing')).toBeUndefined();
-    expect(run.context.err.at(-1)).toBe('rollcall: deregistered crashing');
-  });
+  test.for([
+    [139, 'crashed: the program exited with code 139'],
+    [143, 'the program exited with code 143'],
+    [0, 'the program exited with code 0'],
+  ] as const)(
+    'deregisters a program that exits with %i, and returns that code',
+    async ([code, reason]) => {
+      const run = new Run('crashing');
+      await run.logged('registered crashing');
+      run.host.end(code);
+      expect(await run.exitCode).toBe(code);
+      using client = clientFor([env.address]);
+      const { entries } = await client.history({ instance_id: 'crashing', page_size: 1 });
+      expect(entries).toMatchObject([{ change: { reason } }]);
+      expect(registered('crashing')).toBeUndefined();
+      expect(run.context.err.at(-1)).toBe('rollcall: deregistered crashing');
+    },
+  );
 
   test('forwards a second signal and non-terminating signals immediately', async () => {
     const run = new Run('hurried');
@@ -280,11 +290,11 @@ describe('rollcall run', () => {
   });
 });
 
-/** Runs an instance of `s` that the protected service NAME selects by its label. */
+/** Runs an instance of `s` that NAME selects by its label. Only NAME is protected. */
 async function runSelected(name: string, id: string, flags = ''): Promise<Run> {
   await newestLevel(env.node);
   await runAt(env.address, `define ${name} --select app=${name}`);
-  await runAt(env.address, `protect ${name}`);
+  await runAt(env.address, 'protect s --off');
   const run = new Run(id, `--meta app=${name} ${flags}`);
   await run.logged(`registered ${id}`);
   return run;

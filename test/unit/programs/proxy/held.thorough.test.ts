@@ -41,6 +41,20 @@ describe.each([
     expect(env.route.held).toBe(0);
   });
 
+  test('may have been refused by an instance whose crash is reported afterwards', async () => {
+    await using successor = await webInstance('new');
+    const old = await webInstance('old');
+    await using env = await restartFixture(old, { http });
+    await env.expectResponse(env.send(post('a')), 'old');
+    await old[Symbol.asyncDispose]();
+    const client = env.send(post('b'));
+    await env.untilHeld(1);
+    env.registry.remove('only', { reason: 'crashed' });
+    await env.registry.advance(3000);
+    env.put(successor);
+    await env.expectResponse(client, 'new');
+  });
+
   test('fails at the restart timeout', async () => {
     await using env = await inGap({ http });
     const response = readUntil(env.send(post('a')), 1);

@@ -10,6 +10,7 @@ test.each([
   ['lease_abandoned: the work did not stop', false],
   ['the program exited with code 0', true],
   ['the program exited with code 1', false],
+  ['crashed: out of memory', false],
   ['ttl_expired', false],
 ])('"%s" is a stop: %s', (reason, isStop) => {
   expect(wasStopped({ instance_id: 'a', removed_at_ms: '1', reason })).toBe(isStop);
