@@ -90,5 +90,6 @@ test('the SDK and the proxy use a lost instance until it has registered again', 
     for (const response of responses) expect(await response.text()).toBe('new');
   }
   await register('new', newPort);
-  await until('the end of the probation', () => listed().join() === 'old,new');
+  // `old` was only a last resort, because it has sent no heartbeat since the restore.
+  await until('the end of the probation', () => listed().join() === 'new');
 });
