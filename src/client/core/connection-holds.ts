@@ -1,5 +1,4 @@
 // Keeps a channel's connection open while it is held, and tells the holders when it has closed.
-import { addAbortListener } from 'node:events';
 import { type ChannelInterface, connectivityState } from '@grpc/grpc-js';
 
 /** Calls `onClose` at most once. Returns the function that ends the hold. */
@@ -12,7 +11,8 @@ export class ConnectionHolds {
   readonly #channel: ChannelInterface;
   readonly #holders = new Set<() => void>();
   #activity: NodeJS.Timeout | undefined;
-  #retirement: Disposable | undefined;
+  /** Set while the channel waits to be closed. */
+  #close: (() => void) | undefined;
 
   constructor(channel: ChannelInterface) {
     this.#channel = channel;
@@ -33,8 +33,14 @@ export class ConnectionHolds {
 
   /** Closes the channel once its connection is no longer held, or `closed` is aborted. */
   retire(closed: AbortSignal): void {
-    this.#retirement = addAbortListener(closed, () => this.#channel.close());
-    this.#closeIfUnused();
+    const close = (): void => {
+      closed.removeEventListener('abort', close);
+      this.#close = undefined;
+      this.#channel.close();
+    };
+    if (closed.aborted || this.#holders.size === 0) return close();
+    this.#close = close;
+    closed.addEventListener('abort', close);
   }
 
   #observe(): void {
@@ -53,9 +59,6 @@ export class ConnectionHolds {
   }
 
   #closeIfUnused(): void {
-    if (this.#retirement === undefined || this.#holders.size > 0) return;
-    this.#retirement[Symbol.dispose]();
-    this.#retirement = undefined;
-    this.#channel.close();
+    if (this.#holders.size === 0) this.#close?.();
   }
 }
