@@ -70,7 +70,7 @@ export const isMostOf = (failed: number, healthy: number): boolean => failed > M
 
 function extensionOf(
   state: RegistryState,
-  { namespace, serviceName: name }: InstanceRecord,
+  { namespace, serviceName: name, instanceId }: InstanceRecord,
   failure: Failure,
 ): number | undefined {
   const { kind, atMs, windowMs } = failure;
@@ -79,7 +79,7 @@ function extensionOf(
   const { lastMs, isMost, running } = lastIncidentOf(service);
   if (!isMost || atMs + windowMs < lastMs) return undefined;
   if (state.level >= CONNECTION_LEVEL) {
-    if (running - Number(seemsToRun(failure)) === 0) return undefined;
+    if (running.every((id) => id === instanceId)) return undefined;
     // An extension after the time limit would start a second last resort for the same failure.
     const sinceMs = activeLastResort(state, service)?.stored.sinceMs ?? state.registryTimeMs;
     if (atMs + windowMs < sinceMs || hasEndedFor(state, service, failure)) return undefined;
@@ -96,8 +96,8 @@ interface Incident {
   readonly lastMs: number;
   /** Most of the service failed within a window before then. */
   readonly isMost: boolean;
-  /** The number of those instances that accept connections or have their own. */
-  readonly running: number;
+  /** The ids of those instances that accept connections or have their own. */
+  readonly running: readonly string[];
 }
 
 /** Every probe asks, so the service is scanned once for each of its revisions. */
@@ -108,12 +108,16 @@ function lastIncidentOf(service: ServiceEntry): Incident {
   const known = incidents.get(service);
   if (known?.revision === revision) return known;
   const failures = [...entriesOf(service, ['healthy', 'starting', 'unhealthy'])].flatMap(
-    ({ record }) => failureOf(record) ?? [],
+    ({ record }) => {
+      const failure = failureOf(record);
+      return failure === undefined ? [] : { ...failure, id: record.instanceId };
+    },
   );
   const lastMs = failures.reduce((max, { atMs }) => Math.max(max, atMs), 0);
   const together = failures.filter(({ atMs, windowMs }) => atMs + windowMs >= lastMs);
   const isMost = isMostOf(together.length, service.ownHealthy);
-  const incident = { revision, lastMs, isMost, running: together.filter(seemsToRun).length };
+  const running = together.filter(seemsToRun).map(({ id }) => id);
+  const incident = { revision, lastMs, isMost, running };
   incidents.set(service, incident);
   return incident;
 }

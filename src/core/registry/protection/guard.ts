@@ -1,6 +1,6 @@
 // Finds the services that an operator's command would leave without traffic. Read-only. A command
 // that would do so to a protected service is rejected unless it is forced.
-import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import {
   copiesOf,
   countByStatus,
@@ -20,7 +20,7 @@ import { Membership } from '../routing/membership.ts';
 import { lacksCopy, selectedEntries } from '../routing/selection.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import type { InstanceRecord } from '../instance/types.ts';
-import { lastResortView } from './last-resort.ts';
+import { isLoneFailure, lastResortView } from './last-resort.ts';
 import {
   activeLastResort,
   isProtected,
@@ -68,8 +68,11 @@ export function emptiedWithout(
   const wouldBeEmpty = emptinessTest(state, leaving);
   const rejects = (service: ServiceEntry): boolean =>
     guarding.has(service) && isProtected(state, service.namespace, service.name);
+  // A last resort that needs a second one leaves with it.
+  const followers = ({ lastResorts }: ServiceEntry): number =>
+    state.level >= CONNECTION_LEVEL && lastResorts > 0 ? 1 : 0;
   return [...losses]
-    .filter(([service, count]) => count === countByStatus(service, 'healthy'))
+    .filter(([service, count]) => count + followers(service) >= countByStatus(service, 'healthy'))
     .map(([service]) => service)
     .filter((service) => wanted === 'all' || rejects(service))
     .filter((service) => wouldBeEmpty(resolvable(state, service).stored))
@@ -139,9 +142,12 @@ function emptinessTest(
 ): (stored: StoredDefinition, candidates?: readonly InstanceEntry[]) => boolean {
   const bySince = new Map<number, FailoverSources>();
   let examined = 0;
-  return (stored, candidates = []) => {
+  const isEmpty = (
+    stored: StoredDefinition,
+    candidates: readonly InstanceEntry[],
+    sinceMs: number,
+  ): boolean => {
     if (examined >= MAX_EXAMINED) return false;
-    const sinceMs = activeLastResort(state, stored.definition)?.stored.sinceMs ?? Infinity;
     const withFailed = lastResortView(state, { sinceMs });
     const view: StatusView = (entry) => (leaving.has(entry) ? 'unhealthy' : withFailed(entry));
     const sources = bySince.getOrInsertComputed(
@@ -152,8 +158,15 @@ function emptinessTest(
     const input = { stored, sources, allowance: 0, isBrief: true };
     const membership = new Membership(state, input, candidates);
     examined += membership.examined + sources.examined - collected;
-    return membership.isEmpty;
+    if (sinceMs === Infinity || !isLoneFailure(state, membership)) return membership.isEmpty;
+    return isEmpty(stored, candidates, Infinity);
   };
+  return (stored, candidates = []) =>
+    isEmpty(
+      stored,
+      candidates,
+      activeLastResort(state, stored.definition)?.stored.sinceMs ?? Infinity,
+    );
 }
 
 function describe(service: ServiceEntry): EmptiedService {

@@ -68,16 +68,17 @@ const failuresInUse = ({ members, shares }: Membership): readonly Failure[] =>
 
 type WithView = (candidates: Candidates) => Membership;
 
-/** If a candidate accepts connections, those that do not are left out. */
-function withBest(withView: WithView, candidates: Candidates): Membership {
+/** If a candidate accepts connections, those that do not are left out, unless it needs them. */
+function withBest(state: RegistryState, withView: WithView, candidates: Candidates): Membership {
   const all = withView(candidates);
   if (failuresInUse(all).every(({ finding = 'accepts' }) => finding === 'accepts')) return all;
   const best = withView({ ...candidates, without: ['refuses', 'unknown'] });
-  return failuresInUse(best).some(({ finding }) => finding === 'accepts') ? best : all;
+  const accepts = failuresInUse(best).some(({ finding }) => finding === 'accepts');
+  return accepts && !isLoneFailure(state, best) ? best : all;
 }
 
 /** One accepted probe may be another program's. An extension records that a second was accepted. */
-function isLoneFailure(state: RegistryState, { members, shares }: Membership): boolean {
+export function isLoneFailure(state: RegistryState, { members, shares }: Membership): boolean {
   const [first, second] = members
     .values()
     .filter((member) => isServing(member, shares) && failureOf(member.record) !== undefined);
@@ -103,7 +104,7 @@ export function decideLastResort(
   const sinceMs = active?.stored.sinceMs ?? state.registryTimeMs;
   const withCandidates = (): Membership => {
     const without = healthy.isEmpty ? [] : (['refuses'] as const);
-    const best = withBest(withView, { sinceMs, isUnprotected, without });
+    const best = withBest(state, withView, { sinceMs, isUnprotected, without });
     return isLoneFailure(state, best) ? healthy : best;
   };
   if (active === undefined) return (!isOff && start(state, service, withCandidates())) || healthy;

@@ -6,7 +6,7 @@ import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/protecti
 import { describeDiff } from '../../../../../src/core/explain/difference.ts';
 import type { CommandBody, InstanceRecord } from '../../../../../src/core/registry/index.ts';
 import { subset } from '../definitions/definition-fixture.ts';
-import { deregister, sessionOf } from '../fixtures.ts';
+import { deregister, sessionOf, setStatus } from '../fixtures.ts';
 import { checked, Protected, TTL_MS } from './protection-fixture.ts';
 
 const atLevel = (level: number): Protected => new Protected(sessionOf({}, undefined, level));
@@ -21,11 +21,7 @@ function unconnected(ids: string, web = new Protected()): Protected {
 const recordOf = (web: Protected, id: string): InstanceRecord =>
   defined(web.registry.get('default', id), 'a record');
 
-function crash(web: Protected, id: string): void {
-  const { namespace, instanceId, generation } = recordOf(web, id);
-  const item = { namespace, instanceId, generation, removeAtMs: web.nowMs + TTL_MS };
-  web.apply({ kind: 'markMissedTtl', items: [{ ...item, connection: 'crashed' }] });
-}
+const crash = (web: Protected, id: string): void => void web.apply(web.crashes([id]));
 
 test.for([
   [CONNECTION_LEVEL, undefined, 'wouldEmpty'],
@@ -69,6 +65,41 @@ test('once two have accepted, one stays in use when the other is deregistered', 
   web.find('a b', 'accepts');
   web.apply(deregister('b'));
   expect(web.serving()).toBe('a*');
+});
+
+test('a lost connection does not count as the second instance of the probe in its command', () => {
+  const web = unconnected('a b');
+  web.isConnected = true;
+  web.apply(web.connections(['a']));
+  web.find('b', 'unknown');
+  expect(web.serving()).toBe('a*');
+  web.isConnected = false;
+  const items = [...web.connections(['a']).items, ...web.findings(['a'], 'accepts').items];
+  web.apply({ kind: 'recordChecks', items });
+  expect(web.serving()).toBe('');
+});
+
+test('an instance that cannot be used alone does not outrank one with a connection', () => {
+  const web = new Protected();
+  web.add('a b c d');
+  web.miss('a');
+  web.isConnected = false;
+  web.miss('b');
+  web.find('a', 'unknown');
+  web.find('b', 'accepts');
+  for (const id of ['c', 'd']) web.apply(deregister(id));
+  expect(web.serving()).toBe('a* b*');
+});
+
+test('the guard knows that an instance without a connection leaves with the second one', () => {
+  const web = new Protected();
+  web.isConnected = false;
+  web.add('a', { version: 'v1' });
+  web.add('b', { version: 'v2' });
+  web.miss('a b');
+  expect(web.apply(setStatus('a', { maintenance: true })).kind).toBe('wouldEmpty');
+  expect(web.define({ split: [subset('v1', 0), subset('v2', 100)] }).kind).toBe('wouldEmpty');
+  expect(web.serving()).toBe('a* b*');
 });
 
 test('instances without a connection and a port are no last resort, because none can be probed', () => {

@@ -4,6 +4,7 @@ import {
   type ApplyResult,
   CANDIDATE_PROBE,
   type CommandBody,
+  CONNECTION_CHANGE,
   type Definition,
   EMPTY_HTTP_TARGET,
   type FailureRef,
@@ -11,6 +12,10 @@ import {
   isLastResort,
   type Registry,
 } from '../../../../../src/core/registry/index.ts';
+import type {
+  MarkMissedTtl,
+  RecordChecks,
+} from '../../../../../src/core/registry/model/command.ts';
 import { CONNECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import { LIVENESS_CHECK } from '../../../../../src/shared/model/condition.ts';
 import { MEMBER_LIMIT, newSession, put } from '../definitions/definition-fixture.ts';
@@ -55,6 +60,8 @@ export class Protected {
   nowMs: number;
   /** Whether the instances that fail from now on have their own connection to a node. */
   isConnected = true;
+  /** Whether that node has connected to their ports. */
+  wasReached = false;
   #lastPort = 0;
 
   constructor(session?: Session) {
@@ -69,7 +76,7 @@ export class Protected {
 
   get #connection(): Pick<FailureRef, 'connection'> {
     const isKnown = this.isConnected && this.registry.level >= CONNECTION_LEVEL;
-    return isKnown ? { connection: 'open' } : {};
+    return isKnown ? { connection: this.wasReached ? 'reached' : 'open' } : {};
   }
 
   /** Applies only this command. */
@@ -103,7 +110,7 @@ export class Protected {
   }
 
   /** The command with which the leader records missed or resumed heartbeats. */
-  missedTtl(ids: readonly string[], hasMissed = true, aliveAtMs?: number): CommandBody {
+  missedTtl(ids: readonly string[], hasMissed = true, aliveAtMs?: number): MarkMissedTtl {
     const removeAtMs = hasMissed ? this.nowMs + TTL_MS : undefined;
     const records = ids.flatMap((id) => this.registry.get('default', id) ?? []);
     const items = records.map(({ namespace, instanceId, generation }) => ({
@@ -115,6 +122,20 @@ export class Protected {
       ...(aliveAtMs !== undefined && { aliveAtMs }),
     }));
     return { kind: 'markMissedTtl', items };
+  }
+
+  /** The command with which the leader records that these instances have crashed. */
+  crashes(ids: readonly string[]): CommandBody {
+    const { kind, items } = this.missedTtl(ids);
+    return { kind, items: items.map((one) => ({ ...one, connection: 'crashed' })) };
+  }
+
+  /** The command that records whether these candidates have a connection now. */
+  connections(ids: readonly string[]): RecordChecks {
+    const records = ids.flatMap((id) => this.registry.get('default', id) ?? []);
+    const fields = { check: CONNECTION_CHANGE, ...this.#connection };
+    const items = records.map((one) => verdict(one.instanceId, one.generation, 'healthy', fields));
+    return { kind: 'recordChecks', items };
   }
 
   miss(ids: string): void {
@@ -151,16 +172,15 @@ export class Protected {
   }
 
   /** The command that records the result of a TCP probe of these candidates. */
-  findings(ids: readonly string[], finding: Finding, refusedAtMs?: number): CommandBody {
+  findings(ids: readonly string[], finding: Finding, refusedAtMs?: number): RecordChecks {
     const records = ids.flatMap((id) => this.registry.get('default', id) ?? []);
-    return verdicts(
-      ...records.map(({ instanceId, generation }) =>
-        verdict(instanceId, generation, STATUS_OF[finding], {
-          check: CANDIDATE_PROBE,
-          ...(refusedAtMs !== undefined && { refusedAtMs }),
-        }),
-      ),
+    const items = records.map(({ instanceId, generation }) =>
+      verdict(instanceId, generation, STATUS_OF[finding], {
+        check: CANDIDATE_PROBE,
+        ...(refusedAtMs !== undefined && { refusedAtMs }),
+      }),
     );
+    return { kind: 'recordChecks', items };
   }
 
   find(ids: string, finding: Finding): void {
