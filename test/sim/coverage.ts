@@ -129,6 +129,7 @@ const counters = [
   'lastResortsTimedOut',
   'candidatesOutranked',
   'candidatesStopped',
+  'loneCandidates',
   'addressesReused',
   'commandsGuarded',
   'sharesExceeded',

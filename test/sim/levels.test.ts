@@ -1,6 +1,7 @@
 // Fails if a command level is added without simulated clients that use it.
 import { expect, test } from 'vitest';
 import {
+  CHECK_REFUSAL_LEVEL,
   CONDITION_LEVEL,
   GRANT_CHANGES_LEVEL,
   NEWEST_LEVEL,
@@ -9,6 +10,7 @@ import {
   SERVICE_ID_LEVEL,
 } from '../../src/shared/model/command-levels.ts';
 import { drawCampaignPlan } from './plan/campaign-plan.ts';
+import { withAgents } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
 
 const MAX_SEED = 10;
@@ -24,8 +26,10 @@ test('the simulated clients commit commands of every level', async () => {
     SERVICE_ID_LEVEL,
   ])
     unused.delete(level);
+  // Only nodes of 0.7.0 send its command.
+  unused.delete(CHECK_REFUSAL_LEVEL);
   for (let seed = 3; seed <= MAX_SEED && unused.size > 0; seed++) {
-    const { violations, levels } = await runPlan(drawCampaignPlan(seed, 7000));
+    const { violations, levels } = await runPlan(withAgents(drawCampaignPlan(seed, 7000)));
     expect(violations).toEqual([]);
     for (const level of levels) unused.delete(level);
   }

@@ -12,6 +12,7 @@ import { verifyAddresses } from './ledgers/addresses.ts';
 import { verifyChecks } from './clients/checked.ts';
 import type { Coverage } from './coverage.ts';
 import type { Plan } from './plan/plan.ts';
+import { withProtectionSetting } from './plan/protection-plan.ts';
 import { everything } from './clients/reader.ts';
 import { contentOf, putRecord } from './clients/record-text.ts';
 import { replayOrder, type ReplayedOrder } from './ledgers/replay-order.ts';
@@ -42,7 +43,7 @@ const everyChange = {
 };
 
 export async function runPlan(plan: Plan, options: SimulationOptions = {}): Promise<RunReport> {
-  const sim = new Simulation(plan, options);
+  const sim = new Simulation(withProtectionSetting(plan), options);
   const { timeline } = sim;
   const backup = scheduleBackup(sim);
   await sim.runChaos();

@@ -57,7 +57,7 @@ function checkProtection(sim: Simulation, restored: Backup): void {
   const stored = { ...restored, appliedIndex: logIndex(1) };
   const registry = createRegistry(sim.plan.parameters.limits, stored);
   const protection = new ProtectionLedger(registry);
-  if (registry.protection.isOn === true) protection.checkRestored();
+  if (registry.protection.isOn) protection.checkRestored();
   for (const entry of sim.ledger.committed) {
     registry.raiseLevel(entryLevel(entry));
     const command = entryCommand(entry);

@@ -117,7 +117,10 @@ await new Command('npm run sim --')
   .option('--access-control', 'enable access control, with changing grants')
   .option('--service-definitions', 'add service definitions and drains')
   .option('--agents', 'add agent maintenance and reported checks, except with access control')
-  .option('--protection', 'protect all services and reserve shares, with incidents and a restore')
+  .option(
+    '--protection',
+    'keep the default protection and reserve shares, with incidents and a restore',
+  )
   .option('--trace', 'print every event')
   .option('--shrink', 'shrink a failing plan and save it in test/sim/regressions')
   .action(async (options: Options, command: Command) => {

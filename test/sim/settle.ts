@@ -78,9 +78,9 @@ async function converge(sim: Simulation, when: string): Promise<void> {
 }
 
 /** Changes when a node appends, applies or receives a snapshot chunk, or a watcher advances. */
-const positionsOf = ({ members, watchers }: Simulation): string =>
+const positionsOf = ({ machines, watchers }: Simulation): string =>
   String([
-    members.map(({ node, state }) => {
+    machines.map(({ node, state }) => {
       const { lastIndex, appliedIndex } = node?.status() ?? {};
       return [lastIndex, appliedIndex, state.chunks];
     }),

@@ -1,5 +1,6 @@
 // Dispatches the client actions of a plan.
 import type { Random } from '../../../src/shared/lib/random.ts';
+import type { ApplyResult, CommandBody } from '../../../src/core/registry/index.ts';
 import { setCondition } from './checked.ts';
 import { changeDefinition } from './definer.ts';
 import { drain } from './drainer.ts';
@@ -7,9 +8,33 @@ import { beatOnce, keep, registerAgain, serve } from './keeper.ts';
 import type { ClientAction } from '../plan/plan.ts';
 import { read, listPages } from './reader.ts';
 import { anyMachine, type ClientContext, type Session } from './session.ts';
-import { write } from './writer.ts';
+import type { Reply } from './sim-api.ts';
+import { write, type WriteJob } from './writer.ts';
 
 const SEND_TIMEOUT_MS = 1500;
+const RETRY_MS = 50;
+
+type Sender = Pick<WriteJob, 'session' | 'random'>;
+
+const send = (
+  env: ClientContext,
+  { session, random }: Sender,
+  body: CommandBody,
+  options = { requestId: '', actor: '', from: '' },
+): Promise<Reply<ApplyResult>> =>
+  env.api.call(anyMachine(env, random), SEND_TIMEOUT_MS, (node) =>
+    env.guard === undefined
+      ? node.writes.execute(body, options)
+      : env.guard.write(node, session.name, body, options.requestId),
+  );
+
+async function unprotect(env: ClientContext, sender: Sender): Promise<void> {
+  while (!env.stopping()) {
+    const reply = await send(env, sender, { kind: 'setProtection', isOn: false, lastResortMs: 0 });
+    if (reply.kind === 'value' && reply.value.kind === 'updated') return;
+    await env.timeline.sleep(RETRY_MS, undefined, 'client retry');
+  }
+}
 
 /** `number` is the action's number in the plan. */
 export async function perform(
@@ -31,13 +56,11 @@ export async function perform(
       const mark = `m${number}`;
       // With a request id, a command that changes nothing also enters the log.
       const options = { requestId: number % 2 === 0 ? mark : '', actor: mark, from: mark };
-      await env.api.call(anyMachine(env, random), SEND_TIMEOUT_MS, (node) =>
-        env.guard === undefined
-          ? node.writes.execute(action.body, options)
-          : env.guard.write(node, session.name, action.body, options.requestId),
-      );
+      await send(env, { session, random }, action.body, options);
       return undefined;
     }
+    case 'unprotect':
+      return unprotect(env, { session, random });
     case 'drain':
       return drain(env, { session, random, mark: `m${number}` }, action.service);
     case 'registerAgain':

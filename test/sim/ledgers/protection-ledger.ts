@@ -28,13 +28,21 @@ const SITUATIONS = {
   recovery: 'lastResortRecoveries',
   timeLimit: 'lastResortsTimedOut',
   outranked: 'candidatesOutranked',
+  lone: 'loneCandidates',
 } as const;
 
-const candidateFrom = ({ kind, atMs, finding, extendedMs }: Failure): ModelCandidate => ({
+const candidateFrom = ({
+  kind,
+  atMs,
+  finding,
+  extendedMs,
+  isConnected,
+}: Failure): ModelCandidate => ({
   atMs,
   probes: finding === undefined ? [] : [finding],
   isSuperseded: kind !== 'failed' && kind !== 'restored',
   isExtended: extendedMs !== undefined,
+  needsProbe: kind === 'failed' && !isConnected,
 });
 
 /** In the simulator, only a check that the nodes run fails involuntarily. */
@@ -63,6 +71,8 @@ export class ProtectionLedger {
   readonly #checkers = new Map<string, ProtectionChecker>();
   /** The services that the checker cannot follow until none of their instances has failed. */
   readonly #unchecked = new Set<string>();
+  /** The last revision at which an instance of `web` was its only one. */
+  readonly #aloneAt = new Map<string, number>();
   #limitMs: number;
   /** The last revision without protection. */
   #unprotectedUntil = 0;
@@ -87,9 +97,12 @@ export class ProtectionLedger {
 
   /** Runs `apply`, which applies this command to the registry, and checks its effect. */
   observe(body: CommandBody, apply: () => ApplyOutcome): ApplyOutcome {
-    const isOn = this.#registry.protection.isOn === true;
+    const isOn = this.#registry.protection.isOn;
     const served = isOn && isGuarded(body) ? this.#serving() : [];
     const due = this.#due();
+    const [first, second] = WEB.filter((id) => this.#registry.get('default', id));
+    if (first !== undefined && second === undefined)
+      this.#aloneAt.set(first, this.#registry.revision);
     const outcome = apply();
     const { result, group } = outcome;
     if (result.kind === 'wouldEmpty') this.counters.push('commandsGuarded');
@@ -127,7 +140,10 @@ export class ProtectionLedger {
     const { instanceId: id } = before;
     // While an expiry is in flight, protection can begin, and other instances can change their status.
     const isProtected = before.revision > this.#unprotectedUntil && WEB.includes(id);
-    if (after === undefined && isProtected && before.status === 'healthy')
+    // Without a connection, it could not become a last resort.
+    const isLone =
+      (this.#aloneAt.get(id) ?? 0) >= before.revision && !failureOf(before)?.isConnected;
+    if (after === undefined && isProtected && before.status === 'healthy' && !isLone)
       this.#fail(`${id} was removed as ${reason} while it was in use`);
     if (after?.generation !== before.generation) return;
     const failure = failureOf(after);
@@ -168,7 +184,10 @@ export class ProtectionLedger {
       const isChanged = lastResortMs !== this.#limitMs;
       if (isChanged) this.#checkers.delete(name);
       if (own.length === 0) this.#unchecked.delete(name);
-      else if (isChanged || own.some(({ failure }) => failure.windowMs !== WINDOW_MS))
+      else if (
+        isChanged ||
+        own.some(({ failure }) => failure.kind !== 'crashed' && failure.windowMs !== WINDOW_MS)
+      )
         this.#unchecked.add(name);
     }
     this.#limitMs = lastResortMs;

@@ -13,7 +13,9 @@ import {
   type ApplyResult,
   type Change,
   CANDIDATE_PROBE,
+  candidateOf,
   type Command,
+  CONNECTION_CHANGE,
   type CommandBody,
   failureOf,
   isLastResort,
@@ -46,10 +48,7 @@ export interface ReplayedOrder {
 
 const MAX_VIOLATIONS = 5;
 
-export function replayOrder(
-  committed: readonly LogEntry[],
-  { limits, protection: isProtected }: Parameters,
-): ReplayedOrder {
+export function replayOrder(committed: readonly LogEntry[], { limits }: Parameters): ReplayedOrder {
   const registry = createRegistry(limits);
   const protection = new ProtectionLedger(registry);
   const hasLastResort = (): boolean => registry.protection.lastResorts().length > 0;
@@ -71,6 +70,7 @@ export function replayOrder(
     const command = entryCommand(entry);
     if (command === undefined) continue;
     const hadLastResort = hasLastResort();
+    const isProtected = registry.protection.isOn || hasCandidates(registry);
     const { result, group } = protection.observe(command.body, () => registry.apply(command));
     const usesLastResort = hadLastResort || hasLastResort();
     naive.decide = (body, predict) =>
@@ -126,6 +126,10 @@ function* finalDifferences(
   }
 }
 
+/** Candidates outlast the protection that an operator turns off. */
+const hasCandidates = (registry: Registry): boolean =>
+  [...registry.records()].some((record) => candidateOf(record) !== undefined);
+
 const exceedsShare = (result: ApplyResult): boolean =>
   result.kind === 'tooManyInstances' && result.namespace !== undefined;
 
@@ -142,7 +146,8 @@ function withProtection(
   if ((actual.kind === 'wouldEmpty' && isGuarded(body)) || exceedsShare(actual)) return actual;
   const expected = predict();
   const isProbe =
-    body.kind === 'recordChecks' && body.items.some(({ check }) => check === CANDIDATE_PROBE);
+    body.kind === 'recordChecks' &&
+    body.items.some(({ check }) => check === CANDIDATE_PROBE || check === CONNECTION_CHANGE);
   if (isProbe || (usesLastResort && body.kind === 'resolveDefinitions')) return actual;
   if (!usesLastResort || expected.kind !== 'definitionWritten' || actual.kind !== expected.kind)
     return expected;

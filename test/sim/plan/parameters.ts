@@ -68,7 +68,7 @@ export interface Parameters {
   readonly maxDrift: number;
   /** Whether the plan has service definitions, and its instances the attributes that they select. */
   readonly definitions?: true;
-  /** The setting `protect_services`. */
+  /** Whether the cluster keeps its default protection. Otherwise an operator turns it off. */
   readonly protection?: true;
   /** Nodes that start before this time hold the command level. Default: 0. */
   readonly holdLevelUntilMs?: number;

@@ -29,6 +29,8 @@ export type ClientAction =
   | WriteAction
   | DefinitionAction
   | SendAction
+  /** Turns off the cluster's protection, as soon as the cluster accepts that. */
+  | { readonly kind: 'unprotect' }
   /** Repeats the last acknowledged registration. */
   | { readonly kind: 'registerAgain'; readonly id: string }
   | { readonly kind: 'beat'; readonly id: string; readonly generation: GenerationChoice }

@@ -1,5 +1,4 @@
-// The plan of a seed with the settings that `rollcall init` writes, and of the cluster that is
-// restored from its backup.
+// The plan of a seed with or without protection, and of the cluster that is restored from its backup.
 import { seededRandom } from '../../../src/shared/lib/random.ts';
 import { mayExpire } from '../../support/write-action.ts';
 import { drawFault } from './fault-plan.ts';
@@ -35,6 +34,10 @@ export function withProtection(plan: Plan): Plan {
   if (definitions === true || isGuarded(plan)) return protectedPlan;
   return { ...protectedPlan, restore: drawRestore(protectedPlan) };
 }
+
+/** The reference model predicts every result only without protection. */
+export const withProtectionSetting = (plan: Plan): Plan =>
+  plan.parameters.protection ? plan : withActions(plan, [[0, 'fleet', { kind: 'unprotect' }]]);
 
 /** The protection checker needs one window for all instances of a service. */
 function withOneWindow(planned: Planned): Planned {

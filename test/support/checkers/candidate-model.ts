@@ -15,12 +15,28 @@ export interface ModelCandidate {
   isSuperseded: boolean;
   /** It has accepted connections since most of its service failed. */
   isExtended: boolean;
+  /** It has no connection to a node, at a command level that requires one. */
+  needsProbe: boolean;
   /** A check or a probe has connected to it. */
   wasReached?: boolean;
   /** Its check fails, and it has not missed its TTL. */
   isWithinTtl?: boolean;
   stop?: 'final' | 'untilHeartbeat' | undefined;
   isDemoted?: boolean;
+  hasCrashed?: boolean;
+}
+
+/** A connection to a node, which may also have reached the instance's port. */
+type ModelConnection = 'open' | 'reached' | undefined;
+
+/** The service of a probed instance, before the command with the probe. */
+export interface ProbedService {
+  /** The listed status of each registered instance. */
+  readonly statuses: ReadonlyMap<string, string>;
+  /** The result of `running`. */
+  readonly running: readonly string[];
+  /** See `ProtectionChecker.isCurrent`. */
+  readonly isCurrent: (atMs: number) => boolean;
 }
 
 interface ModelCheck {
@@ -34,22 +50,36 @@ const ROLE_RESPONSES = new Set(['429', '500', '503', 'NOT_SERVING']);
 /** How much longer an instance that failed as a candidate needs to count as a standby. */
 const SPREAD_MS = 60_000;
 
-export const isRuledOut = ({ isSuperseded, stop, isDemoted }: ModelCandidate): boolean =>
-  isSuperseded || stop !== undefined || isDemoted === true;
+export const isRuledOut = (one: ModelCandidate): boolean =>
+  one.isSuperseded || one.stop !== undefined || one.isDemoted === true || one.hasCrashed === true;
+
+const runs = (one: ModelCandidate): boolean =>
+  !isRuledOut(one) && (!one.needsProbe || one.probes.at(-1) === 'accepts');
 
 const sharePort = (one: ModelRegistration, other: ModelRegistration): boolean =>
   one.ports.some((port) => other.ports.includes(port));
 
+const newFailure = (atMs: number): ModelCandidate => ({
+  atMs,
+  probes: [],
+  isSuperseded: false,
+  isExtended: false,
+  needsProbe: false,
+});
+
 export class CandidateModel {
   readonly failures = new Map<string, ModelCandidate>();
   /** How often each situation was seen, so that a test can show that it was reached. */
-  readonly seen = { demoted: 0, refusedCheck: 0, revived: 0 };
+  readonly seen = { demoted: 0, refusedCheck: 0, revived: 0, crashed: 0, reconnected: 0 };
   readonly #checks = new Map<string, ModelCheck>();
   readonly #registered = new Map<string, ModelRegistration>();
   readonly #ttlMs: number;
+  readonly #hasConnections: boolean;
 
-  constructor(ttlMs: number) {
+  /** Without `hasConnections`, follows the rules of command level 22. */
+  constructor(ttlMs: number, hasConnections: boolean) {
     this.#ttlMs = ttlMs;
+    this.#hasConnections = hasConnections;
   }
 
   register(id: string, registration: ModelRegistration): void {
@@ -67,16 +97,37 @@ export class CandidateModel {
     this.failures.delete(id);
   }
 
-  fail(id: string, atMs: number, aliveAtMs: number): void {
+  fail(id: string, atMs: number, aliveAtMs: number, connection: ModelConnection): void {
     const own = this.#registered.get(id);
     const isSuperseded = [...this.#registered.values()].some(
       (other) => own && other.atMs > Math.max(own.atMs, aliveAtMs) && sharePort(own, other),
     );
-    const wasReached = this.#checks.has(id);
-    this.failures.set(id, { atMs, probes: [], isSuperseded, isExtended: false, wasReached });
+    const wasReached = this.#checks.has(id) || connection === 'reached';
+    const needsProbe = this.#hasConnections && connection === undefined;
+    this.failures.set(id, { ...newFailure(atMs), isSuperseded, wasReached, needsProbe });
   }
 
-  /** Call after `fail`, if the result has failed the instance. See `probe` for `statuses`. */
+  crash(id: string, atMs: number): void {
+    this.failures.set(id, { ...newFailure(atMs), hasCrashed: true });
+    this.seen.crashed++;
+  }
+
+  /** The candidate has lost its connection, or has one again. */
+  connect(id: string, connection: ModelConnection): void {
+    const failure = this.failures.get(id);
+    if (!failure || isRuledOut(failure) || failure.needsProbe === (connection === undefined))
+      return;
+    failure.needsProbe = connection === undefined;
+    failure.wasReached ||= connection === 'reached';
+    if (connection !== undefined) this.seen.reconnected++;
+  }
+
+  /** The candidates that accept connections or have their own. */
+  running(): readonly string[] {
+    return [...this.failures].flatMap(([id, one]) => (runs(one) ? id : []));
+  }
+
+  /** Call after `fail`, if the result has failed the instance. `statuses` are those before it. */
   check(
     id: string,
     failure: string | undefined,
@@ -106,6 +157,7 @@ export class CandidateModel {
   heartbeat(id: string, atMs: number): void {
     const failure = this.failures.get(id);
     if (failure === undefined) return;
+    if (failure.hasCrashed) return void this.failures.delete(id);
     if (failure.stop === 'untilHeartbeat') {
       Object.assign(failure, { stop: undefined, atMs });
       this.seen.revived++;
@@ -114,14 +166,11 @@ export class CandidateModel {
       Object.assign(failure, { stop: undefined, probes: [], wasReached: false });
   }
 
-  /**
-   * `statuses` has the listed status of each registered instance before the probe. `wasCheckRefused`
-   * covers the time since the last heartbeat.
-   */
+  /** `wasCheckRefused` covers the time since the last heartbeat. */
   probe(
     id: string,
     result: ModelCandidate['probes'][number],
-    statuses: ReadonlyMap<string, string>,
+    before: ProbedService,
     wasCheckRefused = false,
   ): void {
     const failure = this.failures.get(id);
@@ -140,17 +189,27 @@ export class CandidateModel {
     if (failure.stop !== undefined) return;
     probes.push(result);
     if (result === 'accepts') failure.wasReached = true;
+    failure.isExtended =
+      result === 'accepts' && (failure.isExtended || this.#mayExtend(id, failure, before));
+  }
+
+  #mayExtend(id: string, { atMs }: ModelCandidate, before: ProbedService): boolean {
     const service = this.#registered.get(id)?.service;
-    const members = [...statuses].filter(
+    const members = [...before.statuses].filter(
       ([one, status]) => this.#registered.get(one)?.service === service && status !== 'draining',
     );
-    const times = members.flatMap(([one]) => this.failures.get(one)?.atMs ?? []);
-    const fromMs = Math.max(...times) - this.#ttlMs;
-    const failed = times.filter((atMs) => atMs >= fromMs).length;
+    const lastMs = Math.max(...members.flatMap(([one]) => this.failures.get(one)?.atMs ?? []));
+    const failed = members.flatMap(([one]) => {
+      const failure = this.failures.get(one);
+      const windowMs = failure?.hasCrashed ? 0 : this.#ttlMs;
+      return failure && failure.atMs + windowMs >= lastMs ? one : [];
+    });
     const healthy = members.filter(
       ([one, status]) => status === 'healthy' && !this.failures.has(one),
     );
-    const isMost = failed >= 2 && failed > healthy.length && failure.atMs >= fromMs;
-    failure.isExtended = result === 'accepts' && (failure.isExtended || isMost);
+    const isMost = failed.length >= 2 && failed.length > healthy.length;
+    if (!isMost || atMs + this.#ttlMs < lastMs) return false;
+    const hasSecond = failed.some((one) => one !== id && before.running.includes(one));
+    return !this.#hasConnections || (hasSecond && before.isCurrent(atMs));
   }
 }

@@ -35,18 +35,27 @@ const originalOf = ({ copyOf, instanceId }: ModelInstance): string => copyOf || 
 
 const hasRefused = ({ probes }: ModelCandidate): boolean => probes.includes('refuses');
 const accepts = (one: ModelCandidate | undefined): boolean => one?.probes.at(-1) === 'accepts';
+const mayAccept = (one: ModelCandidate): boolean => accepts(one) || one.probes.length === 0;
+
+const failuresOf = (
+  { failures }: ProtectedState,
+  instances: readonly ModelInstance[],
+): readonly ModelCandidate[] =>
+  [...new Set(instances.map(originalOf))].flatMap((id) => failures.get(id) ?? []);
+
+/** Without a connection, an instance needs a second failed one, now or when it was extended. */
+const isLone = (used: readonly ModelCandidate[]): boolean =>
+  used.length === 1 && used.every(({ needsProbe, isExtended }) => needsProbe && !isExtended);
 
 /** Follows one protected service. Call `check` after every command and its follow-up entries. */
 export class ProtectionChecker {
   /** How often each situation was seen, so that a test can show that it was reached. */
-  readonly seen = { lastResort: 0, recovery: 0, timeLimit: 0, outranked: 0, extended: 0 };
+  readonly seen = { lastResort: 0, recovery: 0, timeLimit: 0, outranked: 0, extended: 0, lone: 0 };
   readonly #name: string;
   readonly #ttlMs: number;
   readonly #limitMs: number;
   #incident: Incident | undefined;
   #endedMs = -1;
-  /** For how long after the time limit the same failures start no other last resort. */
-  #pauseMs = 0;
   /** The last time at which the service had no instance to use, not even a failed one. */
   #emptyMs: number | undefined;
 
@@ -68,6 +77,11 @@ export class ProtectionChecker {
     return `${this.#name} uses [${idsOf(actual)}] instead of [${idsOf(expected)}] at ${state.nowMs} ms`;
   }
 
+  /** Whether a failure of that time belongs to the last resort, or could still start one. */
+  isCurrent(atMs: number, nowMs: number): boolean {
+    return atMs > this.#endedMs && atMs + this.#ttlMs >= (this.#incident?.sinceMs ?? nowMs);
+  }
+
   /**
    * Only a change starts a last resort, and time alone does not. That matters when a candidate's
    * window ends, and the split of its service would then give a share to another candidate.
@@ -85,15 +99,12 @@ export class ProtectionChecker {
     }
     const sinceMs = this.#incident?.sinceMs ?? nowMs;
     const expected = this.#withFailed(state, sinceMs);
-    const used = expected.flatMap((one) => failures.get(originalOf(one)) ?? []);
-    // Only a candidate that first accepts after the time limit outlasts the pause.
-    const isNew =
-      used.some(({ atMs }) => atMs > this.#endedMs) || nowMs > this.#endedMs + this.#pauseMs;
-    if (this.#incident === undefined && isNew && used.length > 0) this.#pauseMs = this.#ttlMs;
+    const isNew = expected.some(
+      (one) => (failures.get(originalOf(one))?.atMs ?? 0) > this.#endedMs,
+    );
     const isInUse = expected.length > 0 && (this.#incident !== undefined || isNew);
     this.#incident = isInUse ? { sinceMs, recoveredMs: undefined } : undefined;
     if (!isInUse) return [];
-    if (used.some(({ isExtended }) => isExtended)) this.#pauseMs = this.#limitMs;
     this.#endedMs = -1;
     this.seen.lastResort++;
     return expected;
@@ -135,14 +146,19 @@ export class ProtectionChecker {
       const registered = state.registered.map((one) => {
         const failure = state.failures.get(one.instanceId);
         const isCandidate = failure?.isOnlyCause === true && this.#isCandidate(failure, sinceMs);
-        return isCandidate && isUsed(failure) ? { ...one, status: 'healthy' } : one;
+        const isProven = isCandidate && (!failure.needsProbe || mayAccept(failure));
+        return isProven && isUsed(failure) ? { ...one, status: 'healthy' } : one;
       });
       return serving(resolveAll(state.definitions, registered), this.#name);
     };
     const all = using(isAllowed);
-    const best = using((one) => accepts(one) || one.probes.length === 0);
-    const inUse = best.flatMap((one) => state.failures.get(originalOf(one)) ?? []);
-    if (!inUse.some(accepts)) return all;
+    const best = using(mayAccept);
+    const inUse = failuresOf(state, best);
+    if (!inUse.some(accepts) || isLone(inUse)) {
+      if (!isLone(failuresOf(state, all))) return all;
+      this.seen.lone++;
+      return serving(state.resolved, this.#name);
+    }
     if (idsOf(best) !== idsOf(all)) this.seen.outranked++;
     if (inUse.some(({ atMs }) => atMs + this.#ttlMs < sinceMs)) this.seen.extended++;
     return best;

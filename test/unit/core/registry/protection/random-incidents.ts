@@ -1,4 +1,4 @@
-// Random failures, probes, recoveries, definitions and operator commands, compared with a
+// Random failures, crashes, probes, recoveries, definitions and operator commands, compared with a
 // recomputing checker (G27), and with a replica that restarts (G12).
 import { expect } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
@@ -6,6 +6,7 @@ import { type Random, seededRandom } from '../../../../../src/shared/lib/random.
 import {
   CANDIDATE_PROBE,
   type CommandBody,
+  CONNECTION_CHANGE,
   createRegistry,
   decodeCommand,
   decodeInstance,
@@ -13,8 +14,10 @@ import {
   hasMissedTtl,
   type InstanceRecord,
   ownStatus,
+  type Registry,
   registryDefaults,
 } from '../../../../../src/core/registry/index.ts';
+import { CONNECTION_LEVEL, NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
 import { definedState } from '../../../../sim/ledgers/definitions.ts';
 import {
   CandidateModel,
@@ -37,6 +40,15 @@ const IDS = Array.from({ length: 8 }, (_, at) => `i${at}`);
 const LIMIT_MS = 3 * TTL_MS;
 const STEPS = 200;
 const FINDINGS = { healthy: 'accepts', warning: 'unknown', unhealthy: 'refuses' } as const;
+
+/** A crash, or a change of connections, alone or in one command with a probe. */
+function drawConnections(random: Random, world: Protected, ids: readonly string[]): CommandBody {
+  const some = ids.filter(() => random.next() < 0.8);
+  if (random.next() < 0.2) return world.crashes(some.slice(0, 1));
+  const probed = ids.filter(() => random.next() < 0.2);
+  const items = [...world.connections(some).items, ...world.findings(probed, 'accepts').items];
+  return { kind: 'recordChecks', items };
+}
 
 /**
  * Returns the command, and whether it is an operator's that must not empty a service. An
@@ -79,6 +91,7 @@ function draw(
   );
   const probe = world.findings(some, pick(['accepts', 'accepts', 'unknown', 'refuses']));
   const beat = world.missedTtl([instanceId], false);
+  if (random.next() < 0.1) return [drawConnections(random, world, IDS), false];
   if (isOutage && random.next() < 0.8)
     return [isFree ? add : pick([miss, miss, probe, probe, beat]), false];
   return pick<readonly [CommandBody, boolean]>([
@@ -115,7 +128,9 @@ function drawChecked(random: Random, world: Protected): readonly [CommandBody, b
     ),
     world.responses(some, pick(['200', '404']), aliveAtMs),
     world.findings(some, finding),
-    world.findings(some, finding, world.nowMs),
+    world.registry.level < CONNECTION_LEVEL
+      ? world.findings(some, finding, world.nowMs)
+      : drawConnections(random, world, ids),
     world.missedTtl(some, false),
     world.missedTtl(some, false),
     pick([
@@ -127,13 +142,18 @@ function drawChecked(random: Random, world: Protected): readonly [CommandBody, b
 }
 
 /** A registry whose every command also goes, encoded, to a replica that restarts now and then. */
-function replicated(random: Random): Protected {
-  const session = newSession();
-  let replica = createRegistry(registryDefaults, session.contents());
+function replicated(random: Random, level: number): Protected {
+  const session = newSession(level);
+  const restart = (): Registry => {
+    const registry = createRegistry(registryDefaults, session.contents());
+    registry.raiseLevel(level);
+    return registry;
+  };
+  let replica = restart();
   const world = new Protected({
     ...session,
     apply(body, header) {
-      if (random.next() < 0.03) replica = createRegistry(registryDefaults, session.contents());
+      if (random.next() < 0.03) replica = restart();
       const outcome = session.apply(body, header);
       const command = decodeCommand(encodeCommand(commandOf(body, header)));
       expect(replica.apply(command).result.kind).toBe(outcome.result.kind);
@@ -156,6 +176,7 @@ function observe(
   world: Protected,
   command: CommandBody,
   before: readonly InstanceRecord[],
+  checkers: ReadonlyMap<string, ProtectionChecker>,
 ): readonly ModelCandidate[] {
   const { registry, nowMs } = world;
   if (command.kind === 'register') {
@@ -168,34 +189,52 @@ function observe(
   const statuses = new Map(before.map(({ instanceId, status }) => [instanceId, status]));
   const results = command.kind === 'recordChecks' ? command.items : [];
   const ttls = command.kind === 'markMissedTtl' ? command.items : [];
-  for (const { instanceId, status, check, refusedAtMs } of results)
+  const running = model.running();
+  const { aliveAtMs = 0, connection } = ttls[0] ?? results[0] ?? {};
+  const link = connection === 'crashed' ? undefined : connection;
+  for (const { instanceId, status, check, refusedAtMs } of results) {
+    const checker = checkers.get(registry.get('default', instanceId)?.serviceName ?? '');
+    const isCurrent = (atMs: number): boolean => checker?.isCurrent(atMs, nowMs) === true;
+    const service = { statuses, running, isCurrent };
+    if (check === CONNECTION_CHANGE) model.connect(instanceId, link);
     if (check === CANDIDATE_PROBE)
-      model.probe(instanceId, FINDINGS[status], statuses, refusedAtMs !== undefined);
+      model.probe(instanceId, FINDINGS[status], service, refusedAtMs !== undefined);
+  }
   for (const { instanceId, removeAtMs } of ttls)
     if (removeAtMs === undefined) model.heartbeat(instanceId, nowMs);
-  const aliveAtMs = (ttls[0] ?? results[0])?.aliveAtMs ?? 0;
   const recovered = before.flatMap((old) => {
     const { instanceId: id } = old;
     const [now, failure] = [registry.get('default', id), model.failures.get(id)];
     if (now === undefined) model.remove(id);
     else if (!hasMissedTtl(now) && !failsCheck(now)) model.failures.delete(id);
-    else if (ownStatus(old) === 'healthy') model.fail(id, nowMs, aliveAtMs);
+    else if (ownStatus(old) === 'healthy') model.fail(id, nowMs, aliveAtMs, link);
     const current = model.failures.get(id);
     if (current && now) current.isWithinTtl = !hasMissedTtl(now);
     return failure && now && ownStatus(now) === 'healthy' ? failure : [];
   });
   for (const { instanceId, status, check, output } of results)
-    if (check !== CANDIDATE_PROBE)
+    if (check !== CANDIDATE_PROBE && check !== CONNECTION_CHANGE)
       model.check(instanceId, status === 'healthy' ? undefined : output, nowMs, statuses);
+  if (connection === 'crashed') for (const { instanceId } of ttls) model.crash(instanceId, nowMs);
   return recovered;
 }
 
+/** The situations that each kind of run must reach. Nodes report refused checks only at level 22. */
+const SITUATIONS = {
+  heartbeats: ['timeLimit', 'rejection', 'outranked', 'extended', 'lone', 'crashed', 'reconnected'],
+  checks: ['demoted', 'lone', 'crashed', 'reconnected'],
+  'refused checks': ['demoted', 'refusedCheck', 'revived'],
+} as const;
+type Kind = keyof typeof SITUATIONS;
+
 /** Returns how often each situation was reached. */
-function simulate(seed: number, hasChecks: boolean): readonly Readonly<Record<string, number>>[] {
+function simulate(seed: number, kind: Kind): readonly Readonly<Record<string, number>>[] {
   const random = seededRandom(seed);
-  const world = replicated(random);
+  const hasConnections = kind !== 'refused checks';
+  const world = replicated(random, hasConnections ? NEWEST_LEVEL : CONNECTION_LEVEL - 1);
   const checkers = SERVICES.map((name) => new ProtectionChecker(name, TTL_MS, LIMIT_MS));
-  const model = new CandidateModel(TTL_MS);
+  const byService = new Map(SERVICES.map((name, at) => [name, defined(checkers[at], 'a checker')]));
+  const model = new CandidateModel(TTL_MS, hasConnections);
   let rejection = 0;
   const check = (recovered: readonly ModelCandidate[] = []): void => {
     const failures = new Map(
@@ -218,26 +257,24 @@ function simulate(seed: number, hasChecks: boolean): readonly Readonly<Record<st
   for (let step = 0; step < STEPS; step++) {
     world.advance(1 + random.integer(0, TTL_MS / 2));
     check();
-    const [command, isGuarded] = hasChecks
-      ? drawChecked(random, world)
-      : draw(random, world, seed % 3 === 0);
+    world.isConnected = random.next() < (seed % 2 === 0 ? 0.5 : 0.95);
+    world.wasReached = random.next() < 0.2;
+    const [command, isGuarded] =
+      kind === 'heartbeats' ? draw(random, world, seed % 3 === 0) : drawChecked(random, world);
     const before = [...world.registry.records()];
     const served = SERVICES.filter((name) => world.serving(name) !== '');
     if (world.apply(command).kind === 'wouldEmpty') rejection++;
     const emptied = served.filter((name) => isGuarded && world.serving(name) === '');
     expect(emptied, `seed ${seed}: emptied by ${command.kind}`).toEqual([]);
-    check(observe(model, world, command, before));
+    check(observe(model, world, command, before, byService));
   }
   return [...checkers.map(({ seen }) => seen), model.seen, { rejection }];
 }
 
 /** Runs the seeds, and fails unless they reach every situation. */
-export function simulateSeeds(first: number, count: number, hasChecks = false): void {
-  const seen = Array.from({ length: count }, (_, at) => simulate(first + at, hasChecks)).flat();
-  const special = hasChecks
-    ? ['demoted', 'refusedCheck', 'revived']
-    : ['timeLimit', 'rejection', 'outranked', 'extended'];
-  for (const situation of ['lastResort', 'recovery', ...special]) {
+export function simulateSeeds(first: number, count: number, kind: Kind): void {
+  const seen = Array.from({ length: count }, (_, at) => simulate(first + at, kind)).flat();
+  for (const situation of ['lastResort', 'recovery', ...SITUATIONS[kind]]) {
     const total = seen.reduce((sum, one) => sum + (one[situation] ?? 0), 0);
     expect(total, situation).toBeGreaterThan(count);
   }
