@@ -51,6 +51,8 @@ export function removalText(change: PastChange | undefined, nowMs: number): stri
       return `${instanceId} was deregistered ${attribution}`;
     case 'ttl_expired':
       return `${instanceId} was removed ${attribution}, because it sent no heartbeat within its TTL of ${durationText(before.ttlMs)}`;
+    case 'crashed':
+      return `${instanceId} was removed ${attribution}, because it had crashed`;
     case 'checks_failed':
       return `${instanceId} was removed ${attribution}, because ${failureText(before)}`;
     case 'moved':
@@ -70,6 +72,8 @@ function copyRemovalCause(change: PastChange, { serviceName }: InstanceRecord): 
       return 'its original was deregistered';
     case 'ttl_expired':
       return 'the TTL of its original expired';
+    case 'crashed':
+      return 'its original crashed';
     case 'checks_failed':
     case 'demoted':
       return 'the checks of its original failed';

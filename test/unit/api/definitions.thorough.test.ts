@@ -119,7 +119,9 @@ test('History has each change of a definition once, in order with the entries', 
   await register(namespace, { version: 'v2' });
   await put({ namespace, name: 'payment', failover: ['west'] });
   await put({ namespace, name: 'payment', failover: ['west'] });
-  await put({ namespace, name: 'payment', split: [{ ...v2, percent: 0 }], ports: [{ port: 80 }] });
+  const rules = { split: [{ ...v2, percent: 0 }], ports: [{ port: 80 }] };
+  const definition = { namespace, name: 'payment', ...rules };
+  await rpc(client, 'PutDefinition', { definition, force: true });
   await rpc(client, 'DeleteDefinition', { namespace, name: 'payment', force: true });
   for (const page_size of [1, 2, 100]) {
     const rows: string[] = [];
@@ -289,7 +291,7 @@ describe('a drain waits for a watcher of a copy', () => {
     await put({ namespace, ...FROM_PAYMENT });
     using watcher = await watch({ namespace, services: ['web'] });
     if (namespace === 'was-removed')
-      await rpc(client, 'DeleteDefinition', { namespace, name: 'web' });
+      await rpc(client, 'DeleteDefinition', { namespace, name: 'web', force: true });
     expect(await drain(namespace)).toBe(1);
     await received('the removal', () => watcher.messages.length > 0);
     const revision = watcher.messages.at(-1)?.revision ?? '0';
@@ -322,7 +324,7 @@ test('a drain waits for a watcher that lags behind the deletion of a definition'
   await rpc(small, 'Register', { instance: instance({}) });
   await rpc(definitions, 'PutDefinition', { definition: FROM_PAYMENT });
   using _ = await watch({ services: ['web'] }, small);
-  await rpc(definitions, 'DeleteDefinition', { name: 'web' });
+  await rpc(definitions, 'DeleteDefinition', { name: 'web', force: true });
   // Evicts the removal of the copy from the ring buffer.
   for (const batch of ['a', 'b', 'c']) {
     const instances = Array.from({ length: 100 }, (_unused, at) =>

@@ -45,8 +45,8 @@ export class NodeCounters {
       if (after.generation === after.revision) this.registrations++;
       return;
     }
-    this.removals[
-      reason === 'ttl_expired' || reason === 'checks_failed' ? reason : 'deregistered'
-    ]++;
+    // A crashed instance is removed when its TTL ends.
+    if (reason === 'ttl_expired' || reason === 'crashed') this.removals.ttl_expired++;
+    else this.removals[reason === 'checks_failed' ? reason : 'deregistered']++;
   }
 }

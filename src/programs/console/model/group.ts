@@ -63,7 +63,7 @@ export const countsOf = (group: Group): ServiceCounts => ({
 
 /** Whether the registry removed an instance for this reason, and not a client. */
 export const isExpiry = (reason: string | undefined): boolean =>
-  reason === 'ttl_expired' || reason === 'checks_failed';
+  reason === 'ttl_expired' || reason === 'crashed' || reason === 'checks_failed';
 
 /** The number of instances that have expired recently, and have not registered again. */
 export function expiredIn({ entries, counts }: Group): number {

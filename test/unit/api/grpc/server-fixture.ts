@@ -154,6 +154,13 @@ export const newestLevel = (node: RegistryNode): Promise<void> =>
       node.status().commandLevel === NEWEST_LEVEL && node.registry.virtualIps.range !== undefined,
   );
 
+/** Runs `protect --all --off`, for tests whose commands empty a service. */
+export async function unprotect(node: RegistryNode): Promise<void> {
+  await newestLevel(node);
+  const off = { kind: 'setProtection', isOn: false, lastResortMs: 0 } as const;
+  await node.writes.execute(off, { requestId: '', actor: '', from: '' });
+}
+
 interface NodeSetup {
   readonly name: string;
   readonly names: readonly string[];

@@ -152,7 +152,7 @@ describe('Watch', () => {
     const setStatus = (request: Fields) =>
       rpc(client, 'setStatus', { namespace, instance_id: 'h', ...request });
     await setStatus({ status: 'HEALTHY' });
-    await setStatus({ maintenance: 'ON' });
+    await setStatus({ maintenance: 'ON', force: true });
     await setStatus({ maintenance: 'OFF' });
     await watch.next(4);
     expect(watch.events()).toEqual(['put h', 'remove h no_longer_matches', 'put h']);

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Definition__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Definition.ts';
 import { startTokenFixture } from '../../../support/token-fixture.ts';
-import { newestLevel, startFixture } from '../../api/grpc/server-fixture.ts';
+import { startFixture, unprotect } from '../../api/grpc/server-fixture.ts';
 import { runAt } from './live-cli.ts';
 
 const manifest = (name: string, ports: string): string =>
@@ -10,7 +10,7 @@ const manifest = (name: string, ports: string): string =>
 
 async function setup() {
   const env = await startFixture();
-  await newestLevel(env.node);
+  await unprotect(env.node);
   const cli = (line: string, file = '') => runAt(env.address, line, { files: { f: file } });
   for (const version of ['v1', 'v2']) {
     const flags = `--id ${version} --service-version ${version} --meta app=pay`;

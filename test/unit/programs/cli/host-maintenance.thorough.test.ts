@@ -4,7 +4,7 @@ import { watch } from '../../../../src/client/index.ts';
 import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { startTokenFixture } from '../../../support/token-fixture.ts';
-import { newestLevel, startFixture } from '../../api/grpc/server-fixture.ts';
+import { startFixture, unprotect } from '../../api/grpc/server-fixture.ts';
 import { runAt } from './live-cli.ts';
 
 const hosts = {
@@ -15,7 +15,7 @@ const hosts = {
 
 async function setup() {
   const env = await startFixture();
-  await newestLevel(env.node);
+  await unprotect(env.node);
   const client = clientFor([env.address]);
   const cli = (line: string) => runAt(env.address, line, { hosts });
   return {
@@ -217,7 +217,7 @@ test('a token that cannot see every instance in scope changes nothing', async ()
   expect(await cli('-n default')).toEqual(denied);
   await env.issue('team', 'operate:def*/*');
   expect(await cli('')).toEqual(denied);
-  expect((await cli('-n default')).out).toContain('drained 1 instance in namespace default only');
+  expect((await cli('-n default --force')).out).toContain('drained 1 instance in namespace default only');
 });
 
 test('on fails while an unresolvable short name may be the same machine', async () => {

@@ -1,6 +1,7 @@
 // `rollcall protect`, and what the other commands and APIs do with a protected service.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import type { CommandBody } from '../../../../src/core/registry/index.ts';
 import { AdsClient } from '../../../support/ads-client.ts';
 import { tempDirForEach } from '../../../support/hooks.ts';
@@ -89,16 +90,17 @@ test('an invalid restart timeout is rejected', async () => {
   });
 });
 
-test('without protection such commands warn, and status mentions the setting until it is set', async () => {
+test('such commands are rejected by default, and only warn once protection is off', async () => {
   await using env = await startFixture();
   await withPay(env);
+  expect(await succeed(env, 'protect')).toContain('services are protected');
+  expect(await runAt(env.address, 'split pay v1=0 v2=0')).toMatchObject({ exitCode: 1 });
+  expect(await succeed(env, 'status')).not.toContain('protect');
+  expect(await succeed(env, 'protect --all --off')).toContain('services are not protected');
   expect(await succeed(env, 'maintenance on a')).not.toContain('warning');
   expect(await succeed(env, 'maintenance on b')).toContain(
     'no instance will be left for default/pay',
   );
-  expect(await succeed(env, 'status')).toContain('protect --all');
-  expect(await succeed(env, 'protect --all --off')).toContain('services are not protected');
-  expect(await succeed(env, 'status')).not.toContain('protect --all');
 });
 
 test('the HTTP API rejects the same, and a definition can be read and written back', async () => {
@@ -130,10 +132,11 @@ test('every API lists a last resort as healthy, and operators see the cause', as
   await using consul = await startConsulFixture({ env });
   await using http = await startHttpFixture({ env });
   await newestLevel(env.node);
-  await succeed(env, 'protect --all');
   const check = { TTL: '2s', Status: 'passing' };
   const service = { Name: 'pay', Address: '10.0.0.1', Port: 80, Check: check };
   await consul.send('PUT', '/v1/agent/service/register', service);
+  const [record] = env.node.registry.records();
+  env.node.registrants.link({}, defined(record, 'the instance'));
   await until('the last resort', () => env.node.registry.protection.lastResorts().length > 0);
 
   expect((await consul.fetch('/v1/health/service/pay?passing')).json).toHaveLength(1);

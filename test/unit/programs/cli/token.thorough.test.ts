@@ -106,7 +106,9 @@ describe('rollcall token', () => {
     expect(await run(['deregister', 'p'], environment)).toEqual({
       exitCode: 1,
       out: '',
-      err: 'rollcall: permission_denied: ci has no permission to deregister default/*',
+      err: expect.stringMatching(
+        /^rollcall: permission_denied: ci has no permission to deregister default\/\*$/m,
+      ),
     });
     const anonymous = await run(['services']);
     expect(anonymous.exitCode).toBe(1);

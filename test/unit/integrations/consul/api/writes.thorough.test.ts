@@ -227,7 +227,7 @@ describe('as in Consul,', () => {
     'agent/%s keeps its first reason, and agent/health reports it',
     async (path) => {
       await put('agent/service/register', { Name: 'paused', Check: TTL });
-      await put(`agent/${path}?enable=true&reason=first`);
+      await put(`agent/${path}?enable=true&reason=first&force`);
       await put(`agent/${path}?enable=true&reason=second`);
       const byId = await read('agent/health/service/id/paused');
       const byName = await read('agent/health/service/name/paused?format=text');
