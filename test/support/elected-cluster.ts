@@ -7,3 +7,9 @@ export async function electedCluster(options?: MemoryClusterOptions) {
   const [follower = '', other = ''] = cluster.followers();
   return { cluster, leader: cluster.leader() ?? '', follower, other };
 }
+
+/** Runs `protect --all --off`, so that every expiry is a removal. */
+export async function unprotect(cluster: MemoryCluster): Promise<void> {
+  const off = { kind: 'setProtection', isOn: false, lastResortMs: 0 } as const;
+  await cluster.finish(cluster.write(cluster.leader() ?? '', off));
+}

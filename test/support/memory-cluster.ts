@@ -409,12 +409,6 @@ export class MemoryCluster {
     return this.finish(this.write(at, registration(instanceId, more), more.requestId));
   }
 
-  /** Runs `protect --all --off`, so that every expiry is a removal. */
-  async unprotect(): Promise<void> {
-    const off = { kind: 'setProtection', isOn: false, lastResortMs: 0 } as const;
-    await this.finish(this.write(this.leader() ?? '', off));
-  }
-
   async read(at: string, options: Partial<ReadOptions> = {}): Promise<number> {
     const { ageMs } = await this.finish(this.node(at).read({ ...LINEARIZABLE, ...options }));
     return ageMs;

@@ -170,7 +170,12 @@ describe('ListInstances', () => {
     const selector = { namespace, healthy_only: true };
     expect(await list({ selector })).toMatchObject({ all_unhealthy: false });
     for (const id of ['u1', 'u2']) {
-      await rpc(client, 'setStatus', { namespace, instance_id: id, maintenance: 'ON', force: true });
+      await rpc(client, 'setStatus', {
+        namespace,
+        instance_id: id,
+        maintenance: 'ON',
+        force: true,
+      });
     }
     expect(await list({ selector })).toMatchObject({ instances: [], all_unhealthy: true });
   });

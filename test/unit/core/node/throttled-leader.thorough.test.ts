@@ -1,7 +1,7 @@
 // A leader whose host pauses it repeatedly still meets its deadlines.
 import { expect, test } from 'vitest';
 import { revision } from '../../../../src/shared/lib/ids.ts';
-import { electedCluster } from '../../../support/elected-cluster.ts';
+import { electedCluster, unprotect } from '../../../support/elected-cluster.ts';
 import { MemoryCluster, registration } from '../../../support/memory-cluster.ts';
 
 /** The leader runs for the rest of each `everyMs`. `during` runs while it is paused. */
@@ -30,7 +30,7 @@ test.each([
   'paused for $stopsMs ms of every $everyMs, it expires silent instances in time, and no others (G8, G9)',
   async (cycle) => {
     const { cluster, leader, follower } = await electedCluster();
-    await cluster.unprotect();
+    await unprotect(cluster);
     const { term } = cluster.node(leader).status();
     const has = (id: string): boolean =>
       cluster.node(leader).registry.get('default', id) !== undefined;
@@ -50,7 +50,7 @@ test.each([
 
 test('paused for 70 ms of every 250 and partitioned, it steps down and rejects writes with noQuorum', async () => {
   const { cluster, leader } = await electedCluster();
-  await cluster.unprotect();
+  await unprotect(cluster);
   cluster.network.partition(`${leader} | ${cluster.followers().join(' ')}`);
   const cycle = { stopsMs: 70, everyMs: 250 };
   await throttle(cluster, leader, cycle, 1250);

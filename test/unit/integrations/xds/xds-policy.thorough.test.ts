@@ -73,7 +73,7 @@ test('an address that returns is a new endpoint for gRPC', async () => {
   await add('fixed', 1);
   using client = subscriber('fixed', GRPC);
   const before = await client.accept('eds');
-  await cli('maintenance on fixed-1');
+  await cli('maintenance on fixed-1 --force');
   await client.endpoints();
   await cli('maintenance off fixed-1');
   const after = await client.accept('eds');

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { readInstanceReferences } from '../../../../src/shared/input/instance-references.ts';
 import { run, runScripted } from '../../../support/cli-run.ts';
-import { newestLevel, type ServerFixture, startFixture } from '../../api/grpc/server-fixture.ts';
+import { type ServerFixture, startFixture, unprotect } from '../../api/grpc/server-fixture.ts';
 import { runAt } from './live-cli.ts';
 
 const VALUES = [
@@ -36,7 +36,7 @@ const register = (...instances: readonly object[]) =>
 
 beforeAll(async () => {
   env = await startFixture();
-  await newestLevel(env.node);
+  await unprotect(env.node);
   const metadata = Object.fromEntries(VALUES.map((value, at) => [`${at}.10`, value]));
   await register(
     instance('prod', 'a', { metadata, region: 'eu', permanent: true }),

@@ -217,7 +217,9 @@ test('a token that cannot see every instance in scope changes nothing', async ()
   expect(await cli('-n default')).toEqual(denied);
   await env.issue('team', 'operate:def*/*');
   expect(await cli('')).toEqual(denied);
-  expect((await cli('-n default --force')).out).toContain('drained 1 instance in namespace default only');
+  expect((await cli('-n default --force')).out).toContain(
+    'drained 1 instance in namespace default only',
+  );
 });
 
 test('on fails while an unresolvable short name may be the same machine', async () => {

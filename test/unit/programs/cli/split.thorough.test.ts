@@ -185,7 +185,7 @@ test.for([
   ['protected', 1],
 ] as const)('a rollback that empties an %s service names the way back', async ([kind, code]) => {
   await using env = await setup();
-  if (kind === 'protected') await env.cli('protect cart');
+  if (kind === 'unprotected') await env.cli('protect cart --off');
   await env.cli('split cart v1=90 v2=10');
   await env.cli('split cart --rollback v1 --force');
   const { exitCode, err } = await env.cli('split cart --rollback v2');

@@ -116,7 +116,7 @@ describe('an instance with a check', () => {
 
   test('does not record a reason that changes on every probe, and rate-limits slower changes', async () => {
     const env = await checkCluster();
-    await env.cluster.unprotect();
+    await unprotect(env.cluster);
     const [id = ''] = await healthy(env, [8080]);
     env.targets.set('10.0.0.80:8080', 500);
     await env.until(id, /^unhealthy: 500/);

@@ -4,6 +4,7 @@ import { revision } from '../../../../../src/shared/lib/ids.ts';
 import type { Status } from '../../../../../src/core/registry/index.ts';
 import { registerBatch } from '../../registry/fixtures.ts';
 import { selector } from '../catalogue.ts';
+import { unprotect } from '../../../../support/elected-cluster.ts';
 import type { FakeClock } from '../../../../support/fake-clock.ts';
 import { LeaseFixture } from './lease-host.ts';
 import {
@@ -28,7 +29,7 @@ class Fleet {
 
   static async start(options: MemoryClusterOptions = {}): Promise<Fleet> {
     const cluster = await MemoryCluster.elected(options);
-    if (!options.holdCommandLevel) await cluster.unprotect();
+    if (!options.holdCommandLevel) await unprotect(cluster);
     await cluster.clock.advance(1000);
     return new Fleet(cluster);
   }

@@ -1,7 +1,7 @@
 // Which TTLs lease rule 4 extends, and how the leader reports it.
 import { expect, test } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
-import { electedCluster } from '../../../../support/elected-cluster.ts';
+import { electedCluster, unprotect } from '../../../../support/elected-cluster.ts';
 import { itemOf, register, report, reportedCheck } from '../../registry/fixtures.ts';
 import { beatOf } from './lease-host.ts';
 
@@ -13,7 +13,7 @@ const checked = (instanceId: string) => ({
 
 test('reported checks that reach a new leader slowly do not fail, unless they stop (G9)', async () => {
   const { cluster, leader, follower } = await electedCluster();
-  await cluster.unprotect();
+  await unprotect(cluster);
   const running = Array.from({ length: 600 }, (_, at) => `running-${at}`);
   const ids = [...running, 'stops-later'];
   const items = ids.map((id) => itemOf(checked(id)));
@@ -49,7 +49,7 @@ test.for([
   ['a member that has stopped', ['other', 'crash'], true],
 ] as const)('overload and TTLs that were renewed at %s (G8, G9)', async ([, steps, isExtended]) => {
   const { cluster, leader } = await electedCluster();
-  await cluster.unprotect();
+  await unprotect(cluster);
   const [slow = '', other = ''] = cluster.followers();
   await cluster.register(leader, 'leased', { ttlMs: 10_000 });
   await cluster.finish(cluster.write(leader, register(checked('job'))));

@@ -1,12 +1,12 @@
 // Leases while heartbeats wait unread in the sockets of a member (lease rule 4).
 import { expect, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
-import { electedCluster } from '../../../../support/elected-cluster.ts';
+import { electedCluster, unprotect } from '../../../../support/elected-cluster.ts';
 import { register, reportedCheck } from '../../registry/fixtures.ts';
 
 async function startFixture(role: 'leader' | 'follower') {
   const elected = await electedCluster();
-  await elected.cluster.unprotect();
+  await unprotect(elected.cluster);
   const { cluster, leader } = elected;
   const node = cluster.node(elected[role]);
   for (const id of ['running', 'stopped']) await cluster.register(leader, id, { ttlMs: 3000 });
