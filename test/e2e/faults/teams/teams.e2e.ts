@@ -14,9 +14,7 @@ import type { Accident } from './programs/shop.ts';
 const MAX_SLOWDOWN = 2;
 
 async function outcomeDuring(accident: Accident | undefined): Promise<Outcome> {
-  // Protection would keep the expired instances instead of the expiry brake.
-  const protection = accident === 'a mass expiry' ? [] : ['--protect-services', 'true'];
-  const flags = ['--listen-http', '127.0.0.1:0', '--reserve-shares', 'true', ...protection];
+  const flags = ['--listen-http', '127.0.0.1:0', '--reserve-shares', 'true'];
   await using cluster = await ProcessCluster.start({ flags, nodeFlags: [] });
   await enableAccessControl(cluster);
   const node = defined(cluster.nodes[0], 'a node runs');

@@ -76,6 +76,11 @@ const ACCIDENTS = {
   },
   'refused checks': () => registerAll(20_000, () => ({ checks: [{ http: { path: '/healthz' } }] })),
   async 'a mass expiry'() {
+    // Protection would keep the expired instances instead of the expiry brake.
+    for (let at = 0; at < 50; at++)
+      await client.definitions.put({
+        definition: { namespace: 'shop', name: `s${at}`, protect: 'OFF' },
+      });
     await registerAll(5000, (at) => ({ service_name: `s${at % 50}`, ttl_ms: 3000 }));
     await until('the expiry brake', async () => {
       const { instance } = await client.getInstance({ namespace: 'shop', instance_id: 'i4999' });
