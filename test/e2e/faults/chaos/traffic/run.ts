@@ -14,7 +14,7 @@ import { repositoryRoot } from '../../../../support/repository-root.ts';
 import { parseUsage, usageOrExit } from '../../../../support/usage.ts';
 import { Builds } from '../../../operations/upgrade/builds.ts';
 import { FAULT_NAMES, type FaultName } from './faults.ts';
-import { INCIDENT_NAMES, INCIDENTS, type IncidentName } from './incidents/catalog.ts';
+import { INCIDENT_NAMES, type IncidentName } from './incidents/catalog.ts';
 import { installCallers } from './incidents/installation.ts';
 import { CALLER_KINDS, hasPassed, isWorseProtected, tableOf } from './incidents/results.ts';
 import { runIncidents, whyNoIncidents } from './incidents/seed.ts';
@@ -143,9 +143,7 @@ async function reportIncidents(main: string): Promise<void> {
   const results = (await forEachSeed((seed) => runIncidents({ ...settings, seed }))).flat();
   print(`\nFailed requests/wrong responses/all requests:\n\n${tableOf(names, results)}\n`);
   print(`traffic: ${results.filter(hasPassed).length} of ${results.length} incidents passed`);
-  const worse = names.filter(
-    (name) => !INCIDENTS[name].isKnownRisk && isWorseProtected(name, results),
-  );
+  const worse = names.filter((name) => isWorseProtected(name, results));
   for (const name of worse) print(`traffic: FAILED: ${name} is worse with protection`);
   if (!results.every(hasPassed) || worse.length > 0) process.exitCode = 1;
 }

@@ -17,6 +17,7 @@ import { GrpcClient } from '../../../../interop/xds/clients.ts';
 import { peersOf } from '../connections.ts';
 import { AddressList, consulLookup, dnsLookup } from './address-lists.ts';
 import { REPLICA } from './hosts.ts';
+import { REFRESH_MS } from './incident.ts';
 import type { Commands } from './installation.ts';
 import { endpointsOf, type ProductionCluster, TIMEOUT_MS } from './production-cluster.ts';
 import type { CallerKind, MarkedCall } from './results.ts';
@@ -25,6 +26,9 @@ import type { Workspace } from './workspace.ts';
 
 const PAUSE_MS = 250;
 const CALL_TIMEOUT_MS = 10_000;
+/** The bound of G30. */
+const CRASH_DETECTION_MS = 1000;
+const CACHING_KINDS: readonly CallerKind[] = ['DNS', 'Unbound', 'Consul'];
 const PROXY_PORT = 8000;
 const ENVOY_PORT = 8001;
 const LOCAL_BALANCER = '127.0.0.1:7404';
@@ -141,7 +145,8 @@ const STARTS: Readonly<Record<CallerKind, Start>> = {
 export class Callers {
   /** If set, a response from any other program is wrong. */
   rightIds: readonly string[] | undefined;
-  #isDetecting = false;
+  /** The kinds of caller that cannot know of a failure yet. */
+  #unaware: readonly CallerKind[] = [];
   #calls: MarkedCall[] = [];
   readonly #kinds: readonly CallerKind[];
   readonly #callers = new Map<CallerKind, Caller>();
@@ -177,9 +182,19 @@ export class Callers {
 
   /** Marks the calls during `action`, which causes a failure and waits for its detection. */
   async detecting(action: () => Promise<void>): Promise<void> {
-    this.#isDetecting = true;
+    this.#unaware = this.#kinds;
     await action();
-    this.#isDetecting = false;
+    this.#unaware = [];
+  }
+
+  /** The same for a crash, which only the callers that cache their lookups may learn of late. */
+  detectingCrash(kill: () => Promise<void>): Promise<void> {
+    return this.detecting(async () => {
+      await kill();
+      await delay(CRASH_DETECTION_MS);
+      this.#unaware = CACHING_KINDS;
+      await delay(REFRESH_MS);
+    });
   }
 
   /** Discards the calls of an incident's preparation, so that its counts begin with the fault. */
@@ -197,13 +212,14 @@ export class Callers {
 
   async #keepCalling(kind: CallerKind, send: () => Promise<string>, workspace: Workspace) {
     for (;;) {
-      const wasDetecting = this.#isDetecting;
+      const wasUnaware = this.#unaware.includes(kind);
       const inFlight = measure(kind, send);
       this.#inFlight.set(kind, inFlight);
       const call = await inFlight;
       const isWrong =
         call.problem === undefined && this.rightIds?.includes(call.instance) === false;
-      this.#calls.push({ ...call, isWrong, isBeforeDetection: wasDetecting || this.#isDetecting });
+      const isBeforeDetection = wasUnaware || this.#unaware.includes(kind);
+      this.#calls.push({ ...call, isWrong, isBeforeDetection });
       if (isWrong) workspace.note(`${kind} WRONG: ${call.instance}`);
       if (call.problem !== undefined) workspace.note(`${kind} FAILED: ${call.problem}`);
       await delay(PAUSE_MS);

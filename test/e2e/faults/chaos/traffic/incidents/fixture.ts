@@ -3,10 +3,10 @@
 import { ViolationError } from '../../../../../support/harness/faults/fault.ts';
 import { pollUntil } from '../../../../../support/poll.ts';
 import { Callers, isConnected } from './callers.ts';
-import { Fleet, type Server } from './fleet.ts';
+import { Fleet, type Instance, type Server } from './fleet.ts';
 import { createHosts, FROM_CLIENTS, filtering, REPLICA, VOTERS, WEST } from './hosts.ts';
 import type { Commands } from './installation.ts';
-import { ProductionCluster, type Settings, TIMEOUT_MS } from './production-cluster.ts';
+import { type ClusterOptions, ProductionCluster, TIMEOUT_MS } from './production-cluster.ts';
 import type { CallerKind } from './results.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -46,20 +46,18 @@ export class Fixture {
   readonly cluster: ProductionCluster;
   readonly fleet: Fleet;
   readonly callers: Callers;
-  readonly #settings: Settings;
+  readonly #options: ClusterOptions;
   readonly #hasReplica: boolean;
-  readonly #isProtected: boolean;
 
   constructor(workspace: Workspace, { hasReplica, isProtected, kinds }: FixtureOptions) {
     this.workspace = workspace;
     this.callers = new Callers(kinds);
     this.#hasReplica = hasReplica;
-    this.#isProtected = isProtected;
-    this.#settings = {
-      ...(hasReplica && { autopilot_dead_ms: AUTOPILOT_DEAD_MS }),
-      ...(!isProtected && { protect_services: undefined }),
+    this.#options = {
+      isProtected,
+      settings: hasReplica ? { autopilot_dead_ms: AUTOPILOT_DEAD_MS } : {},
     };
-    this.cluster = new ProductionCluster(workspace, this.#settings);
+    this.cluster = new ProductionCluster(workspace, this.#options);
     this.fleet = new Fleet(workspace, this.cluster.environmentOf('services', VOTERS));
   }
 
@@ -78,18 +76,13 @@ export class Fixture {
   /** Starts a second cluster, and a mirror of it. Resolves with the variables of its instances. */
   async addWest(): Promise<NodeJS.ProcessEnv> {
     const { workspace, cluster } = this;
-    const west = new ProductionCluster(workspace.nested('west'), this.#settings);
+    const west = new ProductionCluster(workspace.nested('west'), this.#options);
     await west.create(WEST);
     const { ROLLCALL_ENDPOINTS: from, ROLLCALL_TOKEN: token } = west.environmentOf('callers', WEST);
     const credentials = ['--from-tls-ca', west.ca, '--from-token-file', token];
     const mirror = workspace.rollcall(`mirror rollcall --name west --from ${from}`, ...credentials);
     workspace.spawn('mirror', mirror, cluster.environmentOf('services', VOTERS));
     return west.environmentOf('services', WEST);
-  }
-
-  /** Without protection, also turns off probation, which would flatter the protected run. */
-  async exemptUnlessProtected(): Promise<void> {
-    if (!this.#isProtected) await this.cluster.command('protect payment --off');
   }
 
   /** Replaces the instances, unless they are of this release. */
@@ -111,6 +104,11 @@ export class Fixture {
       fleet.stop(instances.slice(0, 1)),
       fleet.add(USUAL.flags, USUAL.count).then(() => fleet.stop(instances.slice(1))),
     ]);
+  }
+
+  /** Kills the instances, and resolves once every caller must know that. */
+  crash(instances: readonly Instance[]): Promise<void> {
+    return this.callers.detectingCrash(() => this.fleet.crash(instances));
   }
 
   /** Replaces one instance, to show that no caller merely lives on its last list. */

@@ -71,7 +71,7 @@ export class Fleet {
     await Promise.all(instances.map(stop));
   }
 
-  /** Kills the instances and their `rollcall run`, so that they stay registered. */
+  /** Kills the instances and their `rollcall run`, so that they cannot deregister. */
   async crash(instances: readonly Instance[]): Promise<void> {
     this.instances = this.instances.filter((one) => !instances.includes(one));
     for (const { id, program } of instances) {

@@ -7,8 +7,6 @@ export interface Timing {
   readonly random: Random;
   /** Lets the present state last for `minMs`, and up to 3 s more by the seed. */
   readonly last: (minMs: number) => Promise<void>;
-  /** The SDK's probation, which can hide an empty service. Only every fifth seed outlasts it. */
-  readonly probationMs: number;
 }
 
 export interface Incident {
@@ -19,8 +17,6 @@ export interface Incident {
   readonly withProtection?: Expectation;
   /** Default: `anything`. */
   readonly withoutProtection?: Expectation;
-  /** The guide names it as a case in which protection is worse than none. */
-  readonly isKnownRisk?: true;
   /** Throws NoEffect if the incident did not take place. */
   readonly run: (fixture: Fixture, timing: Timing) => Promise<void>;
 }

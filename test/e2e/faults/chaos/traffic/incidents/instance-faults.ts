@@ -13,14 +13,15 @@ import { CHECKED, FIRST_NODE, type Fixture } from './fixture.ts';
 import type { Server } from './fleet.ts';
 import { CLIENT_HOST, PORTS, VOTERS } from './hosts.ts';
 import { alsoUnprotected, type Incident, REFRESH_MS } from './incident.ts';
+import { TIMEOUT_MS } from './production-cluster.ts';
 
 /** For a refused connection, and its confirmation by a second node. */
 const PROBE_MS = 5000;
 /**
- * After this time, no caller may use an instance that has crashed. A default check takes at most as
- * long as the default TTL.
+ * After this time, no caller may use an instance that has missed its TTL. A default check takes at
+ * most as long as the default TTL.
  */
-const DETECTION_MS = DEFAULT_TTL_MS + PROBE_MS + REFRESH_MS;
+const EXPIRY_MS = DEFAULT_TTL_MS + PROBE_MS + REFRESH_MS;
 /** Longer than the timeout of a request. */
 const OBSERVE_MS = 15_000;
 /** Consul's API has no default. */
@@ -37,32 +38,30 @@ async function deployTen(fixture: Fixture): Promise<void> {
   await callers.startCounting();
 }
 
-/** Deploys one instance and kills it. `reuse` gets its port, and lasts until the detection. */
+/** Deploys one instance and kills it. `reuse` gets its port at that moment. */
 async function loseOnlyInstance(
   fixture: Fixture,
   flags: string,
   reuse: (port: number) => Promise<unknown>,
 ): Promise<void> {
   const { fleet, callers } = fixture;
-  await fixture.exemptUnlessProtected();
   await fixture.deploy({ flags, count: 1 });
-  const { id, port } = defined(fleet.instances[0], 'an instance runs');
+  const { id, port, program } = defined(fleet.instances[0], 'an instance runs');
   await callers.startCounting();
   callers.rightIds = [id];
-  await callers.detecting(async () => {
-    await fleet.crash(fleet.instances);
-    await reuse(port);
-  });
+  const reused = program.exited(TIMEOUT_MS).then(() => reuse(port));
+  await Promise.all([fixture.crash(fleet.instances), reused]);
 }
 
 interface Reuse {
   readonly flags: string;
   /** When an unregistered program takes the port. Both times count from the crash. */
   readonly afterMs: number;
-  readonly detectionMs: number;
+  /** By then, the TTL or the check could have made the instance a last resort. */
+  readonly failedMs: number;
 }
 
-const portReused = ({ flags, afterMs, detectionMs }: Reuse): Incident => ({
+const portReused = ({ flags, afterMs, failedMs }: Reuse): Incident => ({
   runsAlone: true,
   withProtection: 'errors',
   withoutProtection: 'errors',
@@ -72,7 +71,7 @@ const portReused = ({ flags, afterMs, detectionMs }: Reuse): Incident => ({
       // A program that passed the check would count as the instance, also without protection.
       fleet.setHealth({ status: 404 });
       const reuse = delay(afterMs).then(() => fleet.startUnregistered({ port }));
-      return Promise.all([reuse, delay(detectionMs)]);
+      return Promise.all([reuse, delay(failedMs)]);
     });
     await last(OBSERVE_MS);
   },
@@ -123,12 +122,9 @@ export const INSTANCE_FAULTS = {
       await pollUntil(isMirrored, { what: 'the mirror', everyMs: 1000 });
       await cluster.command('failover payment payment-west spare');
       await callers.startCounting();
-      await callers.detecting(async () => {
-        await fleet.crash(instances);
-        await delay(DETECTION_MS);
-      });
+      await fixture.crash(instances);
       callers.rightIds = [spare.id];
-      await last(OBSERVE_MS);
+      await last(EXPIRY_MS);
     },
   }),
 
@@ -137,7 +133,6 @@ export const INSTANCE_FAULTS = {
     runsAlone: true,
     async run(fixture, { last }) {
       const { fleet, callers } = fixture;
-      await fixture.exemptUnlessProtected();
       const [first, second] = [await fleet.startUnregistered(), await fleet.startUnregistered()];
       fleet.setHealth({ status: 503, except: first.id });
       for (const database of [first, second]) await registerThroughConsul(fixture, database);
@@ -159,7 +154,6 @@ export const INSTANCE_FAULTS = {
     withoutProtection: 'errors',
     async run(fixture, { last }) {
       const { fleet, callers } = fixture;
-      await fixture.exemptUnlessProtected();
       await fixture.deploy({ flags: DEFAULT_CHECK, count: 1 });
       fleet.setHealth({ status: 503, except: defined(fleet.instances[0], 'a primary').id });
       await fleet.start(DEFAULT_CHECK);
@@ -168,52 +162,42 @@ export const INSTANCE_FAULTS = {
       await callers.detecting(async () => {
         callers.rightIds = [];
         fleet.setHealth({ status: 503 });
-        await delay(DETECTION_MS);
+        await delay(EXPIRY_MS);
       });
       await last(OBSERVE_MS);
     },
   },
 
-  /** A check every second fails the instance, and the port is reused long before its TTL ends. */
+  /** The port is reused after a check every second has failed, and long before the TTL ends. */
   'port-reused-checked': portReused({
     flags: CHECKED,
     afterMs: 9000,
-    detectionMs: 3000 + PROBE_MS + REFRESH_MS,
+    failedMs: 3000 + PROBE_MS + REFRESH_MS,
   }),
 
   /** The check sees one or two refusals, and then fails with the other program's 404. */
   'port-reused-between-checks': portReused({
     flags: DEFAULT_CHECK,
     afterMs: 20_000,
-    detectionMs: DETECTION_MS,
+    failedMs: EXPIRY_MS,
   }),
 
-  /**
-   * Without a check, a refusal could come from a firewall. The last resort ends only when a probe
-   * finds the port open again, and until then responses are wrong. The guide names this exception.
-   */
-  'port-reused-unchecked': portReused({
-    flags: DEFAULTS,
-    afterMs: DETECTION_MS,
-    detectionMs: DETECTION_MS + PROBE_MS + REFRESH_MS,
-  }),
+  /** The instance has no check, and the port is reused after its TTL. */
+  'port-reused-unchecked': portReused({ flags: DEFAULTS, afterMs: EXPIRY_MS, failedMs: EXPIRY_MS }),
 
-  /** No probe sees a refusal, so the other program is a last resort until the time limit. */
-  'port-reused-at-once': {
-    ...portReused({ flags: DEFAULTS, afterMs: 1000, detectionMs: DETECTION_MS }),
-    withProtection: 'anything',
-    isKnownRisk: true,
-  },
+  /** Only the probes of the first second see a refusal. DNS caches still hold the address. */
+  'port-reused-at-once': portReused({ flags: DEFAULTS, afterMs: 1000, failedMs: EXPIRY_MS }),
 
-  /** A version with a share of 0 % gets the port at once, so every probe finds it open. */
+  /** A version with a share of 0 % registers on the port at once. */
   'port-reused-registered': {
     runsAlone: true,
     withProtection: 'errors',
+    withoutProtection: 'errors',
     async run(fixture, { last }) {
       const { cluster, fleet } = fixture;
       await cluster.command('split payment v2=0');
       await loseOnlyInstance(fixture, DEFAULTS, (port) =>
-        Promise.all([fleet.start(DEFAULTS.replace('v1', 'v2'), { port }), delay(DETECTION_MS)]),
+        Promise.all([fleet.start(DEFAULTS.replace('v1', 'v2'), { port }), delay(EXPIRY_MS)]),
       );
       await last(OBSERVE_MS);
     },
@@ -223,15 +207,12 @@ export const INSTANCE_FAULTS = {
   'last-healthy-dies': {
     runsAlone: true,
     async run(fixture, { last }) {
-      const { fleet, callers } = fixture;
+      const { fleet } = fixture;
       await deployTen(fixture);
       fleet.stopHeartbeats(fleet.instances.slice(1));
       await last(2 * DEFAULT_TTL_MS + REFRESH_MS);
-      await callers.detecting(async () => {
-        await fleet.crash(fleet.instances.slice(0, 1));
-        await delay(DETECTION_MS);
-      });
-      await last(OBSERVE_MS);
+      await fixture.crash(fleet.instances.slice(0, 1));
+      await last(EXPIRY_MS);
     },
   },
 

@@ -14,7 +14,13 @@ export const TIMEOUT_MS = 120_000;
 const PERMISSIONS = { services: 'register,deregister:default/*', callers: 'read:default/payment' };
 
 export type Principal = keyof typeof PERMISSIONS;
-export type Settings = Readonly<Record<string, unknown>>;
+type Settings = Readonly<Record<string, unknown>>;
+
+export interface ClusterOptions {
+  readonly isProtected: boolean;
+  /** They apply to every node. */
+  readonly settings: Settings;
+}
 
 export interface StartOptions {
   /** Changes to the configuration file. `undefined` removes a setting. */
@@ -35,10 +41,11 @@ export class ProductionCluster {
   readonly ca: string;
   readonly #workspace: Workspace;
   readonly #settings: Settings;
+  readonly #isProtected: boolean;
   readonly #nodes = new Map<string, SpawnedProgram>();
 
-  /** `settings` apply to every node. */
-  constructor(workspace: Workspace, settings: Settings) {
+  constructor(workspace: Workspace, { isProtected, settings }: ClusterOptions) {
+    this.#isProtected = isProtected;
     this.#workspace = workspace;
     this.#settings = settings;
     this.ca = workspace.path('cluster/certs/ca.crt');
@@ -50,7 +57,7 @@ export class ProductionCluster {
     for (const name of Object.keys(PERMISSIONS))
       this.#workspace.write(`${name}.token`, randomUUID());
     await this.start(voters);
-    await this.enableAccessControl();
+    await this.bootstrap();
     await Promise.all([this.admit('services'), this.admitCallers()]);
   }
 
@@ -59,9 +66,11 @@ export class ProductionCluster {
     await this.start([REPLICA]);
   }
 
-  async enableAccessControl(): Promise<void> {
+  /** Enables access control on an empty cluster, and turns protection off if it is to have none. */
+  async bootstrap(): Promise<void> {
     rmSync(this.#workspace.path('cluster/admin.token'), { force: true });
     await this.command('token bootstrap --out cluster/admin.token --timeout-ms 60s');
+    if (!this.#isProtected) await this.command('protect --all --off');
   }
 
   async admit(name: Principal): Promise<void> {

@@ -76,7 +76,7 @@ export const RESTORES = {
       const flags = (await cluster.attempt('server --help')).output.includes(FLAG) ? [FLAG] : [];
       await loseCluster(fixture, timing, async () => {
         await cluster.start(VOTERS, { flags });
-        await cluster.enableAccessControl();
+        await cluster.bootstrap();
         await cluster.admitCallers();
         await timing.last(REFRESH_MS);
         await cluster.admit('services');

@@ -50,12 +50,12 @@ export const SERVICE_FAULTS = {
   ),
 
   'service-token-revoked': {
-    async run(fixture, { last, probationMs }) {
+    async run(fixture, { last }) {
       const { cluster, fleet } = fixture;
       await fixture.deploy(USUAL);
       const before = fleet.instances.map(failures);
       await cluster.command('token revoke services');
-      await last(TTL_MS + probationMs + REFRESH_MS);
+      await last(TTL_MS + REFRESH_MS);
       if (fleet.instances.some((one, at) => failures(one) === before[at]))
         throw new NoEffect('an instance reported no failed heartbeat');
       await cluster.admit('services');
@@ -86,25 +86,25 @@ export const SERVICE_FAULTS = {
 
   /** The only instance denies the checks of the node that probes it, as an allow-list would. */
   'checks-denied-to-one-node': alsoUnprotected({
-    async run(fixture, { last, probationMs }) {
+    async run(fixture, { last }) {
       const { fleet } = fixture;
       await fixture.deploy({ flags: CHECKED, count: 1 });
       const { program } = defined(fleet.instances[0], 'an instance runs');
       const [, onlyTo] = [...program.output.matchAll(/check from (\S+):/g)].at(-1) ?? [];
       fleet.setHealth({ status: 403, onlyTo: defined(onlyTo, 'a node checks the instance') });
       await pollUntil(() => program.count(': 403\n') > 0, { what: 'a denied check', everyMs: 250 });
-      await last(CHECK_FAILURES * 1000 + probationMs + REFRESH_MS);
+      await last(CHECK_FAILURES * 1000 + REFRESH_MS);
       fleet.setHealth({ status: 200 });
     },
   }),
 
   'checks-fail-everywhere': {
-    async run(fixture, { last, probationMs }) {
+    async run(fixture, { last }) {
       const { fleet } = fixture;
       await fixture.deploy({ flags: CHECKED, count: 2 });
       fleet.setHealth({ status: 404 });
       await untilChecksFail(fleet.instances, 404);
-      await last(probationMs + REFRESH_MS);
+      await last(REFRESH_MS);
       fleet.setHealth({ status: 200 });
       await fixture.confirmRecovery();
     },

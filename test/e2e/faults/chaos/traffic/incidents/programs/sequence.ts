@@ -12,10 +12,9 @@ import type { SequenceOptions } from '../seed.ts';
 import { Workspace } from '../workspace.ts';
 
 const JITTER_MS = 3000;
-const PROBATION_MS = 30_000;
 
 const options = JSON.parse(process.argv[2] ?? '') as SequenceOptions;
-const { seed, names, isQuick, isProtected, kinds } = options;
+const { seed, names, isProtected, kinds } = options;
 const workspace = new Workspace(options.main, options.directory);
 const hasReplica = names.some((name) => INCIDENTS[name].hasReplica);
 const fixture = new Fixture(workspace, { hasReplica, isProtected, kinds });
@@ -27,11 +26,9 @@ async function runIncident(name: IncidentName): Promise<Result> {
   // An incident has the same timing whichever others run.
   const random = seededRandom(seed * INCIDENT_NAMES.length + INCIDENT_NAMES.indexOf(name));
   const last = (minMs: number): Promise<void> => delay(minMs + random.integer(0, JITTER_MS));
-  const probationMs = !isQuick && seed % 5 === 1 ? PROBATION_MS : 0;
-  const timing = { random, last, probationMs };
   workspace.note(`INCIDENT ${name}`);
   const startMs = monotonicMs();
-  const errors = await INCIDENTS[name].run(fixture, timing).then(
+  const errors = await INCIDENTS[name].run(fixture, { random, last }).then(
     () => [],
     (error: unknown) => [messageOf(error)],
   );
