@@ -22,7 +22,7 @@ import { launcherScenarios } from './launchers.ts';
 const LOCK_DELAY = 'an earlier holder may still be running';
 const directory = mkdtempSync(join(tmpdir(), 'rollcall-election-'));
 const workspace = new Workspace(join(repositoryRoot(), 'dist/cli/main.js'), directory);
-const cluster = new ProductionCluster(workspace, {});
+const cluster = new ProductionCluster(workspace, { isProtected: true, settings: {} });
 const site = { workspace, cluster };
 let hasFailed = false;
 
