@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { nodeId } from '../../../../../src/shared/lib/ids.ts';
 import { checkOf, setStatus, verdict } from '../../registry/fixtures.ts';
+import { unprotect } from '../../../../support/elected-cluster.ts';
 import { addressOf, type CheckCluster, checkCluster } from './check-cluster.ts';
 
 /** Registers instances and waits until they are healthy. */
