@@ -90,7 +90,7 @@ describe('a drain', () => {
     one.cancel();
   });
 
-  test.for([{ status: 'DRAINING' }, { status: 'STARTING' }, { maintenance: 'ON' }])(
+  test.for([{ status: 'DRAINING' }, { status: 'STARTING' }, { maintenance: 'ON', force: true }])(
     'waits with SetStatus for %j',
     async (change) => {
       const stream = await openWatch(never);

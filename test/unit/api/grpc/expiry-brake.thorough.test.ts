@@ -4,11 +4,11 @@ import { expect, test } from 'vitest';
 import type { ListInstancesResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/ListInstancesResponse.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { until } from '../../../support/poll.ts';
-import { instance, newestLevel, startFixture } from './server-fixture.ts';
+import { instance, startFixture, unprotect } from './server-fixture.ts';
 
 test('a service whose instances all miss heartbeats is all_unhealthy and named in Status', async () => {
   await using fixture = await startFixture();
-  await newestLevel(fixture.node);
+  await unprotect(fixture.node);
   const client = fixture.registry();
   const service = 'payment';
   const instances = Array.from({ length: 12 }, (_, at) =>

@@ -289,7 +289,7 @@ test('a last resort is ready only while the Service has no ready pod', async () 
   server.put(pods(true));
   await site.client.deregister({ instance_id: 'vm-2' });
   await mirror.shows('198.18.0.1:8080 ready');
-  await site.client.register({ instance: { ...vm(1), ttl_ms: 500 }, self_registered: true });
+  await site.putOwn({ ...vm(1), ttl_ms: 500 });
   await mirror.shows('198.18.0.1:8080 unready');
   server.put(pods(false));
   await mirror.shows('198.18.0.1:8080 ready');

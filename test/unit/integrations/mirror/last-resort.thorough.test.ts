@@ -7,13 +7,12 @@ test('failover prefers a healthy spare to the last resort of another datacenter'
   await using west = await startSite();
   await using east = await startSite();
   await using _ = startMirror(west, east);
-  await runAt(west.address, 'protect --all');
   await west.put(record('a'));
   await east.put(record('s', { service_name: 'spare', port: 8081 }));
   await runAt(east.address, 'failover payment payment-west spare');
   await east.shows('west:a@payment HEALTHY', 'payment');
 
-  await west.put(record('a', { ttl_ms: 500 }));
+  await west.putOwn(record('a', { ttl_ms: 500 }));
   await east.shows('s@payment HEALTHY', 'payment');
   expect(await east.list('payment-west')).toMatchObject([{ condition: 'last_resort' }]);
   expect((await runAt(east.address, 'explain payment-west')).out).toContain(

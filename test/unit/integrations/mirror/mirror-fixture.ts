@@ -37,6 +37,9 @@ export async function startSite(options: FixtureOptions = {}) {
     list,
     statuses,
     put: (...instances: Instance[]) => client.registerBatch({ instances }),
+    /** Registers them as a library does, so that each can be a last resort alone. */
+    putOwn: (...instances: Instance[]) =>
+      client.registerBatch({ instances, self_registered: true }),
     mirror: async () => (await listMirrors(client))[0],
     async shows(expected: string, service?: string): Promise<void> {
       let seen = '';

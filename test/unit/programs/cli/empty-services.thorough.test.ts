@@ -35,7 +35,7 @@ test('outages come before stopped services, and an operator retires only empty o
     (await cli(line)).out.match(/\b(?:api|files|fraud|tax)(?= )/g)?.join(' ');
   for (const name of ['api', 'files', 'fraud', 'tax'])
     await cli(`register --service ${name} --id ${name}-1 --host 127.0.0.1 --port 1 --ttl 1h`);
-  await cli('maintenance on fraud-1');
+  await cli('maintenance on fraud-1 --force');
   await cli(['deregister', 'tax-1', '--reason', 'the program exited with code 1']);
   await cli('deregister files-1');
   for (const line of ['services', 'top']) expect(await order(line)).toBe('fraud tax files api');

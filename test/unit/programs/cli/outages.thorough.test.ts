@@ -5,12 +5,13 @@ import { diagnose } from '../../../../src/core/explain/diagnosis.ts';
 import { viewOfScopes } from '../../../../src/core/registry/index.ts';
 import { runSteps } from '../../../../src/shared/scheduling/time-slicing.ts';
 import { until } from '../../../support/poll.ts';
+import { newestLevel } from '../../api/grpc/server-fixture.ts';
 import { record, startMirror, startSite } from '../../integrations/mirror/mirror-fixture.ts';
 import { runAt } from './live-cli.ts';
 
 async function start() {
   const site = await startSite();
-  await site.client.definitions.setProtection({ protect: 'ON' });
+  await newestLevel(site.node);
   const cli = async (line: string, token = ''): Promise<string> => {
     const { exitCode, out, err } = await runAt(site.address, line, {
       environment: { ROLLCALL_TOKEN: token },
@@ -25,7 +26,7 @@ test('a service in its last resort is down, and the JSON still counts it as heal
   await using site = await start();
   const { cli } = site;
   const { registry } = site.node;
-  await site.put(record('a', { ttl_ms: 500 }), record('up', { service_name: 'api', port: 1 }));
+  await site.putOwn(record('a', { ttl_ms: 500 }), record('up', { service_name: 'api', port: 1 }));
   await until('the last resort', () => registry.protection.lastResorts().length > 0);
   expect(await cli('services')).toMatch(
     /\npayment +0 +1 .*down, last resort +1 without heartbeats\napi +1 +1/,
@@ -86,7 +87,7 @@ test('a mirrored last resort is down', async () => {
   await using west = await start();
   await using east = await start();
   await using _ = startMirror(west, east);
-  await west.put(record('a', { ttl_ms: 500 }));
+  await west.putOwn(record('a', { ttl_ms: 500 }));
   await until(
     'the copy',
     () => east.node.registry.protection.lastResortsIn('default', 'payment-west') > 0,
@@ -103,7 +104,7 @@ test('status reports the loss of most instances and an address conflict, only to
   await using site = await start();
   const { cli } = site;
   const { protection } = site.node.registry;
-  await site.put(
+  await site.putOwn(
     record('up'),
     failing(1),
     failing(2),

@@ -79,7 +79,7 @@ describe('ROLLCALL_NAMESPACE', () => {
     const mail = definition('mail', { instance_id: 'mail-1', version: 'v2' });
     await rollcall('register --file f', mail);
     const before = await instancesOf('mail');
-    for (const line of ['register --file f', 'split mail v2=0', 'deregister mail-1'])
+    for (const line of ['register --file f', 'split mail v2=0 --force', 'deregister mail-1'])
       expect((await rollcall(line, { ...mail, port: 2 }, TEAM)).exitCode).toBe(0);
     expect(await instancesOf('mail')).toEqual(before);
     expect((await rollcall('definitions team/mail')).out).toContain('version v2: 0%');

@@ -55,6 +55,6 @@ test.for([
 test('explain takes a service, and shows the reasons that clients gave', async () => {
   await cli('report-check prod/a passing');
   await cli('report-check prod/a critical --message no-space');
-  await cli('maintenance on prod/b --reason disk-swap');
+  await cli('maintenance on prod/b --reason disk-swap --force');
   expect((await cli('explain prod/shop')).out).toMatch(/no-space[^]*disk-swap/);
 });

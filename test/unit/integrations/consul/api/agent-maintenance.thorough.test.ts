@@ -15,7 +15,7 @@ test.for(['enable=false', 'enable=true&reason=b'])(
     await Promise.all(Array.from({ length: 120 }, (_, at) => api.register({ Name: `s${at}` })));
     const { registry } = api.env.node;
     const requests = ['enable=true&reason=a', query].map((one) =>
-      api.put(`agent/maintenance?${one}`),
+      api.put(`agent/maintenance?${one}&force`),
     );
     expect(await Promise.all(requests)).toEqual(['200', '200']);
     await api.send('GET', '/v1/catalog/services?consistent');
@@ -31,7 +31,7 @@ test.for(['enable=false', 'enable=true&reason=b'])(
 test('removing the node ends its maintenance mode', async () => {
   await using api = await startWriteFixture();
   await api.register({ Name: 'old' });
-  await api.put('agent/maintenance?enable=true');
+  expect(await api.put('agent/maintenance?enable=true&force')).toBe('200');
   await api.put('catalog/deregister', { Node: 'ip-127-0-0-7' });
   await api.register({ Name: 'new' });
   expect(api.instance('new')?.status).toBe('healthy');

@@ -11,7 +11,6 @@ test('health/state/critical and Prometheus discovery show a last resort', async 
   await using consul = await startConsulFixture({ env });
   const read = async (path: string) => (await consul.fetch(`/v1/health/${path}`)).json;
   await newestLevel(env.node);
-  await http.send('PUT', '/v1/protection', { protect: true });
   await http.send('PUT', '/v1/definitions/copy', { selector: { services: ['pay'] } });
   const register = (TTL: string) =>
     consul.send('PUT', '/v1/agent/service/register', {
@@ -29,6 +28,8 @@ test('health/state/critical and Prometheus discovery show a last resort', async 
     port: 81,
     ttl_ms: 2000,
   });
+  // Only an instance with a connection of its own is a last resort alone.
+  for (const record of env.node.registry.records()) env.node.registrants.link({}, record);
   const names = ['pay', 'native', 'copy'];
   const { protection } = env.node.registry;
   await until('the last resorts', () =>
