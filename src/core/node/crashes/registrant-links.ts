@@ -27,6 +27,7 @@ interface Context extends Pick<Environment, 'clock' | 'self' | 'registry' | 'tra
 interface Connection {
   readonly links: Set<Link>;
   isClosed: boolean;
+  closedAtMs: number;
 }
 
 interface Link extends RegistrationRef {
@@ -89,6 +90,7 @@ export class RegistrantLinks implements Component, Registrants {
     if (this.#node.health.stopping) return;
     const connection = this.#connectionOf(handle);
     connection.isClosed = true;
+    connection.closedAtMs = this.#node.clock.now();
     for (const link of connection.links) this.#report(link);
   }
 
@@ -212,17 +214,35 @@ export class RegistrantLinks implements Component, Registrants {
     this.#reportedTerm = raftStatus?.term;
     const links = this.#unreported.values().take(MAX_ITEMS_PER_FRAME).toArray();
     if (links.length === 0) return;
-    const frame = { kind: 'connectionReport', items: links.map(itemOf) } as const;
+    const frame = {
+      kind: 'connectionReport',
+      items: links.map((link) => this.#itemOf(link)),
+    } as const;
     if (leader === self.nodeId) crashDetector.onReport(leader, frame);
     else if (!transport.send(leader, [frame])) return;
     for (const link of links) this.#unreported.delete(link);
   }
+
+  #itemOf({ namespace, instanceId, generation, ...link }: Link): ConnectionItem {
+    const { registry, clock } = this.#node;
+    const { isClosed, closedAtMs } = link.connection;
+    // An instance that outlives a close by its TTL has another connection, which a new leader may
+    // not know yet. Without `wasReached`, the old close cannot count as a crash.
+    const ttlMs = registry.get(namespace, instanceId)?.ttlMs ?? Number.POSITIVE_INFINITY;
+    const wasReached = link.wasReached && clock.now() < closedAtMs + ttlMs;
+    return {
+      namespace,
+      instanceId,
+      generation,
+      isClosed,
+      wasReached,
+      renewedAtMs: link.renewedAtMs,
+    };
+  }
 }
 
-const newConnection = (): Connection => ({ links: new Set(), isClosed: false });
-
-function itemOf({ namespace, instanceId, generation, ...link }: Link): ConnectionItem {
-  const { connection, wasReached, renewedAtMs } = link;
-  const instance = { namespace, instanceId, generation };
-  return { ...instance, isClosed: connection.isClosed, wasReached, renewedAtMs };
-}
+const newConnection = (): Connection => ({
+  links: new Set(),
+  isClosed: false,
+  closedAtMs: Number.POSITIVE_INFINITY,
+});

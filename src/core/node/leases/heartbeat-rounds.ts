@@ -253,10 +253,10 @@ export class HeartbeatRounds {
    */
   #renew(slot: number, ttlMs: number, call: Call): void {
     const deadlineMs = call.arrivedMs + ttlMs;
-    if (ttlMs > 0 && this.#slots.deadline(slot) < deadlineMs) {
-      this.#slots.setDeadline(slot, deadlineMs);
-    }
-    if (this.#slots.lastHeartbeat(slot) < call.arrivedUnixMs) {
+    const isLatest = ttlMs > 0 && this.#slots.deadline(slot) < deadlineMs;
+    if (isLatest) this.#slots.setDeadline(slot, deadlineMs);
+    // The known time may be from a wall clock that was ahead, and would then hide a crash.
+    if (isLatest || this.#slots.lastHeartbeat(slot) < call.arrivedUnixMs) {
       this.#slots.setLastHeartbeat(slot, call.arrivedUnixMs);
     }
   }

@@ -201,6 +201,32 @@ test('the next leader records a crash that happened during the election', async 
   expect(await after(env, 1500)).toBe('crashed');
 });
 
+test('the next leader ignores a close that heartbeats must have followed', async () => {
+  const env = await start();
+  await addRunning(env);
+  const old = await connect(env, followerOf(env));
+  const client = await connect(env, leaderOf(env));
+  env.targets.fault = () => 'gone';
+  old.close();
+  for (let beat = 0; beat < 4; beat++) {
+    await env.cluster.clock.advance(TTL_MS / 3);
+    await client.heartbeat();
+  }
+  await env.cluster.crash(client.node);
+  await env.cluster.settled();
+  expect(await after(env, 3000)).toBe('healthy');
+});
+
+test("a crash counts after the leader's wall clock has gone back", async () => {
+  const env = await start();
+  await addRunning(env);
+  const client = await connect(env, followerOf(env));
+  env.cluster.running(leaderOf(env)).clock.wallOffsetMs -= 60_000;
+  await client.heartbeat();
+  kill(env, client);
+  expect(await after(env, 100)).toBe('crashed');
+});
+
 test('an instance is first probed once it serves', async () => {
   const env = await start();
   await env.add(8001, { ttlMs: TTL_MS, checks: [], lifecycle: 'starting' });
