@@ -369,4 +369,17 @@ export const sampleFrames: readonly PeerFrame[] = [
   { kind: 'pinnedReport', count: 2 },
   ...callerFrames,
   { kind: 'overloadReport', waitMs: 2000 },
+  {
+    kind: 'connectionReport',
+    items: [
+      {
+        namespace: 'a',
+        instanceId: 'b',
+        generation: revision(7),
+        isClosed: true,
+        wasReached: false,
+        renewedAtMs: 8,
+      },
+    ],
+  },
 ];

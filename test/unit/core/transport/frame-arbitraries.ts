@@ -263,6 +263,18 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
   tagged('grantUseResponse', { id: count, instances: grantUses, watches: grantUses }),
   tagged('pinnedReport', { count }),
   tagged('overloadReport', { waitMs: count }),
+  tagged('connectionReport', {
+    items: fc.array(
+      fc.record({
+        namespace: fc.string(),
+        instanceId: fc.string(),
+        generation: revisionNumber,
+        isClosed: flag,
+        wasReached: flag,
+        renewedAtMs: count,
+      }),
+    ),
+  }),
   fc.constantFrom(...callerFrames),
   tagged('clockRequest', { sentMs: count }),
   tagged('clockResponse', { sentMs: count, unixMs: count }),

@@ -208,8 +208,8 @@ describe('the wire format', () => {
 
   test('announces the highest frame number, so that peers know what they may send', () => {
     // A new frame kind does not compile without its own number, and this is the last sample.
-    const newest = encodeOne({ kind: 'overloadReport', waitMs: 1 });
-    expect(newest.subarray(2, 7)).toEqual(Buffer.from([0x92, 2, 0x92, NEWEST_FRAME, 1]));
+    const newest = encodeOne({ kind: 'connectionReport', items: [] });
+    expect(newest.subarray(2, 7)).toEqual(Buffer.from([0x92, 2, 0x92, NEWEST_FRAME, 0x90]));
     expect(() => decodeMessage(messageOf([2, [NEWEST_FRAME + 1]]))).toThrow('unknown enum value');
   });
 

@@ -56,8 +56,12 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
   recordChecks: [
     [6, [[...ref, 'up', ...checkResult]]],
     [6, [[...ref, '_candidate', ...checkResult, null, 23, 24]]],
+    [6, [[...ref, '_connection', ...checkResult, null, null, null, 1]]],
   ],
-  markMissedTtl: [[0], [21], [21, 5]].map((times) => [7, [[...ref, ...times]]]),
+  markMissedTtl: [[0], [21], [21, 5], [21, 5, 0], [21, null, 2]].map((times) => [
+    7,
+    [[...ref, ...times]],
+  ]),
   allocateVirtualAddresses: [[8, 256, 24]],
   followNode: [[17, 'ns', 'agent']],
   resolveDefinitions: [null, [7, ['a']]].map((scan) => [16, 500, [['ns', 'web', 3, scan]]]),
@@ -134,6 +138,8 @@ const HEALTHS = [
   [20, [], null, [3, 5, 6, 2, true, 7, true]],
   [0, [], 4, [3, 5, 6, null, true, null, null, true]],
   [0, [], 4, [5, 5, 6]],
+  [20, [], null, [0, 5, 6, null, null, null, null, null, true]],
+  [20, [], null, [6, 5, 0]],
 ];
 
 /** Checks the samples, and returns a line with the bytes and the decoded value of each. */
