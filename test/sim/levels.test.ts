@@ -7,7 +7,6 @@ import {
   NEWEST_LEVEL,
   PORT_SHARES_LEVEL,
   QUIESCENCE_LEVEL,
-  SERVICE_ID_LEVEL,
 } from '../../src/shared/model/command-levels.ts';
 import { drawCampaignPlan } from './plan/campaign-plan.ts';
 import { withAgents } from './plan/plan.ts';
@@ -18,13 +17,7 @@ const MAX_SEED = 10;
 test('the simulated clients commit commands of every level', async () => {
   const unused = new Set(Array.from({ length: NEWEST_LEVEL }, (_, at) => at + 1));
   // These change how earlier commands are applied, and add none.
-  for (const level of [
-    QUIESCENCE_LEVEL,
-    GRANT_CHANGES_LEVEL,
-    CONDITION_LEVEL,
-    PORT_SHARES_LEVEL,
-    SERVICE_ID_LEVEL,
-  ])
+  for (const level of [QUIESCENCE_LEVEL, GRANT_CHANGES_LEVEL, CONDITION_LEVEL, PORT_SHARES_LEVEL])
     unused.delete(level);
   // Only nodes of 0.7.0 send its command.
   unused.delete(CHECK_REFUSAL_LEVEL);

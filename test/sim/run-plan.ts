@@ -102,6 +102,7 @@ async function historyOf(
     leases: {
       beats: records.beats,
       keeps: records.keeps,
+      kills: sim.registrants.kills(sim.electionsMs),
       appliedAtMs,
       stable,
       clockDrift: plan.parameters.maxDrift,

@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { runCampaign, speed, referenceSpeed } from './campaign.ts';
 import { drawGuardedPlan, drawPlan, type Plan, withAgents, withDefinitions } from './plan/plan.ts';
-import { drawCampaignPlan, replayOf } from './plan/campaign-plan.ts';
+import { drawCampaignPlan, replayOf, withCrashes } from './plan/campaign-plan.ts';
 import { withProtection } from './plan/protection-plan.ts';
 import { readRegressions, writeRegression } from './plan/regression.ts';
 import { type RunReport, runPlan } from './run-plan.ts';
@@ -22,6 +22,7 @@ interface Options {
   readonly shrink?: boolean;
   readonly accessControl?: boolean;
   readonly agents?: boolean;
+  readonly crashes?: boolean;
   readonly protection?: boolean;
   readonly serviceDefinitions?: boolean;
 }
@@ -54,7 +55,8 @@ function drawnFor(seed: number, options: Options, otherwise: typeof drawPlan): P
   let plan = draw(seed, Number(options.chaosMs));
   if (options.serviceDefinitions === true) plan = withDefinitions(plan);
   if (options.agents === true) plan = withAgents(plan);
-  return options.protection === true ? withProtection(plan) : plan;
+  if (options.protection === true) plan = withProtection(plan);
+  return options.crashes === true ? withCrashes(plan) : plan;
 }
 
 async function runMany(options: Options): Promise<void> {
@@ -121,6 +123,7 @@ await new Command('npm run sim --')
     '--protection',
     'keep the default protection and reserve shares, with incidents and a restore',
   )
+  .option('--crashes', 'add self-registered instances, which lose connections and are killed')
   .option('--trace', 'print every event')
   .option('--shrink', 'shrink a failing plan and save it in test/sim/regressions')
   .action(async (options: Options, command: Command) => {

@@ -1,4 +1,5 @@
 // The end of a run: all faults end, and the cluster must converge, serve and stay stable.
+import { DETECTION_MS } from './clients/registrants.ts';
 import { verifyAddresses } from './ledgers/addresses.ts';
 import { LAST_RESORT_MS } from './plan/incident-plan.ts';
 import type { Plan } from './plan/plan.ts';
@@ -35,7 +36,10 @@ export async function settle(sim: Simulation): Promise<StableTime | undefined> {
   const { highestTerm } = sim;
   const { doubleRetransmits } = sim.network.counts;
   const transfers = sim.coverage.of('transfersStarted');
-  await timeline.run(timeline.nowMs + SILENCE_MS);
+  sim.registrants.killAll();
+  await timeline.run(timeline.nowMs + DETECTION_MS);
+  if (sim.leaderSinceMs <= fromMs) sim.violations.push(...sim.registrants.checkDetection());
+  await timeline.run(timeline.nowMs + SILENCE_MS - DETECTION_MS);
   // No instance fails after the silence, so every last resort has begun.
   const isOverdue = await timesOut(sim, LAST_RESORT_MS, () => !hasShortLastResort(sim));
   await converge(sim, 'at the end');
@@ -52,6 +56,7 @@ export async function settle(sim: Simulation): Promise<StableTime | undefined> {
     sim.violations.push({ guarantee: 'G16', evidence });
   }
   if (sim.leaderSinceMs > fromMs) return undefined;
+  sim.violations.push(...sim.registrants.checkDisconnection());
   if (isOverdue) report(sim, 'G27', 'a last resort outlasts its time limit');
   return { fromMs, toMs: timeline.nowMs };
 }

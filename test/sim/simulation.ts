@@ -22,6 +22,7 @@ import { createNodeLog, type NodeLogHost } from './machines/node-log.ts';
 import { summaryOf } from './summary.ts';
 import { isGuarded, type Plan, type Planned } from './plan/plan.ts';
 import { probe } from './clients/probe.ts';
+import { Registrants } from './clients/registrants.ts';
 import { Guard } from './clients/guard.ts';
 import { Shortage } from './ledgers/shortage.ts';
 import { type ClientContext, type Records, Session } from './clients/session.ts';
@@ -63,8 +64,9 @@ export class Simulation {
   /** When each revision was first applied on any node; revision r is at position r - 1. */
   readonly appliedAtMs: number[] = [];
   healed = false;
-  /** When the current leader took office. */
-  leaderSinceMs = 0;
+  /** When each leader took office. */
+  readonly electionsMs: number[] = [];
+  readonly registrants: Registrants;
   #leader = '';
   /** For each node, its revision at the last inspection and the loop iterations since. */
   readonly #inspected = new Map<string, { readonly revision: number; skipped: number }>();
@@ -140,6 +142,7 @@ export class Simulation {
       stopping: () => this.healed,
     };
     this.tenants = guard && new Tenants(this.#clients, guard);
+    this.registrants = new Registrants(this.#clients, this.machines);
     this.#operator = new Operator({
       ...this.#clients,
       machine: (name) => this.#resolve(name),
@@ -266,6 +269,11 @@ export class Simulation {
     if (open > 0) this.#fail('G15', `${open} calls had no response for ${PROBE_MS} ms at the end`);
   }
 
+  /** When the current leader took office. */
+  get leaderSinceMs(): number {
+    return this.electionsMs.at(-1) ?? 0;
+  }
+
   get idle(): boolean {
     return this.#busyClients === 0;
   }
@@ -336,6 +344,8 @@ export class Simulation {
       if (done !== undefined) this.#await(done);
     } else if (action.kind === 'operate') {
       this.#await(this.#operator.perform(random, action.operation));
+    } else if (action.kind === 'life') {
+      this.#await(this.registrants.perform({ session, random, mark: `m${number}` }, action));
     } else if (action.kind === 'watch') {
       this.watchers.push(new Watcher(env, client, random, action));
     } else this.#await(perform(env, session, random, action, number));
@@ -371,7 +381,7 @@ export class Simulation {
     const machine = this.machines.find(({ id }) => id === node);
     this.ledger.leads(node, term, machine?.node?.status().commitIndex);
     this.#leader = node;
-    this.leaderSinceMs = this.timeline.nowMs;
+    this.electionsMs.push(this.timeline.nowMs);
   }
 
   /** `tookMs` is rounded and measured on a drifting clock, so allow a margin. */

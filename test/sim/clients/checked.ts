@@ -6,6 +6,7 @@ import { checkOf, type ItemFields, reportedCheck } from '../../unit/core/registr
 import type { Condition, InstanceFixture } from '../../support/instance-fixture.ts';
 import type { Machine } from '../machines/machine.ts';
 import { AGENT, EXTENDED, OWNED } from '../plan/agent-plan.ts';
+import { SELF_REGISTERED } from '../plan/crash-plan.ts';
 import { DB, MANAGED, SUCCESSORS, WEB } from '../plan/incident-plan.ts';
 import { CHECKED } from '../plan/plan.ts';
 
@@ -19,7 +20,10 @@ const isChecked = (instanceId: string): boolean =>
   CHECKED.includes(instanceId) || DB.includes(instanceId) || instanceId === EXTENDED;
 
 const hasOwnHost = (instanceId: string): boolean =>
-  isChecked(instanceId) || WEB.includes(instanceId) || SUCCESSORS.includes(instanceId);
+  isChecked(instanceId) ||
+  WEB.includes(instanceId) ||
+  SUCCESSORS.includes(instanceId) ||
+  SELF_REGISTERED.includes(instanceId);
 
 const checkedAddress = (instanceId: string): string =>
   `${hostOf(instanceId)}:${MANAGED.includes(instanceId) ? MANAGEMENT_PORT : PORT}`;
@@ -52,6 +56,8 @@ export function checkedPart(instanceId: string): ItemFields {
 const hostOf = (instanceId: string): string =>
   `10.0.0.${hasOwnHost(instanceId) ? 1 + Number(instanceId.slice(1)) : 1}`;
 
+export const mainAddressOf = (instanceId: string): string => `${hostOf(instanceId)}:${PORT}`;
+
 /** Sets the condition of the instance's host. */
 export function setCondition(
   instances: InstanceFixture,
@@ -59,7 +65,7 @@ export function setCondition(
   condition: Condition,
 ): void {
   // The main port accepts connections while only the management port fails.
-  instances.set(`${hostOf(instanceId)}:${PORT}`, condition === 'gone' ? condition : 200);
+  instances.set(mainAddressOf(instanceId), condition === 'gone' ? condition : 200);
   instances.set(checkedAddress(instanceId), condition);
 }
 

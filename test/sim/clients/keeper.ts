@@ -17,20 +17,28 @@ const BEAT_TIMEOUT_MS = 2500;
 /** Gives more than three heartbeats within the shortest TTL of a plan. */
 const KEEP_EVERY_MS = 150;
 
-/** `client` is '' for the clients that share a token. */
+interface Sender {
+  /** Default: one of the clients that share a token. */
+  readonly client?: string;
+  /** The connection of a self-registered instance. */
+  readonly connection?: object;
+}
+
 export async function beat(
   env: ClientContext,
   machine: Machine,
   instanceId: string,
   generation: Revision,
-  client = '',
-): Promise<void> {
+  { client = '', connection }: Sender = {},
+): Promise<HeartbeatRecord['outcome']> {
   const { timeline, api, records, coverage, guard } = env;
   const sentAtMs = timeline.nowMs;
   const heartbeat = { namespace: 'default', instanceId, generation };
-  const reply = await api.call(machine, BEAT_TIMEOUT_MS, (node) =>
-    guard === undefined ? node.heartbeat([heartbeat], {}) : guard.beat(node, client, heartbeat),
-  );
+  const reply = await api.call(machine, BEAT_TIMEOUT_MS, async (node) => {
+    const result = await (guard?.beat(node, client, heartbeat) ?? node.heartbeat([heartbeat], {}));
+    if (connection && result.failures.length === 0) node.registrants.link(connection, heartbeat);
+    return result;
+  });
   let outcome: HeartbeatRecord['outcome'] = 'failed';
   if (reply.kind === 'value') outcome = reply.value.failures[0]?.reason ?? 'acknowledged';
   if (outcome === 'acknowledged') coverage.count('beatsAcknowledged');
@@ -40,6 +48,7 @@ export async function beat(
     env.fail('G17', `a heartbeat of ${instanceId} was rejected for lack of space`);
   }
   records.beats.push({ instanceId, generation, sentAtMs, endedAtMs: timeline.nowMs, outcome });
+  return outcome;
 }
 
 export async function beatOnce(
@@ -65,7 +74,7 @@ export async function keep(
 ): Promise<void> {
   const { timeline, records, machines } = env;
   const fromMs = timeline.nowMs;
-  const beats: Promise<void>[] = [];
+  const beats: Promise<unknown>[] = [];
   const leader = env.leader();
   // A heartbeat that names its generation can detect a response meant for another one.
   const isFenced = random.next() < 0.6;

@@ -43,7 +43,8 @@ export class Tenants {
         return write(env, { session, random, mark }, action.write);
       case 'beat': {
         const machine = anyMachine(env, random);
-        return beat(env, machine, sentinelOf(action.service), revision(0), name);
+        await beat(env, machine, sentinelOf(action.service), revision(0), { client: name });
+        return undefined;
       }
       case 'look':
       case 'admit':

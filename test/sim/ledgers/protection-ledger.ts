@@ -153,6 +153,8 @@ export class ProtectionLedger {
     if (hasFailed && isLastResort(after) && !hasMissedTtl(after))
       this.counters.push('lastResortsByChecks');
     if (failure?.kind === failureOf(before)?.kind) return;
+    if (failure?.kind === 'failed' && failure.isConnected)
+      this.counters.push('connectedCandidates');
     if (failure?.kind === 'superseded') this.counters.push('addressesReused');
     if (failure?.kind === 'stopped') this.counters.push('candidatesStopped');
   }

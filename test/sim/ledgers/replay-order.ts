@@ -169,7 +169,14 @@ const plain = (result: ApplyResult): object =>
   result.kind === 'denied' ? { ...result, permission: '', resource: '' } : { ...result };
 
 function countersOf({ body }: Command): readonly Counter[] {
-  if (body.kind === 'recordChecks') return ['verdicts'];
+  if (body.kind === 'recordChecks')
+    return [
+      body.items.some(({ check }) => check === CONNECTION_CHANGE)
+        ? 'connectionChanges'
+        : 'verdicts',
+    ];
+  if (body.kind === 'markMissedTtl' && body.items.some((one) => one.connection === 'crashed'))
+    return ['crashesRecorded'];
   return body.kind === 'expire' && body.reason !== undefined ? ['checksFailed'] : [];
 }
 

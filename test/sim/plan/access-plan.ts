@@ -25,8 +25,8 @@ const allIn = (service: string): readonly string[] =>
 /** The services that have only copies. */
 const READ_COPIES = ['read front', 'read edge'];
 
-/** The services of incident-plan.ts, which no tenant uses. */
-const INCIDENT_SERVICES = ['web', 'db', 'batch'];
+/** The services of incident-plan.ts and crash-plan.ts, which no tenant uses. */
+const INCIDENT_SERVICES = ['web', 'db', 'batch', 'api'];
 
 /** The permission to operate the cluster. */
 export const OPERATE = 'operate *';

@@ -9,6 +9,7 @@ import type { Condition } from '../../support/instance-fixture.ts';
 import type { WriteAction } from '../../support/write-action.ts';
 import { type AccessAction, drawAccess } from './access-plan.ts';
 import { drawAgents, type SendAction } from './agent-plan.ts';
+import type { LifeAction } from './crash-plan.ts';
 import { drawDamages } from './damage-plan.ts';
 import { type DefinitionAction, drawDefinitions } from './definition-plan.ts';
 import {
@@ -89,6 +90,7 @@ export interface Planned {
   readonly action:
     | ClientAction
     | Watching
+    | LifeAction
     | { readonly kind: 'fault'; readonly fault: FaultAction }
     | { readonly kind: 'operate'; readonly operation: Operation }
     | { readonly kind: 'access'; readonly does: AccessAction };

@@ -196,9 +196,19 @@ export interface LookupHistory {
 }
 
 /** The heartbeats that were sent, and the timing data needed to check expiries. */
+/** The end of the process behind a self-registered instance. */
+export interface KillRecord {
+  readonly instanceId: string;
+  /** 0 stands for every generation. */
+  readonly generation: number;
+  readonly atMs: number;
+}
+
 export interface LeaseHistory {
   readonly beats: readonly HeartbeatRecord[];
   readonly keeps: readonly KeepAliveRecord[];
+  /** No other instance may be marked as crashed. */
+  readonly kills?: readonly KillRecord[];
   /**
    * When the first node applied each revision (index r - 1 for revision r). If that is unknown,
    * when a client first observed it.

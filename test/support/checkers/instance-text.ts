@@ -45,7 +45,7 @@ export function versionOf(
  * maintenance instance does not show this, so `before` applies unless the change gives a reason.
  */
 export function isSilentAfter({ mark, content }: ChangeRecord, before: boolean): boolean {
-  if (mark === 'silent' || mark === 'heard') return mark === 'silent';
+  if (mark === 'silent' || mark === 'crashed' || mark === 'heard') return mark !== 'heard';
   const [, status = ''] = content.toLowerCase().split(' ', 2);
   if (status === 'draining' || content.includes(' maintenance')) return before;
   return status === 'unhealthy' || content.includes(LAST_RESORT);
@@ -67,6 +67,6 @@ export function addressOf(
 
 /** A removal whose mark is the reason given by the registry or a client. */
 export function removeRecord(instanceId: string, reason: string): ChangeRecord {
-  const expired = reason === 'ttl_expired';
+  const expired = reason === 'ttl_expired' || reason === 'crashed';
   return { kind: 'remove', instanceId, mark: expired ? '' : reason, content: '', expired };
 }

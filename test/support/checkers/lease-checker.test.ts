@@ -156,3 +156,13 @@ describe('the response checker', () => {
     expect(checkWrite({ generation: 1 })).toEqual(['G10']);
   });
 });
+
+test.for([
+  ['while it ran', undefined, 2200, ['G30']],
+  ['before its kill', 1200, 2200, ['G30']],
+  ['and removed within a TTL', 1050, 1500, ['G30']],
+  ['after its kill, and removed a TTL later', 1050, 2100, []],
+] as const)('an instance that is marked as crashed %s', ([, atMs, removedAtMs, expected]) => {
+  const kills = atMs === undefined ? [] : [{ instanceId: 'a', generation: 1, atMs }];
+  expect(check(removedAtMs, { kills }, [put('crashed', 'unhealthy')])).toEqual(expected);
+});

@@ -1,11 +1,12 @@
 // Checks lease expiry. No instance expires within a TTL of sending an acknowledged heartbeat (G7).
 // A stable leader detects missed heartbeats in time (G8). An instance that keeps sending heartbeats
-// never expires, whatever happens to the registry (G9).
+// never expires, whatever happens to the registry (G9). Only a killed one is marked as crashed (G30).
 import type {
   HeartbeatRecord,
   ChangeRecord,
   History,
   KeepAliveRecord,
+  KillRecord,
   LeaseHistory,
   Violation,
 } from './history.ts';
@@ -28,6 +29,10 @@ interface Registration {
   silentMs?: number;
   /** Each time that it was marked as having missed its TTL, instead of being removed. */
   readonly marks: TimeBounds[];
+  /** Each time that it was marked as crashed. */
+  readonly crashes: TimeBounds[];
+  /** No heartbeat has followed the last of them. */
+  isCrashed: boolean;
 }
 
 /** Bounds on when a change was first applied. They are equal if the exact time is known. */
@@ -58,9 +63,12 @@ export function checkLeases(history: History, order: RevisionOrder): readonly Vi
     const { instanceId, ttlMs, expired, end } = registration;
     found.push(...checkRemoved(registration, beatsOf.get(instanceId) ?? []));
     const known = beatsOf.get(instanceId) ?? [];
-    const beats = known.filter((beat) => mayRenew(beat, registration));
+    const beats = known.filter((beat) => appliesTo(beat, registration));
     const keeps = keepsOf.get(instanceId) ?? [];
-    found.push(...checkMarks(registration, beats, keeps, leases));
+    found.push(
+      ...checkMarks(registration, beats, keeps, leases),
+      ...checkCrashes(registration, leases),
+    );
     if (ttlMs === 0 || (!expired && end !== NEVER)) continue;
     found.push(...checkExtension(registration, beats, leases));
     if (expired) {
@@ -84,9 +92,7 @@ function registrations(leases: LeaseHistory, order: RevisionOrder): readonly Reg
     for (const change of order.get(revision) ?? []) {
       const before = current.get(change.instanceId);
       if (before !== undefined && continues(before, change)) {
-        before.silent = isSilentAfter(change, before.silent);
-        if (change.mark === 'silent') before.marks.push(bounds);
-        if (before.silent) before.silentMs ??= bounds.latestMs;
+        noteChange(before, change, bounds);
         continue;
       }
       if (before !== undefined) {
@@ -108,12 +114,23 @@ function registrations(leases: LeaseHistory, order: RevisionOrder): readonly Reg
         expired: false,
         silent,
         marks: [],
+        crashes: [],
+        isCrashed: false,
       };
       current.set(instanceId, next);
       all.push(next);
     }
   }
   return all;
+}
+
+function noteChange(registration: Registration, change: ChangeRecord, bounds: TimeBounds): void {
+  const { mark } = change;
+  registration.silent = isSilentAfter(change, registration.silent);
+  if (registration.silent) registration.silentMs ??= bounds.latestMs;
+  if (mark === 'silent') registration.marks.push(bounds);
+  if (mark === 'crashed') registration.crashes.push(bounds);
+  if (mark === 'crashed' || mark === 'heard') registration.isCrashed = mark === 'crashed';
 }
 
 function boundsOf(
@@ -130,8 +147,8 @@ function boundsOf(
 const continues = (before: Registration, change: ChangeRecord): boolean =>
   change.kind === 'put' && change.generation === before.generation;
 
-function mayRenew(beat: HeartbeatRecord, { generation }: Registration): boolean {
-  return beat.generation === 0 || beat.generation === generation;
+function appliesTo(event: HeartbeatRecord | KillRecord, { generation }: Registration): boolean {
+  return event.generation === 0 || event.generation === generation;
 }
 
 const describe = ({ instanceId, generation }: Registration): string =>
@@ -171,6 +188,27 @@ function checkMarks(
     const marked = { ...registration, end };
     return [...checkEarly(marked, earlier, leases), ...checkKeptAlive(marked, keeps)];
   });
+}
+
+/** Unlike a missed TTL, a crash may be marked at once. The removal still waits for a TTL. */
+function checkCrashes(
+  registration: Registration,
+  { kills = [], clockDrift }: LeaseHistory,
+): readonly Violation[] {
+  const { instanceId, crashes, ttlMs, end } = registration;
+  const [first] = crashes;
+  // A copy follows its original, which is checked.
+  if (first === undefined || instanceId.includes('@')) return [];
+  const own = kills.filter((one) => one.instanceId === instanceId && appliesTo(one, registration));
+  const killedMs = Math.min(...own.map(({ atMs }) => atMs));
+  if (first.latestMs < killedMs) {
+    const evidence = `${describe(registration)} was marked as crashed at ${first.latestMs.toFixed(1)} ms while it ran`;
+    return [{ guarantee: 'G30', evidence }];
+  }
+  const isEarly = end.latestMs < killedMs + ttlMs * (1 - 2 * clockDrift) - 1;
+  if (!registration.expired || !registration.isCrashed || !isEarly) return [];
+  const evidence = `${describe(registration)} was removed ${(end.latestMs - killedMs).toFixed(1)} ms after its crash, TTL ${ttlMs} ms`;
+  return [{ guarantee: 'G30', evidence }];
 }
 
 /**
