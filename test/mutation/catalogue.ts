@@ -7,6 +7,7 @@ import { addressMutants } from './mutants/address-mutants.ts';
 import { checkMutants } from './mutants/check-mutants.ts';
 import { containmentMutants } from './mutants/containment-mutants.ts';
 import { corruptionMutants } from './mutants/corruption-mutants.ts';
+import { crashMutants } from './mutants/crash-mutants.ts';
 import { definitionMutants } from './mutants/definition-mutants.ts';
 import { dnsMutants } from './mutants/dns-mutants.ts';
 import { drainMutants } from './mutants/drain-mutants.ts';
@@ -26,7 +27,7 @@ import { watchMutants } from './mutants/watch-mutants.ts';
 export const groups: Readonly<Record<string, readonly Mutant[]>> = {
   raft: [...electionMutants, ...logMutants],
   storage: [...memberMutants, ...snapshotMutants, ...corruptionMutants],
-  reads: [...readMutants, ...leaseMutants, ...checkMutants],
+  reads: [...readMutants, ...leaseMutants, ...checkMutants, ...crashMutants],
   state: [
     ...stateMutants,
     ...journalMutants,
