@@ -74,6 +74,7 @@ test('golden files exist for the first version, the first release and the curren
       'v19',
       'v20',
       'v21',
+      'v22',
       'a6967ec',
       // Written by 0.3.0 with byte order marks and lone surrogates; that release cannot open it.
       'a6967ec-text',

@@ -1,4 +1,4 @@
-// Records of level 22: a demoted primary, and an instance whose check is refused within its TTL.
+// Records that are no candidates: a demoted primary (level 22) and a crashed instance (level 23).
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -11,7 +11,9 @@ import type { ProcessCluster } from '../../support/process-cluster.ts';
 const TIMEOUT_MS = 20_000;
 
 export async function ruleOutCandidates({ endpoints }: ProcessCluster): Promise<void> {
-  using registry = registryClient(defined(endpoints[0], 'an endpoint'));
+  const endpoint = defined(endpoints[0], 'an endpoint');
+  using registry = registryClient(endpoint);
+  using registrant = registryClient(endpoint);
   const failing = new Set(['/standby']);
   const server = createServer(({ url = '' }, response) =>
     response.writeHead(failing.has(url) ? 503 : 200).end(),
@@ -28,19 +30,22 @@ export async function ruleOutCandidates({ endpoints }: ProcessCluster): Promise<
       ttl_ms: 3_600_000,
       checks,
     };
-    return rpc(registry, 'register', { instance }, TIMEOUT_MS);
+    const self_registered = instance_id === 'crashed';
+    const client = self_registered ? registrant : registry;
+    return rpc(client, 'register', { instance, self_registered }, TIMEOUT_MS);
   };
   const explains = (instance_id: string, text: string): Promise<void> =>
     pollUntil(
       async () => (await rpc(registry, 'explain', { instance_id })).summary.includes(text),
       { what: text, timeoutMs: TIMEOUT_MS },
     );
-  for (const id of ['primary', 'standby', 'refused']) await register(id);
+  for (const id of ['primary', 'standby', 'crashed']) await register(id);
   await explains('standby', '503');
   // A role shows only after one check cycle.
   await delay(6000);
   failing.add('/primary');
   await explains('primary', 'selects a role');
   server.close();
-  await explains('refused', 'has refused connections');
+  registrant.close();
+  await explains('crashed', 'it has crashed');
 }

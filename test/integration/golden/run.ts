@@ -86,9 +86,9 @@ async function write(cluster: ProcessCluster, count: number): Promise<void> {
   for (let number = 0; number < count; number++) {
     const instance = {
       namespace: 'default',
-      service_name: `service-${number % 10}`,
+      service_name: `service-${(number % 25) % 10}`,
       instance_id: `instance-${number % 25}`,
-      host: '10.0.0.9',
+      host: '127.0.0.9',
       port: 8000 + number,
       metadata: { number: String(number) },
       tags: ['golden', `t${number % 3}`],
@@ -118,12 +118,14 @@ async function runCluster(workspace: Workspace, name: string, count: number): Pr
     flags: workspace.hasGrants ? ['--listen-consul=127.0.0.1:0'] : [],
     startWithinMs: 60_000,
   });
+  // A lone last resort needs its connection until the nodes have stopped.
+  using registrant = registryClient(defined(cluster.endpoints[0], 'an endpoint'));
   try {
     await write(cluster, count);
     if (workspace.hasGrants) inheritMaintenance(workspace, cluster);
     if (workspace.hasGrants) await defineServices(cluster);
     if (workspace.hasGrants) await registerThroughConsul(cluster);
-    if (workspace.hasGrants) await startLastResort(cluster);
+    if (workspace.hasGrants) await startLastResort(cluster, registrant);
     if (workspace.hasGrants) await ruleOutCandidates(cluster);
     if (workspace.hasGrants) await electActive(workspace, cluster);
     if (workspace.hasGrants) await retryWithTokens(cluster, enableAccess(workspace, cluster));
@@ -162,7 +164,7 @@ async function defineServices({ endpoints }: ProcessCluster): Promise<void> {
   using registry = registryClient(endpoint);
   using client = definitionsClient(endpoint);
   for (const version of ['v1', 'v2', 'v3']) {
-    const address = { host: '10.0.0.9', port: 8080, ports: { admin: 9090 } };
+    const address = { host: '127.0.0.9', port: 8080, ports: { admin: 9090 } };
     const names = { service_name: 'shop', instance_id: `shop-${version}` };
     const instance = { ...names, ...address, version, weight: 7, ttl_ms: 3_600_000 };
     await rpc(registry, 'register', { instance }, TIMEOUT_MS);
@@ -193,6 +195,7 @@ async function defineServices({ endpoints }: ProcessCluster): Promise<void> {
       name: 'deleted',
       version: written.definition?.version ?? 0,
       with_call_policy: true,
+      force: true,
     };
     await rpc(client, 'deleteDefinition', { ...removal, request_id: 'golden' }, TIMEOUT_MS);
   }
@@ -226,16 +229,17 @@ async function registerThroughConsul({ nodes }: ProcessCluster): Promise<void> {
 }
 
 /** Level 20: the cluster's setting, a protected service with a last resort, and a rejection. */
-async function startLastResort({ endpoints }: ProcessCluster): Promise<void> {
-  const endpoint = defined(endpoints[0], 'an endpoint');
-  using registry = registryClient(endpoint);
-  using client = definitionsClient(endpoint);
+async function startLastResort(
+  { endpoints }: ProcessCluster,
+  registry: ReturnType<typeof registryClient>,
+): Promise<void> {
+  using client = definitionsClient(defined(endpoints[0], 'an endpoint'));
   await rpc(client, 'setProtection', { last_resort_ms: 600_000 }, TIMEOUT_MS);
   const definition = { name: 'protected', protect: 'ON', last_resort_ms: 300_000 } as const;
   await rpc(client, 'putDefinition', { definition, force: true }, TIMEOUT_MS);
   const names = { service_name: 'protected', instance_id: 'protected-1' };
   const instance = { ...names, host: '127.0.0.1', port: 1, ttl_ms: 2000 };
-  await rpc(registry, 'register', { instance }, TIMEOUT_MS);
+  await rpc(registry, 'register', { instance, self_registered: true }, TIMEOUT_MS);
   await pollUntil(async () => (await rpc(client, 'getProtection', {})).last_resorts.length > 0, {
     what: 'a last resort',
   });

@@ -152,6 +152,18 @@ const levelTwelveCommands = {
   report: report('pay-1', 'up', 'warning', 'slow'),
   'agent maintenance': agentMaintenance('10.0.0.7', 'disk'),
 };
+const levelTwentyThreeCommand = commandOf({
+  kind: 'markMissedTtl',
+  items: [
+    {
+      namespace: 'default',
+      instanceId: 'pay-1',
+      generation: revision(7),
+      removeAtMs: 30_000,
+      connection: 'crashed',
+    },
+  ],
+});
 const chunk = {
   header: {
     clusterId: 'golden',
@@ -298,6 +310,12 @@ export const samples: readonly Sample[] = [
     encode: () => encodeCommand(levelFourteenCommand),
     decode: (bytes) => decodeCommand(bytes),
     value: levelFourteenCommand,
+  },
+  {
+    name: 'command of level 23',
+    encode: () => encodeCommand(levelTwentyThreeCommand),
+    decode: (bytes) => decodeCommand(bytes),
+    value: levelTwentyThreeCommand,
   },
   {
     name: 'snapshot of one chunk',
