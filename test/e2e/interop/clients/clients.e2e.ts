@@ -6,9 +6,11 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { tempDir } from '../../../support/disposable.ts';
 import { FULL } from '../../../support/scenario.ts';
 import { Builds } from '../../operations/upgrade/builds.ts';
+import * as crashes from './crashes.ts';
 import * as discovery from './discovery.ts';
 import * as examples from './examples.ts';
 import * as go from './go.ts';
+import { heartbeatConnection } from './heartbeat-connection.ts';
 import { install, type Installation, PROGRAMS } from './installation.ts';
 import * as java from './java-package.ts';
 import * as faults from './node-faults.ts';
@@ -82,6 +84,10 @@ const THIS_RELEASE = Object.entries({
   'the servers of the guides and FastAPI drain before their port closes': examples.guides,
   'an expiry, a failed check, maintenance and a timeout of 0 hold no request':
     restart.unplannedDepartures,
+  'a close is followed by a heartbeat, and a rejection closes no connection': heartbeatConnection,
+  'only the first refusal after an accepted connection is held, for 1 s': restart.bridgedRefusals,
+  'a killed provider leaves within 1 s, also after a reconnection': crashes.killedProviders,
+  'a request waits for the restart of a killed provider': crashes.restartAfterCrash,
   'an instance states its restart timeout, and can wait until it is healthy':
     restart.ownRestartTimeout,
   'a write keeps its request id across retries, and only then': registration.requestIds,

@@ -18,6 +18,10 @@ const restarting = (ms = MAX_RESTART_TIMEOUT_MS): Instance => ({
   metadata: { [RESTART_TIMEOUT_KEY]: `${ms}` },
 });
 
+/** Leaves no pooled connection, on which a POST could be sent. */
+const closing: typeof echo = (response, request) =>
+  echo(response.setHeader('connection', 'close'), request);
+
 const timesHeld = (clients: Drivers): readonly number[] =>
   clients.all.map(({ program }) => program.count('holding 1'));
 
@@ -124,6 +128,31 @@ export const unplannedDepartures: Scenario = async (setup) => {
     await fixture.remove('a');
   }
   assert.ok(timesHeld(clients).every((times) => times === 0));
+};
+
+export const bridgedRefusals: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  const [port = 0] = await freePorts(1);
+  const failAfter = (minMs: number): Promise<unknown> =>
+    clients.each(async (client) => {
+      const startMs = performance.now();
+      await assert.rejects(client.send('call', POST), /refused|fetch failed|attempts failed/i);
+      assert.ok(performance.now() - startMs >= minMs, `${client.name} failed before the deadline`);
+    });
+  await fixture.put('pay', 'a', { port });
+  await clients.watch('pay', ['a']);
+  await clients.send('reportHeld');
+  await failAfter(0);
+  {
+    await using _ = await provide(fixture, 'pay', 'b', closing, { port });
+    await fixture.remove('a');
+    await clients.list(['b']);
+    await clients.send('call', POST);
+  }
+  await failAfter(990);
+  await failAfter(0);
+  assert.deepEqual(new Set(timesHeld(clients)), new Set([1]));
 };
 
 export const ownRestartTimeout: Scenario = async (setup) => {

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/restart-timeout.ts';
 import { freePorts } from '../../../support/free-ports.ts';
+import { startSocketRelay } from '../../../support/socket-relay.ts';
+import { killAndWatch } from '../clients/crashes.ts';
 import { eventually, TIMEOUT_MS } from '../eventually.ts';
 import { type Application, APPLICATIONS, post, type Profile } from './application.ts';
 import type { Deployment, Scenario } from './deployment.ts';
@@ -100,6 +102,39 @@ export const restart: Scenario = async (deployment) => {
   );
   return `${urls.length} held POSTs reached the successor`;
 };
+
+export const crash =
+  (isCut: boolean): Scenario =>
+  async (deployment) => {
+    const { clientAddress } = await deployment.cluster.processes.waitForLeader();
+    await using relay = await startSocketRelay(clientAddress);
+    const provider = await deployment.provider(
+      `rollcall.endpoints=${isCut ? relay.address : clientAddress}`,
+      'rollcall.instance.id=killed',
+      'rollcall.instance.ttl=10m',
+    );
+    await deployment.lists(provider);
+    const accepted = relay.accepted();
+    relay.cut();
+    if (isCut) await provider.until('a new connection', () => relay.accepted() > accepted);
+    const urls = [...deployment.routes.values()];
+    // This leaves pooled connections, and gives the heartbeat time.
+    for (const url of urls) assert.equal(await post(`${url}/work-100`), `${provider.port}`);
+
+    const responses = provider
+      .exited()
+      .then(() => Promise.all(urls.map((url) => post(`${url}/held`))));
+    const succeed = async (): Promise<string> => {
+      const elapsedMs = await killAndWatch(clientAddress, provider, 'killed');
+      await deployment.lists();
+      await holds(deployment, urls.length);
+      using successor = await serve(ok);
+      await deployment.put(successor.port);
+      assert.deepEqual(new Set(await responses), new Set(['ok']));
+      return `it left after ${elapsedMs} ms, and ${urls.length} POSTs reached its successor`;
+    };
+    return (await Promise.all([succeed(), responses]))[0];
+  };
 
 /** A call that began before the policy arrived has no timeout, and is aborted instead. */
 const fails = (url: string) => (): Promise<unknown> =>

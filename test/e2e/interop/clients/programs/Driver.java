@@ -114,10 +114,10 @@ final class Driver {
         });
     server.start();
     var definition =
-        new Definition(command.service, server.getAddress())
-            .id(Objects.toString(command.id, ""))
-            .host(Objects.toString(command.host, ""))
-            .ttl(Duration.ofMillis(command.ttlMs));
+        command.host == null
+            ? new Definition(command.service, server.getAddress())
+            : new Definition(command.service, server.getAddress().getPort()).host(command.host);
+    definition.id(Objects.toString(command.id, "")).ttl(Duration.ofMillis(command.ttlMs));
     if (command.checkHost != null) {
       definition.check(Check.http("/healthz").header("Host", command.checkHost));
     }
