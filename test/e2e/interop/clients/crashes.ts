@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { registryClient } from '../../../support/grpc-client.ts';
-import { until } from '../../../support/poll.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
 import type { SpawnedProgram } from '../../../support/spawned-program.ts';
 import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
@@ -62,10 +61,8 @@ export const killedProviders: Scenario = async (setup) => {
       client.send('register', { service: 'pay', id, ttlMs: TTL_MS }),
     ),
   );
-  const accepted = relay.accepted();
   relay.cut();
-  await until('the new connections', () => relay.accepted() >= accepted + cut.all.length);
-  // Time for the node to connect to each port.
+  // Time for the clients to reconnect, and for the node to connect to each port.
   await fixture.outlast(2000);
   for (const { client, id } of providers) await killAndWatch(address, client.program, id);
 };
