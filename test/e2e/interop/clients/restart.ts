@@ -12,6 +12,8 @@ import { Fixture, type Scenario } from './fixture.ts';
 import { echo, provide, type Provider } from './requests.ts';
 
 const POST = { service: 'pay', method: 'POST', path: '/' } as const;
+/** Protection rejects this for a last instance, unless it is forced. */
+const MAINTENANCE = { maintenance: 'ON', force: true } as const;
 const NO_INSTANCE = /no (healthy )?instance of \S*pay/;
 
 const restarting = (ms = MAX_RESTART_TIMEOUT_MS): Instance => ({
@@ -107,7 +109,7 @@ export const unplannedDepartures: Scenario = async (setup) => {
       { ...restarting(), checks },
       () => fixture.admin.reportCheck({ instance_id: 'a', check: 'db', status: 'CRITICAL' }),
     ],
-    [restarting(), () => fixture.admin.setStatus({ ...request, maintenance: 'ON' })],
+    [restarting(), () => fixture.admin.setStatus({ ...request, ...MAINTENANCE })],
   ];
   await fixture.put('pay', 'starting', { lifecycle: 'STARTING' });
   await clients.watch('pay', []);
@@ -116,15 +118,8 @@ export const unplannedDepartures: Scenario = async (setup) => {
     await fixture.put('pay', 'a', { ...fields, port });
     await clients.list(['a']);
     await leave();
-    await clients.each((client) =>
-      // The first failure ends a probation.
-      client.program.until(`${client.name} to have no instance`, () =>
-        client.send('call', POST).then(
-          () => false,
-          (error: unknown) => NO_INSTANCE.test(String(error)),
-        ),
-      ),
-    );
+    await clients.list([]);
+    await clients.each((client) => assert.rejects(client.send('call', POST), NO_INSTANCE));
     await fixture.remove('a');
   }
   assert.ok(timesHeld(clients).every((times) => times === 0));
@@ -171,7 +166,7 @@ export const ownRestartTimeout: Scenario = async (setup) => {
       await client.send('register', { ...own, checkHost: 'pay' });
       assert.equal(await client.send('waitHealthy'), true, client.name);
       assert.equal((await read())?.status, 'HEALTHY', client.name);
-      await fixture.admin.setStatus({ instance_id: own.id, maintenance: 'ON', request_id: own.id });
+      await fixture.admin.setStatus({ instance_id: own.id, request_id: own.id, ...MAINTENANCE });
       assert.equal(await client.send('waitHealthy'), false, client.name);
     }
     await assert.rejects(client.send('register', tooLong), /restart.?timeout/i);

@@ -224,7 +224,8 @@ export const readinessWithoutTraffic: Scenario = async (deployment) => {
   await deployment.cluster.rollcall('split pay --off --force');
 
   const instance_id = `${stable.port}`;
-  await deployment.admin.setStatus({ instance_id, maintenance: 'ON', request_id: randomUUID() });
+  const maintenance = { maintenance: 'ON', force: true } as const;
+  await deployment.admin.setStatus({ instance_id, ...maintenance, request_id: randomUUID() });
   await remove(deployment, stable.port);
   await starts('UNHEALTHY', CHECK_HEALTH, `rollcall.instance.id=${instance_id}`);
   return 'ready with a warning: a wrong check, 0 % of a split, maintenance mode';
