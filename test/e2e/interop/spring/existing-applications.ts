@@ -41,7 +41,7 @@ export const sharedIndicator: Scenario = async (deployment) => {
     return instances.map(({ port }) => port).join();
   };
   await eventually('both instances', async () => (await healthy()).includes(','), true);
-  const warning = /one shared health indicator.*\/actuator\/health\/readiness.*rollcall protect/;
+  const warning = /one shared health indicator.*\/actuator\/health\/readiness/;
   assert.match(whole.output, warning);
   assert.doesNotMatch(guided.output, warning);
   rmdirSync(disk);

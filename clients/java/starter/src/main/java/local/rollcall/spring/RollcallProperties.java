@@ -170,10 +170,9 @@ record RollcallProperties(
               + ", or set rollcall.instance.check-actuator=false if that is intended");
     } else if (hasCheck(true) && path.isWhole(instance.checkPath)) {
       log.warn(
-          "the check covers all of Actuator's health, so one shared health indicator can remove"
+          "the check covers all of Actuator's health, so one shared health indicator can fail"
               + " every instance of the service: "
-              + remedy
-              + ", or protect the service with rollcall protect");
+              + remedy);
     }
   }
 
