@@ -35,8 +35,9 @@ type wait struct {
 
 // waitAfter returns the timeout of the wait that the change justifies, which has taken e out of rotation.
 func (v *view) waitAfter(change *wire.Change, e *endpoint) time.Duration {
+	code, _, _ := strings.Cut(change.Reason, ": ")
 	switch {
-	case change.Instance.GetCondition() == "crashed", change.Kind != wire.Change_PUT && change.Reason == "crashed":
+	case change.Instance.GetCondition() == "crashed", change.Kind != wire.Change_PUT && code == "crashed":
 		return min(v.restartTimeoutOf(e.Metadata), maxCrashTimeout)
 	case isDeparture(change) && !e.lastResort:
 		return v.restartTimeoutOf(e.Metadata)

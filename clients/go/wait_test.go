@@ -62,7 +62,7 @@ func TestOnlyADepartureOrCrashOfTheLastInstanceStartsAWait(t *testing.T) {
 }
 
 func TestCrashStartsAWaitOfAtMostTenSeconds(t *testing.T) {
-	for _, crash := range []*wire.Change{putWith("a", wire.Status_UNHEALTHY, "crashed"), removal("a", "crashed")} {
+	for _, crash := range []*wire.Change{putWith("a", wire.Status_UNHEALTHY, "crashed"), removal("a", "crashed: exit code 1")} {
 		for first, timeout := range map[*wire.Change]time.Duration{
 			put("a", 1): 10 * time.Second, restarting("a", "3000"): 3 * time.Second, restarting("a", "0"): 0,
 			putWith("a", wire.Status_HEALTHY, "last_resort"): 10 * time.Second,

@@ -72,7 +72,7 @@ class RulesTest(unittest.TestCase):
         self.assertFalse(self.waits([put("a", "HEALTHY", "last_resort", metadata={KEY: "600000"})]))
 
     def test_a_crash_starts_a_wait_of_at_most_ten_seconds(self) -> None:
-        for crash in (put("a", "UNHEALTHY", "crashed"), removal("a", "crashed")):
+        for crash in (put("a", "UNHEALTHY", "crashed"), removal("a", "crashed: exit code 1")):
             self.assertFalse(self.waits([put("a", metadata={KEY: "0"})], crash))
             for first, timeout in (
                 (put("a"), 10),

@@ -229,7 +229,8 @@ class View:
         record = change.instance
         port = record.ports.get(self._port_name) if self._port_name else record.port
         is_removal = change.kind != wire.Change.PUT
-        if record.condition == "crashed" or (is_removal and change.reason == "crashed"):
+        code = change.reason.partition(": ")[0] if is_removal else record.condition
+        if code == "crashed":
             return Update(None, is_crash=True)
         if is_removal:
             return Update(None, is_departure=change.reason not in _FAILURE_REASONS)

@@ -108,6 +108,7 @@ describe.concurrent('this release', () => {
   test('support table: has one row for each feature', () =>
     expect([...supportTable().keys()]).toEqual(Object.keys(FEATURES)));
   for (const [name, run] of [...ANY_RELEASE, ...THIS_RELEASE]) test(name, () => run(setup));
+  test('a crash holds requests for 10 s', FULL, () => restart.crashTimeout(setup));
   test('weights hold under load', FULL, () => weightsUnderLoad(setup));
 
   const javaTest = test.runIf(process.env['CLIENTS']?.includes('java') ?? true);

@@ -125,6 +125,22 @@ export const unplannedDepartures: Scenario = async (setup) => {
   assert.ok(timesHeld(clients).every((times) => times === 0));
 };
 
+export const crashTimeout: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  await fixture.put('pay', 'a', restarting());
+  await clients.watch('pay', ['a']);
+  const crashedAtMs = performance.now();
+  const reason = 'crashed: exit code 1';
+  await fixture.admin.deregister({ instance_id: 'a', reason, request_id: randomUUID() });
+  await clients.list([]);
+  await clients.each(async (client) => {
+    await assert.rejects(client.send('call', POST), NO_INSTANCE);
+    const heldMs = performance.now() - crashedAtMs;
+    assert.ok(heldMs > 9990 && heldMs < 20_000, `${client.name} waited for ${heldMs} ms`);
+  });
+};
+
 export const bridgedRefusals: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
   using clients = fixture.drivers();

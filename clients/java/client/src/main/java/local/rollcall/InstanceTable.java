@@ -136,8 +136,8 @@ final class InstanceTable {
     String id = record.getInstanceId();
     Entry before = entries.remove(id);
     boolean isPut = change.getKind() == Wire.Change.Kind.PUT;
-    if (record.getCondition().equals("crashed")
-        || (!isPut && change.getReason().equals("crashed"))) {
+    String code = isPut ? record.getCondition() : change.getReason().split(": ", 2)[0];
+    if (code.equals("crashed")) {
       depart(before, true);
     } else if (isPut
         ? RestartWait.isDraining(record)
