@@ -74,7 +74,7 @@ test.concurrent('instances appear under the suffixed name and follow the source'
 
   const name = { namespace: 'shop', instance_id: 'a' };
   await west.client.deregister({ instance_id: 'b' });
-  await west.client.setStatus({ ...name, maintenance: 'ON' });
+  await west.client.setStatus({ ...name, maintenance: 'ON', force: true });
   await east.shows('west:a STARTING');
   await west.client.setStatus({ ...name, maintenance: 'OFF', status: 'DRAINING' });
   await east.shows('west:a DRAINING');
@@ -227,7 +227,8 @@ test.concurrent('a drain in the source waits for local callers, and delays nothi
   await using other = await useInstance(east, 'payment-west', 'west:paused');
   const pause = async (timeoutMs: number) => {
     const request = { instance_id: 'paused', drain: { timeout_ms: timeoutMs } };
-    return (await west.client.setStatus({ ...request, maintenance: 'ON' })).watchers_pending;
+    return (await west.client.setStatus({ ...request, maintenance: 'ON', force: true }))
+      .watchers_pending;
   };
   expect(await pause(500)).toBe(1);
   await other.release();
@@ -298,6 +299,7 @@ test.concurrent('a standby takes over from a mirror that is cut off, which then 
 test.concurrent('a standby takes over a lease that the expiry brake holds', async () => {
   await using west = await startSite();
   await using east = await startSite();
+  await east.client.definitions.setProtection({ protect: 'OFF' });
   const many = Array.from({ length: 60 }, (_, at) => record(`silent-${at}`, { ttl_ms: 500 }));
   const lease = { service_name: 'rollcall-mirror', ttl_ms: 1000, metadata: { state: 'synced' } };
   await east.put(...many, record('mirror:west', lease));

@@ -2,7 +2,11 @@
 // candidate for a last resort. These functions do not modify the state. Changing a rule or a
 // constant here requires a new command level.
 import { LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
-import { EVIDENCE_LEVEL, ROLE_CHECK_LEVEL } from '../../../shared/model/command-levels.ts';
+import {
+  CONNECTION_LEVEL,
+  EVIDENCE_LEVEL,
+  ROLE_CHECK_LEVEL,
+} from '../../../shared/model/command-levels.ts';
 import { LAST_RESORT_KEY } from '../../../shared/model/mirror-status.ts';
 import { hasMetadataKey } from '../instance/body-scan.ts';
 import { decodeChecks } from '../instance/instance-codec.ts';
@@ -58,7 +62,7 @@ export function withFailure(
   evidence: Evidence,
 ): Health | undefined {
   if (health === undefined) return undefined;
-  const next = nextFailure(state, before, health, evidence);
+  const next = afterRestore(state, health, nextFailure(state, before, health, evidence));
   const failure: Failure | undefined =
     next && isDemotion(state, before, { ...health, failure: next }, evidence)
       ? { kind: 'demoted', atMs: next.atMs, windowMs: next.windowMs }
@@ -66,6 +70,18 @@ export function withFailure(
   if (failure === health.failure) return health;
   const { failure: _, ...rest } = health;
   return failure === undefined ? rest : { ...rest, failure };
+}
+
+/** A restored instance that has been heard from, and still fails, has failed like any other. */
+function afterRestore(
+  { level }: RegistryState,
+  { removeAtMs, checks }: Health,
+  failure: Failure | undefined,
+): Failure | undefined {
+  if (failure?.kind !== 'restored' || level < CONNECTION_LEVEL) return failure;
+  const isSilent =
+    removeAtMs !== undefined || checks.some(({ result }) => result?.output === TTL_EXPIRED);
+  return isSilent ? failure : { ...failure, kind: 'failed' };
 }
 
 /** Instances that fail within one cycle of each other fail together, so that shows no role. */

@@ -1,6 +1,7 @@
 // G27: a restore trusts running instances more than the backup.
 import { expect, test } from 'vitest';
 import { logIndex } from '../../../../src/shared/lib/ids.ts';
+import { LIVENESS_CHECK } from '../../../../src/shared/model/condition.ts';
 import type { StoredRecord } from '../../../../src/core/registry/index.ts';
 import { prepareRestore } from '../../../../src/core/storage/offline/restored-state.ts';
 import { subset } from '../registry/definitions/definition-fixture.ts';
@@ -35,6 +36,18 @@ test('restored instances are a last resort, and live ones replace them at once',
   expect(web.serving()).toBe('b');
   web.apply(report('checked', 'up', 'healthy'));
   expect(web.serving()).toBe('b checked');
+});
+
+test('a lone restored instance whose agent finds it failing is no last resort', async () => {
+  const original = new Protected();
+  const healthy = { initialStatus: 'healthy' } as const;
+  const checks = [reportedCheck(LIVENESS_CHECK, 5000, healthy), reportedCheck('up', 0, healthy)];
+  original.add('a', { ttlMs: 0, checks });
+  const web = await restored(original);
+  web.apply(report('a', 'up', 'unhealthy'));
+  expect(web.serving()).toBe('a*');
+  web.apply(report('a', LIVENESS_CHECK, 'healthy'));
+  expect(web.serving()).toBe('');
 });
 
 test('without protection, the state is that of the backup', async () => {
