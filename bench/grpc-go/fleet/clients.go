@@ -28,7 +28,7 @@ type client interface {
 type rollcall struct{ *grpc.ClientConn }
 
 func (c rollcall) register(instance *pb.Instance) error {
-	request := &pb.RegisterRequest{Instance: instance}
+	request := &pb.RegisterRequest{Instance: instance, SelfRegistered: !instance.Permanent}
 	return c.Invoke(ctx, "/rollcall.v1.Registry/Register", request, &pb.RegisterResponse{})
 }
 
@@ -36,7 +36,8 @@ func (c rollcall) heartbeats(ctx context.Context, id string) (func() error, erro
 	stream, err := c.NewStream(ctx, bidi, "/rollcall.v1.Registry/HeartbeatStream")
 	return func() error {
 		// RecvMsg reports the cause if SendMsg fails.
-		_ = stream.SendMsg(&pb.HeartbeatRequest{Beats: []*pb.Beat{{InstanceId: id}}})
+		beats := []*pb.Beat{{InstanceId: id, SelfRegistered: true}}
+		_ = stream.SendMsg(&pb.HeartbeatRequest{Beats: beats})
 		response := &pb.HeartbeatResponse{}
 		if err := stream.RecvMsg(response); err != nil || len(response.Failures) == 0 {
 			return err

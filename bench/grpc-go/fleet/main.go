@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"log"
 	"math/rand/v2"
+	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -31,6 +32,7 @@ const (
 	sharedService   = "shared"
 	sharedInstances = 50
 	commandTimeout  = 5 * time.Minute
+	instanceHost    = "127.2.30.40"
 )
 
 var (
@@ -47,6 +49,8 @@ var (
 	// The defaults are those of grpc-go.
 	connectTimeout = flag.Duration("connect-timeout", 20*time.Second, "timeout of a connection attempt")
 	maxBackoff     = flag.Duration("max-backoff", backoff.DefaultConfig.MaxDelay, "longest delay between attempts")
+
+	instancePort = listen()
 
 	// clients has one connection for each process of this generator.
 	clients []client
@@ -95,13 +99,26 @@ func connect() client {
 	return rollcall{connection}
 }
 
-// The content matches instanceValue in payload.ts.
+// listen opens the port of all instances, which the nodes probe, and returns its number.
+func listen() uint32 {
+	listener := must(net.Listen("tcp", instanceHost+":0"))
+	go func() {
+		for {
+			if connection, err := listener.Accept(); err == nil {
+				connection.Close()
+			}
+		}
+	}()
+	return uint32(listener.Addr().(*net.TCPAddr).Port)
+}
+
+// Apart from the port, the content matches instanceValue in payload.ts.
 func instance(service string, n int, version int64) *pb.Instance {
 	return &pb.Instance{
 		ServiceName: service,
 		InstanceId:  fmt.Sprintf("%s-%d", service, n),
-		Host:        "127.2.30.40",
-		Port:        8080,
+		Host:        instanceHost,
+		Port:        instancePort,
 		Metadata: map[string]string{
 			"build":    "5f2c1a9e8d7b6c5a4f3e2d1c0b9a8f7e6d5c4b3a",
 			"owner":    "payments-platform-team",
