@@ -22,7 +22,7 @@ interface Renewal {
 
 export interface CurrentConnection {
   readonly connection: ReportedConnection;
-  /** Unix time of the instance's last heartbeat. */
+  /** Unix time of the instance's last heartbeat under this leader, or 0. */
   readonly heartbeatMs: number;
 }
 
@@ -71,7 +71,8 @@ export class ConnectionTable {
       .filter((one) => one.generation === record.generation)
       .filter(({ member }) => member === (renewal.via ?? member))
       .toSorted((one, other) => other.renewedAtMs - one.renewedAtMs);
-    return connection && { connection, heartbeatMs: renewal.atMs };
+    // Before the first renewal, the time is from the clock of another leader.
+    return connection && { connection, heartbeatMs: renewal.via === undefined ? 0 : renewal.atMs };
   }
 
   /** Undefined unless the connection shows that the registered process still has its port. */
