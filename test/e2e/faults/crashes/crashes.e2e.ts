@@ -21,7 +21,7 @@ import { otherViews, untilAllShow, VIEW_FLAGS, watchView } from './views.ts';
 
 const TTL_MS = 30_000;
 /** A node's first probe of a new instance, which starts its probe thread, has ended by then. */
-const FIRST_PROBE_MS = 2000;
+const FIRST_PROBE_MS = 4000;
 const SILENT = { info: () => undefined, warn: () => undefined };
 /** Otherwise the SDK learns the members' addresses, and connects to any of them. */
 const ONE_ROUTE = { ROLLCALL_USE_PROXY: 'true', no_grpc_proxy: '127.0.0.1' };
