@@ -203,6 +203,8 @@ test('a restart and a snapshot keep every field', async () => {
   await cluster.waitForLeader();
   expect(await list()).toEqual(before);
 
+  // A restore marks the instances of protected services as unconfirmed.
+  await cli(['protect', '--all', '--off']);
   const file = join(cluster.directory, 'backup');
   const command = serverCommand(node);
   const at = command.indexOf('server');

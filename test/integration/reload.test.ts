@@ -145,7 +145,8 @@ function* drawBodies(rules: DrawRules, registry: Registry): Generator<CommandBod
     const [namespace, name] = [body.namespace, `${body.name}${registry.revision}`];
     yield { kind: 'setProtection', isOn: true, lastResortMs: DEFAULT_LAST_RESORT_MS };
     yield registerBatch({ namespace, serviceName: name, instanceId: name, ttlMs: 1000 });
-    const item = { namespace, instanceId: name, generation: registry.revision };
+    const connection = 'open' as const;
+    const item = { namespace, instanceId: name, generation: registry.revision, connection };
     yield { kind: 'markMissedTtl', items: [{ ...item, removeAtMs: registry.registryTimeMs }] };
     yield { ...body, name };
   }

@@ -142,7 +142,7 @@ test('a host in maintenance mode stays out of rotation at its new address', asyn
   const { address, record, put } = await startRegistry();
   const agent = await startAgent(address, { 'a.json': { service: { name: 'db' } }, 'b.json': WEB });
   await agent.reaches(() => record('web')?.status === 'healthy');
-  await put('agent/maintenance?enable=true');
+  await put('agent/maintenance?enable=true&force');
   agent.host.address = NEW;
   await agent.reaches(() => record(`db:${NEW}`) !== undefined);
   expect([record('web')?.status, record(`db:${NEW}`)?.status]).toEqual(['draining', 'draining']);
@@ -169,18 +169,18 @@ test('a service whose file was removed during a stop does not stay as a last res
   const { address, record, get } = await startRegistry();
   const agent = await startAgent(
     address,
-    { 'a.json': { service: { name: 'db', port: 1 } } },
+    { 'a.json': { services: [1, 2].map((port) => ({ name: 'db', id: `db${port}`, port })) } },
     { ttlMs: 2000 },
   );
-  await agent.client.definitions.setProtection({ protect: 'ON' });
   await agent.stop();
   await (await agent.start()).stop();
   await until('the last resort', async () =>
     JSON.stringify(await get('health/state/critical')).includes('last resort'),
   );
   agent.write('a.json', WEB);
+  expect(record(`db1:${OLD}`)).toBeDefined();
   await agent.start();
-  await agent.reaches(() => record(`db:${OLD}`) === undefined);
+  await agent.reaches(() => (record(`db1:${OLD}`) ?? record(`db2:${OLD}`)) === undefined);
 });
 
 test("a dead host's checks do not apply to the next host at its address", async () => {
