@@ -12,6 +12,8 @@ export interface SocketRelay extends AsyncDisposable {
   readonly closed: () => readonly number[];
   /** Resets every connection; new ones are relayed as before. */
   cut(): void;
+  /** Closes every connection without a reset; new ones are relayed as before. */
+  closeAll(): void;
   /** Resets the most recently accepted connection. */
   cutNewest(): void;
   /** From now on no byte passes in either direction, as in a partition; connections stay open. */
@@ -67,6 +69,9 @@ export async function startSocketRelay(
   const cut = (): void => {
     for (const socket of sockets) socket.resetAndDestroy();
   };
+  const closeAll = (): void => {
+    for (const socket of sockets) socket.destroy();
+  };
   const stall = (): void => {
     for (const stop of stops) stop();
     for (const socket of sockets) socket.pause();
@@ -76,6 +81,7 @@ export async function startSocketRelay(
     accepted: () => accepted,
     closed: () => closed,
     cut,
+    closeAll,
     cutNewest: () => newest?.resetAndDestroy(),
     stall,
     partition: () => {
@@ -87,7 +93,7 @@ export async function startSocketRelay(
       cut();
     },
     [Symbol.asyncDispose]: async () => {
-      for (const socket of sockets) socket.destroy();
+      closeAll();
       await new Promise<void>((resolve) => server.close(() => resolve()));
     },
   };

@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ANY_TIME, Certificates } from '../certificates.ts';
 import { setClientCert } from '../client-credentials.ts';
+import { definitionsClient, rpc } from '../grpc-client.ts';
 import { monotonicMs } from '../monotonic-clock.ts';
 import { repositoryRoot } from '../repository-root.ts';
 import type { Testbed, TestbedNode, TestbedSettings } from './environments/testbed.ts';
 import { openTestbed } from './environments/open-testbed.ts';
 import { Nemesis, findingOf } from './nemesis.ts';
-import { readFinals, untilHealthy } from './cluster-view.ts';
+import { findLeader, readFinals, untilHealthy } from './cluster-view.ts';
 import { Workload } from './workload.ts';
 import { faults } from './faults/catalog.ts';
 import type { FaultKind } from './faults/consequences.ts';
@@ -69,22 +70,32 @@ const smallLimits = {
 };
 
 /** The settings that `rollcall init` writes for services. */
-const protection = { ROLLCALL_RESERVE_SHARES: 'true' };
+const reservedShares = { ROLLCALL_RESERVE_SHARES: 'true' };
 
 /** Other releases may lack access control and protection. */
 const isOwnBuild = ({ main, open }: CampaignSettings): boolean =>
   main === undefined && open === undefined;
 
 /** Two of four seeds, one of them with access control. */
-const isProtected = (settings: CampaignSettings): boolean =>
+const hasIncidents = (settings: CampaignSettings): boolean =>
   isOwnBuild(settings) && settings.seed % 4 >= 2;
+
+/** One of four seeds. The others keep the default. */
+const isUnprotected = (settings: CampaignSettings): boolean =>
+  isOwnBuild(settings) && settings.seed % 4 === 0;
+
+/** Resolves with the revision of the change. */
+async function turnProtectionOff(testbed: Testbed): Promise<number> {
+  using client = definitionsClient((await findLeader(testbed)).clientAddress);
+  return Number((await rpc(client, 'setProtection', { protect: 'OFF' }, 30_000)).revision);
+}
 
 /** The default server is not named, because an earlier release (--main) lacks the setting. */
 function environmentsOf(
   settings: CampaignSettings,
 ): Pick<TestbedSettings, 'environment' | 'ownEnvironment'> {
   const { grpcServer } = settings;
-  const common = isProtected(settings) ? { ...smallLimits, ...protection } : smallLimits;
+  const common = hasIncidents(settings) ? { ...smallLimits, ...reservedShares } : smallLimits;
   const grpcJs = { ROLLCALL_GRPC_SERVER: 'grpc-js' };
   return {
     environment: grpcServer === 'grpc-js' ? { ...common, ...grpcJs } : common,
@@ -118,10 +129,14 @@ export async function runCampaign(settings: CampaignSettings): Promise<RunRecord
     const gate = usesAuth ? await AccessWorkload.enable(testbed, settings.seed, tls) : undefined;
     if (gate !== undefined) settings.log('access control is on, and permissions change');
     const unchecked = testbed.missing.get('checks');
-    if (unchecked !== undefined) settings.log(`skipped: checked services, as ${unchecked}`);
-    if (isProtected(settings)) settings.log('all services are protected, and shares reserved');
-    const result = { ...(await runWorkload(settings, testbed, gate)), ...gate?.record };
-    const record = isProtected(settings) ? await withRestore(settings, testbed, result) : result;
+    if (unchecked !== undefined)
+      settings.log(`skipped: checked and self-registered services, as ${unchecked}`);
+    if (hasIncidents(settings)) settings.log('services fail entirely, and shares are reserved');
+    const exemption = isUnprotected(settings) ? [await turnProtectionOff(testbed)] : [];
+    if (exemption.length > 0) settings.log('protection is off');
+    const run = { ...(await runWorkload(settings, testbed, gate)), ...gate?.record };
+    const result = { ...run, grants: [...(run.grants ?? []), ...exemption] };
+    const record = hasIncidents(settings) ? await withRestore(settings, testbed, result) : result;
     writeFileSync(join(directory, runFile), `${JSON.stringify(record)}\n`);
     return record;
   } finally {
@@ -137,7 +152,7 @@ async function runWorkload(
   gate: AccessWorkload | undefined,
 ): Promise<RunRecord> {
   const historyOf = (name: string): string => join(settings.directory, `${name}${historySuffix}`);
-  const workload = await Workload.start(testbed, settings.seed, historyOf, isProtected(settings));
+  const workload = await Workload.start(testbed, settings.seed, historyOf, hasIncidents(settings));
   const observer = new Observer(testbed);
   try {
     return await runAndSettle(settings, testbed, workload, observer, gate);
@@ -153,12 +168,12 @@ async function withRestore(
   run: RunRecord,
 ): Promise<RunRecord> {
   const [final] = run.finals;
-  if (final === undefined || run.broken.length > 0) return { ...run, isProtected: true };
+  if (final === undefined || run.broken.length > 0) return { ...run, hasIncidents: true };
   const broken = await restoreCluster(testbed, final, settings).catch((error: unknown) => [
     { guarantee: 'G15', evidence: `the restore failed: ${String(error)}` },
   ]);
   settings.log('the cluster was restored from a backup');
-  return { ...run, isProtected: true, broken };
+  return { ...run, hasIncidents: true, broken };
 }
 
 async function runAndSettle(
@@ -172,7 +187,8 @@ async function runAndSettle(
   const herd = (count: number): Promise<void> => workload.herd(count);
   const expectExit = (node: TestbedNode, exitCode: number): void =>
     observer.expectExit(node, exitCode);
-  const nemesis = new Nemesis({ testbed, herd, expectExit, signal, log });
+  const disconnect = workload.disconnect.bind(workload);
+  const nemesis = new Nemesis({ testbed, herd, disconnect, expectExit, signal, log });
   const beganAtMs = monotonicMs();
   const timer = setInterval(
     () => settings.progress(progressOf(beganAtMs, workload, observer, nemesis)),

@@ -15,6 +15,7 @@ import type { FaultRecord, RunViolation } from './verdict/evidence.ts';
 export interface NemesisOptions {
   readonly testbed: Testbed;
   readonly herd: (count: number) => Promise<void>;
+  readonly disconnect: FaultContext['disconnect'];
   readonly expectExit: (node: TestbedNode, exitCode: number) => void;
   readonly signal: AbortSignal;
   readonly log: (line: string) => void;
@@ -111,7 +112,7 @@ export class Nemesis {
   }
 
   #contextOf(seed: number): FaultContext {
-    const { testbed, herd, expectExit, signal } = this.#options;
+    const { testbed, herd, disconnect, expectExit, signal } = this.#options;
     const free = (): readonly TestbedNode[] =>
       testbed.nodes.filter((node) => node.running && !this.#reserved.has(node.id));
     const leader = (): Promise<TestbedNode> => findLeader(testbed);
@@ -122,6 +123,7 @@ export class Nemesis {
       free,
       cuts: this.#cuts,
       herd,
+      disconnect,
       expectExit,
       signal,
     };

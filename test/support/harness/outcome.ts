@@ -25,9 +25,10 @@ export function linesOf({ run, verdict, kept }: RunResult): readonly string[] {
   const lines = [
     `seed ${run.seed}: ${outcome}; ${acknowledged} writes acknowledged, ${rejected} rejected, ${unknown} unknown; ` +
       `${reads} reads, ${beats} heartbeats, ${lookups} DNS responses, ${drained} drains, ${resolved} reads of copies, ${witnessed} revisions witnessed, ${messages} watch messages, ${resumes} resumes, ` +
-      (run.isProtected
+      (run.hasIncidents
         ? `${counts.lastResorts} last resorts, ${counts.reusedAddresses} reused addresses, `
         : '') +
+      (counts.crashes > 0 ? `${counts.crashes} crashes, ${counts.timedCrashes} timed, ` : '') +
       `${run.faults.length} faults`,
     ...violations
       .slice(0, maxViolations)

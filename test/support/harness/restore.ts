@@ -1,4 +1,4 @@
-// The end of a protected run: the cluster is lost and restored from a backup. No client is left to
+// The end of a run with incidents: the cluster is lost and restored from a backup. No client is left to
 // send a heartbeat, so every service must be served by its last resorts (G27), on all nodes (G12).
 import { join } from 'node:path';
 import { defined } from '../../../src/shared/lib/assert.ts';

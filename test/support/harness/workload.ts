@@ -3,7 +3,12 @@
 import { seededRandom } from '../../../src/shared/lib/random.ts';
 import type { Testbed } from './environments/testbed.ts';
 import { type ClientHandle, startClients } from './clients/client-handle.ts';
-import { type ClientCounts, type ClientProgress, noClients } from './clients/event.ts';
+import {
+  type ClientCounts,
+  type ClientProgress,
+  type Disconnect,
+  noClients,
+} from './clients/event.ts';
 
 /** All kinds of watchers. */
 export const readers: ClientCounts = {
@@ -25,6 +30,7 @@ const writers: ClientCounts = {
   sessions: 2,
   principals: 2,
   definers: 1,
+  registrants: 3,
 };
 
 export class Workload {
@@ -46,7 +52,7 @@ export class Workload {
     }: Pick<Testbed, 'endpoints' | 'httpAddresses' | 'resolvers' | 'missing'>,
     seed: number,
     historyOf: (name: string) => string,
-    isProtected = false,
+    hasIncidents = false,
   ): Promise<Workload> {
     const random = seededRandom(seed);
     const start = async (name: string, counts: ClientCounts): Promise<ClientHandle> => {
@@ -68,8 +74,8 @@ export class Workload {
         reading,
         await start('writers', {
           ...writers,
-          ...(missing.has('checks') && { checked: 0 }),
-          incidents: isProtected ? 2 : 0,
+          ...(missing.has('checks') && { checked: 0, registrants: 0 }),
+          incidents: hasIncidents ? 2 : 0,
         }),
       );
     } catch (error) {
@@ -97,6 +103,10 @@ export class Workload {
 
   herd(count: number): Promise<void> {
     return this.#readers.herd(count);
+  }
+
+  disconnect(fault: Disconnect): Promise<readonly string[]> {
+    return this.#writers.disconnect(fault);
   }
 
   /** Starts no new work and resolves all writes; watchers keep running. */

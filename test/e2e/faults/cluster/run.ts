@@ -15,6 +15,8 @@ await runSuite({
       'rollingRestart',
       'leaveBehind',
       'killMajority',
+      'cutConnections',
+      'killInstance',
     ],
     minutes: 1,
   },

@@ -10,20 +10,22 @@ import type { ClientContext } from './client-context.ts';
 export interface Beat {
   readonly instanceId: string;
   readonly generation: Revision;
+  readonly isSelfRegistered?: boolean;
 }
 
 const BEAT_TIMEOUT_MS = 1500;
 
-/** Makes one call to one node; resolves on its response or timeout. */
+/** Makes one call to one node; resolves with the outcomes on its response or timeout. */
 export async function sendHeartbeats(
   ctx: ClientContext,
   client: RegistryClient,
   beats: readonly Beat[],
-): Promise<void> {
+): Promise<readonly HeartbeatRecord['outcome'][]> {
   const sentAtMs = monotonicMs();
-  const items = beats.map(({ instanceId, generation }) => ({
+  const items = beats.map(({ instanceId, generation, isSelfRegistered = false }) => ({
     instance_id: instanceId,
     generation,
+    self_registered: isSelfRegistered,
   }));
   let response: HeartbeatResponse__Output | undefined;
   try {
@@ -33,7 +35,7 @@ export async function sendHeartbeats(
   }
   const endedAtMs = monotonicMs();
   const failures = new Map(response?.failures.map((one) => [one.instance_id, one.reason]));
-  for (const { instanceId, generation } of beats) {
+  return beats.map(({ instanceId, generation }) => {
     const failure = failures.get(instanceId);
     const outcome: HeartbeatRecord['outcome'] =
       response === undefined
@@ -44,5 +46,6 @@ export async function sendHeartbeats(
             ? 'fenced'
             : 'unknown';
     ctx.record({ kind: 'beat', beat: { instanceId, generation, sentAtMs, endedAtMs, outcome } });
-  }
+    return outcome;
+  });
 }

@@ -11,6 +11,7 @@ import { startIncidents } from './incidents.ts';
 import { startKeepers } from './keepers.ts';
 import { startDrainers } from './drainers.ts';
 import { startPinned } from './pinned.ts';
+import { Registrants } from './registrants.ts';
 import { startSessions } from './sessions.ts';
 import { startSilent } from './silent.ts';
 import { watchForStalls } from './stalls.ts';
@@ -29,6 +30,7 @@ export class ClientGroup {
   readonly #progressTimer: NodeJS.Timeout;
   readonly #stopStallWatch: () => void;
   #checked: CheckedServices | undefined;
+  #registrants: Registrants | undefined;
 
   private constructor(
     settings: ClientSettings,
@@ -73,6 +75,7 @@ export class ClientGroup {
       start(ctx);
     }
     group.#checked = new CheckedServices(ctx);
+    group.#registrants = new Registrants(ctx);
     return group;
   }
 
@@ -89,6 +92,11 @@ export class ClientGroup {
         await startWatcherHerd(this.#ctx, this.#watchers.anyState(), command.count);
         this.#send({ kind: 'herded' });
         return;
+      case 'disconnect': {
+        const ids = (await this.#registrants?.disconnect(command)) ?? [];
+        this.#send({ kind: 'disconnected', ids });
+        return;
+      }
       case 'end':
         await this.end();
     }

@@ -1,7 +1,14 @@
 // The harness's handle on a client process: starts it, sends commands and receives progress.
 import { type ChildProcess, fork } from 'node:child_process';
 import { compiled } from '../../repository-root.ts';
-import type { ClientResponse, ClientCommand, ClientProgress, ProcessSettings } from './event.ts';
+import type {
+  ClientResponse,
+  ClientCommand,
+  ClientProgress,
+  ClientReply,
+  Disconnect,
+  ProcessSettings,
+} from './event.ts';
 
 export interface ClientHandle {
   /** The last reported progress; zeros before the first report. */
@@ -17,13 +24,15 @@ export interface ClientHandle {
    * herd may run at a time.
    */
   herd(count: number): Promise<void>;
+  /** Resolves with the ids of the affected instances. */
+  disconnect(fault: Disconnect): Promise<readonly string[]>;
   /** Stops the process; resolves when it has exited and its history is written. */
   end(): Promise<void>;
   /** Resolves on a requested exit and rejects on any other. */
   readonly exited: Promise<void>;
 }
 
-type Reply = Exclude<ClientResponse['kind'], 'progress'>;
+type Reply = ClientReply['kind'];
 
 const noProgress: ClientProgress = {
   kind: 'progress',
@@ -47,7 +56,7 @@ class ClientProcess implements ClientHandle {
   readonly exited: Promise<void>;
   readonly #name: string;
   readonly #child: ChildProcess;
-  readonly #expected = new Map<Reply, PromiseWithResolvers<void>[]>();
+  readonly #expected = new Map<Reply, PromiseWithResolvers<ClientReply>[]>();
   #progress = noProgress;
   #endRequested = false;
   #exitError: Error | undefined;
@@ -63,7 +72,7 @@ class ClientProcess implements ClientHandle {
     // Awaiting `exited` is optional, so avoid an unhandled rejection.
     this.exited.catch(() => undefined);
     this.#child.on('message', (message: ClientResponse) => this.#onMessage(message));
-    this.ready = this.#expect('ready');
+    this.ready = this.#expect('ready').then(() => undefined);
     this.ready.catch(() => undefined);
   }
 
@@ -71,12 +80,16 @@ class ClientProcess implements ClientHandle {
     return this.#progress;
   }
 
-  settle(): Promise<void> {
-    return this.#send({ kind: 'settle' }, 'settled');
+  async settle(): Promise<void> {
+    await this.#send({ kind: 'settle' }, 'settled');
   }
 
-  herd(count: number): Promise<void> {
-    return this.#send({ kind: 'herd', count }, 'herded');
+  async herd(count: number): Promise<void> {
+    await this.#send({ kind: 'herd', count }, 'herded');
+  }
+
+  async disconnect(fault: Disconnect): Promise<readonly string[]> {
+    return (await this.#send({ kind: 'disconnect', ...fault }, 'disconnected')).ids ?? [];
   }
 
   end(): Promise<void> {
@@ -85,15 +98,15 @@ class ClientProcess implements ClientHandle {
     return this.exited;
   }
 
-  #send(command: ClientCommand, reply: Reply): Promise<void> {
+  #send(command: ClientCommand, reply: Reply): Promise<ClientReply> {
     const replied = this.#expect(reply);
     if (this.#child.connected) this.#child.send(command);
     return replied;
   }
 
-  #expect(reply: Reply): Promise<void> {
+  #expect(reply: Reply): Promise<ClientReply> {
     if (this.#exitError !== undefined) return Promise.reject(this.#exitError);
-    const expected = Promise.withResolvers<void>();
+    const expected = Promise.withResolvers<ClientReply>();
     this.#expected.set(reply, [...(this.#expected.get(reply) ?? []), expected]);
     return expected.promise;
   }
@@ -103,7 +116,7 @@ class ClientProcess implements ClientHandle {
       this.#progress = message;
       return;
     }
-    this.#expected.get(message.kind)?.shift()?.resolve();
+    this.#expected.get(message.kind)?.shift()?.resolve(message);
   }
 
   #untilExit(): Promise<void> {

@@ -5,6 +5,7 @@ import type {
   HeartbeatRecord,
   DrainRecord,
   KeepAliveRecord,
+  KillRecord,
   LookupRecord,
   ReadRecord,
   ResolvedRecord,
@@ -32,6 +33,7 @@ export type ClientEvent =
     }
   | { readonly kind: 'beat'; readonly beat: HeartbeatRecord }
   | { readonly kind: 'keep'; readonly keep: KeepAliveRecord }
+  | { readonly kind: 'kill'; readonly kill: KillRecord }
   | { readonly kind: 'drain'; readonly drain: DrainRecord }
   | { readonly kind: 'resolved'; readonly resolved: ResolvedRecord }
   | { readonly kind: 'served'; readonly served: UpDownRecord }
@@ -85,16 +87,32 @@ export interface ClientProgress {
   readonly lastAcknowledgedAtMs: number;
 }
 
+/** A fault of self-registered instances. */
+export interface Disconnect {
+  /** `cut`: all keep their ports, and reconnect after `forMs`. `kill`: one also closes its port. */
+  readonly action: { readonly kind: 'cut'; readonly forMs: number } | { readonly kind: 'kill' };
+  /** The connections end with RST instead of FIN. */
+  readonly isReset: boolean;
+}
+
 /** A command from the harness to a client process. */
 export type ClientCommand =
   /** Start no new work, resolve all writes and keep watching. The reply is `settled`. */
   | { readonly kind: 'settle' }
+  /** The reply is `disconnected`. */
+  | ({ readonly kind: 'disconnect' } & Disconnect)
   /** Flush the history and exit. */
   | { readonly kind: 'end' }
   /** Connect `count` watchers at once with one resume token; each leaves after its response. */
   | { readonly kind: 'herd'; readonly count: number };
 
-export type ClientResponse = ClientProgress | { readonly kind: 'ready' | 'settled' | 'herded' };
+export interface ClientReply {
+  readonly kind: 'ready' | 'settled' | 'herded' | 'disconnected';
+  /** The instances that were disconnected. */
+  readonly ids?: readonly string[];
+}
+
+export type ClientResponse = ClientProgress | ClientReply;
 
 /** The number of clients of each kind in one process. */
 export interface ClientCounts {
@@ -126,6 +144,8 @@ export interface ClientCounts {
   readonly definers: number;
   /** Fail all instances of a protected service. */
   readonly incidents: number;
+  /** Self-registered instances, each with a port and a connection of its own. */
+  readonly registrants: number;
 }
 
 export const noClients: ClientCounts = {
@@ -145,6 +165,7 @@ export const noClients: ClientCounts = {
   principals: 0,
   definers: 0,
   incidents: 0,
+  registrants: 0,
 };
 
 export interface ClientSettings extends ClientCounts {

@@ -111,6 +111,10 @@ const kinds = z.discriminatedUnion('kind', [
     kind: z.literal('keep'),
     keep: z.strictObject({ instanceId: z.string(), fromMs: atMs, toMs: atMs }),
   }),
+  z.strictObject({
+    kind: z.literal('kill'),
+    kill: z.strictObject({ instanceId: z.string(), generation: revision, atMs }),
+  }),
   z.strictObject({ kind: z.literal('drain'), drain }),
   z.strictObject({
     kind: z.literal('resolved'),

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
 export class TaskGroup {
-  readonly #inFlight = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<unknown>>();
   readonly #sleepers = new Set<() => void>();
   #stopping = false;
 
@@ -11,7 +11,7 @@ export class TaskGroup {
   }
 
   /** Runs `work` in the background; `settled` awaits it. An error crashes the process. */
-  start(work: Promise<void>): void {
+  start(work: Promise<unknown>): void {
     const ended = work.finally(() => this.#inFlight.delete(ended));
     this.#inFlight.add(ended);
   }

@@ -3,6 +3,7 @@ import { damageState, deleteStateRecord } from './damaged-state.ts';
 import { disconnectLeader } from './cable.ts';
 import { bridge, flap, isolateLeader, loss, oneWay, partial, split } from './partitions.ts';
 import { wallClock } from './clocks.ts';
+import { cutConnections, killInstance } from './disconnects.ts';
 import { farSites } from './far-sites.ts';
 import type { FaultKind } from './consequences.ts';
 import type { Fault } from './fault.ts';
@@ -54,6 +55,8 @@ export const faults: Readonly<Record<FaultKind, Fault>> = {
   leaveBehind,
   overtake,
   herd,
+  cutConnections,
+  killInstance,
   wallClock,
 };
 

@@ -82,6 +82,10 @@ const table = {
   leaveBehind: of('other', 'targets'),
   // Many watchers connect at once.
   herd: of('other', 'none', 0),
+  // The connections of running instances close.
+  cutConnections: of('other', 'none', 0),
+  // The connection and the port of one instance close.
+  killInstance: of('other', 'none', 0),
   wallClock: of('other', 'none', 0),
 };
 

@@ -1,6 +1,7 @@
 // The types of a fault: its definition, its injection and its observed effect. A run is
 // inconclusive if one of its faults had no observed effect.
 import type { Random } from '../../../../src/shared/lib/random.ts';
+import type { Disconnect } from '../clients/event.ts';
 import type { Capability, Testbed, TestbedNode } from '../environments/testbed.ts';
 import type { FaultKind } from './consequences.ts';
 import type { PathCuts } from './path-cuts.ts';
@@ -18,6 +19,8 @@ export interface FaultContext {
   readonly expectExit: (node: TestbedNode, exitCode: number) => void;
   /** Connects `count` more watchers at once; resolves when all have a response. */
   readonly herd: (count: number) => Promise<void>;
+  /** Closes connections of self-registered instances; resolves with their ids. */
+  readonly disconnect: (fault: Disconnect) => Promise<readonly string[]>;
   readonly signal: AbortSignal;
 }
 

@@ -58,9 +58,9 @@ export interface RunRecord {
   readonly finals: readonly (Omit<FinalList, 'instances'> & {
     readonly instances: readonly (readonly [string, string])[];
   })[];
-  /** Whether all services were protected. */
-  readonly isProtected?: boolean;
-  /** The revisions of grants; absent if access control was off. */
+  /** Whether services failed entirely, and the run ended with a restore. */
+  readonly hasIncidents?: boolean;
+  /** The revisions that changed a grant or the default protection, and no instance. */
   readonly grants?: readonly number[];
   /** One client's permission changes and the responses that it received. */
   readonly access?: AccessHistory;

@@ -31,6 +31,9 @@ export interface Counts {
   /** Instances that became a last resort, and those of them that lost their address. */
   readonly lastResorts: number;
   readonly reusedAddresses: number;
+  /** Instances that were marked as crashed, and kills to which the time limit of G30 applied. */
+  readonly crashes: number;
+  readonly timedCrashes: number;
   /** Revisions that watchers observed individually. */
   readonly witnessed: number;
   /**
@@ -54,6 +57,7 @@ export function inconclusiveReasons(loaded: LoadedRun, counts: Counts): readonly
     ...drainGaps(loaded, counts),
     ...searchGaps(loaded, counts),
     ...protectionGaps(loaded, counts),
+    ...crashGaps(loaded, counts),
   ];
 }
 
@@ -111,7 +115,10 @@ const drainGaps = ({ drains }: LoadedRun, { drained }: Counts): readonly string[
   drains.length > 0 && drained === 0 ? ['no drain returned without pending watchers'] : [];
 
 const protectionGaps = ({ run }: LoadedRun, { reusedAddresses }: Counts): readonly string[] =>
-  run.isProtected === true && reusedAddresses === 0 ? ['no last resort lost its address'] : [];
+  run.hasIncidents === true && reusedAddresses === 0 ? ['no last resort lost its address'] : [];
+
+const crashGaps = ({ kills }: LoadedRun, { crashes }: Counts): readonly string[] =>
+  kills.length > 0 && crashes === 0 ? ['no killed instance was marked as crashed'] : [];
 
 const endMsOf = (fault: FaultRecord): number =>
   fault.healedAtMs + (blocksWrites(fault) ? RECOVERY_MS : 0);

@@ -3,6 +3,7 @@
 import { checkAccess } from '../../checkers/access-checker.ts';
 import { checkHistory, type Verdict as Checked } from '../../checkers/check-history.ts';
 import { checkHealthReports } from '../../checkers/check-checker.ts';
+import { checkCrashDetection } from '../../checkers/crash-checker.ts';
 import { checkDrains, checkDnsDrains } from '../../checkers/drain-checker.ts';
 import { firstReported } from '../../checkers/first-reported.ts';
 import type { History, LeaseHistory, LookupHistory, Violation } from '../../checkers/history.ts';
@@ -27,7 +28,8 @@ export interface Verdict {
 }
 
 export function judge(loaded: LoadedRun): Verdict {
-  const checked = checkHistory(historyOf(loaded));
+  const history = historyOf(loaded);
+  const checked = checkHistory(history);
   const stalls = hostStalls(loaded);
   const { broken, access } = loaded.run;
   const found = broken.filter((finding) => !isExcused(finding, stalls));
@@ -37,9 +39,16 @@ export function judge(loaded: LoadedRun): Verdict {
     new Set(holes),
     isIncident,
   );
+  const { violations: undetected, ...crashes } = checkCrashDetection({
+    kills: loaded.kills,
+    order,
+    appliedAtMs: history.leases?.appliedAtMs ?? [],
+    calm: faultFreeTimes(loaded),
+  });
   const violations = [
     ...checked.violations,
     ...unprotected,
+    ...undetected,
     ...checkDrained(loaded),
     ...checkResolved(loaded),
     ...checkHealthChecks(loaded),
@@ -49,7 +58,7 @@ export function judge(loaded: LoadedRun): Verdict {
     ...checkElections(loaded),
     ...found.map(({ guarantee, evidence }) => ({ guarantee, evidence, checker: 'harness' })),
   ];
-  const counts = { ...countsOf(loaded, checked), ...incidents };
+  const counts = { ...countsOf(loaded, checked), ...incidents, ...crashes };
   const excused = broken.filter((finding) => !found.includes(finding));
   const voids = [
     ...excused.map(({ evidence }) => `inconclusive on a stalled host: ${evidence}`),
@@ -85,7 +94,7 @@ function lookupsOf(loaded: LoadedRun): LookupHistory {
  * observation. Each check uses the bound that favours the registry.
  */
 function leasesOf(loaded: LoadedRun, history: History): LeaseHistory {
-  const { beats, keeps, run } = loaded;
+  const { beats, keeps, kills, run } = loaded;
   const stalls = hostStalls(loaded);
   const observed = firstReported(history);
   const appliedAtMs: number[] = [];
@@ -102,7 +111,7 @@ function leasesOf(loaded: LoadedRun, history: History): LeaseHistory {
   notBeforeMs.forEach((atMs, at) => (notBeforeMs[at] = latest = Math.max(latest, atMs)));
   // A stalled leader extends all deadlines by the stall, so it does not count as stable.
   const stable = run.stable === undefined ? undefined : longestStallFree(run.stable, stalls);
-  return { beats, keeps, appliedAtMs, notBeforeMs, stable, clockDrift: 0 };
+  return { beats, keeps, kills, appliedAtMs, notBeforeMs, stable, clockDrift: 0 };
 }
 
 function checkDrained({ drains, watches, lookups }: LoadedRun): readonly Violation[] {
@@ -151,7 +160,7 @@ function checkHashes({ run }: LoadedRun): readonly Violation[] {
 function countsOf(
   loaded: LoadedRun,
   { witnessed, hidden, undecided }: Checked,
-): Omit<Counts, 'lastResorts' | 'reusedAddresses'> {
+): Omit<Counts, 'lastResorts' | 'reusedAddresses' | 'crashes' | 'timedCrashes'> {
   const { writes, reads, failedReads, watches, resumes, beats, drains, lookups, run } = loaded;
   const counts = { acknowledged: 0, rejected: 0, unknown: 0 };
   for (const { outcome } of writes) counts[outcome]++;

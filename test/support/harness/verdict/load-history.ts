@@ -8,6 +8,7 @@ import type {
   DrainRecord,
   FinalList,
   KeepAliveRecord,
+  KillRecord,
   LookupRecord,
   ReadRecord,
   ResolvedRecord,
@@ -39,6 +40,7 @@ export interface LoadedRun {
   readonly failedReads: readonly { readonly atMs: number; readonly code: string }[];
   readonly beats: readonly HeartbeatRecord[];
   readonly keeps: readonly KeepAliveRecord[];
+  readonly kills: readonly KillRecord[];
   readonly drains: readonly DrainRecord[];
   readonly resolved: readonly ResolvedRecord[];
   readonly served: readonly UpDownRecord[];
@@ -66,7 +68,7 @@ export async function loadHistory(directory: string): Promise<LoadedRun> {
     if (end.cutShort) cutShort.push(name);
     events += end.lines;
   }
-  const { writes, reads, failedReads, beats, keeps, drains } = collector;
+  const { writes, reads, failedReads, beats, keeps, kills, drains } = collector;
   const { resolved, served, lookups, resumes, stalls } = collector;
   const watches = [...collector.watches.values()];
   const finals = run.finals.map((one) => ({ ...one, instances: new Map(one.instances) }));
@@ -79,6 +81,7 @@ export async function loadHistory(directory: string): Promise<LoadedRun> {
     failedReads,
     beats,
     keeps,
+    kills,
     drains,
     resolved,
     served,
@@ -100,6 +103,7 @@ export class Collector {
   readonly failedReads: { readonly atMs: number; readonly code: string }[] = [];
   readonly beats: HeartbeatRecord[] = [];
   readonly keeps: KeepAliveRecord[] = [];
+  readonly kills: KillRecord[] = [];
   readonly drains: DrainRecord[] = [];
   readonly resolved: ResolvedRecord[] = [];
   readonly served: UpDownRecord[] = [];
@@ -125,6 +129,9 @@ export class Collector {
         return;
       case 'keep':
         this.keeps.push(event.keep);
+        return;
+      case 'kill':
+        this.kills.push(event.kill);
         return;
       case 'drain':
         this.drains.push(event.drain);
