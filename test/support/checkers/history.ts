@@ -195,7 +195,6 @@ export interface LookupHistory {
   readonly calm: readonly { readonly fromMs: number; readonly toMs: number }[];
 }
 
-/** The heartbeats that were sent, and the timing data needed to check expiries. */
 /** The end of the process behind a self-registered instance. */
 export interface KillRecord {
   readonly instanceId: string;
@@ -204,6 +203,7 @@ export interface KillRecord {
   readonly atMs: number;
 }
 
+/** The heartbeats that were sent, and the timing data needed to check expiries. */
 export interface LeaseHistory {
   readonly beats: readonly HeartbeatRecord[];
   readonly keeps: readonly KeepAliveRecord[];
