@@ -17,13 +17,14 @@ import { GrpcClient } from '../../../../interop/xds/clients.ts';
 import { peersOf } from '../connections.ts';
 import { AddressList, consulLookup, dnsLookup } from './address-lists.ts';
 import { REPLICA } from './hosts.ts';
-import { REFRESH_MS } from './incident.ts';
 import type { Commands } from './installation.ts';
 import { endpointsOf, type ProductionCluster, TIMEOUT_MS } from './production-cluster.ts';
 import type { CallerKind, MarkedCall } from './results.ts';
 import { startUnbound } from './unbound.ts';
 import type { Workspace } from './workspace.ts';
 
+/** After this time, every kind of caller has looked the service up again. */
+export const REFRESH_MS = 6000;
 const PAUSE_MS = 250;
 const CALL_TIMEOUT_MS = 10_000;
 /** The bound of G30. */

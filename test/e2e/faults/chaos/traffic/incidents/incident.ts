@@ -21,9 +21,6 @@ export interface Incident {
   readonly run: (fixture: Fixture, timing: Timing) => Promise<void>;
 }
 
-/** After this time, every kind of caller has looked the service up again. */
-export const REFRESH_MS = 6000;
-
 /** For a guarantee that also holds for unprotected services. */
 export const alsoUnprotected = (incident: Incident): Incident => ({
   ...incident,

@@ -9,10 +9,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { defined } from '../../../../../../src/shared/lib/assert.ts';
 import { DEFAULT_TTL_MS } from '../../../../../../src/shared/model/instance/defaults.ts';
 import { pollUntil } from '../../../../../support/poll.ts';
+import { REFRESH_MS } from './callers.ts';
 import { CHECKED, FIRST_NODE, type Fixture } from './fixture.ts';
 import type { Server } from './fleet.ts';
 import { CLIENT_HOST, PORTS, VOTERS } from './hosts.ts';
-import { alsoUnprotected, type Incident, REFRESH_MS } from './incident.ts';
+import { alsoUnprotected, type Incident } from './incident.ts';
 import { TIMEOUT_MS } from './production-cluster.ts';
 
 /** For a refused connection, and its confirmation by a second node. */

@@ -5,9 +5,10 @@ import {
   prepareControl,
 } from '../../../../../support/harness/environments/control-page.ts';
 import { NoEffect } from '../../../../../support/harness/faults/fault.ts';
+import { REFRESH_MS } from './callers.ts';
 import { AUTOPILOT_DEAD_MS, FIRST_NODE, type Fixture, TTL_MS, USUAL } from './fixture.ts';
 import { dropping, FROM_CLIENTS, PORTS, REPLICA, RESOLVER_HOST, VOTERS } from './hosts.ts';
-import { alsoUnprotected, type Incident, REFRESH_MS, type Timing } from './incident.ts';
+import { alsoUnprotected, type Incident, type Timing } from './incident.ts';
 
 const HOUR_NS = 3600e9;
 /** HAProxy needs two passing probes before it uses a node again. */

@@ -1,8 +1,9 @@
 // Incidents in which the cluster's data is lost while the instances and their callers keep running.
 import { pollUntil } from '../../../../../support/poll.ts';
+import { REFRESH_MS } from './callers.ts';
 import { EARLY_BACKUP, type Fixture, type Release, TTL_MS, USUAL } from './fixture.ts';
 import { VOTERS } from './hosts.ts';
-import { type Incident, REFRESH_MS, type Timing } from './incident.ts';
+import type { Incident, Timing } from './incident.ts';
 
 const BACKUP = 'registry.backup';
 const FLAG = '--replaces-lost-cluster';

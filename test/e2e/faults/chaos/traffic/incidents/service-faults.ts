@@ -2,10 +2,11 @@
 import { defined } from '../../../../../../src/shared/lib/assert.ts';
 import { NoEffect } from '../../../../../support/harness/faults/fault.ts';
 import { pollUntil } from '../../../../../support/poll.ts';
+import { REFRESH_MS } from './callers.ts';
 import { CHECKED, type Fixture, type Release, TTL_MS, USUAL } from './fixture.ts';
 import type { Instance } from './fleet.ts';
 import { CLIENT_HOST } from './hosts.ts';
-import { alsoUnprotected, type Incident, REFRESH_MS } from './incident.ts';
+import { alsoUnprotected, type Incident } from './incident.ts';
 
 const CHECK_FAILURES = 3;
 const SELECTED: Release = {
