@@ -102,6 +102,7 @@ function consoleText(api: WriteFixture, name: string): readonly string[] {
 test.for(ROWS)('$state', async ({ enter, label, category, exclusion }) => {
   await using api = await startWriteFixture();
   await using client = rollcall({ endpoints: api.env.address });
+  await cli(api, 'protect --all --off');
   await api.register({ ...WEB, Tags: ['old'] });
   await cli(api, 'define copies --from web');
   const services = ['web', 'copies'].map((name) => client.service(name));

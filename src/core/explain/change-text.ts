@@ -71,6 +71,7 @@ function copyRemovalCause(change: PastChange, { serviceName }: InstanceRecord): 
     case 'deregistered':
       return 'its original was deregistered';
     case 'ttl_expired':
+    case 'silent':
       return 'the TTL of its original expired';
     case 'crashed':
       return 'its original crashed';

@@ -73,7 +73,7 @@ export const accessMutants: readonly Mutant[] = [
     'DNS resolves names that are hidden from the client',
     tenants,
     'integrations/dns/resolver.ts',
-    "return service !== undefined && isNamed ? 'failed' : NXDOMAIN;",
+    "return hasHiddenChildren(qname, view) ? NODATA : 'denied';",
     'return undefined;',
   ),
   access(
