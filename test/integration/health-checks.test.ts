@@ -10,6 +10,7 @@ import { grpcInstance, httpInstance, listening } from '../unit/core/probes/insta
 import { registryClient, rpc } from '../support/grpc-client.ts';
 import { pollUntil } from '../support/poll.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
+import { unprotect } from '../support/unprotect.ts';
 
 const INTERVAL_MS = 1000;
 const TIMEOUT_MS = 500;
@@ -17,6 +18,7 @@ const TIMEOUT_MS = 500;
 let cluster: ProcessCluster;
 beforeAll(async () => {
   cluster = await ProcessCluster.start();
+  await unprotect(cluster.endpoints);
 });
 afterAll(() => cluster.stop('SIGKILL'));
 
