@@ -13,6 +13,7 @@ import { print } from '../../../support/print.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import { integerVariable, TEST_SEED } from '../../../support/test-variables.ts';
+import { unprotect } from '../../../support/unprotect.ts';
 import { compareAgentFiles } from './agent-files.ts';
 import { CLEANUP, EXPIRING, fixedCases, setup } from './differential-cases.ts';
 import { Comparison } from './differential-comparison.ts';
@@ -77,6 +78,8 @@ aroundAll(async (runScenarios) => {
     nodes: 1,
     flags: ['--listen-consul', `127.0.0.1:${port}`, '--consul-kv-reads', 'empty'],
   });
+  // Consul has neither a last resort nor a guard.
+  await unprotect(cluster.endpoints);
   using client = clientFor(cluster.endpoints);
   const consulServer = {
     port: Number(new URL(consul.url).port),

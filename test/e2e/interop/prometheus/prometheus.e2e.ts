@@ -11,6 +11,7 @@ import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { httpAddressesOf } from '../../../support/http-addresses.ts';
 import { freePorts } from '../../../support/free-ports.ts';
+import { connectAs } from '../../../support/own-connection.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
@@ -50,7 +51,10 @@ async function send(method: string, address: string, path: string, body?: object
 }
 
 /** A node stands in for a service with metrics. */
-async function generateTraffic(addresses: readonly string[]): Promise<void> {
+async function generateTraffic(
+  addresses: readonly string[],
+  grpcAddress: string,
+): Promise<Disposable> {
   const [first = '', second = ''] = addresses;
   const [host = '', port = ''] = second.split(':');
   const fields = { service_name: 'payment', host, port: Number(port), ttl_ms: 600_000 };
@@ -60,7 +64,6 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
   await send('PUT', first, '/heartbeat/p1');
   await send('PUT', first, '/definitions/checkout', { failover: ['payment'] });
   // It sends no heartbeats, and so becomes a last resort.
-  await send('PUT', first, '/definitions/ledger', { protect: 'ON' });
   await send('POST', first, '/register', {
     ...fields,
     service_name: 'ledger',
@@ -68,8 +71,8 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
     port: 1,
     ttl_ms: 5000,
   });
+  const connection = await connectAs('l1', grpcAddress);
   // Three of its four instances fail a check that is never reported, and stay registered.
-  await send('PUT', first, '/definitions/search', { protect: 'ON' });
   const checks = [{ reported: { ttl_ms: 5000 }, initial_status: 'PASSING' }];
   const instances = [2, 3, 4, 5].map((n) => ({
     ...fields,
@@ -98,6 +101,7 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
     instance_id: 'm1',
     port: 7,
   });
+  return connection;
 }
 
 const firing = (alert: string, labels = ''): string =>
@@ -133,7 +137,7 @@ async function checkAll(): Promise<string> {
   const flags = ['--listen-http', '127.0.0.1:0', '--backup-dir', join(temp.path, 'backups')];
   await using cluster = await ProcessCluster.start({ flags, startWithinMs: 60_000 });
   const addresses = await httpAddressesOf(cluster);
-  await generateTraffic(addresses);
+  using _connection = await generateTraffic(addresses, cluster.endpoints[0] ?? '');
   await using west = await ProcessCluster.start({ nodes: 1, startWithinMs: 60_000 });
   const clusters = `--from ${west.endpoints.join()} --endpoints ${cluster.endpoints.join()}`;
   using _ = new SpawnedProgram(cliCommand(`mirror rollcall --name west ${clusters}`));

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../../src/shared/model/election.ts';
+import { connectAs } from '../../../../support/own-connection.ts';
 import { until } from '../../../../support/poll.ts';
 import { ConsoleFixture } from '../console-fixture.ts';
 import type { UseCase } from '../use-case.ts';
@@ -43,6 +44,7 @@ export const outages: UseCase = {
         metadata: { [STANDBY_KEY]: 'b' },
       },
     ]);
+    using _ = await connectAs('fraud-1', env.cluster.endpoints[0] ?? '');
     await reads('/instances/fraud-1', '"status":"healthy"');
     status = 503;
     await reads('/instances/fraud-1', 'last_resort');
