@@ -19,6 +19,8 @@ import type {
 } from '../model/command.ts';
 import { nextPosition } from '../state/journal.ts';
 import { guardDefinition } from '../protection/guard.ts';
+import { lastResortView } from '../protection/last-resort.ts';
+import { activeLastResort } from '../state/protection-state.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import type { Change } from '../instance/types.ts';
 import { capacityOf, usageOf } from '../routing/capacity.ts';
@@ -179,7 +181,9 @@ export function previewTraffic(state: RegistryState, body: PutDefinition): reado
   const before = findStored(state.definitions, namespace, name)?.definition.split ?? [];
   if (state.level < FOLLOW_UP_LEVEL || split.length + before.length === 0) return [];
   const stored = checkPut(state, body, { actor: '', unixTimeMs: 0 });
-  return typeof stored === 'string' ? [] : versionShares(state, stored, body.scan);
+  if (typeof stored === 'string') return [];
+  const active = activeLastResort(state, body.definition)?.stored;
+  return versionShares(state, stored, body.scan, active && lastResortView(state, active));
 }
 
 /** The result that a put would have once it is complete. */

@@ -8,7 +8,7 @@ import { hasCapacity } from './capacity.ts';
 import { findStored } from '../state/defined-services.ts';
 import type { Scan, DefinitionStatus } from '../model/definition.ts';
 import { FailoverSources } from './failover-sources.ts';
-import { isServing, type Member, membersOf } from './members.ts';
+import { isServing, type Member, membersOf, type StatusView } from './members.ts';
 import { Membership } from './membership.ts';
 import { lacksCopy, selectedEntries } from './selection.ts';
 
@@ -53,12 +53,13 @@ export function previewMembership(
   state: RegistryState,
   stored: StoredDefinition,
   scan: Scan,
+  view?: StatusView,
 ): Membership {
   const { catalog } = state;
   const { definition } = stored;
   return new Membership(
     state,
-    { stored, sources: new FailoverSources(state), allowance: Number.POSITIVE_INFINITY },
+    { stored, sources: new FailoverSources(state, view), allowance: Number.POSITIVE_INFINITY },
     selectedEntries(catalog, definition, scan).filter((one) => lacksCopy(catalog, definition, one)),
   );
 }

@@ -5,17 +5,20 @@ import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { previewMembership } from './definition-status.ts';
 import type { Scan } from '../model/definition.ts';
-import type { Listing, Member } from './members.ts';
+import type { Listing, Member, StatusView } from './members.ts';
 import { planWrites } from './plan.ts';
 import { sum } from '../model/weights.ts';
 
-/** Every version of the service's instances, in no order. */
+/** Every version of the service's instances, in no order. `lastResort` is the view of one in use. */
 export function versionShares(
   state: RegistryState,
   stored: StoredDefinition,
   scan: Scan,
+  lastResort?: StatusView,
 ): readonly VersionShare[] {
-  const membership = previewMembership(state, stored, scan);
+  const healthy = previewMembership(state, stored, scan);
+  const membership =
+    lastResort && healthy.isEmpty ? previewMembership(state, stored, scan, lastResort) : healthy;
   const { writes } = planWrites(membership, Number.POSITIVE_INFINITY);
   const planned = new Map(writes.map(({ member, listing }) => [member, listing]));
   const members = [...membership.members, ...membership.obsolete.values()];

@@ -85,3 +85,16 @@ test('a last resort counts as traffic, and a service without any accepts every c
     'definitionWritten',
   );
 });
+
+test('the preview of a split counts a last resort that is in use', () => {
+  const web = new Protected();
+  web.add('a', { version: 'v1' });
+  web.add('b', { version: 'v2' });
+  web.miss('a b');
+  expect(web.serving()).toBe('a* b*');
+  const command = put(web.registry, { split: [subset('v2', 25)] });
+  expect(web.registry.definitions.previewTraffic(command)).toEqual([
+    { version: 'v1', before: 0.5, after: 0.75 },
+    { version: 'v2', before: 0.5, after: 0.25 },
+  ]);
+});
