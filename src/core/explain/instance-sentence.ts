@@ -147,7 +147,7 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
   }
   if (stateOf(record).kind === 'crashed') {
     const why =
-      'it has crashed: its connection to the registry closed, and its port refuses connections';
+      'it has crashed: its connection to the registry closed, and its port then refused connections';
     causes.push({ why, remedy: 'A heartbeat restores traffic.', action: 'Restart its process.' });
   } else if (hasMissedTtl(record)) {
     const hasSent = heartbeatMs !== undefined && heartbeatMs > record.registeredAtMs;

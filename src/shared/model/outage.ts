@@ -49,6 +49,8 @@ export function removalText(
   nowMs: number,
 ): string {
   const ago = `${durationText(nowMs - Number(atMs))} ago`;
+  // A crashed instance is removed one TTL later, so the time is not that of the crash.
+  if (reason === 'crashed') return `crashed, and was removed ${ago}`;
   const cause = reason === 'deregistered' ? reason : FAILURES.get(reason);
   return cause === undefined ? `left ${ago}${reason && `: ${reason}`}` : `${cause} ${ago}`;
 }

@@ -193,10 +193,10 @@ function describeChange(change: Change__Output, showsNamespace: boolean): string
   if (instance === null) return change.kind.toLowerCase();
   const scope = showsNamespace ? `${instance.namespace}/` : '';
   const name = `${scope}${instance.service_name}/${instance.instance_id}`;
-  const reason = change.reason === '' ? '' : `  (${change.reason})`;
-  return printable(
+  const line =
     change.kind === 'REMOVE'
-      ? `remove  ${name}${reason}`
-      : `put     ${name}  ${instanceAddress(instance)}  ${statusText(instance)}${reason}`,
-  );
+      ? `remove  ${name}`
+      : `put     ${name}  ${instanceAddress(instance)}  ${statusText(instance)}`;
+  const reason = `(${change.reason})`;
+  return printable(change.reason === '' || line.endsWith(reason) ? line : `${line}  ${reason}`);
 }

@@ -134,6 +134,14 @@ describe('a watch message', () => {
       '7  remove  payment/p1  (ttl_expired)',
     ]);
   });
+
+  test('names a crash once', () => {
+    const crashed = { ...instance, status: 'UNHEALTHY', condition: 'crashed' } as const;
+    const put = { kind: 'PUT' as const, instance: crashed, reason: 'crashed', actor: '' };
+    expect(describeMessage({ ...message, changes: [put] })).toEqual([
+      '7  put     payment/p1  10.0.0.1:8080  unhealthy (crashed)',
+    ]);
+  });
 });
 
 test('the current state from an older node is not mistaken for a historical read', () => {
