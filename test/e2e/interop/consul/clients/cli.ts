@@ -59,6 +59,8 @@ async function run(cluster: Cluster, binary: string): Promise<string> {
 
   await consul('maint -enable -service=web-1 -reason=upgrade');
   await watched('web-2');
+  assert.match(await consul('maint -enable -reason=reboot', 1), /409/);
+  await cluster.rollcall('protect web --off');
   await consul('maint -enable -reason=reboot');
   await watched();
   const listed = await consul('maint');
@@ -67,6 +69,7 @@ async function run(cluster: Cluster, binary: string): Promise<string> {
   await consul('maint -disable');
   await consul('maint -disable -service=web-1');
   await watched('web-1', 'web-2');
+  await cluster.rollcall('undefine web');
 
   assert.match(await consul('maint -enable -service=unknown', 1), /404 \(Unknown service ID/);
   assert.match(await consul('catalog services -datacenter=other', 1), /No path to datacenter/);
