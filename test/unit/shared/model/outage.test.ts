@@ -1,3 +1,4 @@
+// The text for the removal of the last instance of a service.
 import { expect, test } from 'vitest';
 import { removalText } from '../../../../src/shared/model/outage.ts';
 
