@@ -47,7 +47,13 @@ export const pyConsul: Scenario = {
       pipInstall(cwd, `py-consul==${PYTHON_VERSION}`),
     );
     const command = [join(directory, 'bin', 'python'), join(PROGRAMS, 'python-client.py')];
-    return (cluster) => runProgram(cluster, `py-consul ${PYTHON_VERSION}`, command);
+    return async (cluster) => {
+      // The maintenance of the node empties the service, and this client cannot force it.
+      await cluster.rollcall('protect --all --off');
+      const summary = await runProgram(cluster, `py-consul ${PYTHON_VERSION}`, command);
+      await cluster.rollcall('protect --all');
+      return summary;
+    };
   },
 };
 
