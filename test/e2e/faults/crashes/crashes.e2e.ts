@@ -73,12 +73,14 @@ async function start(flags: readonly string[] = [], hasTls = false): Promise<Fix
   };
 }
 
-/** The id, status and revision of each instance. If none changes, no instance has left meanwhile. */
+/** The id, state and revision of each instance. If none changes, no instance has left meanwhile. */
 async function recordsOf({ cluster }: Fixture, service: string): Promise<readonly string[]> {
   using registry = registryClient((await cluster.waitForLeader()).clientAddress);
   const request = { selector: { services: [service] } };
   const { instances } = await rpc(registry, 'listInstances', request, 20_000);
-  return instances.map((one) => `${one.instance_id} ${one.status} ${one.revision}`);
+  return instances.map(
+    (one) => `${one.instance_id} ${one.status} ${one.condition} ${one.revision}`,
+  );
 }
 
 async function termOf({ cluster }: Fixture): Promise<string> {
