@@ -101,7 +101,7 @@ async function measureKill(
   const victim = await startVictim(target, service, address);
   const unaware = new Set<number>();
   const last = Promise.withResolvers<number>();
-  using _watchers = await startWatchers(target, service, watchers, (watcher) => {
+  using _ = await startWatchers(target, service, watchers, (watcher) => {
     if (unaware.delete(watcher) && unaware.size === 0) last.resolve(performance.now());
   });
   // The kills are spread evenly over the period.

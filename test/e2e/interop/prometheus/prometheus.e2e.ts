@@ -137,7 +137,8 @@ async function checkAll(): Promise<string> {
   const flags = ['--listen-http', '127.0.0.1:0', '--backup-dir', join(temp.path, 'backups')];
   await using cluster = await ProcessCluster.start({ flags, startWithinMs: 60_000 });
   const addresses = await httpAddressesOf(cluster);
-  using _connection = await generateTraffic(addresses, cluster.endpoints[0] ?? '');
+  using resources = new DisposableStack();
+  resources.use(await generateTraffic(addresses, cluster.endpoints[0] ?? ''));
   await using west = await ProcessCluster.start({ nodes: 1, startWithinMs: 60_000 });
   const clusters = `--from ${west.endpoints.join()} --endpoints ${cluster.endpoints.join()}`;
   using _ = new SpawnedProgram(cliCommand(`mirror rollcall --name west ${clusters}`));
