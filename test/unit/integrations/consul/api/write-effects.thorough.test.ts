@@ -232,9 +232,10 @@ await native('admin', 'POST', 'register', {
   permanent: true,
   checks: [{ name: 'up', reported: { ttl_ms: 500 }, initial_status: 'PASSING' }],
 });
-await until('a last resort', () =>
-  isLastResort(defined(registry.get('default', 'vault'), 'vault')),
-);
+const vault = () => defined(registry.get('default', 'vault'), 'vault');
+// Only an instance with a connection of its own is a last resort alone.
+api.env.node.registrants.link({}, vault());
+await until('a last resort', () => isLastResort(vault()));
 
 const operations = [...rpcs, ...httpWrites, ...consulWrites];
 /** The names of the operations that passed validation. */
