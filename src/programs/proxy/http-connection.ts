@@ -1,7 +1,8 @@
 // One client connection in HTTP mode. Serves its requests one at a time, in order.
 import type { Socket } from 'node:net';
 import { clientAddress } from './affinity.ts';
-import { type Downstream, Exchange } from './http-exchange.ts';
+import type { Downstream } from './http-downstream.ts';
+import { Exchange } from './http-exchange.ts';
 import { type Message, MessageParser } from './http-parser.ts';
 import { closeConnections, type OwnConnections } from './http-pool.ts';
 import { parseRejection, type Rejection, requestHead } from './http-request.ts';

@@ -5,44 +5,21 @@ import { messageOf } from '../../shared/lib/errors.ts';
 import { type Session, sessionOf } from './affinity.ts';
 import type { Hold } from './hold.ts';
 import { Attempts, type AttemptsParts } from './http-attempts.ts';
-import type { Message, MessageParser } from './http-parser.ts';
-import type { OwnConnections } from './http-pool.ts';
+import type { Downstream, Progress } from './http-downstream.ts';
+import { forwardHalfClose } from './http-half-close.ts';
+import type { Message } from './http-parser.ts';
 import { parseRejection, type RequestHead } from './http-request.ts';
 import { errorResponse, responseHead } from './http-response.ts';
+import { openTunnel } from './http-tunnel.ts';
 import type { Upstream } from './http-upstream.ts';
 import { MessageWriter } from './http-writer.ts';
-import { holdDrainWhileInUse, isSubscription, releaseDrainIfLast } from './idle-connection.ts';
-import { afterWrites, splice } from './splice.ts';
-
-/** The client connection, as an exchange sees it. */
-export interface Downstream {
-  readonly socket: Socket;
-  readonly upstreams: OwnConnections;
-  readonly address: string;
-  readonly parser: MessageParser;
-  /** The proxy is shutting down, so the connection closes after this response. */
-  readonly isDraining: boolean;
-  /** Calls `Exchange.advance`, and acts on its result. */
-  readonly advance: () => void;
-  /** Stops reading HTTP from the socket. */
-  detach(): void;
-}
-
-/** What the client connection does next. */
-export type Progress = 'pending' | 'keep-alive' | 'close' | 'reset' | 'tunnel';
+import { isSubscription, releaseDrainIfLast } from './idle-connection.ts';
+import { afterWrites } from './splice.ts';
 
 type Phase = 'awaiting-response' | 'relaying' | 'responded' | 'switching' | 'broken';
 
 /** A request with a larger body is not kept for retries. */
 const MAX_RETAINED_BYTES = 65_536;
-/**
- * A client's FIN can be a half-close or a cancellation. The proxy cannot tell which, so it leaves
- * the decision to the instance. The FIN is forwarded no sooner than this long after the request
- * began, because many servers cancel a request as soon as they receive a FIN.
- */
-const HALF_CLOSE_DELAY_MS = 1000;
-/** Once a FIN has been forwarded, the exchange ends if the instance sends nothing for this long. */
-const HALF_CLOSED_IDLE_MS = 60_000;
 
 export class Exchange {
   readonly #client: Downstream;
@@ -234,20 +211,10 @@ export class Exchange {
       this.#requestWriter?.write(this.#phase === 'awaiting-response' && this.#isRetryable);
     }
     const { socket, parser } = this.#client;
-    if (socket.readableEnded && parser.messages.length === 1) this.#forwardHalfClose(upstream);
-  }
-
-  #forwardHalfClose({ socket }: Upstream): void {
-    const elapsedMs = performance.now() - this.#startedAtMs;
-    const delayMs = this.#request.isComplete ? Math.max(0, HALF_CLOSE_DELAY_MS - elapsedMs) : 0;
-    this.#halfCloseTimer ??= setTimeout(() => {
-      socket.end().on('timeout', () => {
-        // A paused socket is waiting for a slow client, not for the instance.
-        if (socket.isPaused()) socket.setTimeout(HALF_CLOSED_IDLE_MS);
-        else socket.destroy();
-      });
-      socket.setTimeout(HALF_CLOSED_IDLE_MS);
-    }, delayMs);
+    if (socket.readableEnded && parser.messages.length === 1) {
+      const { isComplete } = request;
+      this.#halfCloseTimer ??= forwardHalfClose(upstream.socket, this.#startedAtMs, isComplete);
+    }
   }
 
   #receive(upstream: Upstream): void {
@@ -394,17 +361,11 @@ export class Exchange {
   #switchProtocols(): Progress {
     const { upstream, picked } = this.#attempts;
     if (upstream === undefined || picked === undefined || upstream.socket.destroyed) return 'reset';
-    const { socket, parser } = this.#client;
+    const { socket } = this.#client;
     // The new protocol starts after the body of the request.
     if (!this.#request.isComplete) return socket.readableEnded ? 'reset' : 'pending';
     clearTimeout(this.#halfCloseTimer);
-    this.#client.detach();
-    const instance = upstream.detach();
-    if (instance.writable) instance.write(parser.remainder ?? '');
-    socket.write(upstream.parser.remainder ?? '');
-    splice(socket, instance);
-    const hasInput = (parser.remainder?.length ?? 0) > 0;
-    holdDrainWhileInUse(this.#parts.route.balancer, { client: socket, instance, picked, hasInput });
+    openTunnel(this.#client, upstream, picked, this.#parts.route.balancer);
     return 'tunnel';
   }
 }
