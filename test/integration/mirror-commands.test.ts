@@ -70,7 +70,7 @@ test('history, status and explain follow a mirror that becomes stale and then st
     'It has instances from the mirror west, which is synced',
   );
   expect((await cli('status')).err).not.toContain('mirror');
-  await east.put(record('c', { service_name: 'cart' }));
+  await east.put(record('c', { service_name: 'cart', port: 8081 }));
   await cli('failover cart payment-west');
   const explain = async (service: string) => (await cli(`explain --service ${service}`)).out;
   expect(await explain('payment')).toMatch(/^payment is healthy\n0 registered and 1 copy\. /);

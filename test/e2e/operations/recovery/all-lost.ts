@@ -56,6 +56,7 @@ async function verify(client: LongLivedClient, state: ClientState): Promise<void
   const now = await client.list();
   expectThat(Number(now.revision) > seen, `read at revision ${now.revision}, seen ${seen}`);
   expectThat(contentOf(now).join() === state.saved.join(), 'the content differs from the backup');
+  await client.untilWatchable();
   for (const token of state.tokens) {
     const [first] = await client.watch(token);
     expectThat(first?.reset === true, 'a watch resumed with a token of the old cluster');

@@ -5,6 +5,7 @@ import type { HeartbeatResponse__Output } from '../../../../src/shared/schema/ge
 import type { ListInstancesResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/ListInstancesResponse.ts';
 import type { WatchResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { callNode, registryClient } from '../../../support/grpc-client.ts';
+import { until } from '../../../support/poll.ts';
 
 const timeoutMs = 30_000;
 
@@ -75,6 +76,11 @@ export class LongLivedClient {
     beats: readonly { readonly instance_id: string; readonly generation: string }[],
   ): Promise<HeartbeatResponse__Output> {
     return callNode(this.#address, timeoutMs, 'heartbeat', { beats: [...beats] });
+  }
+
+  /** Waits until a restored cluster serves watches, which it withholds for up to 10 s. */
+  untilWatchable(): Promise<void> {
+    return until('a watch', async () => (await this.watch('')).length > 0);
   }
 
   /** The first messages of a watch, up to the end of the full state. */

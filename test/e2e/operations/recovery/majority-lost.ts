@@ -36,6 +36,7 @@ export async function majorityLost(env: RecoveryCluster): Promise<string> {
   const after = await client.list();
   expectThat(contentOf(after).join() === before.join(), 'acknowledged writes are missing (G1)');
   expectThat(Number(after.revision) > client.highest, 'the revision did not jump');
+  await client.untilWatchable();
   const [first] = await client.watch(token);
   expectThat(first?.reset === true, 'a watch resumed with a token of the old cluster');
   await expectFenced(env, 'n2', oldCopy);
