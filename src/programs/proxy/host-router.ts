@@ -6,7 +6,7 @@ import type { EmitEvent, RouteName } from './events.ts';
 import { type NamedService, parseHost } from './host-names.ts';
 import type { AttemptsParts } from './http-attempts.ts';
 import type { Fields } from './http-fields.ts';
-import { type Rejection, rejection } from './http-request.ts';
+import { type Rejection, rejection } from './http-rejection.ts';
 import type { HttpRouter } from './http-router.ts';
 import { KEEP_ROUTE_MS, MAX_WATCHED, type Route, RouteStatus } from './route.ts';
 import { keyOf, type ServiceId } from './service-tracker.ts';
@@ -99,6 +99,10 @@ export class HostRouter implements HttpRouter {
       this.#cache.set(host, found);
     }
     return found;
+  }
+
+  answersConnect(): boolean {
+    return true;
   }
 
   close(): void {

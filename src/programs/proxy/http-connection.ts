@@ -1,13 +1,17 @@
 // One client connection in HTTP mode. Serves its requests one at a time, in order.
 import type { Socket } from 'node:net';
 import { clientAddress } from './affinity.ts';
-import type { Downstream } from './http-downstream.ts';
+import { BODY_IDLE_MS, ClientTimers } from './http-client-timers.ts';
+import type { Downstream, Progress } from './http-downstream.ts';
 import { Exchange } from './http-exchange.ts';
 import { type Message, MessageParser } from './http-parser.ts';
 import { closeConnections, type OwnConnections } from './http-pool.ts';
-import { parseRejection, type Rejection, requestHead } from './http-request.ts';
+import { parseRejection, type Rejection, rejection, validate } from './http-rejection.ts';
+import { requestHead } from './http-request.ts';
 import { CLIENT_IDLE_MS, errorResponse } from './http-response.ts';
 import type { HttpRouter } from './http-router.ts';
+import { requestTarget } from './http-target.ts';
+import { loopRejection } from './http-via.ts';
 import { reset, resetAfterWrites } from './splice.ts';
 
 /**
@@ -17,6 +21,8 @@ import { reset, resetAfterWrites } from './splice.ts';
 const LINGER_MS = 30_000;
 /** At shutdown, how long an idle connection stays open in case a request is already on its way. */
 const DRAINING_IDLE_MS = 1000;
+const CONNECTED = 'HTTP/1.1 200 Connection established\r\n\r\n';
+const NESTED_CONNECT = rejection(400, 'this connection is already a tunnel: open another one');
 
 export class HttpConnection implements Downstream {
   readonly socket: Socket;
@@ -25,7 +31,10 @@ export class HttpConnection implements Downstream {
   readonly upstreams: OwnConnections = new Map();
   isDraining = false;
   readonly #router: HttpRouter;
+  readonly #clientTimers: ClientTimers;
   #exchange: Exchange | undefined;
+  /** The target of a CONNECT that the proxy has answered. It replaces the Host header in routing. */
+  #connectedHost: string | undefined;
   /** No further request is served: the connection is closing, or has become a tunnel. */
   #isDone = false;
   /** Limits the wait for the head of the next request, or the lingering close. */
@@ -36,6 +45,7 @@ export class HttpConnection implements Downstream {
     this.#router = router;
     this.address = clientAddress(socket);
     this.#timer = setTimeout(() => this.#closeIfIdle(), CLIENT_IDLE_MS);
+    this.#clientTimers = new ClientTimers(socket, () => this.#onStall());
     socket.on('data', this.#onData).on('end', this.advance).on('drain', this.advance);
     socket.on('timeout', () => this.#onInactivity());
     // The `close` event follows every error, and handles it.
@@ -47,6 +57,7 @@ export class HttpConnection implements Downstream {
   drain(): void {
     this.isDraining = true;
     if (!this.#isDone) this.#setTimer(DRAINING_IDLE_MS, () => this.#closeIfIdle());
+    this.advance();
   }
 
   detach(): void {
@@ -74,11 +85,9 @@ export class HttpConnection implements Downstream {
   #serve(): void {
     const { socket, parser } = this;
     for (;;) {
-      this.#exchange ??= this.#nextExchange();
+      const progress = this.#exchange?.advance() ?? this.#beginRequest();
       if (this.#isDone) return;
-      const progress = this.#exchange?.advance() ?? 'pending';
       if (progress === 'pending') break;
-      if (progress === 'tunnel') return;
       if (progress === 'reset') {
         this.#stop();
         return resetAfterWrites(socket);
@@ -90,27 +99,52 @@ export class HttpConnection implements Downstream {
       this.#timer.refresh();
     }
     const hasBacklog = parser.messages.length > 1 || (parser.remainder?.length ?? 0) > 0;
-    if (hasBacklog || this.#exchange?.isBackpressured === true) socket.pause();
+    const isPaused = hasBacklog || this.#exchange?.isBackpressured === true;
+    this.#clientTimers.update(this.#exchange?.awaitsBody === true, isPaused);
+    if (isPaused) socket.pause();
     else if (socket.isPaused()) socket.resume();
   }
 
-  #nextExchange(): Exchange | undefined {
+  #beginRequest(): Progress {
     const { messages, error } = this.parser;
     const request = messages[0];
     if (error !== undefined && request?.isComplete !== true) {
-      this.#reject(parseRejection(error), request);
-    } else if (request !== undefined) {
-      const head = requestHead(request, this.address);
-      const target = head.kind === 'request' ? this.#router.find(head.host, request.fields) : head;
-      if ('kind' in target) this.#reject(target, request);
-      else if (head.kind === 'request') return new Exchange(this, request, head, target);
-    } else if (this.socket.readableEnded) this.#close();
-    return undefined;
+      return this.#reject(parseRejection(error), request);
+    }
+    if (request === undefined) return this.socket.readableEnded ? 'close' : 'pending';
+    const target = validate(request) ?? requestTarget(request);
+    if (target.kind === 'rejection') return this.#reject(target, request);
+    const host = target.authority ?? this.#connectedHost ?? request.fields.get('host') ?? '';
+    const parts = this.#router.find(host, request.fields);
+    if ('kind' in parts) return this.#reject(parts, request);
+    if (request.method === 'CONNECT' && this.#router.answersConnect(host)) {
+      if (this.#connectedHost !== undefined) return this.#reject(NESTED_CONNECT, request);
+      // The tunnel ends here, so that each request in it is balanced.
+      this.#connectedHost = host;
+      this.socket.write(CONNECTED);
+      return 'keep-alive';
+    }
+    const { route } = parts;
+    const loop = loopRejection(request, route.name);
+    if (loop !== undefined) {
+      route.recordFailure(new Error(loop.reason));
+      return this.#reject(loop, request);
+    }
+    const head = requestHead(request, target, route.name, this.address);
+    this.#exchange = new Exchange(this, request, head, parts);
+    return this.#exchange.advance();
   }
 
-  #reject({ status, reason }: Rejection, request: Message | undefined): void {
+  #reject({ status, reason }: Rejection, request: Message | undefined): Progress {
     this.socket.write(errorResponse(status, reason, request, false), 'latin1');
     this.#close();
+    return 'close';
+  }
+
+  #onStall(): void {
+    if (this.#exchange?.timeOut(`${BODY_IDLE_MS / 1000} s`) === true) this.advance();
+    else if (this.#exchange?.hasResponded === true) this.#close();
+    else reset(this.socket);
   }
 
   #onInactivity(): void {
@@ -142,6 +176,7 @@ export class HttpConnection implements Downstream {
   #stop(): void {
     this.#isDone = true;
     clearTimeout(this.#timer);
+    this.#clientTimers.stop();
     this.#exchange?.cancel();
     this.#exchange = undefined;
     this.parser.close();

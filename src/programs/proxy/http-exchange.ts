@@ -3,23 +3,24 @@ import type { Socket } from 'node:net';
 import { isUnavailable, NoInstanceError } from '../../client/index.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 import { type Session, sessionOf } from './affinity.ts';
+import { EventStream } from './event-stream.ts';
 import type { Hold } from './hold.ts';
 import { Attempts, type AttemptsParts } from './http-attempts.ts';
 import type { Downstream, Progress } from './http-downstream.ts';
 import { forwardHalfClose } from './http-half-close.ts';
 import type { Message } from './http-parser.ts';
-import { parseRejection, type RequestHead } from './http-request.ts';
+import { parseRejection } from './http-rejection.ts';
+import type { RequestHead } from './http-request.ts';
 import { errorResponse, responseHead } from './http-response.ts';
+import { MAX_RETAINED_BYTES, mayResend } from './http-retry-rule.ts';
 import { openTunnel } from './http-tunnel.ts';
-import type { Upstream } from './http-upstream.ts';
+import { closedEarly, invalidResponse, type Upstream } from './http-upstream.ts';
+import { LOOP_DETECTED } from './http-via.ts';
 import { MessageWriter } from './http-writer.ts';
-import { isSubscription, releaseDrainIfLast } from './idle-connection.ts';
+import { isSubscription } from './idle-connection.ts';
 import { afterWrites } from './splice.ts';
 
 type Phase = 'awaiting-response' | 'relaying' | 'responded' | 'switching' | 'broken';
-
-/** A request with a larger body is not kept for retries. */
-const MAX_RETAINED_BYTES = 65_536;
 
 export class Exchange {
   readonly #client: Downstream;
@@ -34,6 +35,8 @@ export class Exchange {
   #sentOn: Upstream | undefined;
   #requestWriter: MessageWriter | undefined;
   #responseWriter: MessageWriter | undefined;
+  #events: EventStream | undefined;
+  #deliveries = 0;
   /** The instance has sent a 1xx response. */
   #hasInterim = false;
   #sentContinue = false;
@@ -64,6 +67,16 @@ export class Exchange {
     if (upstream !== undefined) return upstream.socket.writableNeedDrain;
     if (hold?.isActive === true) return !hold.mayRead;
     return this.#phase === 'awaiting-response' && this.#request.bodyBytes > MAX_RETAINED_BYTES;
+  }
+
+  /** True while only the client can advance the request. */
+  get awaitsBody(): boolean {
+    if (this.#request.isComplete || this.isHeld || this.isBackpressured) return false;
+    return this.#phase !== 'awaiting-response' || !this.#isBodyWithheld;
+  }
+
+  get hasResponded(): boolean {
+    return this.#phase === 'responded';
   }
 
   /**
@@ -119,9 +132,7 @@ export class Exchange {
    */
   timeOut(limit = '--inactivity-ms'): boolean {
     if (this.#phase !== 'awaiting-response') return false;
-    const waitsForInstance =
-      this.#request.isComplete || this.isHeld || this.isBackpressured || this.#isBodyWithheld;
-    if (waitsForInstance) {
+    if (!this.awaitsBody) {
       const cause = this.isHeld ? 'no instance became available' : 'the instance did not respond';
       const error = new Error(`${cause} within ${limit}`);
       this.#attempts.picked?.fail(error);
@@ -180,9 +191,8 @@ export class Exchange {
   }
 
   get #isRetryable(): boolean {
-    if (this.#parts.route.balancer.maxAttempts === 1) return false;
-    const bytes = Math.max(this.#head.contentLength, this.#request.bodyBytes);
-    return this.#head.isIdempotent && !this.#hasInterim && bytes <= MAX_RETAINED_BYTES;
+    const { balancer } = this.#parts.route;
+    return !this.#hasInterim && mayResend(this.#request, this.#head, this.#deliveries, balancer);
   }
 
   /** The client is still waiting for 100 (Continue), so it may never send the body. */
@@ -192,8 +202,12 @@ export class Exchange {
   }
 
   get #mayKeepAlive(): boolean {
-    // After a declined upgrade, the bytes that follow may already belong to the other protocol.
-    const mustClose = this.#client.isDraining || this.#head.mayTunnel || this.#isBodyWithheld;
+    const { isDraining, parser } = this.#client;
+    // Bytes that were sent before an upgrade was declined may belong to the other protocol.
+    const isSwitched =
+      this.#head.mayTunnel &&
+      (this.#request.method === 'CONNECT' || (parser.remainder?.length ?? 0) > 0);
+    const mustClose = isDraining || isSwitched || this.#isBodyWithheld;
     return this.#request.keepAlive && !mustClose;
   }
 
@@ -202,6 +216,7 @@ export class Exchange {
     if (upstream !== this.#sentOn) {
       const { text, isChunked } = this.#head;
       this.#sentOn = upstream;
+      this.#deliveries += 1;
       this.#requestWriter = new MessageWriter(upstream.socket, request, text, isChunked);
       upstream.parser.requestMethod = request.method;
       clearTimeout(this.#halfCloseTimer);
@@ -211,10 +226,8 @@ export class Exchange {
       this.#requestWriter?.write(this.#phase === 'awaiting-response' && this.#isRetryable);
     }
     const { socket, parser } = this.#client;
-    if (socket.readableEnded && parser.messages.length === 1) {
-      const { isComplete } = request;
-      this.#halfCloseTimer ??= forwardHalfClose(upstream.socket, this.#startedAtMs, isComplete);
-    }
+    if (!socket.readableEnded) return;
+    this.#halfCloseTimer ??= forwardHalfClose(upstream.socket, this.#startedAtMs, parser.messages);
   }
 
   #receive(upstream: Upstream): void {
@@ -228,12 +241,13 @@ export class Exchange {
     }
     if (upstream !== this.#attempts.upstream) return;
     if (this.#phase === 'relaying') {
+      this.#events?.prepare(this.#client.isDraining);
       this.#responseWriter?.write(false);
       if (this.#responseWriter?.isComplete === true) this.#phase = 'responded';
     }
     if (this.#phase === 'awaiting-response' || this.#phase === 'relaying') {
       if (error !== undefined) return this.#fail(upstream, invalidResponse(error.reason));
-      if (upstream.isClosed) return this.#fail(upstream, upstream.error ?? hangUp());
+      if (upstream.isClosed) return this.#fail(upstream, closedEarly(upstream));
     }
     const isBlocked =
       this.#phase === 'switching' ||
@@ -263,10 +277,12 @@ export class Exchange {
     }
     // Some servers send 408 when they close an idle connection, so on a pooled connection it is not
     // a response to this request.
-    if (status === 408 && upstream.wasPooled && this.#isRetryable) {
+    if (status === 408 && this.#isRetryable && this.#parts.pool.wasJustReused(upstream)) {
       return attempts.reconnect();
     }
-    if (status >= 500) attempts.picked?.fail();
+    upstream.mayClose = status >= 500;
+    // A loop passes through several requests, whose failures would open the circuit breaker.
+    if (status >= 500 && status !== LOOP_DETECTED) attempts.picked?.fail();
     else attempts.picked?.answered();
     if (isUnavailable(status) && this.#isRetryable && attempts.retry()) return;
     this.#parts.route.requests += 1;
@@ -277,10 +293,13 @@ export class Exchange {
     // NTLM and Negotiate authenticate the connection. The client may be a proxy for many users, and
     // the next one would get this one's identity.
     const isAuthenticated = this.#head.authenticatesConnection && status !== 401;
-    this.#allowsReuse = head.allowsReuse && this.#head.allowsReuse && isSent && !isAuthenticated;
+    const isConnect = request.method === 'CONNECT';
+    this.#allowsReuse = head.allowsReuse && isSent && !isAuthenticated && !isConnect;
     if (attempts.picked !== undefined && isSubscription(request, response)) {
+      const { balancer } = this.#parts.route;
+      const { advance } = this.#client;
       this.#allowsReuse = false;
-      releaseDrainIfLast(this.#parts.route.balancer, attempts.picked, upstream.socket);
+      this.#events = new EventStream(response, balancer, attempts.picked, upstream.socket, advance);
     }
     this.#responseWriter = new MessageWriter(socket, response, head.text, head.isChunked);
     this.#phase = isUpgrade ? 'switching' : 'relaying';
@@ -298,7 +317,8 @@ export class Exchange {
     }
     const mayRetry = this.#phase === 'awaiting-response' && this.#isRetryable;
     // The instance may have closed a pooled connection as idle just as the request was sent.
-    const isStale = upstream.wasPooled && upstream.isClosed;
+    const isStale =
+      upstream.parser.isIdle && upstream.isClosed && this.#parts.pool.wasJustReused(upstream);
     if (mayRetry && isStale) return attempts.reconnect();
     attempts.picked?.fail(error);
     if (mayRetry && attempts.retry()) return;
@@ -338,7 +358,8 @@ export class Exchange {
         return 'pending';
       }
       clearTimeout(this.#halfCloseTimer);
-      const isInSync = isIntact && !upstream.parser.hasIrregularFraming;
+      // `forwardHalfClose` may have set a timeout, which must not reach the next request.
+      const isInSync = isIntact && !upstream.parser.hasIrregularFraming && !upstream.socket.timeout;
       this.#attempts.release(this.#allowsReuse && isInSync && upstream.socket.writable);
     }
     if (request.body.length > 0) request.body.length = 0;
@@ -369,8 +390,3 @@ export class Exchange {
     return 'tunnel';
   }
 }
-
-const hangUp = (): Error => new Error('socket hang up');
-
-const invalidResponse = (reason: string): Error =>
-  new Error(`invalid response from the instance: ${reason}`);

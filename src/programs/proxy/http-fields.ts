@@ -32,7 +32,7 @@ const FORBIDDEN_TRAILERS = new Set([
 
 const TOKEN = /^[!#$%&'*+.^`|~\w-]+$/;
 const UNSAFE = /[\0\r\n]/;
-const NONE: readonly string[] = [];
+const NONE: ReadonlySet<string> = new Set();
 
 export const isToken = (text: string): boolean => TOKEN.test(text);
 
@@ -52,11 +52,8 @@ export function trimBlanks(text: string): string {
 }
 
 /** The lower-case members of a comma-separated list. */
-const listMembers = (value: string): readonly string[] =>
-  value
-    .toLowerCase()
-    .split(/[ \t,]+/)
-    .filter((member) => member !== '');
+const listMembers = (value: string): ReadonlySet<string> =>
+  new Set(value.toLowerCase().split(/[ \t,]+/));
 
 export class Fields {
   #raw: readonly string[];
@@ -110,7 +107,7 @@ export class Fields {
     for (let at = 0; at < this.#names.length; at += 1) {
       const name = this.#names[at] ?? '';
       if (HOP_BY_HOP.includes(name) || omit(name)) continue;
-      if (named.includes(name) && !END_TO_END.has(name)) continue;
+      if (named !== NONE && named.has(name) && !END_TO_END.has(name)) continue;
       text += `${this.#raw[2 * at]}: ${safeText(this.#raw[2 * at + 1] ?? '')}\r\n`;
     }
     return text;

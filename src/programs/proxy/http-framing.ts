@@ -17,7 +17,10 @@ const isLength = (text: string): boolean => DIGITS.test(text) && Number(text) < 
 const membersOf = (list: string): readonly string[] => list.split(',').map(trimBlanks);
 
 /** Repairs `fields` in place. Returns the reason if the framing is ambiguous. */
-export function declaredFraming(fields: Fields): DeclaredFraming | string {
+export function declaredFraming(
+  fields: Fields,
+  kind: 'request' | 'response',
+): DeclaredFraming | string {
   let isRepaired = false;
   let length = fields.get('content-length');
   if (length !== undefined && !isLength(length)) {
@@ -33,7 +36,10 @@ export function declaredFraming(fields: Fields): DeclaredFraming | string {
   if (list === undefined) return { framing, isRepaired };
 
   const members = membersOf(list);
-  const codings = members.filter((member) => member !== '');
+  // RFC 2616 had the coding `identity`, which clients still ignore.
+  const codings = members.filter(
+    (member) => member !== '' && (kind === 'request' || member.toLowerCase() !== 'identity'),
+  );
   if (codings.length < members.length) {
     fields.replace('transfer-encoding', codings.join(', ') || undefined);
     isRepaired = true;
@@ -42,6 +48,8 @@ export function declaredFraming(fields: Fields): DeclaredFraming | string {
   if (last === undefined) return { framing, isRepaired };
   if (last.includes('chunked') && !isToken(last)) return 'Invalid Transfer-Encoding';
   if (length !== undefined) {
+    // The body would last until a close, which a sender that means the length never sends.
+    if (last !== 'chunked') return 'Content-Length with a Transfer-Encoding other than chunked';
     fields.replace('content-length', undefined);
     isRepaired = true;
   }

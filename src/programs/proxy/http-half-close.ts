@@ -1,6 +1,7 @@
 // Forwards a client's FIN to the instance. A FIN can be a half-close or a cancellation. The proxy
 // cannot tell which, so it leaves the decision to the instance.
 import type { Socket } from 'node:net';
+import type { Message } from './http-parser.ts';
 
 /**
  * The FIN is forwarded no sooner than this long after the request began, because many servers
@@ -10,16 +11,21 @@ const HALF_CLOSE_DELAY_MS = 1000;
 /** Once a FIN has been forwarded, the exchange ends if the instance sends nothing for this long. */
 const HALF_CLOSED_IDLE_MS = 60_000;
 
-/** Returns the timer, which the caller clears if the instance is done first. */
+/**
+ * `requests` begins with the current one. If pipelined ones follow, the FIN belongs to the last, and
+ * only the idle limit applies. Returns the timer, which the caller clears if the instance is done first.
+ */
 export function forwardHalfClose(
   instance: Socket,
   startedAtMs: number,
-  isRequestComplete: boolean,
+  requests: readonly Message[],
 ): NodeJS.Timeout {
+  const isLast = requests.length === 1;
   const elapsedMs = performance.now() - startedAtMs;
-  const delayMs = isRequestComplete ? Math.max(0, HALF_CLOSE_DELAY_MS - elapsedMs) : 0;
+  const delayMs = requests[0]?.isComplete ? Math.max(0, HALF_CLOSE_DELAY_MS - elapsedMs) : 0;
   return setTimeout(() => {
-    instance.end().on('timeout', () => {
+    if (isLast) instance.end();
+    instance.on('timeout', () => {
       // A paused socket is waiting for a slow client, not for the instance.
       if (instance.isPaused()) instance.setTimeout(HALF_CLOSED_IDLE_MS);
       else instance.destroy();

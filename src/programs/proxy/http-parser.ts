@@ -1,5 +1,6 @@
-// Turns the bytes of a connection into HTTP/1.x messages. llhttp parses heads and chunks, and
+// Turns the bytes of a connection into HTTP/1.x messages. llhttp parses heads and trailers, and
 // http-framing.ts decides which kind of body follows a head.
+import { ChunkReader } from './http-chunks.ts';
 import { Fields, trimBlanks } from './http-fields.ts';
 import { declaredFraming, type Framing, hasContent } from './http-framing.ts';
 import { type Callbacks, Llhttp, type ParseError, type TextKind } from './llhttp.ts';
@@ -29,15 +30,21 @@ export interface Message {
   isComplete: boolean;
 }
 
-/** Limit for the start line and header fields of a message. */
+/** Limit for the start line and header section of a message, and for its trailers, on the wire. */
 export const MAX_HEAD_BYTES = 262_144;
 
 const HEAD_OVERFLOW = { code: 'HPE_HEADER_OVERFLOW', reason: 'Header overflow' };
-/** Heads that put llhttp into the state in which it expects chunks. */
-const CHUNKED_HEADS = {
-  request: 'PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n',
-  response: 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n',
+const TLS_HANDSHAKE = { code: 'TLS_HANDSHAKE', reason: 'TLS handshake' };
+/** Messages that put llhttp into the state in which it expects trailers. */
+const BEFORE_TRAILERS = {
+  request: 'PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n',
+  response: 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n',
 } as const;
+const CR = 0x0d;
+const LF = 0x0a;
+const LETTER_H = 0x48;
+const TLS_HANDSHAKE_RECORD = 0x16;
+const isText = (byte: number): boolean => byte >= 0x20 || byte === CR;
 const METHOD_AND_TARGET = /^([!#$%&'*+.^`|~\w-]{1,64}) ([!-~\x80-\xff]*)/;
 const NON_ASCII = /[\x80-\xff]/g;
 const NO_FIELDS: readonly string[] = [];
@@ -57,6 +64,12 @@ export class MessageParser implements Callbacks {
   readonly #llhttp: Llhttp;
   /** The message whose body is being read. */
   #current: Message | undefined;
+  /** Set while the chunks of `#current` are being read. */
+  #chunks: ChunkReader | undefined;
+  /** The start of a request line whose end has not arrived, or undefined once it is parsed. */
+  #partialLine: string | undefined;
+  /** llhttp also accepts the request lines of RTSP and ICE, and does not report the protocol. */
+  #isHttp = true;
   #isIdle = true;
   #isClosed = false;
   /** Alternating names and values of the head or the trailers that are being read. */
@@ -86,8 +99,9 @@ export class MessageParser implements Callbacks {
         return;
       }
       const message = this.#current;
-      const isPlainBody = message !== undefined && message.framing !== 'chunked';
-      at += isPlainBody ? this.#readBody(message, rest) : this.#parse(rest);
+      if (message === undefined) at += this.#readHead(rest);
+      else if (message.framing !== 'chunked') at += this.#readBody(message, rest);
+      else at += this.#chunks ? this.#readChunks(this.#chunks, rest) : this.#parse(rest);
     }
   }
 
@@ -116,13 +130,12 @@ export class MessageParser implements Callbacks {
 
   onText(kind: TextKind, text: string): void {
     const fields = this.#fields;
-    this.#headBytes += text.length;
     if (kind === 'start-line') this.#startLine += text;
     else if (fields.length % 2 === (kind === 'name' ? 0 : 1)) fields.push(text);
     else fields.push((fields.pop() ?? '') + text);
   }
 
-  onBody(bytes: Buffer): void {
+  #addBody(bytes: Buffer): void {
     if (this.#current === undefined || bytes.length === 0) return;
     this.#current.body.push(Buffer.from(bytes));
     this.#current.bodyBytes += bytes.length;
@@ -133,16 +146,54 @@ export class MessageParser implements Callbacks {
     const { framing, bodyBytes } = message;
     const missing = typeof framing === 'number' ? framing - bodyBytes : Infinity;
     const part = bytes.length > missing ? bytes.subarray(0, missing) : bytes;
-    this.onBody(part);
+    this.#addBody(part);
     if (part.length === missing) this.#complete(message);
     return part.length;
   }
 
-  /** Parses a head or chunks. Returns the number of bytes consumed. */
-  #parse(bytes: Buffer): number {
-    const startsRequest = this.#isIdle && this.#kind === 'request';
+  #readChunks(chunks: ChunkReader, bytes: Buffer): number {
+    const consumed = chunks.read(bytes);
+    if (chunks.error !== undefined) this.#reject(chunks.error);
+    else if (chunks.state === 'last') {
+      this.#chunks = undefined;
+      this.#llhttp.restart(BEFORE_TRAILERS[this.#kind]);
+    }
+    return consumed;
+  }
+
+  /** Gives llhttp a request line only as a whole, so that the result does not depend on reads. */
+  #readHead(bytes: Buffer): number {
+    const partial = this.#partialLine;
+    if (this.#kind === 'response' || (!this.#isIdle && partial === undefined)) {
+      return this.#parse(bytes);
+    }
+    // Empty lines may precede a request (RFC 9112, section 2.2).
+    if (this.#isIdle && (bytes[0] === CR || bytes[0] === LF)) return 1;
+    this.#isIdle = false;
+    const lineBytes = bytes.indexOf(LF) + 1;
+    if (lineBytes === 0 && bytes.every(isText)) {
+      this.#partialLine = (partial ?? '') + bytes.toString('latin1');
+      if (this.#partialLine.length > MAX_HEAD_BYTES) this.error = HEAD_OVERFLOW;
+      return bytes.length;
+    }
+    if (partial !== undefined) {
+      this.#partialLine = undefined;
+      this.#isIdle = true;
+      this.feed(Buffer.concat([Buffer.from(partial, 'latin1'), bytes]));
+      return bytes.length;
+    }
+    this.#isHttp = bytes[lineBytes - 'HTTP/1.1\r\n'.length] === LETTER_H;
+    if (bytes[0] !== TLS_HANDSHAKE_RECORD) return this.#parse(bytes, true);
+    this.error = TLS_HANDSHAKE;
+    return bytes.length;
+  }
+
+  /** Parses a head or trailers. Returns the number of bytes consumed. */
+  #parse(bytes: Buffer, startsRequest = false): number {
     const result = this.#llhttp.execute(bytes);
-    if (this.#headBytes >= MAX_HEAD_BYTES) this.error = HEAD_OVERFLOW;
+    const { consumedBytes } = this.#llhttp;
+    this.#headBytes += consumedBytes;
+    if (this.#headBytes > MAX_HEAD_BYTES) this.error = HEAD_OVERFLOW;
     else if (result === 'end') {
       if (this.#current === undefined) this.#endHead();
       else this.#complete(this.#current);
@@ -150,7 +201,7 @@ export class MessageParser implements Callbacks {
       if (startsRequest) return this.#recoverRequestLine(result, bytes);
       this.#recoverLength(result);
     }
-    return this.#llhttp.consumedBytes;
+    return consumedBytes;
   }
 
   /**
@@ -163,10 +214,9 @@ export class MessageParser implements Callbacks {
     const prefix = `${method === 'CONNECT' ? method : 'POST'} ${target.replaceAll(NON_ASCII, 'x')}`;
     const applies = error.code === 'HPE_INVALID_METHOD' || error.code === 'HPE_INVALID_URL';
     if (!applies || method === undefined || !this.#llhttp.restart(prefix)) this.error = error;
-    this.#isIdle = false;
     this.#method = method;
     this.#startLine = target;
-    this.#headBytes = target.length;
+    this.#headBytes = start.length;
     return start.length;
   }
 
@@ -193,6 +243,7 @@ export class MessageParser implements Callbacks {
     const fields = new Fields(this.#takeFields());
     const framing = this.#framingOf(fields, status, isTunnel);
     if (framing === undefined) return;
+    if (!this.#isHttp) return this.#reject('the request line must end with HTTP/1.1');
     const message: Message = {
       version: llhttp.version,
       method: isRequest ? (this.#method ?? llhttp.method) : '',
@@ -213,27 +264,35 @@ export class MessageParser implements Callbacks {
     this.#current = message;
     this.messages.push(message);
     if (framing === 0) this.#complete(message);
-    else if (framing === 'chunked') llhttp.restart(CHUNKED_HEADS[this.#kind]);
+    else if (framing === 'chunked') {
+      this.#chunks = new ChunkReader(this.#kind, (bytes) => this.#addBody(bytes));
+    }
   }
 
   /** Sets `error` and returns undefined if the framing is invalid. */
   #framingOf(fields: Fields, status: number, isTunnel: boolean): Framing | undefined {
-    const declared = declaredFraming(fields);
-    if (typeof declared === 'string') return this.#rejectFraming(declared);
+    const declared = declaredFraming(fields, this.#kind);
+    if (typeof declared === 'string') return this.#reject(declared);
     const { framing, isRepaired } = declared;
     if (this.#kind === 'request') {
       const isValid = framing === 'chunked' || (framing !== 'close' && !isRepaired);
-      return isValid
-        ? (framing ?? 0)
-        : this.#rejectFraming('Transfer-Encoding must end with chunked');
+      return isValid ? (framing ?? 0) : this.#reject('Transfer-Encoding must end with chunked');
     }
+    this.hasIrregularFraming ||= isRepaired;
+    if (!isTunnel && hasContent(this.requestMethod, status)) return framing ?? 'close';
     // A 304 or a response to HEAD may describe a body without sending it. A 1xx or 204 may not.
-    const maySendBody = (status < 200 || status === 204) && (framing ?? 0) !== 0;
-    this.hasIrregularFraming ||= isRepaired || maySendBody;
-    return !isTunnel && hasContent(this.requestMethod, status) ? (framing ?? 'close') : 0;
+    const mayDescribeBody = status >= 200 && status !== 204 && !isTunnel;
+    const isMisleading = mayDescribeBody ? status === 304 && framing === 'chunked' : !!framing;
+    if (isMisleading) {
+      // Some clients would wait for the body that these fields announce.
+      fields.replace('content-length', undefined);
+      fields.replace('transfer-encoding', undefined);
+      this.hasIrregularFraming = true;
+    }
+    return 0;
   }
 
-  #rejectFraming(reason: string): undefined {
+  #reject(reason: string): undefined {
     this.error = { code: 'HPE_USER', reason };
   }
 

@@ -15,6 +15,8 @@ const MAX_IDLE_MS = 4000;
  * that has been idle for less than this.
  */
 const SAFE_IDLE_MS = 500;
+/** A close that crosses a request arrives within a round trip. A later one is a failure. */
+const CROSSING_MS = 500;
 /** How long the pool remembers a shorter idle timeout observed on an instance. */
 const LEARNED_TTL_MS = 60_000;
 /** A service's instances share this equally, but each may have MIN_IDLE_PER_INSTANCE. */
@@ -77,12 +79,18 @@ export class Pool {
     const entry = this.#entryOf(instance);
     const idle = entry && owner.get(entry);
     if (entry === undefined || idle === undefined) return undefined;
-    if (isRetryable) return remove(idle);
     const nowMs = this.#now();
+    idle.upstream.reusedAtMs = nowMs;
+    if (isRetryable) return remove(idle);
     const limitMs = nowMs - entry.learnedAtMs < LEARNED_TTL_MS ? entry.safeIdleMs : SAFE_IDLE_MS;
-    if (nowMs - idle.sinceMs < limitMs) return remove(idle);
+    if (nowMs - idle.sinceMs < limitMs && !idle.upstream.mayClose) return remove(idle);
     discard(idle);
     return undefined;
+  }
+
+  /** Whether the instance may have ended the connection as idle, before it saw the request. */
+  wasJustReused({ reusedAtMs }: Upstream): boolean {
+    return this.#now() - reusedAtMs < CROSSING_MS;
   }
 
   /** Keeps the connection for another request of the same client connection, or closes it. */
@@ -95,7 +103,6 @@ export class Pool {
     }
     const sinceMs = this.#now();
     const idle = { upstream, entry, owner, sinceMs };
-    upstream.wasPooled = true;
     upstream.onActivity = () => {
       if (!upstream.isClosed && upstream.parser.isIdle) return;
       // The instance closed the connection, or sent data that no request asked for.

@@ -17,8 +17,10 @@ export class Upstream {
   /** No more input will arrive. */
   isClosed = false;
   error: Error | undefined;
-  /** False for a new connection. */
-  wasPooled = false;
+  /** When the connection was last taken from the pool. */
+  reusedAtMs = Number.NEGATIVE_INFINITY;
+  /** The last response was a 5xx, after which some servers close without announcing it. */
+  mayClose = false;
   #isTunnel = false;
 
   constructor() {
@@ -63,3 +65,12 @@ export class Upstream {
     return true;
   }
 }
+
+/** The error for a connection that closed before its response was complete. */
+export function closedEarly({ error: cause }: Upstream): Error {
+  const closed = `the instance closed the connection${cause ? ` (${cause.message})` : ''}`;
+  return new Error(`${closed} before it responded, and may have processed the request`, { cause });
+}
+
+export const invalidResponse = (reason: string): Error =>
+  new Error(`invalid response from the instance: ${reason}`);

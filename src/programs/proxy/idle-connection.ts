@@ -63,14 +63,3 @@ export const isSubscription = (request: Message, { framing, fields }: Message): 
   typeof framing !== 'number' &&
   request.method === 'GET' &&
   /^text\/event-stream/i.test(fields.get('content-type') ?? '');
-
-/** Keeps a subscription from delaying the drain of a last instance, until its connection closes. */
-export function releaseDrainIfLast(
-  { picker }: ServiceCaller,
-  picked: Picked,
-  instance: Socket,
-): void {
-  const update = (): void => picked.setIdle(picker.instances.length === 0);
-  instance.once('close', picker.subscribe(update));
-  update();
-}

@@ -15,10 +15,9 @@ export interface Callbacks {
   onBegin(): void;
   /** A part of a request target or reason phrase (`start-line`), or of a header or trailer. */
   onText(kind: TextKind, text: string): void;
-  onBody(bytes: Buffer): void;
 }
 
-type Leniency = 'headers' | 'chunked_length' | 'optional_cr_before_lf' | 'spaces_after_chunk_size';
+type Leniency = 'headers' | 'chunked_length' | 'optional_cr_before_lf';
 type Property = 'http_major' | 'http_minor' | 'method' | 'status_code' | 'upgrade';
 type FunctionName =
   | `llhttp_${'alloc' | 'free' | 'reset' | 'execute' | 'should_keep_alive'}`
@@ -86,10 +85,8 @@ function load(): Api {
     wasm_on_header_field: textCallback('name'),
     wasm_on_header_value: textCallback('value'),
     wasm_on_headers_complete: pause,
-    wasm_on_body(_parser: number, at: number, size: number): number {
-      active?.onBody(memory.subarray(at, at + size));
-      return HPE_OK;
-    },
+    // The caller reads bodies itself.
+    wasm_on_body: (): number => HPE_OK,
     wasm_on_message_complete: pause,
   };
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(wasmBytes), { env });
@@ -117,7 +114,6 @@ export class Llhttp {
     api.llhttp_set_lenient_headers(this.#parser, 1);
     api.llhttp_set_lenient_chunked_length(this.#parser, 1);
     api.llhttp_set_lenient_optional_cr_before_lf(this.#parser, 1);
-    api.llhttp_set_lenient_spaces_after_chunk_size(this.#parser, 1);
   }
 
   get version(): string {
@@ -144,7 +140,7 @@ export class Llhttp {
   }
 
   /**
-   * Parses a prefix of `bytes`. Stops with `end` after a head or a body; `restart` must follow.
+   * Parses a prefix of `bytes`. Stops with `end` after a head or trailers; `restart` must follow.
    */
   execute(bytes: Buffer): 'more' | 'end' | ParseError {
     const api = this.#api;

@@ -89,10 +89,6 @@ const REQUESTS: readonly Case[] = [
     request('POST /refuse', 'Expect: 100-continue', 'Content-Length: 9'),
   ]),
   sent('half-close after the request', [GET], { halfClose: true }),
-  sent('gzip and chunked', [
-    request('POST /', 'Transfer-Encoding: gzip, chunked'),
-    '2\r\nhi\r\n0\r\n\r\n',
-  ]),
   sent('chunk extension and trailer', [
     request('POST /', CHUNKED, 'Trailer: X-Sum'),
     '2;a=b\r\nhi\r\n0\r\nX-Sum: 1\r\n\r\n',
@@ -196,6 +192,9 @@ const DEVIATIONS: readonly Case[] = [
     `${request('POST /', 'Transfer-Encoding: gzip')}hi`,
     'RFC 9112, 6.3',
   ),
+  sent('gzip and chunked', [`${request('POST /', 'Transfer-Encoding: gzip, chunked')}0\r\n\r\n`], {
+    deviation: { status: 501, rule: 'RFC 9112, 6.1' },
+  }),
   rejected(
     'length and chunks',
     `${request('POST /', 'Content-Length: 5', CHUNKED)}0\r\n\r\n`,

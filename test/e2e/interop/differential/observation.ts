@@ -110,7 +110,10 @@ function parseResponse(
   else if (isClosed) content = sized(after.length);
   if (content === undefined) return undefined;
   const { body, trailers, rest } = content;
-  const fields = lines.filter((line) => !IGNORED.test(line)).map(trimValue);
+  // A 204 must not have a length (RFC 9110, section 8.6), so a proxy may remove it.
+  const isIgnored = (line: string): boolean =>
+    IGNORED.test(line) || (status === 204 && /^content-length:/i.test(line));
+  const fields = lines.filter((line) => !isIgnored(line)).map(trimValue);
   const codings = coding.replace(/(, *)?chunked$/i, '');
   const response = { status, reason, fields, codings, body, trailers };
   return { response, rest, isLast: isTunnel };

@@ -74,7 +74,8 @@ describe.concurrent('a request arrives unchanged', () => {
       'hi',
     ],
   ] as const)('with %s', async ([, head, body], { expect }) => {
-    const expected = `${head}${FORWARDED}Connection: keep-alive\r\n\r\n${body}`;
+    const via = `Via: ${head.includes('HTTP/1.0') ? '1.0' : '1.1'} payment.default.rollcall\r\n`;
+    const expected = `${head}${FORWARDED}${via}Connection: keep-alive\r\n\r\n${body}`;
     const arrived: Promise<string>[] = [];
     await using instance = await tcpInstance((socket) => {
       arrived.push(readUntil(socket, expected.length));
@@ -92,7 +93,12 @@ describe.concurrent('a tunnel opens', () => {
   const switched = `HTTP/1.1 101 Go\r\nTrailer: X\r\n${UPGRADE}\r\n`;
   test.for([
     ['for an upgrade after a GET in the same write', GET + upgrade, OK, switched],
-    ['for CONNECT', 'CONNECT a:1 HTTP/1.1\r\nHost: a:1\r\n\r\n', '', 'HTTP/1.1 200 OK\r\n\r\n'],
+    [
+      'for CONNECT to another host',
+      'CONNECT a:1 HTTP/1.1\r\nHost: a:1\r\n\r\n',
+      '',
+      'HTTP/1.1 200 OK\r\n\r\n',
+    ],
   ] as const)('%s', async ([, request, before, response], { expect }) => {
     await using instance = await rawInstance((socket, head) => {
       if (!/^CONNECT|Upgrade/.test(head)) return void socket.write(OK);

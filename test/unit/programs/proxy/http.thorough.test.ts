@@ -127,6 +127,7 @@ describe('a request', () => {
         'x-forwarded-for': '10.1.1.1, 127.0.0.1',
         'x-forwarded-proto': 'https',
         'x-forwarded-host': 'payment.virtual',
+        via: '1.1 payment.default.rollcall',
         forwarded: 'for=10.1.1.1, for=127.0.0.1',
       },
     });
@@ -247,7 +248,8 @@ describe('an instance that fails', () => {
     }
     await using alone = await proxyTo(broken);
     const posted = await send(alone.port, { method: 'POST' }, 'x');
-    expect(posted).toMatchObject({ status: 502, body: 'rollcall proxy: socket hang up\n' });
+    expect(posted.status).toBe(502);
+    expect(posted.body).toMatch(/instance closed the connection .*may have processed the request/);
     expect(broken.seen.filter((line) => line.startsWith('POST'))).toHaveLength(1);
   });
 

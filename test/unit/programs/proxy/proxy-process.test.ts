@@ -200,7 +200,7 @@ describe.concurrent('the proxy process', () => {
     expect(await readUntil(env.send(GET.replace('/', '/last')), OK.length)).toBe(OK);
     expect(await env.drain(timeoutMs)).toBe(0);
     const errors = env.proxy.lines.filter(({ event }) => event === 'failing').map(({ msg }) => msg);
-    const expected = /invalid response|socket hang up|ECONNRESET|EPIPE/;
+    const expected = /invalid response|instance closed|ECONNRESET|EPIPE/;
     expect(errors.filter((message) => !expected.test(message))).toEqual([]);
   });
 });
