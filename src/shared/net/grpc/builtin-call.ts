@@ -4,6 +4,7 @@ import { ERROR_CODE } from '../http2/codes.ts';
 import type { HeaderField } from '../http2/header-field.ts';
 import type { Stream, StreamEvents } from '../http2/stream.ts';
 import {
+  ACCEPT_ENCODING,
   type CallFailure,
   OK_TRAILERS,
   failureFields,
@@ -349,7 +350,9 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
 
   #abortFor(error: unknown): void {
     if (!(error instanceof MessageError)) throw error;
-    this.#abort({ code: error.code, details: error.message });
+    // An unsupported encoding. The client learns the supported ones.
+    const fields = error.code === status.UNIMPLEMENTED ? [ACCEPT_ENCODING] : [];
+    this.#abort({ code: error.code, details: error.message, fields });
   }
 
   /** Fails the call, and notifies the handler as if the client had cancelled. */

@@ -64,6 +64,8 @@ export function sendKeepalive(session: ServerHttp2Session): void {
 function adjustHeaders(headers: IncomingHttpHeaders): void {
   // grpc-js accepts gRPC-Web, whose clients cannot read its responses.
   if (!isGrpcContentType(headers['content-type'] ?? '')) delete headers['content-type'];
+  // grpc-js ignores the method. Without a content type, it rejects the request.
+  if (headers[':method'] !== 'POST') delete headers['content-type'];
   // grpc-js truncates a timeout to 32 bits, so a 30-day timeout would expire at once.
   if (timeoutMs(String(headers['grpc-timeout'])) > MAX_TIMEOUT_MS) delete headers['grpc-timeout'];
   // grpc-js decompresses all requests concurrently: 1 MB of input can expand to 1 GB.

@@ -139,7 +139,9 @@ export class MessageReader {
  */
 export function payloadOf(framed: Buffer, encoding: string, byteLimit: number): Buffer {
   const body = framed.subarray(MESSAGE_PREFIX_BYTES);
-  return framed[0] !== 1 || encoding === 'identity' ? body : decompress(body, encoding, byteLimit);
+  if (framed[0] !== 1) return body;
+  if (encoding !== 'identity') return decompress(body, encoding, byteLimit);
+  throw new MessageError(status.INTERNAL, 'a compressed message needs a grpc-encoding header');
 }
 
 /** Throws a MessageError. */

@@ -18,10 +18,12 @@ const BASE_HEADERS = [
   indexableField('content-type', 'application/grpc+proto'),
 ];
 
+export const ACCEPT_ENCODING = indexableField('grpc-accept-encoding', 'identity,deflate,gzip');
+
 /** Response headers, sent before the first message. */
 export const RESPONSE_HEADERS: readonly HeaderField[] = [
   ...BASE_HEADERS,
-  indexableField('grpc-accept-encoding', 'identity,deflate,gzip'),
+  ACCEPT_ENCODING,
   indexableField('grpc-encoding', 'identity'),
 ];
 
@@ -39,6 +41,10 @@ export const isGrpcContentType = (type: string): boolean =>
   /^application\/grpc(?:$|[+; ])/.test(type);
 
 export const UNSUPPORTED_TYPE: readonly HeaderField[] = [indexableField(':status', '415')];
+export const METHOD_NOT_ALLOWED: readonly HeaderField[] = [
+  indexableField(':status', '405'),
+  indexableField('allow', 'POST'),
+];
 
 /** Returns trailers if the headers were sent (`headersSent`), otherwise a Trailers-Only response. */
 export function failureFields(failure: CallFailure, headersSent: boolean): readonly HeaderField[] {
@@ -61,5 +67,5 @@ export const constantFailure = (failure: CallFailure): CallFailure => ({
 /** The failure for a method that takes exactly one request message and got none, or a second. */
 export const wrongRequestCount = (count: 'no' | 'a second', path: string): CallFailure => ({
   code: status.UNIMPLEMENTED,
-  details: `Received ${count} request message for server streaming method ${path}`,
+  details: `Received ${count} request message for the method ${path}, which takes exactly one`,
 });

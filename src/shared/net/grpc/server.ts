@@ -5,7 +5,12 @@ import type { HeaderField } from '../http2/header-field.ts';
 import { ReadSlice } from '../http2/read-slice.ts';
 import { ServerConnection } from '../http2/server-connection.ts';
 import type { Stream } from '../http2/stream.ts';
-import { failureFields, isGrpcContentType, UNSUPPORTED_TYPE } from './response-headers.ts';
+import {
+  failureFields,
+  isGrpcContentType,
+  METHOD_NOT_ALLOWED,
+  UNSUPPORTED_TYPE,
+} from './response-headers.ts';
 import { BuiltinCall } from './builtin-call.ts';
 import { type Clock, type Connection, peerAddressOf } from './call.ts';
 import { ConnectionMonitor } from './connection-monitor.ts';
@@ -70,9 +75,10 @@ export class GrpcServer implements SocketServer {
       return;
     }
     const path = headerValue(fields, ':path') ?? '';
-    if (!isGrpcContentType(headerValue(fields, 'content-type') ?? '')) {
+    const isGrpc = isGrpcContentType(headerValue(fields, 'content-type') ?? '');
+    if (!isGrpc || headerValue(fields, ':method') !== 'POST') {
       // The stream stays open until the request ends, so that its frames are still validated.
-      stream.writeHeaders(UNSUPPORTED_TYPE, stream.remoteEnded);
+      stream.writeHeaders(isGrpc ? METHOD_NOT_ALLOWED : UNSUPPORTED_TYPE, stream.remoteEnded);
       stream.events = { ...stream.events, onEnd: () => stream.end([]) };
       return;
     }

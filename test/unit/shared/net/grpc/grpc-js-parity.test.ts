@@ -1,5 +1,6 @@
 // Differential test: each request goes to the built-in server and to grpc-js, and the client must
 // see the same response.
+import { once } from 'node:events';
 import {
   type ClientHttp2Session,
   connect,
@@ -14,7 +15,7 @@ import { serviceNames } from '../../../../../src/shared/schema/service-names.ts'
 import { bindGrpc } from '../../../../support/bind-grpc.ts';
 import { rawService } from '../../../../support/raw-service.ts';
 import { pollUntil } from '../../../../support/poll.ts';
-import { framed } from './raw-call.ts';
+import { framed, RawSession } from './raw-call.ts';
 import { servedLimits, serveMethods } from './serve-methods.ts';
 
 const PATH = '/grpc.health.v1.Health/Check';
@@ -155,11 +156,17 @@ interface Request {
   readonly open?: true;
 }
 
-/** Normalizes irrelevant differences: the date, and the percent-encoding of the message. */
+/**
+ * Normalizes irrelevant differences: the date, the percent-encoding of the message, and the kind of
+ * method, which grpc-js names wrongly.
+ */
 const normalize = (headers: IncomingHttpHeaders): object => ({
   ...headers,
   date: '',
-  'grpc-message': decodeURIComponent(String(headers['grpc-message'])),
+  'grpc-message': decodeURIComponent(String(headers['grpc-message'])).replace(
+    /server streaming method (.*)/,
+    'the method $1, which takes exactly one',
+  ),
 });
 
 /** Sends the request and collects the whole response. */
@@ -216,11 +223,6 @@ describe('a request', () => {
       0,
       { parts: [frame(gzipSync('hello'), 1)], headers: { 'grpc-encoding': 'gzip' } },
     ],
-    [
-      'with an unknown encoding',
-      status.UNIMPLEMENTED,
-      { parts: [frame('hello', 1)], headers: { 'grpc-encoding': 'zstd' } },
-    ],
     ['that fails, with details', status.NOT_FOUND, { parts: [frame('fail')] }],
     ['whose response is too large', status.RESOURCE_EXHAUSTED, { parts: [frame('big')] }],
     [
@@ -257,6 +259,35 @@ describe('a request', () => {
     expect(Object.entries({ ...headers, ...trailers })).toContainEqual(
       code === undefined ? [':status', 415] : ['grpc-status', String(code)],
     );
+  });
+});
+
+describe('unlike grpc-js, the built-in server rejects', () => {
+  const compressed = [frame('hello', 1)];
+  test.for([
+    ['GET', { parts: [], headers: { ':method': 'GET' } }, { ':status': 405, allow: 'POST' }],
+    ['PUT', { parts: [frame('a')], headers: { ':method': 'PUT' } }, { ':status': 405 }],
+    ['compression without an encoding', { parts: compressed }, { 'grpc-status': '13' }],
+    [
+      'compression with the encoding identity',
+      { parts: compressed, headers: { 'grpc-encoding': 'identity' } },
+      { 'grpc-status': '13' },
+    ],
+    [
+      'an unknown encoding with a list of the known ones',
+      { parts: compressed, headers: { 'grpc-encoding': 'snappy' } },
+      { 'grpc-status': '12', 'grpc-accept-encoding': 'identity,deflate,gzip' },
+    ],
+  ] as const)('%s', async ([, request, headers]) => {
+    const before = builtin.calls.length;
+    expect(await send(builtin, request)).toMatchObject({ headers });
+    expect(builtin.calls).toHaveLength(before);
+  });
+
+  test('a missing message without calling the method a streaming one', async () => {
+    using session = new RawSession(`127.0.0.1:${builtin.session.socket.remotePort}`);
+    const [headers] = (await once(session.call(PATH).stream.end(), 'response')) as [object];
+    expect(JSON.stringify(headers)).toContain(encodeURI('which takes exactly one'));
   });
 });
 
