@@ -250,8 +250,9 @@ export class Exchange {
       if (upstream.isClosed) return this.#fail(upstream, closedEarly(upstream));
     }
     const isBlocked =
-      this.#phase === 'switching' ||
-      (this.#phase !== 'responded' && this.#client.socket.writableNeedDrain);
+      this.#phase === 'switching'
+        ? (upstream.parser.remainder?.length ?? 0) > MAX_RETAINED_BYTES
+        : this.#phase !== 'responded' && this.#client.socket.writableNeedDrain;
     if (isBlocked) upstream.socket.pause();
     else if (upstream.socket.isPaused()) upstream.socket.resume();
   }
@@ -384,7 +385,9 @@ export class Exchange {
     if (upstream === undefined || picked === undefined || upstream.socket.destroyed) return 'reset';
     const { socket } = this.#client;
     // The new protocol starts after the body of the request.
-    if (!this.#request.isComplete) return socket.readableEnded ? 'reset' : 'pending';
+    if (!this.#request.isComplete) {
+      return socket.readableEnded || upstream.isClosed ? 'reset' : 'pending';
+    }
     clearTimeout(this.#halfCloseTimer);
     openTunnel(this.#client, upstream, picked, this.#parts.route.balancer);
     return 'tunnel';

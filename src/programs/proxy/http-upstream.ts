@@ -10,7 +10,7 @@ const READ_BUFFER = Buffer.allocUnsafeSlow(65_536);
 const ignore = (): void => undefined;
 
 export class Upstream {
-  readonly socket: Socket;
+  readonly socket: UpstreamSocket;
   readonly parser = new MessageParser('response');
   /** Called after each event. Set by the current owner: an exchange or the pool. */
   onActivity: () => void = ignore;
@@ -32,7 +32,7 @@ export class Upstream {
       this.error = error;
     });
     this.socket.on('end', () => {
-      this.parser.finish();
+      if (!this.socket.wasReset) this.parser.finish();
       this.isClosed = true;
       this.onActivity();
     });

@@ -3,10 +3,14 @@
 // resulting EPIPE, and the response that waits in the kernel is lost.
 /* oxlint-disable no-underscore-dangle -- the documented extension points of a stream */
 import { Socket } from 'node:net';
+import { errorCode } from '../../shared/lib/errors.ts';
 
 type WriteCallback = (error?: Error | null) => void;
 
 export class UpstreamSocket extends Socket {
+  /** A write has consumed the peer's reset, so the end of the input only looks like a FIN. */
+  wasReset = false;
+
   override _write(chunk: unknown, encoding: BufferEncoding, callback: WriteCallback): void {
     super._write(chunk, encoding, this.#deferError(callback));
   }
@@ -20,6 +24,7 @@ export class UpstreamSocket extends Socket {
 
   #deferError(callback: WriteCallback): WriteCallback {
     return (error) => {
+      if (error) this.wasReset ||= errorCode(error) === 'ECONNRESET';
       if (error === undefined || error === null || this.readableEnded || this.destroyed) {
         callback(error);
       } else this.once('end', () => callback(error));

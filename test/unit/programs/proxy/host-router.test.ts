@@ -112,3 +112,14 @@ test('a service is watched before its first request, and forgotten a minute afte
   expect(await env.send(get('two'))).toContain('there is no service two');
   expect(await env.send(get('one'))).toBe(ok('default/one'));
 });
+
+test('the target of CONNECT chooses the service of the requests in its tunnel', async () => {
+  await using env = await fixture('*');
+  const connected = 'HTTP/1.1 200 Connection established\r\n\r\n';
+  for (const connect of ['HTTP/1.1\r\nHost: two', 'HTTP/1.0']) {
+    const text = `CONNECT one:80 ${connect}\r\n\r\n${get('two')}`;
+    expect(await env.send(text)).toBe(connected + ok('default/one'));
+  }
+  expect(await env.send('CONNECT three:80 HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 503 /);
+  expect(await env.send('CONNECT example.test:443 HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 421 /);
+});

@@ -4,7 +4,14 @@ import type { Socket } from 'node:net';
 import { describe, test } from 'vitest';
 import { processRuntime } from '../../../../src/client/core/process.ts';
 import { pollUntil } from '../../../support/poll.ts';
-import { dialTo, httpProxy, rawInstance, readUntil, tcpInstance } from './proxy-fixture.ts';
+import {
+  dialTo,
+  httpProxy,
+  rawInstance,
+  readUntil,
+  received,
+  tcpInstance,
+} from './proxy-fixture.ts';
 
 const timeoutMs = 20_000;
 const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n';
@@ -110,6 +117,20 @@ describe.concurrent('an early response', () => {
     client.write(Buffer.alloc(SIZE));
     const hasAll = (): boolean => (instance.sockets[0]?.bytesRead ?? 0) > SIZE;
     await pollUntil(hasAll, { what: 'the body', timeoutMs });
+  });
+
+  test('that lasts until the close does not look complete after a reset', async ({ expect }) => {
+    await using instance = await tcpInstance();
+    await using env = await httpProxy([instance]);
+    const client = dialTo(env.port);
+    client.write(upload);
+    const hasHead = (): boolean => (instance.sockets[0]?.bytesRead ?? 0) > 0;
+    await pollUntil(hasHead, { what: 'the request', timeoutMs });
+    // The proxy's write, instead of its read, gets the error.
+    client.write(Buffer.alloc(1000));
+    instance.sockets[0]?.write('HTTP/1.1 200 OK\r\n\r\npart');
+    instance.sockets[0]?.resetAndDestroy();
+    await expect(received(client)).rejects.toThrow('ECONNRESET');
   });
 
   test.for([true, false])('survives a failed write (http: %s)', async (http, { expect }) => {

@@ -1,7 +1,9 @@
 // The proxy in HTTP mode over real sockets: per-request load balancing and message forwarding.
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request, type RequestOptions } from 'node:http';
 import type { Socket } from 'node:net';
+import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import type { TestRegistry } from '../../../../src/client/testing/test-registry.ts';
 import { type HttpInstance, named, deadPort, serve } from '../../client/adapters/http-instances.ts';
@@ -327,6 +329,16 @@ describe('a protocol upgrade', () => {
 });
 
 describe('clients', () => {
+  test("such as Node's fetch may name the proxy in http_proxy", async () => {
+    await using instance = await named('one');
+    await using env = await proxyTo(instance);
+    const program = "console.log(await (await fetch('http://payment/')).text())";
+    const { stdout } = await promisify(execFile)(process.execPath, ['-e', program], {
+      env: { NODE_USE_ENV_PROXY: '1', http_proxy: `http://127.0.0.1:${env.port}` },
+    });
+    expect(stdout).toBe('one\n');
+  });
+
   test('receive the response headers before the body starts', async () => {
     await using instance = await serve((_req, reply) => reply.writeHead(200).flushHeaders());
     await using env = await proxyTo(instance);

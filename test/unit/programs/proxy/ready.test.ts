@@ -29,3 +29,17 @@ test('a proxy whose addresses are all in use becomes ready once it binds one', a
   await ready;
   expect(env.events.at(-1)).toMatchObject({ kind: 'listening', at });
 });
+
+test('many services cause no warning about the listeners of the signal', async () => {
+  const warnings: string[] = [];
+  const onWarning = ({ name }: Error): void => void warnings.push(name);
+  await using env = await proxyFixture(() => undefined);
+  const services = Array.from({ length: 50 }, (_, at) => `service-${at}`);
+  const router = env.proxy.routeByHost('default');
+  process.on('warning', onWarning);
+  router.update(services.map((name) => ({ namespace: 'default', service_name: name })));
+  await env.proxy.ready(new AbortController().signal);
+  await new Promise((resolve) => setImmediate(resolve));
+  process.off('warning', onWarning);
+  expect(warnings).not.toContain('MaxListenersExceededWarning');
+});
