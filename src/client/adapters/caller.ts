@@ -76,7 +76,7 @@ export class ServiceCaller {
     return this.#parts.view.ready(options);
   }
 
-  /** Whether the last instance has left or crashed, so that requests wait for its successor. */
+  /** Whether the last instance has left or crashed, and no successor has taken the requests yet. */
   get isWaiting(): boolean {
     return this.#parts.view.restart.isOn;
   }
@@ -117,7 +117,7 @@ export class ServiceCaller {
     const picked = this.picker.pick(undefined, key);
     if (picked !== undefined) return picked;
     const { view, runtime } = this.#parts;
-    if (view.freshness.revision !== '') return this.successor(signal, key);
+    if (view.freshness.revision !== '' || this.isWaiting) return this.#hold(signal, key, false);
     const stop = new AbortController();
     const signals = signal === undefined ? [stop.signal] : [stop.signal, signal];
     const timeout = runtime.sleep(FIRST_RESPONSE_MS, stop.signal);
@@ -134,16 +134,35 @@ export class ServiceCaller {
   }
 
   /**
-   * Like `pick`, but first holds the request while `isWaiting`, even beside an instance on
-   * probation. Rejects with the signal's reason.
+   * Like `pick`, for an unsent request whose last attempt has failed. While `isWaiting`, holds it
+   * first, even beside an instance on probation. Rejects with the signal's reason.
    */
-  async successor(signal?: AbortSignal, key?: string): Promise<Picked> {
-    const { restart } = this.#parts.view;
-    // The successor may leave in the same batch of messages that lists it.
-    while (restart.isOn && (await restart.hold(signal)));
-    // Too many requests are held.
-    if (restart.isOn) throw new NoInstanceError(this.#parts.view.name, this.explain());
-    return this.pick(key);
+  successor(signal?: AbortSignal, key?: string): Promise<Picked> {
+    return this.#hold(signal, key, true);
+  }
+
+  /** Holds requests for a few seconds, unless an instance takes one sooner. @internal */
+  expectStart(): void {
+    this.#parts.view.expectStart();
+  }
+
+  async #hold(
+    signal: AbortSignal | undefined,
+    key: string | undefined,
+    wasTried: boolean,
+  ): Promise<Picked> {
+    const { restart, name } = this.#parts.view;
+    const turn = await restart.hold(signal, wasTried);
+    if (turn === undefined) {
+      // Too many requests are held.
+      if (restart.isOn) throw new NoInstanceError(name, this.explain());
+      return this.pick(key);
+    }
+    const picked = this.picker.pick(undefined, key);
+    if (picked !== undefined) return Object.assign(picked, { turn });
+    // The successor has left in the same batch of messages that listed it.
+    turn.failed();
+    return this.#hold(signal, key, true);
   }
 
   /**

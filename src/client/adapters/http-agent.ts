@@ -120,13 +120,14 @@ export class ServiceAgent extends Agent {
         const problem = `${target.host}:${target.port} is not the port of the instance: ${remedy}`;
         return failRequest(request, new TypeError(problem));
       }
-      const mayWait = restartTimeoutOf(picked.instance.metadata) > 0;
+      const mayWait = caller.isWaiting || restartTimeoutOf(picked.instance.metadata) > 0;
       // A request can take only one socket, so it gets a new one once no retry can follow.
       request.onSocket = (socket: Socket | undefined, error?: unknown) => {
         const use = (failure?: unknown): void => {
           trackOutcome(request, picked);
           if (socket?.destroyed && request.destroyed) return failRequest(request);
           if (socket?.connecting) emitLookup(request, picked);
+          reportConnection(socket, picked);
           onSocket.call(request, socket, failure);
         };
         if (!socket?.connecting || request.destroyed || !(mayWait || attempts.hasAlternative))
@@ -134,7 +135,6 @@ export class ServiceAgent extends Agent {
         awaitConnection(socket, deadlineMs - performance.now(), destroyed, (failure) => {
           // The request or the agent was destroyed.
           if (socket.destroyed && failure === undefined) request.destroy();
-          else if (failure === undefined && !socket.connecting) picked.connected();
           // A refusal may start a wait.
           if (failure !== undefined && !request.destroyed) picked.fail(failure);
           const isFailed = failure !== undefined || (socket.connecting && attempts.hasAlternative);
@@ -174,6 +174,11 @@ function awaitConnection(
   const cancelLimit = afterConnectLimit(remainingMs, settle);
   socket.on('connect', settle).on('error', settle).on('close', onClose);
   signal.addEventListener('abort', onAbort);
+}
+
+function reportConnection(socket: Socket | undefined, picked: Picked): void {
+  if (socket?.connecting) socket.once('connect', () => picked.connected());
+  else if (socket?.destroyed === false) picked.connected();
 }
 
 /** For a host name, got starts its connect timeout only after this event. */

@@ -188,18 +188,18 @@ export class ServiceChannel implements ChannelInterface {
     const key = caller.keyOf((name) => metadata.get(name).join('; '));
     const { waitForReady = false } = metadata.getOptions();
     const affinityMs = key === undefined ? 0 : Math.min(AFFINITY_MS, (deadline - Date.now()) / 2);
-    for (;;) {
+    for (let hasFailed = false; ;) {
       if (waitForReady) await caller.ready({ signal });
-      const fallback = await caller.first(signal, key);
+      const fallback = await (hasFailed
+        ? caller.successor(signal, key)
+        : caller.first(signal, key));
       const { ready, connecting } = this.#pickConnected(key, affinityMs);
-      const hasFailed = ready === undefined && connecting.length === 0 && !waitForReady;
+      hasFailed = ready === undefined && connecting.length === 0 && !waitForReady;
       if (hasFailed && !caller.isWaiting) return fallback;
+      if (hasFailed) fallback.turn?.failed();
       fallback.cancel();
       if (ready !== undefined) return ready;
-      if (hasFailed) {
-        (await caller.successor(signal, key)).cancel();
-        continue;
-      }
+      if (hasFailed) continue;
       // The list may change meanwhile.
       await (connecting.length > 0
         ? Promise.race(connecting.map(nextStateChange))

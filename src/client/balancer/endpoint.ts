@@ -23,8 +23,8 @@ export class Endpoint {
   idle = 0;
   /** The requests that were interrupted since the last response. */
   interruptions = 0;
-  /** The instance has accepted this client's latest connection. */
-  hasAccepted = false;
+  /** The instance has refused this client's latest connection, or was unreachable. */
+  hasRefused = false;
   /** Hash of host and port, for session affinity. */
   readonly addressHash: number;
   readonly latency = new Latency();

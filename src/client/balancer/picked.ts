@@ -2,6 +2,7 @@
 import { formatAddress } from '../../shared/net/address/address.ts';
 import { errorCode } from '../../shared/lib/errors.ts';
 import type { Instance } from '../discovery/instance.ts';
+import type { Turn } from '../discovery/turn.ts';
 import type { Breaker } from './breaker.ts';
 import type { Endpoint } from './endpoint.ts';
 
@@ -15,6 +16,8 @@ export interface Failure {
 /** Receives request outcomes, which may open the endpoint's circuit breaker. */
 export interface Listener {
   failed(endpoint: Endpoint, failure: Failure): void;
+  /** A request has a connection or a response. */
+  reached(pickedAtMs: number): void;
   /** The endpoint may have gone into or out of use. */
   useChanged(endpoint: Endpoint): void;
   now(): number;
@@ -24,6 +27,8 @@ const MAX_INTERRUPTIONS = 3;
 
 /** An instance picked for one request. Dispose of it when the request ends. */
 export class Picked implements Disposable {
+  /** Set if the request was held. @internal */
+  turn: Turn | undefined;
   readonly #endpoint: Endpoint;
   readonly #listener: Listener;
   readonly #startedAtMs: number;
@@ -69,7 +74,17 @@ export class Picked implements Disposable {
 
   /** Reports that the request has a connection to the instance. @internal */
   connected(): void {
-    this.#endpoint.hasAccepted = true;
+    this.#endpoint.hasRefused = false;
+    this.turn?.connected();
+    this.#listener.reached(this.#startedAtMs);
+  }
+
+  /** Like `answered`, for a TCP connection, whose instance may never send anything. @internal */
+  accepted(): void {
+    if (!this.#isWaiting) return;
+    const nowMs = this.#listener.now();
+    this.#endpoint.latency.record(nowMs - this.#startedAtMs);
+    this.#succeed(nowMs);
   }
 
   /**
@@ -77,10 +92,9 @@ export class Picked implements Disposable {
    * early for long or streamed responses.
    */
   answered(): void {
-    if (!this.#isWaiting) return;
-    const nowMs = this.#listener.now();
-    this.#endpoint.latency.record(nowMs - this.#startedAtMs);
-    this.#succeed(nowMs);
+    this.accepted();
+    this.turn?.end();
+    this.#listener.reached(this.#startedAtMs);
   }
 
   /**
@@ -90,6 +104,7 @@ export class Picked implements Disposable {
   fail(error?: unknown): void {
     if (!this.#isInFlight || this.#hasFailed) return;
     this.#hasFailed = true;
+    this.turn?.failed();
     this.#stopWaiting();
     if (this.#breaker !== this.#endpoint.breaker) return;
     const connectError = connectErrorOf(error);
@@ -143,6 +158,7 @@ export class Picked implements Disposable {
   #end(): void {
     if (!this.#isInFlight) return;
     this.#isInFlight = false;
+    this.turn?.end();
     this.#endpoint.inFlight -= 1;
     if (this.#isIdle) this.#endpoint.idle -= 1;
     if (this.#isProbe) this.#breaker.endProbe();

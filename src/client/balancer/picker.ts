@@ -103,6 +103,7 @@ export class Picker {
 
   readonly #listener = {
     now: (): number => this.#parts.runtime.now(),
+    reached: (pickedAtMs: number): void => this.#parts.view.restart.reached(pickedAtMs),
     useChanged: (endpoint: Endpoint): void => {
       if (endpoint.inFlight > 0 || this.#drainHolds.has(endpoint)) this.#updateHold(endpoint);
     },
@@ -118,9 +119,9 @@ export class Picker {
       // instances, since a shared dependency may be at fault.
       const opens = breaker.isOpen ? wasProbe : refused || (isOverThreshold && this.#canEject);
       if (opens) breaker.open(nowMs, ejectionMs);
-      if (connectError === 'ECONNREFUSED' && endpoint.hasAccepted && this.#wasLastUsable(endpoint))
+      if (connectError === 'ECONNREFUSED' && !endpoint.hasRefused && this.#wasLastUsable(endpoint))
         this.#parts.view.bridge(endpoint.instance);
-      if (refused) endpoint.hasAccepted = false;
+      if (refused) endpoint.hasRefused = true;
     },
   };
 

@@ -22,6 +22,8 @@ export interface Filter {
 const MAX_CRASH_WAIT_MS = 10_000;
 /** Covers the time from a crash until the watch reports it. */
 const BRIDGE_MS = 1000;
+/** Short, because the service may not exist at all. */
+const START_MS = 10_000;
 
 export class FilteredView implements ServiceView {
   readonly restart: RestartWait;
@@ -39,6 +41,7 @@ export class FilteredView implements ServiceView {
     this.#runtime = runtime;
     this.restart = new RestartWait(runtime, service.closed);
     this.#instances = this.#choose();
+    this.restart.listed(this.#instances.some(isHealthy));
     service.listen(() => this.#update());
   }
 
@@ -92,6 +95,10 @@ export class FilteredView implements ServiceView {
 
   bridge(instance: Instance): void {
     if (!this.restart.isOn) this.restart.start(this.#timeoutOf(instance, BRIDGE_MS));
+  }
+
+  expectStart(): void {
+    if (!this.restart.isOn) this.restart.start(this.#timeoutOf({ metadata: {} }, START_MS));
   }
 
   explain(remarks: readonly string[] = []): string {
@@ -196,8 +203,9 @@ export class FilteredView implements ServiceView {
     const next = this.#choose();
     if (next.length === before.length && next.every((one, at) => one === before[at])) return;
     this.#instances = next;
-    if (next.some(isHealthy)) this.restart.end();
-    else if (before.some(isHealthy)) this.restart.start(this.#restartTimeoutMs());
+    const hasInstance = next.some(isHealthy);
+    this.restart.listed(hasInstance);
+    if (!hasInstance && before.some(isHealthy)) this.restart.start(this.#restartTimeoutMs());
     for (const listener of this.#listeners) listener(next);
   }
 
@@ -209,7 +217,7 @@ export class FilteredView implements ServiceView {
       .reduce((longestMs, ms) => Math.max(longestMs, ms), 0);
   }
 
-  #timeoutOf({ metadata }: Instance, maxMs: number): number {
+  #timeoutOf({ metadata }: Pick<Instance, 'metadata'>, maxMs: number): number {
     return Math.min(maxMs, restartTimeoutOf(metadata, this.#runtime.defaultRestartTimeoutMs));
   }
 }

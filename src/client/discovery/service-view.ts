@@ -38,8 +38,8 @@ export interface ServiceView {
   readonly instances: readonly Instance[];
   readonly freshness: Freshness;
   readonly callPolicy: CallPolicy;
-  /** On while the last instance has left on purpose or crashed, and its successor is expected. */
-  readonly restart: Pick<RestartWait, 'isOn' | 'held' | 'hold' | 'epoch'>;
+  /** On from the departure or crash of the last instance until a successor takes requests. */
+  readonly restart: Pick<RestartWait, 'isOn' | 'held' | 'hold' | 'reached' | 'epoch'>;
   /**
    * Resolves once `min` instances receive traffic. Rejects with the signal's reason, or with a
    * ClientError if the registry rejects the watch.
@@ -56,6 +56,8 @@ export interface ServiceView {
   reportFailure(instance: Instance): void;
   /** Starts a short wait, because the last usable instance may have crashed a moment ago. */
   bridge(instance: Instance): void;
+  /** Starts a wait, because the service or the registry may be starting together with this client. */
+  expectStart(): void;
   /**
    * Summarizes the instances and why some receive no traffic, in one line. Appends `remarks`, such
    * as `1 open breaker in this client`.

@@ -1,17 +1,24 @@
 // Tracks the client connections of all listeners, for the connection limit and graceful shutdown.
 import type { Socket } from 'node:net';
 import type { EmitEvent } from './events.ts';
+import type { Shares } from './shares.ts';
 import { reset } from './splice.ts';
 
 export class Connections {
-  readonly #limit: number;
+  readonly #shares: Shares;
   readonly #emit: EmitEvent;
-  readonly #open = new Set<Socket>();
+  /** The service of each connection; '' before its first request. */
+  readonly #open = new Map<Socket, string>();
+  /**
+   * By service, oldest first: the connections whose client has sent a FIN, and has probably left.
+   * Under '', also those whose first request was rejected.
+   */
+  readonly #abandoned = new Map<string, Set<Socket>>();
   #isFull = false;
   #onEmpty: (() => void) | undefined;
 
-  constructor(limit: number, emit: EmitEvent) {
-    this.#limit = limit;
+  constructor(shares: Shares, emit: EmitEvent) {
+    this.#shares = shares;
     this.#emit = emit;
   }
 
@@ -21,14 +28,29 @@ export class Connections {
 
   /** Resets the connection and returns false if the limit is reached. */
   admit(socket: Socket): boolean {
-    if (this.#open.size >= this.#limit) {
-      if (!this.#isFull) this.#emit({ kind: 'full', limit: this.#limit });
+    const limit = this.#shares.max;
+    if (this.#open.size >= limit && !this.#evictAny()) {
+      if (!this.#isFull) this.#emit({ kind: 'full', limit });
       this.#isFull = true;
       socket.on('error', () => undefined).resetAndDestroy();
       return false;
     }
-    this.#open.add(socket);
-    socket.once('close', () => this.#onClose(socket));
+    this.#open.set(socket, '');
+    socket.once('end', () => this.#abandon(socket)).once('close', () => this.#forget(socket));
+    socket.once('finish', () => {
+      if (this.#open.get(socket) === '') this.#abandon(socket);
+    });
+    return true;
+  }
+
+  /** Counts an admitted connection for the service. Returns false if its share is used up. */
+  assign(socket: Socket, service: string): boolean {
+    if (this.#open.get(socket) === service) return true;
+    while (!this.#shares.fits(service, 1)) if (!this.#evict(service)) return false;
+    this.#unassign(socket);
+    this.#open.set(socket, service);
+    this.#shares.adjust(service, 1);
+    if (socket.readableEnded) this.#abandon(socket);
     return true;
   }
 
@@ -42,14 +64,41 @@ export class Connections {
     });
     if (this.#open.size > 0) await Promise.race([empty, deadline]);
     const remaining = this.#open.size;
-    for (const socket of this.#open) reset(socket);
+    for (const socket of this.#open.keys()) reset(socket);
     return remaining;
   }
 
-  #onClose(socket: Socket): void {
+  #evictAny(): boolean {
+    return this.#evict('') || this.#abandoned.keys().some((service) => this.#evict(service));
+  }
+
+  /** Makes room at the cost of the service's oldest abandoned connection, if it has one. */
+  #evict(service: string): boolean {
+    const [oldest] = this.#abandoned.get(service) ?? [];
+    if (oldest === undefined) return false;
+    this.#forget(oldest);
+    reset(oldest);
+    return true;
+  }
+
+  #abandon(socket: Socket): void {
+    const service = this.#open.get(socket);
+    if (service === undefined) return;
+    this.#abandoned.getOrInsertComputed(service, () => new Set()).add(socket);
+  }
+
+  #unassign(socket: Socket): void {
+    const service = this.#open.get(socket) ?? '';
+    if (service !== '') this.#shares.adjust(service, -1);
+    const abandoned = this.#abandoned.get(service);
+    if (abandoned?.delete(socket) === true && abandoned.size === 0) this.#abandoned.delete(service);
+  }
+
+  #forget(socket: Socket): void {
+    this.#unassign(socket);
     this.#open.delete(socket);
     // Hysteresis, so that `full` is not reported for every connection near the limit.
-    if (this.#open.size < this.#limit / 2) this.#isFull = false;
+    if (this.#open.size < this.#shares.max / 2) this.#isFull = false;
     if (this.#open.size === 0) this.#onEmpty?.();
   }
 }

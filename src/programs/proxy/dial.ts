@@ -42,14 +42,14 @@ export async function dial(
   // `first` waits for the instance list if it is not loaded yet.
   const first =
     balancer.picker.pick(undefined, key) ??
-    (await (balancer.isWaiting ? startHold().pick(key) : balancer.first(undefined, key)));
+    (await (balancer.isWaiting ? startHold().pick(key, false) : balancer.first(undefined, key)));
   let picked = attempts.recordAttempt(first);
   for (;;) {
     const options = { allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE };
     const socket = new UpstreamSocket(options);
     const failure = await connectTo(socket, picked, connectMs);
     if (failure === undefined) {
-      picked.answered();
+      picked.accepted();
       return { socket, picked };
     }
     reportConnectError(picked, failure);
@@ -59,7 +59,7 @@ export async function dial(
     else if (balancer.isWaiting) {
       // A successor may have the id and address of an instance that was tried.
       attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
-      picked = attempts.recordAttempt(await startHold().pick(key));
+      picked = attempts.recordAttempt(await startHold().pick(key, true));
     } else throw failure;
   }
 }

@@ -56,7 +56,7 @@ export class Attempts {
     const { balancer } = parts.route;
     this.#attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
     const picked = balancer.picker.pick(undefined, key);
-    if (picked === undefined) this.#notifyAfter(this.#waitForInstance());
+    if (picked === undefined) this.#notifyAfter(this.#waitForInstance(false));
     else this.#begin(this.#attempts.recordAttempt(picked));
   }
 
@@ -103,11 +103,12 @@ export class Attempts {
     this.picked = undefined;
   }
 
-  async #waitForInstance(): Promise<void> {
+  async #waitForInstance(wasTried: boolean): Promise<void> {
     const { route } = this.#parts;
-    const hold = route.balancer.isWaiting ? new Hold(route) : undefined;
+    const hold = route.balancer.isWaiting ? new Hold(route, this.#notify) : undefined;
     this.hold = hold;
-    const picked = await (hold?.pick(this.#key) ?? route.balancer.first(undefined, this.#key));
+    const picked = await (hold?.pick(this.#key, wasTried) ??
+      route.balancer.first(undefined, this.#key));
     if (this.#isCancelled) picked.cancel();
     else this.#begin(this.#attempts.recordAttempt(picked));
   }
@@ -141,7 +142,7 @@ export class Attempts {
     this.finish();
     // A successor may have the id and address of an instance that was tried.
     this.#attempts = balancer.tries(MAX_OTHER_INSTANCES, this.#key);
-    this.#notifyAfter(this.#waitForInstance());
+    this.#notifyAfter(this.#waitForInstance(true));
   }
 
   #use(upstream: Upstream): void {

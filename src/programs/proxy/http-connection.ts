@@ -117,6 +117,9 @@ export class HttpConnection implements Downstream {
     const host = target.authority ?? this.#connectedHost ?? request.fields.get('host') ?? '';
     const parts = this.#router.find(host, request.fields);
     if ('kind' in parts) return this.#reject(parts, request);
+    const { route } = parts;
+    const excess = route.admit(this.socket);
+    if (excess !== undefined) return this.#reject(rejection(503, excess), request);
     if (request.method === 'CONNECT' && this.#router.answersConnect(host)) {
       if (this.#connectedHost !== undefined) return this.#reject(NESTED_CONNECT, request);
       // The tunnel ends here, so that each request in it is balanced.
@@ -124,7 +127,6 @@ export class HttpConnection implements Downstream {
       this.socket.write(CONNECTED);
       return 'keep-alive';
     }
-    const { route } = parts;
     const loop = loopRejection(request, route.name);
     if (loop !== undefined) {
       route.recordFailure(new Error(loop.reason));

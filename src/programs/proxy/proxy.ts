@@ -1,16 +1,18 @@
 // A load-balancing proxy that gives service discovery to clients without registry support.
 import type { Server } from 'node:net';
-import type { ClientRuntime, PolicyName, Rollcall } from '../../client/index.ts';
+import type { ClientRuntime, PolicyName, Rollcall, ServiceCaller } from '../../client/index.ts';
 import { type Affinity, affinityOption } from './affinity.ts';
 import { Connections } from './connections.ts';
 import type { ListenAddress, RouteName, EmitEvent } from './events.ts';
+import { MAX_HELD_BYTES, MAX_TOTAL_READ_BYTES } from './hold.ts';
 import { HostRouter } from './host-router.ts';
 import type { AttemptsParts } from './http-attempts.ts';
 import { Pool } from './http-pool.ts';
 import { fixedRouter } from './http-router.ts';
 import { HttpServer } from './http-server.ts';
 import { Listener } from './listener.ts';
-import { MAX_WATCHED, Route, type RouteStatus } from './route.ts';
+import { MAX_WATCHED, type Resources, Route, type RouteStatus } from './route.ts';
+import { Shares } from './shares.ts';
 import { type ServerParts, tcpServer } from './tcp-server.ts';
 import { PolicyServer } from './policy-server.ts';
 
@@ -39,7 +41,7 @@ export interface ProxyOptions extends Pick<ServerParts, 'inactivityMs'> {
 
 export class Proxy {
   readonly #options: ProxyOptions;
-  readonly #connections: Connections;
+  readonly #resources: Resources;
   readonly #listeners = new Map<Listener, RouteStatus>();
   #hostRouter: HostRouter | undefined;
   /** Resolves once any listener accepts connections. */
@@ -47,7 +49,12 @@ export class Proxy {
 
   constructor(options: ProxyOptions) {
     this.#options = options;
-    this.#connections = new Connections(options.maxConnections, options.emit);
+    const isShared = (): boolean => this.#listeners.size > 1 || this.#hostRouter !== undefined;
+    this.#resources = {
+      connections: new Connections(new Shares(options.maxConnections, isShared), options.emit),
+      heldBytes: new Shares(MAX_HELD_BYTES, isShared),
+      readBytes: new Shares(MAX_TOTAL_READ_BYTES, isShared),
+    };
   }
 
   /** The counters of each service, and of the listeners that route by host name. */
@@ -56,7 +63,7 @@ export class Proxy {
   }
 
   get openConnections(): number {
-    return this.#connections.size;
+    return this.#resources.connections.size;
   }
 
   /** Serves the service at `at` until the returned listener is closed. */
@@ -106,7 +113,7 @@ export class Proxy {
     for (const listener of this.#listeners.keys()) listener.close();
     const finished = new AbortController();
     const deadline = this.#options.runtime.sleep(timeoutMs, finished.signal);
-    const remaining = await this.#connections.end(deadline);
+    const remaining = await this.#resources.connections.end(deadline);
     finished.abort();
     return remaining;
   }
@@ -117,7 +124,7 @@ export class Proxy {
   }
 
   get #serverParts(): ServerParts {
-    return { ...this.#options, connections: this.#connections };
+    return { ...this.#options, connections: this.#resources.connections };
   }
 
   #createRoute(name: RouteName): Route {
@@ -132,7 +139,12 @@ export class Proxy {
       ...(port && { port }),
       ...affinityOption(affinity),
     };
-    return new Route(name, () => client.caller(service, lbOptions), emit);
+    const createBalancer = (): ServiceCaller => {
+      const balancer = client.caller(service, lbOptions);
+      balancer.expectStart();
+      return balancer;
+    };
+    return new Route(name, createBalancer, this.#resources, emit);
   }
 
   #createTarget(route: Route): AttemptsParts {

@@ -1,6 +1,18 @@
 // One proxied service: its load balancer, failure state and counters.
+import type { Socket } from 'node:net';
 import type { ServiceCaller } from '../../client/index.ts';
+import type { Connections } from './connections.ts';
 import type { RouteName, EmitEvent } from './events.ts';
+import type { Shares } from './shares.ts';
+
+/** What the services of a proxy share. */
+export interface Resources {
+  readonly connections: Connections;
+  /** The input of held requests. */
+  readonly heldBytes: Shares;
+  /** The same, with the lower limit at which reading pauses. */
+  readonly readBytes: Shares;
+}
 
 /** The failure state and counters of a service, or of a listener that routes by host name. */
 export class RouteStatus {
@@ -41,12 +53,30 @@ export class RouteStatus {
 }
 
 export class Route extends RouteStatus {
+  /** The owner of a share. A service's ports have one together. */
+  readonly key: string;
+  readonly resources: Resources;
   readonly #createBalancer: () => ServiceCaller;
   #balancer: ServiceCaller | undefined;
 
-  constructor(name: RouteName, createBalancer: () => ServiceCaller, emit: EmitEvent) {
+  constructor(
+    name: RouteName,
+    createBalancer: () => ServiceCaller,
+    resources: Resources,
+    emit: EmitEvent,
+  ) {
     super(name, emit);
+    this.key = `${name.namespace}/${name.service}`;
+    this.resources = resources;
     this.#createBalancer = createBalancer;
+  }
+
+  /** Counts a client's connection for this service. Returns the reason if there is no room. */
+  admit(client: Socket): string | undefined {
+    if (this.resources.connections.assign(client, this.key)) return undefined;
+    const reason = `${this.name.service} already uses its share of the proxy's --max-connections`;
+    this.recordFailure(new Error(reason));
+    return reason;
   }
 
   /** The service's load balancer and retry budget. The first access starts the service's watch. */

@@ -30,7 +30,7 @@ const ignore = (): void => undefined;
 
 /** `pipe` has forwarded an orderly end. Any other close is forwarded as a reset. */
 function forwardReset(from: Socket, to: Socket): void {
-  if (!from.readableEnded || from.errored !== null) resetAfterWrites(to);
+  if (!from.readableEnded || !from.writableFinished || from.errored !== null) resetAfterWrites(to);
 }
 
 /**

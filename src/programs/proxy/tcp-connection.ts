@@ -95,7 +95,7 @@ export class TcpConnection {
   }
 
   #startHold(): Hold {
-    const hold = new Hold(this.#parts.route);
+    const hold = new Hold(this.#parts.route, () => this.#limitInput());
     this.#hold = hold;
     if (this.#client.destroyed || this.#client.readableEnded) hold.cancel();
     this.#limitInput();
@@ -123,6 +123,7 @@ export class TcpConnection {
     }
     this.#phase = 'spliced';
     const unsplice = splice(client, instance);
+    instance.once('data', () => picked.answered());
     const isBusy = (): boolean => follower.isBusy;
     holdDrainWhileInUse(route.balancer, { client, instance, picked, hasInput, isBusy });
     this.#follow(follower, instance, picked.instance, unsplice);

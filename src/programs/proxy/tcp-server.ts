@@ -5,6 +5,7 @@ import { type Affinity, clientAddress, sourceKey } from './affinity.ts';
 import type { Connections } from './connections.ts';
 import { KEEP_ALIVE } from './dial.ts';
 import type { Route } from './route.ts';
+import { reset } from './splice.ts';
 import { TcpConnection } from './tcp-connection.ts';
 
 export interface ServerParts {
@@ -29,6 +30,7 @@ export function tcpServer(route: Route, parts: ServerParts): Server {
   return createServer(TCP_OPTIONS, (socket) => {
     if (!connections.admit(socket)) return;
     route.connections += 1;
+    if (route.admit(socket) !== undefined) return reset(socket.on('error', () => undefined));
     const key = affinity === undefined ? undefined : sourceKey(clientAddress(socket));
     new TcpConnection(socket, { route, connectMs, inactivityMs, key }).start();
   });

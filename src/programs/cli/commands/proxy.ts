@@ -61,7 +61,7 @@ interface ProxyFlags extends ClientFlags {
 
 const CONNECT_TIMEOUT_MS = 2000;
 const MAX_CONNECT_MS = 60_000;
-const DEFAULT_MAX_CONNECTIONS = 10_000;
+const DEFAULT_MAX_CONNECTIONS = 20_000;
 const MAX_CONNECTION_LIMIT = 1_000_000;
 /**
  * Default of --drain-ms in TCP mode, which cannot distinguish idle from busy connections and so
@@ -149,7 +149,10 @@ function addConnectionOptions(command: Command): void {
         .default(CONNECT_TIMEOUT_MS),
     )
     .addOption(
-      new Option('--max-connections <n>', 'maximum concurrent connections')
+      new Option(
+        '--max-connections <n>',
+        'maximum concurrent connections; one of several services gets half',
+      )
         .argParser(integerArg(1, MAX_CONNECTION_LIMIT))
         .default(DEFAULT_MAX_CONNECTIONS),
     )

@@ -9,13 +9,13 @@ export interface HttpInstance extends AsyncDisposable {
   readonly seen: string[];
 }
 
-export async function serve(handler: RequestListener): Promise<HttpInstance> {
+export async function serve(handler: RequestListener, givenPort?: number): Promise<HttpInstance> {
   const seen: string[] = [];
   const server = createServer((request, response) => {
     seen.push(`${request.method} ${request.url}`);
     handler(request, response);
   });
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = givenPort === undefined ? await freePorts(1) : [givenPort];
   await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   return {
     address: `127.0.0.1:${port}`,
@@ -28,8 +28,8 @@ export async function serve(handler: RequestListener): Promise<HttpInstance> {
   };
 }
 
-export const named = (name: string): Promise<HttpInstance> =>
-  serve((_request, response) => response.end(name));
+export const named = (name: string, port?: number): Promise<HttpInstance> =>
+  serve((_request, response) => response.end(name), port);
 
 /** A local address with no listener. */
 export async function deadPort(): Promise<string> {

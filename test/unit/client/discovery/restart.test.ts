@@ -143,7 +143,7 @@ describe.for(Object.entries(ADAPTERS))('a POST through %s', ([, post]) => {
       const sent = post(env.client).catch((error: Error) => error.cause ?? error);
       await env.holds(1);
       await env.registry.advance(999);
-      expect(env.service.heldRequests).toBe(1);
+      await env.holds(1);
       await env.registry.advance(1);
       expect(await sent).toMatchObject({ code: 'ECONNREFUSED' });
       await expect(post(env.client)).rejects.toThrow();
@@ -169,10 +169,29 @@ describe.for(Object.entries(ADAPTERS))('a POST through %s', ([, post]) => {
     });
   });
 
-  test('fails at once if the instance has never accepted a connection', async () => {
+  test('is tried again until a successor that is already listed opens its port', async () => {
+    await using env = await setUp();
+    await env.leave();
+    const sent = post(env.client);
+    await env.holds(1);
+    const address = at(await deadPort());
+    env.registry.put('pay', address);
+    await until('the refusal', () => env.service.explain().includes('breaker'));
+    await env.holds(1);
+    await using successor = await named('new', address.port);
+    await env.registry.advance(100);
+    expect(await sent).toBe('new');
+    expect([successor.seen, env.caller.isWaiting]).toEqual([['POST /'], false]);
+  });
+
+  test('waits if the first connection to the only instance is refused', async () => {
+    await using successor = await named('new');
     await using env = await setUp({ ...OLD, ...at(await deadPort()) });
-    await expect(post(env.client)).rejects.toThrow();
-    expect(env.caller.isWaiting).toBe(false);
+    const sent = post(env.client);
+    await env.holds(1);
+    await env.leave();
+    env.registry.put('pay', at(successor.address));
+    expect(await sent).toBe('new');
   });
 });
 
@@ -213,12 +232,14 @@ test.for(['healthy', 'last_resort'])(
       service.apply(revision, [{ kind: 'PUT', instance: record, reason: '', actor: '' }]);
     };
     put(1, { condition, metadata: { [RESTART_TIMEOUT_KEY]: '5000' } });
-    picker.pick()?.fail(Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }));
+    picker.pick()?.fail(Object.assign(new Error('refused'), { code: 'EHOSTUNREACH' }));
     expect([view.restart.isOn, picker.leftOut.length]).toEqual([false, 1]);
     put(2, { status: 'UNHEALTHY', condition: 'crashed' });
     expect(view.restart.isOn).toBe(true);
     put(3, { condition: 'healthy' });
-    expect([view.restart.isOn, picker.leftOut.length]).toEqual([false, 0]);
+    expect(picker.leftOut).toEqual([]);
+    picker.pick()?.answered();
+    expect(view.restart.isOn).toBe(false);
   },
 );
 

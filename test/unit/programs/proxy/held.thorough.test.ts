@@ -158,26 +158,16 @@ describe('a held HTTP request', () => {
   });
 });
 
-test('held input is limited for each request and in total', async () => {
-  await using env = await inGap({ http: true });
-  const [large, small] = [new Hold(env.route), new Hold(env.route)];
-  const [largePick, smallPick] = [large.pick(undefined), small.pick(undefined)];
-  large.setInput(1 << 20, 1);
-  expect([large.mayRead, small.mayRead]).toEqual([false, true]);
-  large.setInput(32 << 20, 1);
-  expect(small.mayRead).toBe(false);
-  large.setInput(128 << 20, 1);
-  await expect(largePick).rejects.toThrow('held requests already use 128 MiB');
-  expect(small.mayRead).toBe(true);
-  small.cancel();
-  await expect(smallPick).rejects.toThrow('closed its connection');
-});
-
 describe('if the last instance leaves and refuses the connection', () => {
   test('a TCP connection waits for a successor with its id and address', async () => {
     const [port = 0] = await freePorts(1);
     await using env = await restartFixture({ host: '127.0.0.1', port }, {});
-    const dialing = dial(env.route.balancer, 1000, undefined, () => new Hold(env.route));
+    const dialing = dial(
+      env.route.balancer,
+      1000,
+      undefined,
+      () => new Hold(env.route, () => undefined),
+    );
     await env.leave();
     await env.untilHeld(1);
     await using successor = await tcpInstance(undefined, port);

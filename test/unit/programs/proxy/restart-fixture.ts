@@ -27,43 +27,30 @@ export const ok = (body: string): string =>
 export const until = (condition: () => boolean, what: string): Promise<void> =>
   pollUntil(condition, { what, timeoutMs: 10_000 });
 
-export interface RestartFixture extends ProxyFixture {
+interface ProxyWithClients extends ProxyFixture {
   readonly route: Route;
-  /** Registers an instance, always with the same id. */
-  put(at: ListenAddress, restartMs?: number): void;
-  /** Deregisters the instance, and resolves once the proxy knows. */
-  leave(): Promise<void>;
   send(text: string): Socket;
   untilHeld(count: number): Promise<void>;
   expectResponse(client: Socket, body: string): Promise<void>;
 }
 
-export async function restartFixture(
-  first: ListenAddress,
-  options: Partial<ProxyOptions>,
-  clock: 'running' | 'frozen' = 'running',
-): Promise<RestartFixture> {
-  const runtime = clock === 'frozen' ? { ...processRuntime, now: () => 0 } : processRuntime;
-  const env = await proxyFixture(() => undefined, { runtime, ...options });
+export interface RestartFixture extends ProxyWithClients {
+  /** Registers an instance, always with the same id. */
+  put(at: ListenAddress, restartMs?: number): void;
+  /** Deregisters the instance, and resolves once the proxy knows. */
+  leave(): Promise<void>;
+}
+
+export async function proxyWithClients(options: Partial<ProxyOptions>): Promise<ProxyWithClients> {
+  const env = await proxyFixture(() => undefined, options);
   const route = defined(
     env.proxy.routes.find((one) => one instanceof Route),
     'the route',
   );
   const clients: Socket[] = [];
-  const put = ({ host, port }: ListenAddress, restartMs = RESTART_MS): void => {
-    const metadata = { [RESTART_TIMEOUT_KEY]: String(restartMs) };
-    env.registry.put('payment', { id: 'only', host, port, metadata });
-  };
-  put(first);
-  await route.balancer.ready();
   return {
     ...env,
     route,
-    put,
-    leave() {
-      env.registry.remove('only');
-      return until(() => route.balancer.picker.instances.length === 0, 'the departure');
-    },
     send(text) {
       const client = dialTo(env.port).on('error', () => undefined);
       clients.push(client);
@@ -81,9 +68,34 @@ export async function restartFixture(
   };
 }
 
+export async function restartFixture(
+  first: ListenAddress,
+  options: Partial<ProxyOptions>,
+  clock: 'running' | 'frozen' = 'running',
+): Promise<RestartFixture> {
+  const runtime = clock === 'frozen' ? { ...processRuntime, now: () => 0 } : processRuntime;
+  const env = await proxyWithClients({ runtime, ...options });
+  const { balancer } = env.route;
+  const put = ({ host, port }: ListenAddress, restartMs = RESTART_MS): void => {
+    const metadata = { [RESTART_TIMEOUT_KEY]: String(restartMs) };
+    env.registry.put('payment', { id: 'only', host, port, metadata });
+  };
+  put(first);
+  await balancer.ready();
+  return {
+    ...env,
+    put,
+    leave() {
+      env.registry.remove('only');
+      return until(() => balancer.picker.instances.length === 0, 'the departure');
+    },
+  };
+}
+
 /** Responds to each complete request with `name`, and records its body. */
 export async function webInstance(
   name: string,
+  port?: number,
 ): Promise<TcpInstance & { readonly bodies: readonly string[] }> {
   const bodies: string[] = [];
   const server = createServer((request, response) => {
@@ -99,5 +111,5 @@ export async function webInstance(
     });
   });
   server.keepAliveTimeout = 0;
-  return { ...(await tcpInstance((socket) => server.emit('connection', socket))), bodies };
+  return { ...(await tcpInstance((socket) => server.emit('connection', socket), port)), bodies };
 }
