@@ -161,6 +161,12 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     scenarios: 'interop/prometheus/prometheus.e2e.ts',
     about: 'metrics, alerts and dashboard on a real Prometheus',
   },
+  'proxy-clients': {
+    scenarios: 'interop/proxy-clients/proxy-clients.e2e.ts',
+    about: 'real HTTP clients and servers, directly and through the proxy',
+    isolation: async () =>
+      (await import('./e2e/interop/proxy-clients/installation.ts')).isolation(),
+  },
   python: {
     scenarios: 'interop/python/python.e2e.ts',
     about: 'Python clients, over HTTP and gRPC reflection',

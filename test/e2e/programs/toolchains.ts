@@ -8,6 +8,7 @@ import { installKubernetes } from '../../support/kubernetes.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { installCallers } from '../faults/chaos/traffic/incidents/installation.ts';
 import { installClientTools } from '../interop/clients/installation.ts';
+import { installProxyTools } from '../interop/proxy-clients/installation.ts';
 import { installApplications } from '../interop/spring/application.ts';
 import { installOlderNode } from '../operations/upgrade/older-node.ts';
 
@@ -16,6 +17,7 @@ const INSTALLERS: Readonly<Record<string, () => unknown>> = {
   readme: installGrpcurl,
   upgrade: installOlderNode,
   clients: installClientTools,
+  'proxy-clients': installProxyTools,
   spring: installApplications,
   'consul-clients': installConsul,
   'consul-differential': installConsul,

@@ -41,3 +41,12 @@ export async function useResolvConf(file: string): Promise<void> {
   // The mount keeps the file alive.
   rmSync(directory, { recursive: true });
 }
+
+/** Replaces /etc/hosts with localhost and these lines. Call it only inside the namespaces. */
+export async function useHosts(lines: readonly string[]): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'rollcall-hosts-'));
+  writeFileSync(join(directory, 'hosts'), `127.0.0.1 localhost\n${lines.join('\n')}\n`);
+  await run('mount', ['--bind', join(directory, 'hosts'), '/etc/hosts']);
+  // The mount keeps the file alive.
+  rmSync(directory, { recursive: true });
+}

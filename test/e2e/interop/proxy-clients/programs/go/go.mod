@@ -1,0 +1,5 @@
+module interop
+
+go 1.27
+
+require github.com/coder/websocket v1.8.17
