@@ -11,7 +11,7 @@ import { requestHead } from './http-request.ts';
 import { CLIENT_IDLE_MS, errorResponse } from './http-response.ts';
 import type { HttpRouter } from './http-router.ts';
 import { requestTarget } from './http-target.ts';
-import { loopRejection } from './http-via.ts';
+import { loopRejection } from './http-loop.ts';
 import { reset, resetAfterWrites } from './splice.ts';
 
 /**

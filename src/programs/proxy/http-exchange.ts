@@ -15,7 +15,7 @@ import { errorResponse, responseHead } from './http-response.ts';
 import { MAX_RETAINED_BYTES, mayResend } from './http-retry-rule.ts';
 import { openTunnel } from './http-tunnel.ts';
 import { closedEarly, invalidResponse, type Upstream } from './http-upstream.ts';
-import { LOOP_DETECTED } from './http-via.ts';
+import { LOOP_DETECTED } from './http-loop.ts';
 import { MessageWriter } from './http-writer.ts';
 import { isSubscription } from './idle-connection.ts';
 import { afterWrites } from './splice.ts';

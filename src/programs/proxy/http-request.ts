@@ -4,7 +4,7 @@ import type { RouteName } from './events.ts';
 import type { Fields } from './http-fields.ts';
 import type { Message } from './http-parser.ts';
 import type { RequestTarget } from './http-target.ts';
-import { viaLine } from './http-via.ts';
+import { loopLine } from './http-loop.ts';
 
 export interface RequestHead {
   /** The request line and header section for the instance. */
@@ -36,13 +36,13 @@ export function requestHead(
     (name) =>
       (name === 'host' && authority !== undefined) ||
       (name === 'proxy-authorization' && method !== 'CONNECT') ||
-      name === 'via' ||
+      name === 'cdn-loop' ||
       name === 'x-forwarded-for' ||
       name === 'x-forwarded-proto' ||
       name === 'x-forwarded-host',
   );
   const host = authority ?? fields.get('host') ?? '';
-  text += forwardedLines(fields, clientAddress, host) + viaLine(request, route);
+  text += forwardedLines(fields, clientAddress, host) + loopLine(request, route);
   const te = fields.get('te');
   if (te !== undefined && /\btrailers\b/i.test(te)) text += 'TE: trailers\r\n';
 

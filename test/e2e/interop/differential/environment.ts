@@ -120,7 +120,7 @@ http {
   server {
     listen 127.0.0.1:${port};
     root .;
-    location /file.txt { gzip on; gzip_proxied any; gzip_types text/plain; }
+    location /file.txt { gzip on; gzip_types text/plain; }
     location /refuse { client_max_body_size 1; return 413; }
     location / {
       add_header X-Test $http_x_test;

@@ -29,7 +29,7 @@ const PERMITTED = {
     'seen-http2-settings',
     'seen-upgrade',
     // Added by the proxy (docs/reference/proxy.md#headers).
-    'seen-via',
+    'seen-cdn-loop',
     'seen-x-forwarded-for',
     'seen-x-forwarded-host',
     'seen-x-forwarded-port',

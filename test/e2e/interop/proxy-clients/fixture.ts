@@ -108,8 +108,6 @@ http {
   server {
     listen 127.0.0.1:${port};
     root .;
-    # As docs/reference/proxy.md requires: by default, nginx does not compress for a request with Via.
-    gzip_proxied any;
     location /files/ { gzip on; gzip_types text/plain; }
     location /missing {}
     location /redirect { return 302 /echo; }

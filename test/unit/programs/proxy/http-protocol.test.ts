@@ -47,10 +47,10 @@ describe.concurrent('a loop', () => {
   });
 
   test('is not a chain of services that copy their headers', async ({ expect }) => {
-    const chain = Array.from({ length: 20 }, (_, at) => `1.1 s${at}.default.rollcall`).join(', ');
-    const earlier = `${chain}, 1.1 payment.default.rollcall`;
-    expect(await echoed(request('GET /', `Via: ${earlier}\r\n`))).toContain(
-      `\r\nVia: ${earlier}, 1.1 payment.default.rollcall\r\n`,
+    const chain = Array.from({ length: 20 }, (_, at) => `s${at}.default.rollcall`).join(', ');
+    const earlier = `${chain}, payment.default.rollcall`;
+    expect(await echoed(request('GET /', `CDN-Loop: ${earlier}\r\n`))).toContain(
+      `\r\nCDN-Loop: ${earlier}, payment.default.rollcall\r\n`,
     );
   });
 });

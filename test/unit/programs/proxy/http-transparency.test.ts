@@ -74,8 +74,8 @@ describe.concurrent('a request arrives unchanged', () => {
       'hi',
     ],
   ] as const)('with %s', async ([, head, body], { expect }) => {
-    const via = `Via: ${head.includes('HTTP/1.0') ? '1.0' : '1.1'} payment.default.rollcall\r\n`;
-    const expected = `${head}${FORWARDED}${via}Connection: keep-alive\r\n\r\n${body}`;
+    const loop = 'CDN-Loop: payment.default.rollcall\r\n';
+    const expected = `${head}${FORWARDED}${loop}Connection: keep-alive\r\n\r\n${body}`;
     const arrived: Promise<string>[] = [];
     await using instance = await tcpInstance((socket) => {
       arrived.push(readUntil(socket, expected.length));

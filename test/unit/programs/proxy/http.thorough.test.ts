@@ -129,7 +129,7 @@ describe('a request', () => {
         'x-forwarded-for': '10.1.1.1, 127.0.0.1',
         'x-forwarded-proto': 'https',
         'x-forwarded-host': 'payment.virtual',
-        via: '1.1 payment.default.rollcall',
+        'cdn-loop': 'payment.default.rollcall',
         forwarded: 'for=10.1.1.1, for=127.0.0.1',
       },
     });

@@ -8,7 +8,7 @@ import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 # Fields that a proxy may add or remove.
-PER_HOP = re.compile(r"connection|keep-alive|te|upgrade|http2-settings|via|x-forwarded-.*", re.I)
+PER_HOP = re.compile(r"connection|keep-alive|te|upgrade|http2-settings|cdn-loop|x-forwarded-.*", re.I)
 
 
 class Handler(BaseHTTPRequestHandler):

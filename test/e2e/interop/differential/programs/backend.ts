@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** Fields that a proxy may add or remove. */
-const PER_HOP = /^(connection|keep-alive|te|upgrade|http2-settings|via|x-forwarded-.*)$/i;
+const PER_HOP = /^(connection|keep-alive|te|upgrade|http2-settings|cdn-loop|x-forwarded-.*)$/i;
 
 async function serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { method, url = '', httpVersion, rawHeaders } = request;

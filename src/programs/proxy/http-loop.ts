@@ -1,5 +1,5 @@
-// Loop detection by the Via header (RFC 9110, section 7.6.3). The entry names the service instead
-// of the process, so that a loop through the proxies of several hosts is found too.
+// Loop detection by the CDN-Loop header (RFC 8586). Via would make nginx stop compressing. An entry
+// names the service instead of the process, so that a loop through several proxies is found too.
 import type { RouteName } from './events.ts';
 import type { Message } from './http-parser.ts';
 import { type Rejection, rejection } from './http-rejection.ts';
@@ -12,13 +12,13 @@ const pseudonymOf = ({ service, namespace }: RouteName): string =>
   `${service}.${namespace}.rollcall`;
 
 /** One line with all entries, because a program that copies headers may keep only one line. */
-export function viaLine({ fields, version }: Message, route: RouteName): string {
-  const earlier = fields.get('via');
-  return `Via: ${earlier === undefined ? '' : `${earlier}, `}${version} ${pseudonymOf(route)}\r\n`;
+export function loopLine({ fields }: Message, route: RouteName): string {
+  const earlier = fields.get('cdn-loop');
+  return `CDN-Loop: ${earlier === undefined ? '' : `${earlier}, `}${pseudonymOf(route)}\r\n`;
 }
 
 export function loopRejection({ fields }: Message, route: RouteName): Rejection | undefined {
-  const entries = fields.get('via');
+  const entries = fields.get('cdn-loop');
   if (entries === undefined) return undefined;
   const own = pseudonymOf(route);
   if (entries.split(/[ \t,]+/).filter((word) => word === own).length < MAX_PASSES) return undefined;
