@@ -12,7 +12,7 @@ import {
   shortId,
 } from './container.ts';
 import type { Engine } from './engine.ts';
-import { isMeantToRegister } from './labels.ts';
+import { isMeantToRegister, PROXY_LABEL } from './labels.ts';
 
 /** The time at which each signal was last sent to a container, on the engine's clock. */
 export type Kills = ReadonlyMap<number, number>;
@@ -30,7 +30,7 @@ export interface WatchListener {
   /** The run that `onAlive` reported has ended. */
   onExit(id: string, reason: string): void;
   /** The runs that a periodic list contradicts have ended. */
-  onListed(): void;
+  onListed(list: ContainerList): void;
   /** Called after each failed connection. */
   onUnavailable(problem: string): Promise<void>;
   onInspectFailure(problem: string): void;
@@ -163,6 +163,9 @@ export class ContainerWatch {
     this.#lastEventMs = atMs;
     for (const [other, { container }] of this.#tracked)
       if (other !== id && container?.networkOwner.id === id) void this.#refresh(other);
+    // A proxy's networks decide the addresses of its service. The next list makes up for a failure.
+    if (PROXY_LABEL in event.attributes && this.#listed.size > 0)
+      void this.#poll().catch(() => undefined);
     if (!this.#tracked.has(id) && !isMeantToRegister(event.attributes)) return;
     const tracked = this.#track(id);
     if (exitCode !== undefined && atMs >= (tracked.container?.startedAtMs ?? 0))
@@ -209,7 +212,7 @@ export class ContainerWatch {
   async #poll(): Promise<void> {
     const listed = await this.#list();
     for (const { id, labels } of listed.values()) if (isMeantToRegister(labels)) this.#track(id);
-    if (!this.#stop.aborted) this.#listener.onListed();
+    if (!this.#stop.aborted) this.#listener.onListed(listed);
     const changed = [...this.#tracked].filter(
       ([id, { container, entry: before, kills, hasFailed }]) => {
         const entry = listed.get(id);

@@ -51,6 +51,7 @@ export interface ListedContainer {
   readonly id: string;
   /** Changes with the container's state, health and addresses. */
   readonly fingerprint: string;
+  readonly command: string;
   readonly labels: Container['labels'];
   readonly status: string;
   /** Undefined if the list does not show it. */
@@ -112,6 +113,7 @@ export interface InspectJson {
 
 export interface ListedJson {
   readonly Id: string;
+  readonly Command?: string | null;
   readonly Labels: Readonly<Record<string, string>> | null;
   readonly State: string;
   readonly Status: string;
@@ -216,6 +218,7 @@ export function parseListed(json: ListedJson): ListedContainer {
   return {
     id: json.Id,
     fingerprint: JSON.stringify([status, health, ports, networks]),
+    command: json.Command ?? '',
     labels: json.Labels ?? {},
     status,
     health,

@@ -176,6 +176,11 @@ export class Engine {
     await this.#call('POST', path, signal, readText).catch(ignoring(404, 409));
   }
 
+  async connectNetwork(network: string, id: string, signal: AbortSignal): Promise<void> {
+    const path = `${this.#prefix}/networks/${encodeURIComponent(network)}/connect`;
+    await this.#call('POST', path, signal, readText, { body: { Container: id } });
+  }
+
   /** Starts a command with the container's user and environment. Resolves with the exec's id. */
   async exec(id: string, command: readonly string[], signal: AbortSignal): Promise<string> {
     const post = (path: string, body: object): Promise<string> =>

@@ -18,6 +18,8 @@ export const NETWORK_LABEL = 'rollcall.network';
 export const CHECK_LABEL = 'rollcall.check';
 export const PORT_LABEL = 'rollcall.port';
 export const TEST_PORT_LABEL = 'rollcall.test-port';
+/** Marks the proxies of cluster/compose/proxy.yml. */
+export const PROXY_LABEL = 'rollcall.proxy';
 const SIGNAL_LABEL = 'rollcall.stop-signal';
 
 /** All ports are the container's own. */
@@ -58,7 +60,7 @@ export const isMeantToRegister = (labels: Readonly<Record<string, string>>): boo
   Object.keys(labels).some((key) => /^\s*rol+cal+[._-](?:serv|port|name)/i.test(key));
 
 /** `docker compose run` copies the labels of the service. */
-export const isOneOff = ({ labels }: Container): boolean =>
+export const isOneOff = ({ labels }: Pick<Container, 'labels'>): boolean =>
   labels['com.docker.compose.oneoff'] === 'True';
 
 /** The signal that the agent sends after the drain, if any. */

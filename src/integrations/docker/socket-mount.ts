@@ -12,6 +12,12 @@ const DNS_TIMEOUT_MS = 500;
 /** An engine that shuts down removes its socket first, and may serve DNS for this long. */
 const SHUTDOWN_MS = 15_000;
 
+/** The Docker container in which this process runs, if any. Never rejects. */
+export async function ownContainerId(): Promise<string | undefined> {
+  const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
+  return /\/([\da-f]{64})\/hostname \/etc\/hostname /.exec(mounts)?.[1];
+}
+
 export class SocketMount {
   readonly #engine: Engine;
   readonly #resolver = new Resolver({ timeout: DNS_TIMEOUT_MS, tries: 1 });
@@ -28,8 +34,7 @@ export class SocketMount {
   async onConnect(): Promise<void> {
     this.#shutdownEndMs = undefined;
     if (!getServers().includes(ENGINE_DNS)) return;
-    const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
-    const [, id] = /\/([\da-f]{64})\/hostname \/etc\/hostname /.exec(mounts) ?? [];
+    const id = await ownContainerId();
     const own = id && (await this.#engine.inspect(id).catch(() => undefined));
     if (own) this.#ownId = own.isRestartedAgent ? id : undefined;
   }

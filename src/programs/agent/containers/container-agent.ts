@@ -9,6 +9,7 @@ import {
 import type { EngineInfo } from '../../../integrations/docker/engine.ts';
 import { SocketMount } from '../../../integrations/docker/socket-mount.ts';
 import { defined } from '../../../shared/lib/assert.ts';
+import { messageOf } from '../../../shared/lib/errors.ts';
 import { CHECK_KINDS } from '../../../shared/model/instance/check-fields.ts';
 import { configDirOf } from '../host-service.ts';
 import { deregister } from '../service-sync.ts';
@@ -109,10 +110,16 @@ export class ContainerAgent {
       onConnect: async () => {
         this.#info ??= await engine.info(signal);
         void mount.onConnect();
+        this.#settings?.project?.update(await engine.list(signal));
       },
       onAlive: async (container, kills, isCurrent) => {
+        await this.#settings?.project?.join(engine, container, signal).catch((error: unknown) => {
+          const problem = `cannot join the network of ${container.name}, retrying`;
+          log('warn', 'join-failed', `${problem}: ${messageOf(error)}`);
+          this.#watch.invalidate();
+        });
         const record = await recordOf(container, this.#recordSettings());
-        if (signal.aborted || !isCurrent()) return;
+        if (signal.aborted || !isCurrent() || record.kind === 'other-project') return;
         const sync = this.#containers.getOrInsertComputed(
           container.id,
           () => new ContainerSync(this.#context),
@@ -128,7 +135,8 @@ export class ContainerAgent {
         this.#containers.get(id)?.end(reason);
         wake();
       },
-      onListed: () => {
+      onListed: (list) => {
+        if (this.#settings?.project?.update(list)) this.#watch.invalidate();
         if (this.#engineState !== 'available')
           log('info', 'engine-available', `following the containers of ${engine.url}`);
         this.#engineState = 'available';
@@ -159,7 +167,7 @@ export class ContainerAgent {
     if (this.#settings !== undefined && !this.#loop.isRenewalDue) return;
     const settings = await this.#source(this.#settings?.address);
     if (settings === undefined || settings.address === this.#settings?.address) return;
-    this.#settings = settings;
+    this.#settings = { ...settings, project: this.#settings?.project ?? settings.project };
     this.#watch.invalidate();
     this.#watching ??= this.#watch.run(this.#context.ttlMs / 3);
   }

@@ -7,6 +7,7 @@ import {
   type AddressSettings,
   addressesOf,
 } from '../../../integrations/docker/addresses.ts';
+import type { ComposeProject } from '../../../integrations/docker/compose-project.ts';
 import { type Container, shortId } from '../../../integrations/docker/container.ts';
 import type { Engine, EngineInfo } from '../../../integrations/docker/engine.ts';
 import {
@@ -36,6 +37,8 @@ const FALLBACK_INTERVAL_MS = 2000;
 export interface ContainerSettings extends AddressSettings {
   /** The agent's own address, which differs from `host` in a container. */
   readonly address: string;
+  /** `--docker-project`. */
+  readonly project?: ComposeProject | undefined;
   readonly namespace: string;
   readonly ttlMs: number;
   /** Whether labels may name the service. */
@@ -63,14 +66,18 @@ export interface ServiceRecord {
 }
 
 export type ContainerRecord =
-  ServiceRecord | { readonly kind: 'invalid' | 'no-address' | 'one-off'; readonly reason: string };
+  | ServiceRecord
+  | {
+      readonly kind: 'invalid' | 'no-address' | 'one-off' | 'other-project';
+      readonly reason: string;
+    };
 
 export function recordSettings(
   engine: Engine,
   { identity, isRootless }: EngineInfo,
   settings: ContainerSettings,
 ): RecordSettings {
-  const { host, address, network, namespace } = settings;
+  const { host, address, project, network = project?.name, namespace } = settings;
   // An agent in a container gets another address when it is recreated.
   const scope = JSON.stringify([host ?? identity ?? address, engine.url, network, namespace]);
   const owner = createHash('sha256').update(scope).digest('hex').slice(0, 16);
@@ -81,9 +88,13 @@ export async function recordOf(
   container: Container,
   settings: RecordSettings,
 ): Promise<ContainerRecord> {
+  const { project } = settings;
+  if (project?.has(container) === false)
+    return { kind: 'other-project', reason: `not in the Compose project ${project.name}` };
   try {
+    const network = project?.networkOf(container) ?? settings.network;
     const attached = settings.mayShareNetworks ? await attachedNetworks(container) : [];
-    const addresses = addressesOf(container, settings, attached);
+    const addresses = addressesOf(container, { ...settings, network }, attached);
     if (isOneOff(container)) return { kind: 'one-off', reason: 'started by docker compose run' };
     const labels = readLabels(container);
     const service = serviceOf(container, labels, settings, addresses);
@@ -100,7 +111,8 @@ export async function recordOf(
     };
   } catch (error) {
     if (!(error instanceof InputError || error instanceof RegistryError)) throw error;
-    const kind = error instanceof AddressError ? 'no-address' : 'invalid';
+    // No other agent is responsible for a container of the project.
+    const kind = error instanceof AddressError && !project ? 'no-address' : 'invalid';
     return { kind, reason: withLabelName(error.message) };
   }
 }

@@ -39,3 +39,14 @@ export function stopOf(
   const drainMs = Math.min(stopTimeoutMs * DRAIN_SHARE, MAX_DRAIN_MS) - Math.max(0, ageMs);
   return { signal, drainMs: Math.max(0, Math.floor(drainMs)) };
 }
+
+/** Whether the engine has sent SIGKILL, after the program had received its real stop signal. */
+export function hasOutlivedStop(container: Container, kills: Kills): boolean {
+  const signal = forwardedSignal(container) ?? container.stopSignal ?? 0;
+  const [signalledAtMs = 0, killedAtMs = 0] = [kills.get(signal), kills.get(SIGNALS.SIGKILL)];
+  return (
+    signal !== SIGNALS.SIGCONT &&
+    signalledAtMs >= container.startedAtMs &&
+    killedAtMs > signalledAtMs
+  );
+}

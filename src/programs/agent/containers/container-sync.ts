@@ -15,7 +15,7 @@ import { readRecord } from '../takeover.ts';
 import { drainContainer, STOPPING } from './container-drain.ts';
 import { ContainerHealth } from './container-health.ts';
 import { type ContainerRecord, type ServiceRecord, STATE_CHECK } from './container-record.ts';
-import { type Stop, stopOf } from './container-stop.ts';
+import { hasOutlivedStop, type Stop, stopOf } from './container-stop.ts';
 
 export interface ContainerContext extends SyncContext {
   readonly engine: Engine;
@@ -41,6 +41,8 @@ interface Registration {
   isRejected?: boolean;
 }
 
+const OUTLIVED_STOP =
+  'outlived its stop signal, and was killed: set init: true if its program has no handler for the signal, or raise stop_grace_period';
 const RETRY_MS = 250;
 /** The id belongs to this container, whichever agent has registered it. */
 const ANY_GENERATION = '0';
@@ -84,7 +86,8 @@ export class ContainerSync {
   update(observed = this.#observed): void {
     if (observed === undefined) return;
     this.#observed = observed;
-    const { container, record } = observed;
+    const { container, record, kills } = observed;
+    if (hasOutlivedStop(container, kills)) this.#warn('stop-signal-ignored', OUTLIVED_STOP);
     const stop = this.#currentStop();
     if (stop !== undefined) {
       if (this.#stopping === undefined) this.#beginStop(observed, stop);

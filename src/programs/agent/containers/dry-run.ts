@@ -21,7 +21,9 @@ export async function plannedServices(
   try {
     await engine.connect(signal);
     const settings = recordSettings(engine, await engine.info(signal), base);
-    for (const { id, labels } of (await engine.list(signal)).values()) {
+    const list = await engine.list(signal);
+    settings.project?.update(list);
+    for (const { id, labels } of list.values()) {
       if (!isMeantToRegister(labels)) continue;
       const container = await engine.inspect(id);
       if (container === undefined) continue;

@@ -1,6 +1,7 @@
 // Turns the flags of `rollcall agent --docker` into an engine and the settings of its records.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { ComposeProject } from '../../../integrations/docker/compose-project.ts';
 import { DEFAULT_ENGINE_URL, Engine } from '../../../integrations/docker/engine.ts';
 import { isSelected, type ServicePattern } from '../../../integrations/mirror/service-pattern.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
@@ -12,6 +13,7 @@ import type { CliContext } from '../context.ts';
 export interface DockerFlags {
   readonly docker?: string | true;
   readonly dockerNetwork?: string;
+  readonly dockerProject?: string;
   readonly dockerOnly?: readonly ServicePattern[];
   readonly host?: string;
   readonly namespace?: string;
@@ -23,11 +25,15 @@ const CONTAINER_MARKERS = ['/.dockerenv', '/run/.containerenv'];
 
 /** Undefined without `--docker`. Throws ConfigError. */
 export function engineOf(
-  { docker, dockerNetwork, dockerOnly }: DockerFlags,
+  { docker, dockerNetwork, dockerProject, dockerOnly }: DockerFlags,
   { environment }: CliContext,
 ): Engine | undefined {
   if (dockerNetwork === '') throw new ConfigError('--docker-network: is empty: name a network');
+  if (dockerProject === '') throw new ConfigError('--docker-project: is empty: name a project');
+  if (dockerProject !== undefined && dockerNetwork !== undefined)
+    throw new ConfigError('--docker-project: chooses the networks itself: remove --docker-network');
   if (docker === undefined) {
+    if (dockerProject !== undefined) throw new ConfigError('--docker-project: requires --docker');
     if (dockerNetwork !== undefined) throw new ConfigError('--docker-network: requires --docker');
     if (dockerOnly !== undefined) throw new ConfigError('--docker-only: requires --docker');
     return undefined;
@@ -78,6 +84,7 @@ export function containerSettings(
     address,
     host: flags.host ?? (isOnHost ? address : undefined),
     network: flags.dockerNetwork,
+    project: flags.dockerProject ? new ComposeProject(flags.dockerProject) : undefined,
     namespace: flags.namespace ?? '',
     ttlMs: flags.ttlMs,
     isAllowed: (namespace, service) => isSelected(flags.dockerOnly ?? [], namespace, service),

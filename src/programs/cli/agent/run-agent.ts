@@ -16,6 +16,7 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import { defaultLimits, type Limits } from '../../../shared/config/limits.ts';
 import { formatAddress } from '../../../shared/net/address/address.ts';
 import { assert } from '../../../shared/lib/assert.ts';
+import { DEFAULT_TTL_MS } from '../../../shared/model/instance/defaults.ts';
 import { softwareVersion } from '../../../shared/package/software-version.ts';
 import { systemLookup } from '../../../core/probes/host-addresses.ts';
 import { createProber } from '../../../core/probes/prober.ts';
@@ -145,9 +146,11 @@ async function serve(
       agent,
       onWaiting: notify,
     });
+  // A longer TTL must not delay the agent's lists of containers, or its reports to a restarted node.
+  const paced = { ...shared, ttlMs: Math.min(ttlMs, DEFAULT_TTL_MS) };
   const containers =
     engine &&
-    new ContainerAgent({ ...shared, engine }, async (current) => {
+    new ContainerAgent({ ...paced, engine }, async (current) => {
       const address = agent?.config?.address ?? (await hostAddress(network, flags.host, current));
       return address === undefined ? undefined : containerSettings(flags, engine, address);
     });

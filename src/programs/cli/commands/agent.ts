@@ -46,6 +46,10 @@ export function addAgent(program: Command, context: CliContext): void {
       "register the containers' addresses in this network, instead of published ports",
     )
     .option(
+      '--docker-project <name>',
+      "register only this Compose project's containers, in networks that their proxies are on, and join those networks",
+    )
+    .option(
       '--docker-only <pattern>',
       'labels may name only NAMESPACE/SERVICE, where a trailing * matches any suffix; may be repeated',
       patternsArg,

@@ -1,6 +1,7 @@
 // The records and stops of containers, from a real engine's recorded responses.
 import { expect, test } from 'vitest';
 import { addressesOf } from '../../../../src/integrations/docker/addresses.ts';
+import { ComposeProject } from '../../../../src/integrations/docker/compose-project.ts';
 import {
   type Container,
   parseContainer,
@@ -15,7 +16,10 @@ import {
   recordSettings,
   type RecordSettings,
 } from '../../../../src/programs/agent/containers/container-record.ts';
-import { stopOf } from '../../../../src/programs/agent/containers/container-stop.ts';
+import {
+  hasOutlivedStop,
+  stopOf,
+} from '../../../../src/programs/agent/containers/container-stop.ts';
 import { contextWarning } from '../../../../src/programs/cli/agent/docker-flags.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { frameOf } from '../../../support/docker/replay.ts';
@@ -215,4 +219,55 @@ test.each([
     Object.entries(signals).map(([signal, atMs]) => [Number(signal), startedAtMs + atMs]),
   );
   expect(stopOf(container, kills, startedAtMs + nowMs, 5000)).toEqual(expected);
+});
+
+const IN_SHOP = { 'com.docker.compose.project': 'shop' };
+const attachments = (...names: string[]) =>
+  names.map((name, n) => ({ name, address: `203.0.113.${n + 1}`, prefixBits: 24 }));
+
+const at = (host: string) => ({ service: { instance: { host, port: 8080 } } });
+
+test('a container of the project is registered in a network that its proxy is on', async () => {
+  const project = new ComposeProject('shop');
+  const plain = containerOf('plain');
+  const networks = attachments('back', 'front');
+  const container = { ...plain, networks, labels: { ...plain.labels, ...IN_SHOP } };
+  const record = (one: Container = container) => recordOf(one, { ...SETTINGS, project });
+  const proxyIn = (network: string, labels = IN_SHOP) => {
+    const proxy = {
+      ...parseListed(defined(frameOf('plain').listed, 'the container runs')),
+      command: 'proxy --service plain:admin --listen 0.0.0.0:80',
+      labels: { ...labels, 'rollcall.proxy': 'true' },
+      networks: attachments(network, 'shop_rollcall'),
+    };
+    return project.update(new Map([[proxy.id, proxy]]));
+  };
+  expect(await record(plain)).toMatchObject({ kind: 'other-project' });
+  expect(proxyIn('front', { 'com.docker.compose.project': 'blog' })).toBe(false);
+  expect(await record()).toMatchObject(at('203.0.113.1'));
+  expect([proxyIn('front'), proxyIn('front')]).toEqual([true, false]);
+  expect(project.update(new Map()), 'while the proxy restarts').toBe(false);
+  expect(await record()).toMatchObject(at('203.0.113.2'));
+  proxyIn('other');
+  expect(await record()).toEqual({
+    kind: 'invalid',
+    reason: expect.stringMatching(/^rollcall.network: .*back, front/),
+  });
+  const labels = { ...container.labels, 'rollcall.network': 'back' };
+  expect(await record({ ...container, labels })).toMatchObject(at('203.0.113.1'));
+});
+
+test.each([
+  ['plain', { 15: 0, 9: 10 }, true],
+  ['plain', { 9: 10 }, false],
+  ['plain', { 15: -1, 9: 10 }, false],
+  ['plain', { 15: 0, 9: -1 }, false],
+  ['drained', { 18: 0, 9: 10 }, false],
+  ['drained', { 18: 0, 15: 1, 9: 10 }, true],
+])('%s, with the signals %j, has outlived its stop signal: %s', (name, signals, expected) => {
+  const container = containerOf(name);
+  const kills = new Map(
+    Object.entries(signals).map(([signal, atMs]) => [Number(signal), container.startedAtMs + atMs]),
+  );
+  expect(hasOutlivedStop(container, kills)).toBe(expected);
 });
