@@ -1,6 +1,6 @@
 #!/bin/sh
-# Replaces the containers of a Compose service without a pause. The old ones stop only once the
-# registry lists each new one as healthy. See docs/operations/containers.md.
+# Replaces the containers of a Compose service without a pause. Once the registry lists each new one
+# as healthy, it drains the old ones, and then stops them. See docs/guides/compose.md.
 # shellcheck disable=SC2046,SC2086 # Lists of ids are split into words.
 set -eu
 
@@ -19,28 +19,31 @@ case ${1-} in -h | --help) usage 0 ;; '' | -*) usage 2 >&2 ;; esac
 service=$1 timeout=${2:-60}
 timeout=${timeout%s}
 case $timeout in '' | 0* | *[!0-9]*) fail "invalid timeout \"$2\": use seconds, such as 90" ;; esac
+config=$(docker compose config --format json "$service") || exit 1
 
-# Compose prints normalized YAML, which also has the service's dependencies.
-config=$(docker compose config "$service") || exit 1
-section() { printf '%s\n' "$config" | sed -n "/^$1:/,/^[a-z]/p"; }
-project=$(printf '%s\n' "$config" | sed -n 's/^name: //p' | tr -d '"')
-definition=$(section services | awk -v name="$service" '/^  [^ ]/ { on = $0 ~ "^  \"?" name "\"?:$" } on')
-# setting INDENT KEY: the values of a key of the service. Older versions do not indent lists.
-setting() { printf '%s\n' "$definition" | sed -n "s/^ \{$1\}$2: //p" | tr -d '"'; }
+# The agent's container has Node, and the CLI with the registry's addresses and credentials.
+# The agent of a shared stack is in another project.
+agent=$(docker compose ps -q --status running rollcall-agent 2>/dev/null ||
+  docker ps -q -f label=com.docker.compose.service=rollcall-agent -f "network=${ROLLCALL_NETWORK:-rollcall}")
+[ -n "$agent" ] || fail 'rollcall-agent is not running: docker compose up -d rollcall-agent'
 
-reject() { fail "two containers of $service cannot share $1: remove it, or use docker compose up -d"; }
-[ -z "$(setting 4 container_name)" ] || reject container_name
-[ -z "$(setting 4 network_mode)" ] || reject network_mode
-[ -z "$(setting 8 'ipv[46]_address')" ] || reject 'a fixed address'
-setting 6,8 published | grep -qx '[1-9][0-9]*' && reject 'a fixed published port'
-replicas=$({ setting 4 scale && setting 6 replicas && echo 1; } | head -n 1)
-[ "$replicas" -gt 0 ] || fail "$service has 0 replicas: use docker compose up -d"
-
-# The agent's container has the CLI, with the registry's addresses and credentials.
-agent=$(docker ps -q -f label=com.docker.compose.service=rollcall-agent -f status=running \
-  $(section networks | sed -n 's/^    name: /-f network=/p' | tr -d '"') | head -n 1)
-[ -n "$agent" ] ||
-  fail "rollcall-agent is not running in a network of $service: docker compose up -d rollcall-agent"
+plan=$(printf '%s' "$config" | docker exec -i "$agent" node -p '
+  const { name, services: { [process.argv[1]]: own } } = JSON.parse(fs.readFileSync(0));
+  const replicas = own.scale ?? own.deploy?.replicas ?? 1;
+  const problem = Object.entries({
+    "is a proxy: name the service that has the label rollcall.service": own.labels?.["rollcall.proxy"],
+    "has 0 replicas": replicas === 0,
+    "has a container_name, which two containers cannot share": own.container_name,
+    "has a network_mode, which two containers cannot share": own.network_mode,
+    "has a fixed address, which two containers cannot share":
+      Object.values(own.networks ?? {}).some((one) => one?.ipv4_address || one?.ipv6_address),
+    "has a fixed published port: move it to the proxy": own.ports?.some((one) => one.published > 0),
+  }).find(([, applies]) => applies);
+  [name, replicas, problem?.[0]].join(" ")' "$service")
+read -r project replicas problem <<END
+$plan
+END
+[ -z "$problem" ] || fail "$service $problem"
 
 containers() {
   docker ps -aq -f "label=com.docker.compose.project=$project" \
@@ -52,24 +55,34 @@ registered_as() {
   set -- "$(label "$1" namespace)" "$(label "$1" service)"
   echo "${2:+${1:-default}/$2}"
 }
-# The agent drains a container that stops. The second attempt follows an interrupt of the first.
-remove() { { docker stop "$@" || docker stop "$@"; } >/dev/null && docker rm "$@" >/dev/null; }
+rollcall() { docker exec "$agent" rollcall "$@"; }
+
+# remove ID...: a container stops even if its drain is incomplete, or it was never registered.
+remove() {
+  for id; do
+    rollcall set-status "$(registered_as "$id")-$id" draining --drain-ms "${timeout}s" >/dev/null &
+  done
+  wait
+  # The second attempt follows an interrupt of the first.
+  { docker stop "$@" || docker stop "$@"; } >/dev/null && docker rm "$@" >/dev/null
+}
 
 roll_back() {
   trap '' HUP INT TERM
   new=${new:-$(added)}
-  [ -z "$new" ] || remove $new || fail "cannot remove the new containers:" $new
+  [ -z "$new" ] || remove $new 2>/dev/null || fail "cannot remove the new containers:" $new
   fail "$service is not deployed${old:+, and its old containers keep running}"
 }
 
 fail_with_logs() {
   docker logs --tail 20 "$1" >&2 || true
+  docker logs --tail 20 --since "$(docker inspect -f '{{.Created}}' "$1")" "$agent" >&2 || true
   docker inspect -f '{{with .State.Health}}{{range .Log}}HEALTHCHECK: {{println .Output}}{{end}}{{end}}' \
     "$1" | grep . | tail -n 5 >&2
   fail "$2"
 }
 
-# await ID: waits in short steps, so that a crash or an invalid label ends the wait early.
+# await ID: waits in short steps, so that a crash ends the wait early.
 await() {
   name=$(docker inspect -f '{{slice .Name 1}}' "$1")
   target=$(registered_as "$1")
@@ -81,15 +94,11 @@ await() {
       ;;
     esac
   done
-  until cause=$(docker exec "$agent" rollcall instances "${target#*/}" --namespace "${target%%/*}" \
+  until cause=$(rollcall instances "${target#*/}" --namespace "${target%%/*}" \
     --healthy --meta "rollcall-address-owner=$1" --wait 3s 2>&1); do
     [ "$(docker inspect -f '{{.State.Status}} {{.RestartCount}}' "$1")" = 'running 0' ] ||
       fail_with_logs "$1" "$name has exited"
-    skipped=$(docker logs --since "$(docker inspect -f '{{.Created}}' "$1")" "$agent" 2>&1 |
-      grep -F "container $name: skipped" || true)
-    [ -z "$skipped" ] || fail "$skipped"
-    [ "$(date +%s)" -lt "$deadline" ] ||
-      fail_with_logs "$1" "$name is not healthy after $timeout s: ${cause%?rollcall: no instance*}"
+    [ "$(date +%s)" -lt "$deadline" ] || fail_with_logs "$1" "$name is not healthy after $timeout s: $cause"
     sleep 1
   done
 }

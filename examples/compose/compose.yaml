@@ -1,9 +1,9 @@
 # Unmodified nginx containers that Rollcall discovers by their labels, and three clients.
-# docs/operations/containers.md has the commands to scale, deploy and kill the leader.
+# docs/operations/compose-dns.md has the commands to scale, deploy and kill the leader.
 name: rollcall-demo
 
 include:
-  - path: [../../docker-compose.stack.yml, ../../cluster/proxy.yml]
+  - path: [../../cluster/compose/stack.yml, ../../cluster/compose/dns.yml]
 
 x-client: &client
   image: ${ROLLCALL_IMAGE:-rollcall:local}

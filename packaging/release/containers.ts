@@ -1,21 +1,17 @@
 // The image, and the Compose files and the Helm chart that run it.
 import { spawnSync } from 'node:child_process';
-import { cpSync, readdirSync } from 'node:fs';
+import { cpSync, globSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Document, parseDocument, visit } from 'yaml';
 import { isLoopback } from './addresses.ts';
 import type { Build, Part } from './part.ts';
 import { archive, edit, run, runUpload } from './tools.ts';
 
-/** What the Compose files mount, and the manual with what it links to. */
+/** The Compose files, and the manual with what it links to. */
 const COMPOSE_PATHS = [
-  'cluster/Corefile',
-  'cluster/Corefile.proxy',
-  'cluster/Corefile.single',
+  'docker-compose.cluster.yml',
+  'cluster/compose',
   'cluster/deploy.sh',
-  'cluster/proxy.yml',
-  'cluster/proxy-secure.yml',
-  'cluster/wait-for-names.sh',
   'cluster/helm',
   'cluster/prometheus',
   'examples',
@@ -36,13 +32,13 @@ function editYaml(path: string, change: (document: Document) => void): void {
 function packComposeFiles(build: Build): void {
   const { source, scratch, version, addresses } = build;
   const folder = join(scratch, 'compose/rollcall');
-  const files = readdirSync(source).filter((name) => /^docker-compose\..*\.yml$/.test(name));
   const pages = readdirSync(source).filter((name) => name.endsWith('.md'));
-  for (const path of [...files, ...pages, ...COMPOSE_PATHS])
+  for (const path of [...pages, ...COMPOSE_PATHS])
     cpSync(join(source, path), join(folder, path), { recursive: true });
   // Without a registry, the image comes from `docker load`.
   const removed = addresses.image === undefined ? ['build'] : ['build', 'pull_policy'];
-  for (const file of [...files, 'cluster/proxy.yml', 'examples/compose/compose.yaml']) {
+  const files = ['docker-compose.cluster.yml', 'cluster/compose/*.yml', 'examples/compose/*.yaml'];
+  for (const file of globSync(files, { cwd: folder })) {
     const path = join(folder, file);
     edit(path, (text) =>
       text.replaceAll('rollcall:local', `${addresses.image ?? 'rollcall'}:${version}`),

@@ -118,7 +118,7 @@ export async function reuseAddresses(trial: Trial): Promise<void> {
   const { STACK = 'stack', EVENTS = '' } = process.env;
   const { host, projectOf } = await bootHost(trial);
   const { directory, shell } = projectOf('shop');
-  writeProject(directory, `docker-compose.${STACK}.yml`);
+  writeProject(directory, STACK === 'single' ? ['dns', 'single'] : ['dns']);
   const project: Project = { host, shell, calls: () => readCalls(directory) };
   await shell('docker compose up -d');
   await untilServed(project);

@@ -129,6 +129,7 @@ export class ComposeCluster {
     return {
       COMPOSE_PROJECT_NAME: this.project,
       ROLLCALL_IMAGE: this.#image,
+      ROLLCALL_PROXY_IMAGE: this.#image,
       ROLLCALL_NETWORK: this.project,
     };
   }

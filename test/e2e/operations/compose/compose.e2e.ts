@@ -1,5 +1,5 @@
-// npm run suite -- compose: tests the docker-compose.*.yml files and examples/compose with the
-// commands of docs/operations/containers.md. Covers build, start, recovery from kill -9, stop and
+// npm run suite -- compose: tests the Compose files and examples/compose with the commands of the
+// manual. Covers the adoption by a project, build, start, recovery from kill -9, stop and
 // restart, restore, the demo, and upgrades from releases under load. Needs a container engine.
 import { writeFileSync } from 'node:fs';
 import { afterAll, expect, test, type TestContext } from 'vitest';
@@ -11,6 +11,8 @@ import { FULL, isQuick } from '../../../support/scenario.ts';
 import { TEST_SEED } from '../../../support/test-variables.ts';
 import { whyNoNamespaces } from '../../interop/tools/namespaces.ts';
 import { reuseAddresses } from './address-reuse.ts';
+import { adopt, deployReplicas, survivePartFailures } from './adoption.ts';
+import { runTwoProjects, upgradeReleasedStack } from './adoption-variants.ts';
 import { ComposeCluster, addressesInUse } from './compose-cluster.ts';
 import { failOverConsole } from './console-failover.ts';
 import { runDemo, runReadmeCluster } from './demo-profile.ts';
@@ -21,7 +23,7 @@ import { healFromKill, survivesDown } from './heal.ts';
 import { images, removeImages } from './images.ts';
 import { checkInit } from './init.ts';
 import { replaceLostVolume } from './lost-volume.ts';
-import { compareGaps, measureReadme } from './restarts.ts';
+import { measureReadme } from './readme-example.ts';
 import { restoreBackup } from './restore.ts';
 import { runSecured } from './secured.ts';
 import { runStackDemo } from './stack-demo.ts';
@@ -120,9 +122,13 @@ test('stack demo', onStack(runStackDemo));
 test('stack included', FULL, onStack(includeStack));
 test('stack joined', FULL, onStack(joinStack));
 test('stack joined with TLS', FULL, onStack(joinSecuredStack));
+test('private host: adoption', onPrivateHost(adopt));
+test('private host: replicas', FULL, onPrivateHost(deployReplicas));
+test('private host: failures of the parts', FULL, onPrivateHost(survivePartFailures));
+test('private host: two stacks', FULL, onPrivateHost(runTwoProjects));
+test('private host: stack of 0.7.0', FULL, onPrivateHost(upgradeReleasedStack));
 test('private host: address reuse', FULL, onPrivateHost(reuseAddresses));
 test('private host: README', FULL, onPrivateHost(measureReadme));
-test('private host: restart gaps', FULL, onPrivateHost(compareGaps));
 test('private host: deploy script', FULL, onPrivateHost(checkDeployScript));
 test('private host: projects', FULL, onPrivateHost(keepProjectsApart));
 test('private host: gateway', FULL, onPrivateHost(waitForNames));

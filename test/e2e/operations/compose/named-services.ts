@@ -52,7 +52,7 @@ export const labelsOf = (name: string): Readonly<Record<string, string>> => ({
   'rollcall.port': '80',
 });
 
-export function writeProject(directory: string, stackFile: string): void {
+export function writeProject(directory: string, overlays: readonly string[]): void {
   const restart = 'unless-stopped';
   const listeners = SERVICES.map((name, n) => `--service ${name} --listen 0.0.0.0:${8000 + n}`);
   const services = {
@@ -81,7 +81,10 @@ export function writeProject(directory: string, stackFile: string): void {
       volumes: ['./calls:/calls'],
     },
   };
-  const include = [join(repositoryRoot(), stackFile)];
+  const path = ['stack', ...overlays].map((name) =>
+    join(repositoryRoot(), `cluster/compose/${name}.yml`),
+  );
+  const include = [{ path }];
   writeFileSync(join(directory, 'compose.yaml'), JSON.stringify({ include, services }));
   for (const file of ['calls', 'stops']) writeFileSync(join(directory, file), '');
 }

@@ -24,7 +24,7 @@ export interface BootedHost {
 }
 
 const LOGS =
-  'for name in $(docker ps -a --format {{.Names}}); do echo $name; docker logs -n 20 $name 2>&1; done';
+  'for name in $(docker ps -a --format {{.Names}}); do echo $name; docker logs -n 20 $name 2>&1; docker logs -t $name 2>&1 | grep FAILED | tail -n 5; done';
 
 /** The host ends with the test. */
 export async function bootHost(trial: Trial): Promise<BootedHost> {
@@ -34,7 +34,7 @@ export async function bootHost(trial: Trial): Promise<BootedHost> {
   const temp = tempDir('host');
   symlinkSync(repositoryRoot(), join(temp.path, 'rollcall'));
   const host = new PrivateHost(temp.path);
-  const variables = `export DOCKER_HOST=${host.url} ROLLCALL_IMAGE=${image} ROLLCALL_NETWORK=`;
+  const variables = `export DOCKER_HOST=${host.url} ROLLCALL_IMAGE=${image} ROLLCALL_NETWORK=; unset ROLLCALL_PROXY_IMAGE`;
   onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail')
       print(await cluster.run(`${variables}\n${LOGS}`).catch(String));
@@ -42,7 +42,8 @@ export async function bootHost(trial: Trial): Promise<BootedHost> {
     temp[Symbol.dispose]();
   });
   print(`private host: Docker ${await host.boot()}`);
-  await cluster.run(`docker save ${image} ${stockImages().join(' ')} | docker -H ${host.url} load`);
+  await cluster.run(`docker save ${image} ${stockImages().join(' ')} | docker -H ${host.url} load
+    docker -H ${host.url} tag ${image} rollcall:local`);
   const projectOf = (name: string): PrivateProject => {
     const directory = join(temp.path, name);
     if (!existsSync(directory)) {

@@ -2,8 +2,9 @@
 import { expect } from 'vitest';
 import { parse } from 'yaml';
 import { commandsOf } from '../../../support/harness/runbook.ts';
+import { bootHost } from './private-projects.ts';
 import { POLLING } from './stack.ts';
-import type { Shell } from './trial.ts';
+import type { Shell, Trial } from './trial.ts';
 
 export interface Example {
   readonly shell: Shell;
@@ -18,8 +19,6 @@ export interface Totals {
   readonly gapMs: number;
 }
 
-export const PROXY_URL = 'http://payment.rollcall.internal/';
-export const CONTROL_URL = 'http://payment/';
 const DEPLOYMENTS = 10;
 const RESTARTS = 3;
 const LEADER_KILLS = 3;
@@ -31,10 +30,9 @@ const REPORT = /(\S+) (\d+) sent, (\d+) failed, gap (\d+) ms, last: (.*)/g;
 
 export const readmeFile = (): string => commandsOf('readme', 'compose.yaml');
 
-/** The same server and caller, without labels, the drain and the stack. */
-export function controlFile(): string {
-  const { payment, shop } = parse(readmeFile().replace(PROXY_URL, CONTROL_URL)).services;
-  const server = { ...payment, labels: {}, stop_signal: 'SIGTERM', depends_on: [] };
+/** The same server and caller, without the proxy and the stack. */
+function controlFile(): string {
+  const { 'payment-app': server, shop } = parse(readmeFile()).services;
   const dns = '10.75.0.253';
   // Docker forwards the name of a stopped container. With no upstream, each lookup would take 5 s.
   const upstream = {
@@ -132,7 +130,7 @@ export async function deployWithRollcall(example: Example): Promise<string> {
   await shell(withTag('deploy without a pause', 'last'));
   const script = await caller.until('last');
   const restarts = await repeat(caller, RESTARTS, () =>
-    shell('docker compose restart payment').then(() => 'last'),
+    shell('docker compose restart payment-app').then(() => 'last'),
   );
   const kills = await repeat(caller, LEADER_KILLS, async () => {
     const status = await shell('docker compose exec -T rollcall-agent rollcall status --wait 60');
@@ -151,8 +149,16 @@ export async function deployWithRollcall(example: Example): Promise<string> {
   ].join('; ');
 }
 
-export async function deployWithoutRollcall(example: Example): Promise<string> {
+async function deployWithoutRollcall(example: Example): Promise<string> {
   const totals = await deployRepeatedly(example.shell, await startExample(example, controlFile()));
   expect(totals.failed, 'the caller can detect a failure').toBeGreaterThan(0);
   return `${DEPLOYMENTS} deployments: ${failuresOf(totals)}, longest gap ${totals.gapMs} ms`;
+}
+
+export async function measureReadme(trial: Trial): Promise<void> {
+  const { projectOf } = await bootHost(trial);
+  const [control, example] = [projectOf('control'), projectOf('demo')];
+  trial.print(`Compose's own DNS: ${await deployWithoutRollcall(control)}`);
+  await control.shell('docker compose down');
+  trial.print(`Rollcall: ${await deployWithRollcall(example)}`);
 }

@@ -1,4 +1,4 @@
-// Tests the recipes of docs/operations/containers.md for several projects, gateways and one node.
+// Tests the recipes of docs/operations/compose-dns.md for several projects, gateways and one node.
 import { expect } from 'vitest';
 import { commandsOf } from '../../../support/harness/runbook.ts';
 import { labelsOf, serverOf } from './named-services.ts';
@@ -105,10 +105,8 @@ export async function switchVariants(trial: Trial): Promise<void> {
     shell(`docker compose exec -T n1 rollcall ${words}`);
   for (const [step, variant] of ['stack', 'single', 'stack', 'single'].entries()) {
     if (step === 3) await shell('docker compose down');
-    const hasProxy = step >= 2;
-    const file = commandsOf('stack', 'include')
-      .replace(/^include:.*/, hasProxy ? commandsOf('stack', 'include the proxy') : '$&')
-      .replace('stack.yml', `${variant}.yml`);
+    const overlay = variant === 'single' ? ', ../rollcall/cluster/compose/single.yml' : '';
+    const file = commandsOf('stack', 'include').replace('dns.yml', `$&${overlay}`);
     define(file, { payment: serverOf('payment') });
     await shell(`ROLLCALL_N1_GRPC_PORT=17400 ${UP} --wait`);
     await rollcall('status --wait 60');
@@ -117,8 +115,7 @@ export async function switchVariants(trial: Trial): Promise<void> {
     expect((await rollcall('services')).match(/of-\w+/g)).toEqual([`of-${variant}`]);
     await expect.poll(() => responses(project, nameOf('payment')), POLLING).toBe('payment');
     const proxied = (): Promise<string> => responses(project, 'payment.rollcall.internal');
-    await expect.poll(proxied, POLLING).toBe(hasProxy ? 'payment' : 'failed');
-    expect((await shell('docker compose ps --services')).includes('proxy')).toBe(hasProxy);
+    await expect.poll(proxied, POLLING).toBe('payment');
   }
   expect(await shell('docker compose port n1 7400')).toContain(':17400');
   const healthCheck = `docker exec shop-n1-1 bash -c "$(docker inspect -f '{{index .Config.Healthcheck.Test 3}}' shop-n1-1)"`;

@@ -1,5 +1,5 @@
-// Tests docker-compose.stack.yml from another project, with the files and commands of
-// docs/operations/containers.md: `include`, the named network, DNS and TLS.
+// Tests cluster/compose/dns.yml from another project, with the files and commands of
+// docs/operations/compose-dns.md: `include`, the named network, DNS and TLS.
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
@@ -47,7 +47,7 @@ const upstream = {
   'compose.override.yaml': `services:
   rollcall-dns: {dns: 10.74.0.99}
   upstream:
-    extends: {file: ../rollcall/docker-compose.stack.yml, service: rollcall-dns}
+    extends: {file: ../rollcall/cluster/compose/dns.yml, service: rollcall-dns}
     volumes: ["./Corefile:/etc/coredns/Corefile:ro"]
     networks: {default: {ipv4_address: 10.74.0.99}}`,
 };
@@ -110,8 +110,7 @@ export async function joinSecuredStack(trial: Trial): Promise<void> {
   await buildImage(trial);
   await runSecured(trial, async (shell) => {
     await shell(containerCommands('stop'));
-    const proxy = '-f cluster/proxy.yml -f cluster/proxy-secure.yml';
-    await shell(commandsOf('stack', 'start with TLS').replace(' up ', ` ${proxy} up `));
+    await shell(commandsOf('stack', 'start separately'));
     const shop = await joinNetwork(trial);
     const host = `payment.${trial.cluster.project}-shop.rollcall.internal`;
     await expect.poll(() => request(shop, host), POLLING).toContain('nginx');

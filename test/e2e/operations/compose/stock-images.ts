@@ -5,7 +5,7 @@ import { repositoryRoot } from '../../../support/repository-root.ts';
 import { type Engine, outputOf } from './engine.ts';
 
 export const stockImages = (): readonly string[] =>
-  ['docker-compose.stack.yml', 'examples/compose/compose.yaml', 'README.md'].flatMap(
+  ['cluster/compose/dns.yml', 'examples/compose/compose.yaml', 'README.md'].flatMap(
     (file) => readFileSync(join(repositoryRoot(), file), 'utf8').match(/(?<=image: )\w\S+/g) ?? [],
   );
 

@@ -222,7 +222,7 @@ scenario(
     expect(await user.run(`docker image inspect ${image}`)).toContain(
       'image.source": "https://git.company.test/',
     );
-    for (const file of ['docker-compose.single.yml', 'examples/compose/compose.yaml'])
+    for (const file of ['cluster/compose/stack.yml', 'examples/compose/compose.yaml'])
       expect(await user.run(`docker compose -f rollcall/${file} config`)).not.toMatch(
         /build:|pull_policy|:local/,
       );

@@ -11,7 +11,6 @@ import { repositoryRoot } from '../../../support/repository-root.ts';
 type Service = Readonly<Record<string, unknown>>;
 interface ComposeFile {
   readonly services: Readonly<Record<string, Service>>;
-  readonly networks?: unknown;
   readonly volumes: Readonly<Record<string, unknown>>;
 }
 
@@ -187,8 +186,8 @@ describe('the compose file', () => {
   });
 });
 
-describe('docker-compose.secure.yml', () => {
-  const secure = parse(read('docker-compose.secure.yml'), { merge: true }) as ComposeFile;
+describe('cluster/compose/secure.yml', () => {
+  const secure = parse(read('cluster/compose/secure.yml'), { merge: true }) as ComposeFile;
 
   test('gives each service the files of one subject, and none the CA key', () => {
     expect(Object.keys(secure.services).toSorted()).toEqual(
@@ -207,12 +206,25 @@ describe('docker-compose.secure.yml', () => {
   });
 });
 
-test('the one-node stack has the network of the three-node stack, and none of its volumes', () => {
-  const [single, stack] = ['single', 'stack'].map(
-    (name) => parse(read(`docker-compose.${name}.yml`), { logLevel: 'error' }) as ComposeFile,
+describe('the stack', () => {
+  const [stack, single, dns, proxy] = ['stack', 'single', 'dns', 'proxy'].map(
+    (name) =>
+      (parse(read(`cluster/compose/${name}.yml`), { logLevel: 'error' }) as ComposeFile).services,
   );
-  expect(single?.networks).toEqual(stack?.networks);
-  expect(single?.services['n1']?.['volumes']).toEqual([`single-data:${configured[0]?.dataDir}`]);
+
+  test.each(names)('has %s only in its own network, and publishes it only with dns.yml', (name) => {
+    expect(stack?.[name]).toMatchObject({ networks: ['rollcall'], ports: [] });
+    expect(dns?.[name]?.['ports']).toEqual(compose.services[name]?.['ports']);
+  });
+
+  test('has a separate volume for one node', () => {
+    expect(single?.['n1']?.['volumes']).toEqual([`single-data:${configured[0]?.dataDir}`]);
+  });
+
+  test('has proxies with their own image variable, in no network of the project', () => {
+    expect(proxy?.['proxy']?.['image']).toMatch(/^\$\{ROLLCALL_PROXY_IMAGE:-[^$]+$/);
+    expect({ ...proxy?.['client'], ...proxy?.['proxy'] }['networks']).toEqual(['rollcall']);
+  });
 });
 
 interface Package {

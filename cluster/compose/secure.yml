@@ -1,5 +1,5 @@
 # Enables mTLS, with the certificates in ./certs (docs/operations/containers.md):
-#   docker compose -f docker-compose.cluster.yml -f docker-compose.secure.yml up -d
+#   docker compose -f docker-compose.cluster.yml -f cluster/compose/secure.yml up -d
 x-caller: &caller
   environment:
     ROLLCALL_TLS_CA: /etc/rollcall/tls/ca.crt

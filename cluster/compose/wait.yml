@@ -1,5 +1,5 @@
 # A service to extend, which exits once all the names in its `command` resolve.
-# See docs/operations/containers.md.
+# It needs dns.yml. See docs/operations/compose-dns.md.
 services:
   wait:
     image: ${ROLLCALL_IMAGE:-rollcall:local}
@@ -10,5 +10,5 @@ services:
     healthcheck: {disable: true}
     dns: ${ROLLCALL_SUBNET:-10.74}.0.53
     environment: {WAIT_SECONDS: "${ROLLCALL_WAIT_SECONDS:-300}"}
-    volumes: ["./cluster/wait-for-names.sh:/wait-for-names.sh:ro"]
+    volumes: ["./wait-for-names.sh:/wait-for-names.sh:ro"]
     entrypoint: ["bash", "/wait-for-names.sh"]

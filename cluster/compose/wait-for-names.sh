@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Waits up to WAIT_SECONDS until each argument resolves, for docker-compose.wait.yml.
+# Waits up to WAIT_SECONDS until each argument resolves, for wait.yml.
 trap 'exit 143' TERM
 : "${1:?list the names to wait for in command}"
 
