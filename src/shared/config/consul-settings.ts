@@ -21,10 +21,6 @@ export interface ConsulSettings {
   /** What a KV read returns without an upstream: 404 or 501. */
   readonly kvReads: 'empty' | 'fail';
   readonly datacenter: string;
-  /** Whether X-Consul-Namespace selects the namespace. */
-  readonly namespaceHeader: 'use' | 'ignore';
-  /** The TaggedAddresses of a node that has none: `null` or `{}`. */
-  readonly emptyTaggedAddresses: 'consul' | 'object';
   /** Reverse proxies whose X-Forwarded-For header is trusted. */
   readonly proxies: readonly AddressRange[];
   /** Whether each client address is an agent of its own, or all clients share one agent. */
@@ -128,21 +124,6 @@ export const consulFields = {
     'fail, empty',
     'result of Consul KV reads without --consul-upstream: fail (501), or empty (404) if no client ' +
       'needs a key',
-  ),
-  consul_namespace_header: withHelp(
-    oneOf(['use', 'ignore']).prefault('use'),
-    'WORD',
-    'word',
-    'use, ignore',
-    'whether X-Consul-Namespace selects the namespace; 0.3.0 ignored it. Use the same value on ' +
-      'all nodes',
-  ),
-  consul_empty_tagged_addresses: withHelp(
-    oneOf(['consul', 'object']).prefault('consul'),
-    'WORD',
-    'word',
-    'consul, object',
-    'TaggedAddresses of a Consul node that has none: null as in Consul, or {} as in 0.3.0',
   ),
   consul_domain: withHelp(
     domain().prefault('consul'),

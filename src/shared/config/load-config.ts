@@ -358,8 +358,6 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
   datacenter: parsed.consul_datacenter,
   version: parsed.consul_version,
   kvReads: parsed.consul_kv_reads,
-  namespaceHeader: parsed.consul_namespace_header,
-  emptyTaggedAddresses: parsed.consul_empty_tagged_addresses,
   proxies: parsed.consul_proxies ?? [],
   agents: parsed.consul_agents,
   reapAfterMs: parsed.consul_reap_after,

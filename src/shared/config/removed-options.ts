@@ -51,6 +51,18 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
   },
   {
     command: 'server',
+    flag: '--consul-namespace-header',
+    accepted: ['use'],
+    step: 'X-Consul-Namespace selects the namespace, so unset CONSUL_NAMESPACE in clients of the default one',
+  },
+  {
+    command: 'server',
+    flag: '--consul-empty-tagged-addresses',
+    accepted: ['consul'],
+    step: 'TaggedAddresses is null for a node that has none, as in Consul, so make clients accept that',
+  },
+  {
+    command: 'server',
     flag: '--consul-when-outdated',
     accepted: ['fail'],
     step: 'an outdated node returns 500, so use a load balancer over all nodes, or read with ?stale',

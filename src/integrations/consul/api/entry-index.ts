@@ -27,7 +27,7 @@ const PAGE = { count: 32, bytes: 64 * 1024 };
 const MAX_CANDIDATES = 5000;
 
 /** The terms do not depend on the format. */
-const ANY_FORMAT = { datacenter: '', emptyTaggedAddresses: 'consul' } as const;
+const ANY_FORMAT = { datacenter: '' };
 
 /** A small integer needs no memory of its own. Queries discard the matches of a collision. */
 const hashOf = (term: string): number => hashText(term.toLowerCase()) >> 1;

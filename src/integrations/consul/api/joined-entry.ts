@@ -11,7 +11,7 @@ import {
   type View,
 } from '../../../core/registry/index.ts';
 
-export type EntryFormat = Pick<ConsulSettings, 'datacenter' | 'emptyTaggedAddresses'>;
+export type EntryFormat = Pick<ConsulSettings, 'datacenter'>;
 
 /**
  * A record keeps the node that it was first shown with, because a large response may encode it
@@ -29,24 +29,16 @@ export function joinedEntry(
   format: EntryFormat,
 ): HealthEntry {
   const isOnNode = record.health?.checks.some(({ name }) => name === NODE_CHECK) === true;
-  if (!isOnNode) return formatted(record, format);
+  if (!isOnNode) return recordEntry(record, format.datacenter);
   const node = nodes.getOrInsertComputed(record, () => registry.agents.nodeOf(record));
-  return formatted(record, format, node && nodeEntry(node, format));
-}
-
-function formatted(record: InstanceRecord, format: EntryFormat, node?: HealthEntry): HealthEntry {
-  const entry = recordEntry(record, format.datacenter, node);
-  // In place, because `nodeRank` knows a stored node by its identity.
-  if (format.emptyTaggedAddresses === 'object' && entry.Node.TaggedAddresses === null)
-    Object.assign(entry.Node, { TaggedAddresses: {} });
-  return entry;
+  return recordEntry(record, format.datacenter, node && nodeEntry(node, format));
 }
 
 export function nodeEntry(node: InstanceRecord, format: EntryFormat): HealthEntry {
   const byFormat = nodeEntries.get(node) ?? new WeakMap<EntryFormat, WeakRef<HealthEntry>>();
   const known = byFormat.get(format)?.deref();
   if (known !== undefined) return known;
-  const entry = formatted(node, format);
+  const entry = recordEntry(node, format.datacenter);
   nodeEntries.set(node, byFormat.set(format, new WeakRef(entry)));
   for (const check of entry.Checks) {
     const Output = check.Output === SERF_CHECK.output ? check.Output : '';

@@ -77,7 +77,6 @@ const JSON_BODY = z.string().optional().transform(parseJson);
 
 export function toHttpRoutes(context: ConsulContext, routes: readonly ConsulRoute[]): Route[] {
   const agentAddressOf = agentAddressReader(context.settings);
-  const ignoresNamespaceHeader = context.settings.namespaceHeader === 'ignore';
   return routes.flatMap(({ method, path, id, hasBody, bodyBytes, priority = 'normal', handle }) => {
     const idOf = idReader(path, id);
     const route: Omit<Route, 'path'> = {
@@ -99,8 +98,7 @@ export function toHttpRoutes(context: ConsulContext, routes: readonly ConsulRout
           query,
           namespace: parseNamespace(
             'ns',
-            query.get('ns') ||
-              (ignoresNamespaceHeader ? '' : headerOf(request, 'x-consul-namespace')),
+            query.get('ns') || headerOf(request, 'x-consul-namespace'),
             context.limits.labelBytes,
           ),
           body: hasBody && (body as RawValue | undefined),

@@ -13,8 +13,6 @@ export const consulSettings: ConsulSettings = {
   datacenter: 'dc1',
   version: '1.22.0',
   kvReads: 'fail',
-  namespaceHeader: 'use',
-  emptyTaggedAddresses: 'consul',
   proxies: parseCidrs(['127.0.0.1']),
   agents: 'per-address',
   reapAfterMs: 0,

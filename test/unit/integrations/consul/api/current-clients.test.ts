@@ -99,17 +99,3 @@ test("deregistering another agent's ID is logged, with the setting for a shared 
     /consul_id_elsewhere.*--consul-agents one/.test(JSON.stringify(api.logged)),
   );
 });
-
-test('two settings restore the namespace and the TaggedAddresses of 0.3.0', async () => {
-  const settings = { namespaceHeader: 'ignore', emptyTaggedAddresses: 'object' } as const;
-  await using old = await startWriteFixture({ settings });
-  const headers = { 'x-consul-namespace': 'team' };
-  await old.register({ Name: 'stored', Check: { TTL: '1h' } });
-  expect(await old.put('agent/check/pass/service:stored', undefined, headers)).toBe('200');
-  const node = { Node: 'db', Address: '127.0.0.20' };
-  for (const request of [{ ...node, Service: { Service: 'pg' } }, node]) {
-    await old.put('catalog/register', request);
-    for (const path of ['catalog/service/pg', 'catalog/nodes?filter=Node==db'])
-      expect((await old.fetch(`/v1/${path}`, { headers })).text).toContain('"TaggedAddresses":{}');
-  }
-});
