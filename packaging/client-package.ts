@@ -39,9 +39,9 @@ const manifest = {
   name: `${whole.name}-client`,
   description: 'Service registration, discovery and load balancing with Rollcall.',
   ...Object.fromEntries(SHARED_FIELDS.map((field) => [field, whole[field]])),
-  // Paths below dist/ are exported for the program, which this package does not have.
+  // This package does not have the program.
   exports: Object.fromEntries(
-    Object.entries(whole['exports'] as object).filter(([path]) => !path.startsWith('./dist/')),
+    Object.entries(whole['exports'] as object).filter(([path]) => path !== './cli'),
   ),
   sideEffects: false,
   dependencies: Object.fromEntries(

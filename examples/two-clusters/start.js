@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { rollcall } from 'rollcall';
 
-const main = fileURLToPath(import.meta.resolve('rollcall/dist/cli/main.js'));
+const main = fileURLToPath(import.meta.resolve('rollcall/cli'));
 const ports = { east: Number(process.argv[2] ?? 7400), west: Number(process.argv[3] ?? 7500) };
 const endpointsOf = (site) => [0, 10, 20].map((step) => `127.0.0.1:${ports[site] + step}`).join();
 const inEast = `--endpoints ${endpointsOf('east')}`;

@@ -85,5 +85,5 @@ export async function lintPackage(file: string, home: string): Promise<void> {
   const npx = (...args: readonly string[]) => run('npx', ['--yes', ...args], options);
   await npx(publint, file, '--strict');
   // That entry is the program, which is resolved by path and has no types.
-  await npx(attw, file, '--format', 'ascii', '--exclude-entrypoints', 'dist/cli/main');
+  await npx(attw, file, '--format', 'ascii', '--exclude-entrypoints', 'cli');
 }
