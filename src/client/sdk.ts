@@ -147,7 +147,7 @@ const FIRST_CHECK_MS = 10_000;
 async function warnBeforeExpiry(client: RegistryClient, emit: EmitEvent): Promise<void> {
   await client.runtime.sleep(FIRST_CHECK_MS * (1 + client.runtime.random()), client.closed);
   if (!client.closed.aborted) {
-    await watchGrantExpiry(client, (expiry) => emit({ kind: 'grant-ends', ...expiry }));
+    await watchGrantExpiry(client, (expiry) => emit({ kind: 'grant-expiring', ...expiry }));
   }
 }
 

@@ -91,7 +91,6 @@ describe('a flipped bit in the log', () => {
       expect(after).toMatchObject({ formatVersion: 1 });
       expect(after.incarnation).not.toBe(before.incarnation);
       const log = readFileSync(node.logFile, 'utf8');
-      expect(log).toContain('"event":"log_given_up"');
       expect(log).toContain('"event":"log_quarantined"');
       await until(
         'the quarantined log to be deleted',

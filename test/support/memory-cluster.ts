@@ -92,8 +92,8 @@ export interface Running {
 
 const LIMITS: NodeLimits = {
   maxInstances: 100_000,
-  maxRememberedAnswers: 10_000,
-  rememberAnswersMs: 600_000,
+  dedupEntries: 10_000,
+  dedupWindowMs: 600_000,
   ringChanges: 10_000,
   maxWatches: 100,
   maxPendingWrites: 1000,

@@ -4,13 +4,13 @@
 import type { LimitName, Limits } from '../../shared/config/limits.ts';
 
 /**
- * The limits that only node/ enforces. `maxRememberedAnswers` and `rememberAnswersMs` bound the
+ * The limits that only node/ enforces. `dedupEntries` and `dedupWindowMs` bound the
  * deduplication table, and `ringChanges` is the size of the ring buffer for watches.
  */
 type NodeOnly =
   | 'maxInstances'
-  | 'maxRememberedAnswers'
-  | 'rememberAnswersMs'
+  | 'dedupEntries'
+  | 'dedupWindowMs'
   | 'ringChanges'
   | 'maxWatches'
   | 'maxPendingWrites'

@@ -20,16 +20,16 @@ export type ClientEvent =
   | { readonly kind: 'outage-over' }
   /**
    * The registry rejected the watch of a service, for example after a token revocation; the client
-   * keeps using cached instances. `told-again` follows when the watch resumes.
+   * keeps using cached instances. `watch-resumed` follows when the watch resumes.
    */
   | { readonly kind: 'refused'; readonly service: string; readonly reason: string }
-  | { readonly kind: 'told-again'; readonly service: string }
+  | { readonly kind: 'watch-resumed'; readonly service: string }
   /**
    * The registry rejected heartbeats, for example after a token revocation. The client retries, and
-   * emits this again if the reason changes. `heartbeats-go-on` follows on success.
+   * emits this again if the reason changes. `heartbeats-resumed` follows on success.
    */
   | { readonly kind: 'heartbeats-refused'; readonly reason: string }
-  | { readonly kind: 'heartbeats-go-on' }
+  | { readonly kind: 'heartbeats-resumed' }
   /** The instance was re-registered after the registry lost it, for example to TTL expiry. */
   | { readonly kind: 'registered-again'; readonly id: string; readonly generation: string }
   /** Another process has registered the id, and so has taken over the instance. */
@@ -39,7 +39,7 @@ export type ClientEvent =
    * if unknown. `blockers` describes up to five, if the client has `operate` on the service.
    */
   | {
-      readonly kind: 'left';
+      readonly kind: 'deregistered';
       readonly id: string;
       readonly pending: number | undefined;
       readonly blockers?: readonly string[];
@@ -58,7 +58,7 @@ export type ClientEvent =
    * The client's token, or the grant of its certificate, expires soon. Emitted once for each expiry
    * time.
    */
-  | ({ readonly kind: 'grant-ends' } & GrantExpiry)
+  | ({ readonly kind: 'grant-expiring' } & GrantExpiry)
   /**
    * The client certificate expires soon or has expired (emitted daily), or its files changed and
    * are unusable (emitted once).
@@ -76,7 +76,7 @@ export type ClientEvent =
   /** The cache file cannot be read or written. The client works without it. */
   | { readonly kind: 'cache-file'; readonly reason: string }
   /** Deregistration failed; the instance will expire after its TTL. */
-  | { readonly kind: 'not-left'; readonly id: string; readonly reason: string };
+  | { readonly kind: 'deregistration-failed'; readonly id: string; readonly reason: string };
 
 export type EmitEvent = (event: ClientEvent) => void;
 
@@ -94,15 +94,6 @@ const WARNINGS: ReadonlySet<ClientEvent['kind']> = new Set([
   'election',
 ] as const);
 
-/** Further channels, with standard names. An event keeps its `kind` there. */
-const ALIASES: Partial<Record<ClientEvent['kind'], string>> = {
-  'told-again': 'watch-resumed',
-  'heartbeats-go-on': 'heartbeats-resumed',
-  left: 'deregistered',
-  'not-left': 'deregistration-failed',
-  'grant-ends': 'grant-expiring',
-};
-
 const topicOf = (event: ClientEvent): string =>
   event.kind === 'election' ? `${event.kind} ${event.problem}` : event.kind;
 
@@ -111,8 +102,6 @@ export function createEventEmitter(logger: Logger | undefined): EmitEvent {
   return (event) => {
     const published = channel(`rollcall:client:${event.kind}`);
     if (published.hasSubscribers) published.publish(event);
-    const alias = ALIASES[event.kind];
-    if (alias !== undefined) channel(`rollcall:client:${alias}`).publish(event);
     const [level, line] = logLineOf(event);
     if (logger !== undefined) logger[level](`rollcall: ${printable(line)}`);
     else if (level === 'warn' && WARNINGS.has(event.kind) && !warned.has(topicOf(event))) {
@@ -135,11 +124,11 @@ function logLineOf(event: ClientEvent): readonly ['info' | 'warn', string] {
       return ['info', 'the registry is available again'];
     case 'refused':
       return ['warn', `watch of ${event.service} was rejected, retrying: ${event.reason}`];
-    case 'told-again':
+    case 'watch-resumed':
       return ['info', `watch of ${event.service} resumed`];
     case 'heartbeats-refused':
       return ['warn', `heartbeats were rejected, retrying: ${event.reason}`];
-    case 'heartbeats-go-on':
+    case 'heartbeats-resumed':
       return ['info', 'heartbeats resumed'];
     case 'registered-again':
       return ['info', `registered ${event.id} again, generation ${event.generation}`];
@@ -148,7 +137,7 @@ function logLineOf(event: ClientEvent): readonly ['info' | 'warn', string] {
         'warn',
         `${event.id} was registered by another process; this process no longer owns it`,
       ];
-    case 'left':
+    case 'deregistered':
       return event.pending === 0
         ? ['info', `${event.id} is deregistered and drained`]
         : [
@@ -183,10 +172,10 @@ function logLineOf(event: ClientEvent): readonly ['info' | 'warn', string] {
       return [event.state === 'error' ? 'warn' : 'info', `${event.service}: ${event.message}`];
     case 'cache-file':
       return ['warn', event.reason];
-    case 'grant-ends':
+    case 'grant-expiring':
     case 'certificate':
       return ['warn', event.sentence];
-    case 'not-left':
+    case 'deregistration-failed':
       return [
         'warn',
         `failed to deregister ${event.id}, it will expire after its TTL: ${event.reason}`,

@@ -231,7 +231,7 @@ export class WatchStreams {
       else service.markOffline();
       if (isStale) continue;
       if (service.rejection !== undefined)
-        this.#emit({ kind: 'told-again', service: service.name });
+        this.#emit({ kind: 'watch-resumed', service: service.name });
       if (snapshot !== undefined) service.applySnapshot(revision, serviceChanges, snapshot.token);
       else if (serviceChanges.length > 0 && revision > service.revision)
         service.apply(revision, serviceChanges);

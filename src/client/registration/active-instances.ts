@@ -146,7 +146,11 @@ export class ActiveInstances {
       await leaving;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      this.#emit({ kind: 'not-left', id: instance.instance_id, reason: error.message });
+      this.#emit({
+        kind: 'deregistration-failed',
+        id: instance.instance_id,
+        reason: error.message,
+      });
     } finally {
       finished.abort();
       this.#active.delete(key);
@@ -183,7 +187,7 @@ export class ActiveInstances {
 
   #onRecovered(): void {
     this.#outage.markUp(this);
-    if (this.#areHeartbeatsRejected) this.#emit({ kind: 'heartbeats-go-on' });
+    if (this.#areHeartbeatsRejected) this.#emit({ kind: 'heartbeats-resumed' });
     this.#areHeartbeatsRejected = false;
   }
 
@@ -219,7 +223,7 @@ export class ActiveInstances {
         const { instance, watchersPending: pending } = event;
         this.#pendingWatchers.set(keyOf(instance), pending);
         return this.#emit({
-          kind: 'left',
+          kind: 'deregistered',
           id: instance.instance_id,
           pending,
           ...blockersOf(event),

@@ -171,9 +171,9 @@ export interface NodeLimits {
   /** The setting `reserve_shares`. */
   readonly reserveShares?: boolean;
   /** Capacity of the deduplication table, which stores write results by request id. */
-  readonly maxRememberedAnswers: number;
+  readonly dedupEntries: number;
   /** The deduplication window: how long a write's result stays in that table. */
-  readonly rememberAnswersMs: number;
+  readonly dedupWindowMs: number;
   /**
    * Capacity of the watch ring buffer in changes; a revision with several changes counts once for
    * each. Default 100 000. The ring also has its own byte limit.

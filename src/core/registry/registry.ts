@@ -166,8 +166,8 @@ export interface Registry extends StateMachine {
 /** The documented limits: 1,000,000 instances, and 250,000 deduplication entries for 10 minutes. */
 export const registryDefaults: RegistryLimits = {
   maxInstances: 1_000_000,
-  maxRememberedAnswers: 250_000,
-  rememberAnswersMs: 600_000,
+  dedupEntries: 250_000,
+  dedupWindowMs: 600_000,
 };
 
 function isRegistered(state: RegistryState, item: RegisterItem): boolean {

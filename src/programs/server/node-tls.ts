@@ -30,11 +30,11 @@ export function trackValidity(tls: NodeTls | undefined): () => CertificateValidi
 const tlsEvents = (config: NodeConfig, log: Logger): TlsEvents => ({
   ...nodeTlsRules(config),
   onChanged: (until) => log.info({ event: 'tls_files_changed', valid_until: until }),
-  onExpiring: (until) => {
-    // Alerts may match the released name or its standard alias.
-    for (const event of ['tls_certificate_ends', 'tls_certificate_expiring'])
-      log.warn({ event, valid_until: until }, 'certificate expires soon: renew --tls-cert');
-  },
+  onExpiring: (until) =>
+    log.warn(
+      { event: 'tls_certificate_expiring', valid_until: until },
+      'certificate expires soon: renew --tls-cert',
+    ),
   onRejected: (reason) =>
     log.warn(
       { event: 'tls_files_refused', detail: reason },

@@ -131,16 +131,15 @@ async function quarantineCorruptLog(
   const others = listed.filter(({ nodeId }) => nodeId !== config.nodeId);
   const members = [...others, ...(await knownMembers(dataDir))];
   await dataDir.quarantineLog({ found: damage, members });
-  const fields = {
+  log.warn({
+    event: 'log_quarantined',
     file,
     offset,
     detail: damage,
     former: incarnation,
     incarnation: dataDir.identity.incarnation,
     members: [...new Set(members.map(({ nodeId }) => nodeId))],
-  };
-  // Alerts may match the released name or its standard alias.
-  for (const event of ['log_given_up', 'log_quarantined']) log.warn({ event, ...fields });
+  });
 }
 
 async function clearMarker(

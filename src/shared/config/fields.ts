@@ -26,8 +26,8 @@ export const fields: readonly Field[] = [
 
 /** The removed options of `server`, with the names that they had as fields. */
 export const removedFields = removedOptionsOf('server').map((option) => {
-  const key = option.flag.slice('--'.length).replaceAll('-', '_');
-  return { ...option, key, variable: variableOf(key) };
+  const name = option.flag.slice('--'.length).replaceAll('-', '_');
+  return { ...option, key: name.replace(/^limit_/, 'limits.'), variable: variableOf(name) };
 });
 
 function variableOf(baseName: string): string {

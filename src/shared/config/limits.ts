@@ -182,19 +182,19 @@ export const limitSpecs = {
     unit: 'count',
     help: "maximum instances in the cluster; more get RESOURCE_EXHAUSTED. The leader's value applies",
   },
-  maxRememberedAnswers: {
+  dedupEntries: {
     default: 250_000,
     min: 1000,
     max: 10_000_000,
     unit: 'count',
-    help: "maximum responses in the request_id deduplication table; the oldest are evicted. The leader's value applies. Alias: dedup_entries",
+    help: "maximum responses in the request_id deduplication table; the oldest are evicted. The leader's value applies",
   },
-  rememberAnswersMs: {
+  dedupWindowMs: {
     default: 600 * SECOND,
     min: 10 * SECOND,
     max: 24 * HOUR,
     unit: 'milliseconds',
-    help: "how long a response stays in the request_id deduplication table. The leader's value applies. Alias: dedup_window_ms",
+    help: "how long a response stays in the request_id deduplication table. The leader's value applies",
   },
   ringChanges: {
     default: 100_000,

@@ -1,6 +1,5 @@
 // Loads a node's configuration. Precedence: defaults < file (--config) < ROLLCALL_* < flags. Errors
 // name a setting as the user wrote it.
-import { releasedName } from './setting-aliases.ts';
 import type { AddressRange } from '../net/address/address-range.ts';
 import { type Address, formatAddress } from '../net/address/address.ts';
 import type { Ipv4Range } from '../net/address/ipv4.ts';
@@ -217,7 +216,7 @@ function readVariables(environment: ConfigSources['environment']): {
   const warnings: string[] = [];
   for (const [variable, value] of Object.entries(environment)) {
     if (!variable.startsWith('ROLLCALL_') || value === undefined) continue;
-    const key = byVariable.get(releasedName(variable));
+    const key = byVariable.get(variable);
     if (key !== undefined) settings.set(key, { value, sourceName: variable });
     else if (!OTHER_VARIABLES.has(variable)) {
       rejectMisspelt(variable);
@@ -261,14 +260,13 @@ function readConfigFile(
   const content = parseFile(path, readFile);
   const settings = new Map<string, Setting>();
   const keys = fields.map((field) => field.key);
-  const add = (name: string, value: unknown): void => {
-    const key = releasedName(name);
+  const add = (key: string, value: unknown): void => {
     if (!knownFields.some((field) => field.key === key)) {
       const match = nearestWord(key, keys);
       const advice = match === undefined ? '' : `: use ${match}`;
       throw new ConfigError(`${path}: ${key}: no such field${advice}`);
     }
-    settings.set(key, { value, sourceName: `${path}: ${name}` });
+    settings.set(key, { value, sourceName: `${path}: ${key}` });
   };
   for (const [key, value] of Object.entries(content)) {
     if (key !== 'limits') add(key, value);

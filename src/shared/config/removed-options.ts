@@ -1,5 +1,5 @@
-// Options that only chose between the right behaviour and a wrong one. A value that asks for the
-// right one is ignored with a warning, and any other is an error that names the upgrade step.
+// Options that no longer exist. A value that asks for today's behaviour is ignored with a warning,
+// and any other is an error that names the upgrade step.
 import { ConfigError } from './config-error.ts';
 
 export interface RemovedOption {
@@ -78,6 +78,18 @@ const REMOVED_OPTIONS: readonly RemovedOption[] = [
     flag: '--http-host-check',
     accepted: ['browsers'],
     step: 'the Host header of browsers, and only theirs, is checked, so list the names that they use in --http-hosts',
+  },
+  {
+    command: 'server',
+    flag: '--limit-max-remembered-answers',
+    accepted: [],
+    step: 'give its value to the limit dedup_entries',
+  },
+  {
+    command: 'server',
+    flag: '--limit-remember-answers-ms',
+    accepted: [],
+    step: 'give its value to the limit dedup_window_ms',
   },
   {
     command: 'server',

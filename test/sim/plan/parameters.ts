@@ -101,8 +101,8 @@ export function drawParameters(seed: number, chaosMs: number): Parameters {
     stateWriteMs: pick(random, [1, 10, 100]),
     limits: {
       maxInstances: pick(random, [12, 1000]),
-      maxRememberedAnswers: pick(random, [160, 10_000]),
-      rememberAnswersMs: 600_000,
+      dedupEntries: pick(random, [160, 10_000]),
+      dedupWindowMs: 600_000,
       ringChanges: pick(random, [8, 64, 10_000]),
       maxWatches: 100,
       maxPendingWrites: pick(random, [4, 1000]),

@@ -5,6 +5,10 @@ import { createEventEmitter } from '../../../src/client/core/events.ts';
 test('a log line has no control characters', () => {
   const lines: string[] = [];
   const log = (line: string): void => void lines.push(line);
-  createEventEmitter({ info: log, warn: log })({ kind: 'not-left', id: 'a', reason: 'b\u009b\nc' });
+  createEventEmitter({ info: log, warn: log })({
+    kind: 'deregistration-failed',
+    id: 'a',
+    reason: 'b\u009b\nc',
+  });
   expect(lines).toEqual([expect.stringContaining('b\ufffd\ufffdc')]);
 });

@@ -162,7 +162,7 @@ export class Proposals {
   ): void {
     const { core, registry, registryTime, clock, limits } = this.#node;
     const { body, fingerprint, requestId, actor, from, grant } = call;
-    const { maxInstances, maxRememberedAnswers, rememberAnswersMs } = limits;
+    const { maxInstances, dedupEntries, dedupWindowMs } = limits;
     const reserveShares = reservesShares(registry, limits);
     const header = {
       registryTimeMs: registryTime.now(),
@@ -171,7 +171,7 @@ export class Proposals {
       from,
       grant,
       requestId,
-      limits: { maxInstances, maxRememberedAnswers, rememberAnswersMs, reserveShares },
+      limits: { maxInstances, dedupEntries, dedupWindowMs, reserveShares },
     };
     this.#batch.push({
       token,

@@ -60,8 +60,8 @@ export function encodeCommand(command: Command, level = NEWEST_LEVEL): Uint8Arra
     command.fingerprint,
     body,
     limits.maxInstances,
-    limits.maxRememberedAnswers,
-    limits.rememberAnswersMs,
+    limits.dedupEntries,
+    limits.dedupWindowMs,
   ];
   if (limits.reserveShares) fields.push(from, grant ?? NO_GRANT, 1);
   else if (grant !== undefined) fields.push(from, grant);
@@ -100,8 +100,8 @@ function commandFromFields(array: Fields): Command {
       requestId: asText(fields[4], 'request id'),
       limits: {
         maxInstances: asUint(fields[7], 'max instances'),
-        maxRememberedAnswers: asUint(fields[8], 'deduplication table size'),
-        rememberAnswersMs: asUint(fields[9], 'deduplication window'),
+        dedupEntries: asUint(fields[8], 'deduplication table size'),
+        dedupWindowMs: asUint(fields[9], 'deduplication window'),
         ...(length > 12 && { reserveShares: asUint(fields[12], 'reserved shares') > 0 }),
       },
     },

@@ -18,8 +18,8 @@ export interface RegistryLimits {
    * Size and retention of the deduplication table. Defaults: 250,000 entries and 600,000 ms of
    * registry time. The oldest entries are evicted first.
    */
-  readonly maxRememberedAnswers: number;
-  readonly rememberAnswersMs: number;
+  readonly dedupEntries: number;
+  readonly dedupWindowMs: number;
   /** Whether a namespace is limited to its share (shares.ts). Since command level 21. */
   readonly reserveShares?: boolean;
 }

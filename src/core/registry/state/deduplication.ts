@@ -66,7 +66,7 @@ export function findResult(
 }
 
 function isExpired(entry: DeduplicationEntry, limits: RegistryLimits, nowMs: number): boolean {
-  return nowMs - entry.registryTimeMs >= limits.rememberAnswersMs;
+  return nowMs - entry.registryTimeMs >= limits.dedupWindowMs;
 }
 
 /**
@@ -89,9 +89,9 @@ export function storeResult(
   const entry = { fingerprint, grant, team, serviceName, result, registryTimeMs, sequence };
   const stored = storeDeduplicationEntry(entry);
   linkNewest(table, addEntry(table, key, stored, entry, addRecord(tracker, key, stored)));
-  while (table.byKey.size > limits.maxRememberedAnswers && table.oldest !== undefined) {
+  while (table.byKey.size > limits.dedupEntries && table.oldest !== undefined) {
     // Searching the teams for each entry would block the event loop after the limit was lowered.
-    const isLast = table.byKey.size === limits.maxRememberedAnswers + 1;
+    const isLast = table.byKey.size === limits.dedupEntries + 1;
     const largest = isLast ? largestGroup(table.teams, table.oldest.team.name) : undefined;
     evict(table, tracker, largest?.oldest ?? table.oldest);
   }

@@ -27,8 +27,8 @@ const ITEMS_PER_COMMAND = 1000;
 /** The backup has passed its own limits, and a restore must not evict any of its entries. */
 const LIMITS = {
   maxInstances: Number.MAX_SAFE_INTEGER,
-  maxRememberedAnswers: Number.MAX_SAFE_INTEGER,
-  rememberAnswersMs: Number.MAX_SAFE_INTEGER,
+  dedupEntries: Number.MAX_SAFE_INTEGER,
+  dedupWindowMs: Number.MAX_SAFE_INTEGER,
 };
 
 /** Leaves the state as it is unless it has protected services. The backup must be verified. */

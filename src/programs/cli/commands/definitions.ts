@@ -91,7 +91,7 @@ export function addDefine(program: Command, context: CliContext): void {
       collect,
     )
     .option(
-      '--file <file>',
+      '-f, --file <file>',
       'YAML or JSON file with Definitions or Service manifests; - reads standard input',
     );
   addWriteOptions(command).action((name: string | undefined, flags: WriteFlags & MemberFlags) =>

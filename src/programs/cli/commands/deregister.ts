@@ -29,7 +29,7 @@ export function addDeregister(program: Command, context: CliContext): void {
     )
     .argument('[id...]', 'instance ids, each optionally as NAMESPACE/ID', normalizeNames)
     .option(
-      '--file <file>',
+      '-f, --file <file>',
       'file with one id per line, a file for register, or the output of instances; - reads standard input',
     )
     .addOption(generationOption())

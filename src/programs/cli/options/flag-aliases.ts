@@ -1,16 +1,10 @@
 // Accepts the spellings of flags that users expect from other commands, files and APIs.
-import { releasedName } from '../../../shared/config/setting-aliases.ts';
 import type { Command, Option } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 
 export const ALIAS_HELP =
-  'Every command that takes a service accepts --service, and NAMESPACE/SERVICE. -f means --file.\n' +
+  'Every command that takes a service accepts --service, and NAMESPACE/SERVICE.\n' +
   'Flags that end in -ms also take a unit: --ttl-ms 30000 is the same as --ttl 30s.';
-
-const ALIASES: ReadonlyMap<string, string> = new Map([
-  ['-f', '--file'],
-  ['--version', '--service-version'],
-]);
 
 /** Whether the first argument of the command is a service. */
 export const takesService = ({ registeredArguments: [first] }: Command): boolean =>
@@ -20,7 +14,7 @@ export const takesService = ({ registeredArguments: [first] }: Command): boolean
 export function optionOf({ options }: Command, flag: string): Option | undefined {
   const named = (name: string): Option | undefined =>
     options.find(({ long, short }) => long === name || short === name);
-  return named(releasedName(flag)) ?? named(ALIASES.get(flag) ?? `${flag}-ms`);
+  return named(flag) ?? named(flag === '--version' ? '--service-version' : `${flag}-ms`);
 }
 
 /** Rewrites the aliases in a command line that starts with the command. */

@@ -83,7 +83,7 @@ export function addInstanceOptions(command: Command, hostHelp: string): Command 
       durationArg('milliseconds', 1, 2 ** 32 - 1),
     )
     .option(
-      '--file <file>',
+      '-f, --file <file>',
       'JSON or YAML file with one instance or a list; - reads standard input',
     );
 }

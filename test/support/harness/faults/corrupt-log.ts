@@ -44,7 +44,7 @@ export const corruptLog: Fault = {
           throw new NoEffect('the log could not be corrupted', { cause });
         });
         await expectEffect(`${node.id} to quarantine its log (${where})`, 10_000, async () =>
-          (await logSince(node, from)).includes('"log_given_up"'),
+          (await logSince(node, from)).includes('"log_quarantined"'),
         );
         const startedAtMs = monotonicMs();
         await expectCatchUp(node, `${node.id} to be a voter again`, rejoinTimeoutMs, (view) => {

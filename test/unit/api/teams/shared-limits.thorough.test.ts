@@ -161,8 +161,8 @@ const SCENARIOS: readonly Scenario[] = [
       ),
   },
   {
-    covers: ['maxRememberedAnswers'],
-    limits: { maxRememberedAnswers: 12 },
+    covers: ['dedupEntries'],
+    limits: { dedupEntries: 12 },
     async fill({ write }) {
       for (const id of ['a', 'b', 'c']) await write('bank', bankWrite, id);
       await Promise.all(

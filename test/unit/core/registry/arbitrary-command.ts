@@ -115,8 +115,8 @@ export const WINDOW_MS = 1_000;
 /** Small enough for histories to reach them. */
 export const HISTORY_LIMITS: RegistryLimits = {
   maxInstances: 9,
-  maxRememberedAnswers: 3,
-  rememberAnswersMs: WINDOW_MS,
+  dedupEntries: 3,
+  dedupWindowMs: WINDOW_MS,
 };
 
 const step = fc.record({

@@ -108,7 +108,7 @@ describe('replace', () => {
 
   test('G4: a result from before the snapshot is still returned, and is evicted in order', () => {
     const source = busySession();
-    const target = sessionOf({ maxRememberedAnswers: 5 });
+    const target = sessionOf({ dedupEntries: 5 });
     install(target.registry, source.contents());
     const again = { requestId: 'r-z', registryTimeMs: 30 };
     const { result } = target.apply(register({ instanceId: 'z' }), again);
@@ -121,7 +121,7 @@ describe('replace', () => {
 
   test('G4: thousands of results are evicted in insertion order', () => {
     const count = 2500;
-    const limits = { maxRememberedAnswers: count };
+    const limits = { dedupEntries: count };
     const source = sessionOf(limits);
     for (let n = 0; n < count; n++) {
       source.apply(register({ instanceId: 'a', port: 1 + n }), { requestId: idOf(n) });

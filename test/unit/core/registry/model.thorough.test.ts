@@ -102,7 +102,7 @@ describe('the state machine', () => {
   test('uses the limits in the command, regardless of node configuration (G12)', async () => {
     await forAll([history], { numRuns: 50 }, (commands) => {
       const configured = sessionOf(limits).registry;
-      const other = sessionOf({ maxInstances: 1, rememberAnswersMs: 1 }).registry;
+      const other = sessionOf({ maxInstances: 1, dedupWindowMs: 1 }).registry;
       for (const command of commands) {
         expect(other.apply(command).result).toEqual(configured.apply(command).result);
       }

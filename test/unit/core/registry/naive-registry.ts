@@ -22,8 +22,8 @@ import { type NaiveDeduplicationEntry, NaiveDeduplicationTable } from './naive-d
 
 export interface NaiveLimits {
   readonly maxInstances: number;
-  readonly maxRememberedAnswers: number;
-  readonly rememberAnswersMs: number;
+  readonly dedupEntries: number;
+  readonly dedupWindowMs: number;
 }
 
 /** How long a maintenance override outlives its instance. */
@@ -48,10 +48,7 @@ export class NaiveRegistry {
   decide = (_: CommandBody, predict: () => ApplyResult): ApplyResult => predict();
   constructor(limits: NaiveLimits) {
     this.#limits = limits;
-    this.#dedup = new NaiveDeduplicationTable(
-      limits.maxRememberedAnswers,
-      limits.rememberAnswersMs,
-    );
+    this.#dedup = new NaiveDeduplicationTable(limits.dedupEntries, limits.dedupWindowMs);
   }
 
   apply(command: Command): ApplyResult {

@@ -101,8 +101,5 @@ test('an expiring certificate is logged under both event names', async () => {
   const lines: unknown[] = [];
   const log = pino({}, { write: (line) => void lines.push(JSON.parse(line)) });
   await openNodeTls(configOf(Object.fromEntries(paths)), log)?.files.reload();
-  expect(lines).toMatchObject([
-    { event: 'tls_certificate_ends' },
-    { event: 'tls_certificate_expiring' },
-  ]);
+  expect(lines).toMatchObject([{ event: 'tls_certificate_expiring' }]);
 });

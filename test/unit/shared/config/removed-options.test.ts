@@ -29,3 +29,9 @@ test.for(SPELLINGS)('%s otherwise names the upgrade step', ([name, loadWith]) =>
     `${name}: no longer exists: an outdated node returns SERVFAIL, so list all nodes in each resolver. Then remove the option`,
   );
 });
+
+test('a renamed limit is an error that gives its new name, in a file and as a variable', () => {
+  const file = 'limits: {max_remembered_answers: 2000}';
+  expect(() => load({ config: 'n1.yaml' }, {}, file)).toThrow('dedup_entries');
+  expect(() => load({}, { ROLLCALL_LIMIT_REMEMBER_ANSWERS_MS: '1m' })).toThrow('dedup_window_ms');
+});

@@ -162,8 +162,8 @@ const header = {
   requestId: text,
   limits: fc.record({
     maxInstances: count,
-    maxRememberedAnswers: count,
-    rememberAnswersMs: count,
+    dedupEntries: count,
+    dedupWindowMs: count,
   }),
 };
 const command: fc.Arbitrary<Command> = fc.record({

@@ -121,7 +121,7 @@ test('retained maintenance mode survives that of another namespace', () => {
 }, 60_000);
 
 test('a restarted node evicts the same deduplication entries', () => {
-  const limits = { maxRememberedAnswers: 7 };
+  const limits = { dedupEntries: 7 };
   const live = fixtureOf(
     { a: 'all:*', b: 'all:*', c: 'all:*' },
     sessionOf(limits, undefined, SHARES_LEVEL),

@@ -106,7 +106,7 @@ describe('reads at any revision', () => {
       [history, fc.array(view, { minLength: 4, maxLength: 8 })],
       { numRuns: 150 },
       (commands, views) => {
-        const { registry } = sessionOf({ rememberAnswersMs: WINDOW_MS });
+        const { registry } = sessionOf({ dedupWindowMs: WINDOW_MS });
         const groups: RevisionChanges[] = [];
         const past: Observed[] = [observe(registry)];
         for (const command of commands) {
@@ -143,7 +143,7 @@ describe('reads at any revision', () => {
 
   test('summaries have the right counts and the sorted union of tags', async () => {
     await forAll([history], { numRuns: 50 }, (commands) => {
-      const { registry } = sessionOf({ rememberAnswersMs: WINDOW_MS });
+      const { registry } = sessionOf({ dedupWindowMs: WINDOW_MS });
       for (const [index, command] of commands.entries()) {
         registry.apply(command);
         // Query occasionally, to exercise both the full and the incremental tag count.

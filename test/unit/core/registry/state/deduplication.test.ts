@@ -201,7 +201,7 @@ describe('the deduplication window', () => {
   });
 
   test('holds a bounded number of results and evicts the oldest first', () => {
-    const session = sessionOf({ maxRememberedAnswers: 3 });
+    const session = sessionOf({ dedupEntries: 3 });
     for (const id of ['r1', 'r2', 'r3', 'r4']) session.apply(deregister('a'), { requestId: id });
     expect(dedupKeys(session)).toEqual(['r2', 'r3', 'r4'].map((id) => `d/deregister/${id}`));
     session.apply(register({ instanceId: 'a' }));
@@ -229,7 +229,7 @@ describe('the deduplication window', () => {
   });
 
   test('keeps its eviction order across a restart, also with an empty table', () => {
-    const limits = { maxRememberedAnswers: 2 };
+    const limits = { dedupEntries: 2 };
     let restarted = sessionOf(limits);
     const steady = sessionOf(limits);
     for (const [n, registryTimeMs] of [0, 0, 0, WINDOW_MS, 0, 0, 0, 3 * WINDOW_MS, 0].entries()) {
