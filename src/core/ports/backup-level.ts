@@ -1,8 +1,7 @@
-// Lets `snapshot save` of releases 0.1.0 to 0.3.0 save backups of later command levels. These
-// releases verify the header, the record count and the hash, and reject a level that they do not
-// know. A backup of a later level therefore has no level in its header, and stores the level in an
-// extra record, the marker. The marker also keeps these releases from restoring content that they
-// would misread.
+// Lets `snapshot save` of an earlier release, such as 0.7.0 in a scheduled job, back up a cluster
+// of a later command level. It verifies the header, the record count and the hash, and rejects a
+// header with a level that it does not know. A backup therefore stores its level in an extra record,
+// the marker, which still keeps that release from restoring content that it would misread.
 import { stateHasher, type StoredRecord } from '../registry/index.ts';
 import { type ChunkContent, SnapshotFormatError, type StreamHeader } from './snapshot-stream.ts';
 
