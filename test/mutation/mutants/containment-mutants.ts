@@ -40,7 +40,7 @@ export const containmentMutants: readonly Mutant[] = [
     patch(DESCENDANTS, 'this.#members.get(pid) === stat.startTime', 'this.#members.has(pid)'),
   ),
   descendants('an empty result rests on the cache', 'this.#scan(true)', 'this.#scan(false)'),
-  descendants('a process ends with its main thread', ' && stat.threads <= 1'),
+  inFile('process-table')('a process ends with its main thread', ' && stat.threads <= 1'),
   descendants('the watchdog is a descendant', ' && pid !== this.#watchdogPid()'),
   descendants('SIGKILL is sent once', 'this.#isClosed ? [] : (this.list() ?? [])', '[]'),
   descendants('SIGKILL continues with the next program', 'this.#isClosed = true;'),

@@ -2,7 +2,7 @@
 // watchdog. A subreaper needs native code and a cgroup needs root, so this reads /proc instead.
 import { setTimeout as delay } from 'node:timers/promises';
 import { markOf, type Markers } from './markers.ts';
-import { allPids, readStat, sendSignal, type Stat } from './process-table.ts';
+import { allPids, hasExited, readStat, sendSignal, type Stat } from './process-table.ts';
 
 /** How often to call `list`, so that a process is known before its parent exits. */
 export const SCAN_EVERY_MS = 1000;
@@ -179,7 +179,3 @@ export class Descendants {
     return !hasExited(this.#outsiders.get(session));
   }
 }
-
-/** A process whose main thread has exited is shown as a zombie while its other threads run. */
-const hasExited = (stat: Stat | undefined): boolean =>
-  stat === undefined || ('ZX'.includes(stat.state) && stat.threads <= 1);

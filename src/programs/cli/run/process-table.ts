@@ -20,7 +20,7 @@ export interface ProcessEntry {
 export function sessionProcesses(session: number): readonly ProcessEntry[] | undefined {
   return allPids()?.flatMap((pid) => {
     const stat = readStat(pid);
-    return stat?.session !== session || 'ZX'.includes(stat.state) ? [] : [stat];
+    return stat?.session !== session || hasExited(stat) ? [] : [stat];
   });
 }
 
@@ -70,6 +70,10 @@ export function readStat(pid: number | 'self'): Stat | undefined {
     caughtSignals: field(34),
   };
 }
+
+/** A process whose main thread has exited is shown as a zombie while its other threads run. */
+export const hasExited = (stat: Stat | undefined): boolean =>
+  stat === undefined || ('ZX'.includes(stat.state) && stat.threads <= 1);
 
 export const hasSignal = (mask: number, signal: NodeJS.Signals): boolean =>
   ((mask >> (constants.signals[signal] - 1)) & 1) === 1;
