@@ -16,7 +16,7 @@ const watchdog = inFile('lease-watchdog');
 const main = inFile('lease-watchdog-main');
 
 export const containmentMutants: readonly Mutant[] = [
-  inFile('process-host')('the environment is not marked', '...watchdog.environment,'),
+  inFile('process-host')('the environment is not marked', '...contained?.environment,'),
   markers('the limit is not compared', 'lockLimitOf(pid) === lockLimit', 'false'),
   markers('the timer slack is not compared', 'timerSlackOf(pid) === timerSlack', 'false'),
   markers('the timer slack suffices', 'hasRelatedGroup(pid, since) ?', 'true ?'),

@@ -11,6 +11,14 @@ import type { Watchdog } from './watchdog.ts';
 /** A process that may not be killed is logged again after this time. */
 const REPORT_EVERY_MS = 60_000;
 
+/** The containment of one start of the program. */
+interface Contained {
+  readonly watchdog: Watchdog;
+  readonly descendants: Descendants;
+  /** The variable that marks the descendants. */
+  readonly environment: Readonly<Record<string, string>>;
+}
+
 export class Containment {
   readonly #markers = markThisProcess();
   readonly #log: (line: string) => void;
@@ -44,14 +52,12 @@ export class Containment {
   }
 
   /** Call just before the program starts, so that it is guarded from its first instruction. */
-  prepare(): Watchdog {
+  prepare(): Contained {
     const descendants = new Descendants(this.#markers, () => this.#watchdog.pid);
     this.#descendants = descendants;
     this.#watchdog.update();
     const scans = setInterval(() => this.#inspect(descendants), SCAN_EVERY_MS).unref();
-    return {
-      descendants,
-      environment: { [this.#markers.variable]: '1' },
+    const watchdog: Watchdog = {
       guard: (pid) => {
         descendants.setProgram(pid);
         this.#watchdog.update();
@@ -64,6 +70,7 @@ export class Containment {
         this.#watchdog.update();
       },
     };
+    return { watchdog, descendants, environment: { [this.#markers.variable]: '1' } };
   }
 
   close(): void {

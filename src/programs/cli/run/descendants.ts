@@ -27,7 +27,7 @@ interface Outsider extends Stat {
 }
 
 export class Descendants {
-  readonly #markers: Markers;
+  readonly #markers: Markers | undefined;
   /** The watchdog has inherited the markers too. */
   readonly #watchdogPid: () => number | undefined;
   /** Start times by pid. */
@@ -41,7 +41,7 @@ export class Descendants {
   #isKilling = false;
   #isClosed = false;
 
-  constructor(markers: Markers, watchdogPid: () => number | undefined) {
+  constructor(markers: Markers | undefined, watchdogPid: () => number | undefined) {
     this.#markers = markers;
     this.#watchdogPid = watchdogPid;
   }
@@ -146,6 +146,7 @@ export class Descendants {
   }
 
   #isMarked(pid: number): boolean {
+    if (this.#markers === undefined) return false;
     const mark = markOf(pid, this.#markers, this.#since);
     if (mark === 'uncertain') this.#uncertain.add(pid);
     return mark === 'marked';

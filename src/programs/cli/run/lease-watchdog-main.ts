@@ -1,5 +1,5 @@
-// The watchdog process of `run --single`. It kills the program and its descendants when `run` dies,
-// which closes the input, and at the lease's deadline, in case `run` is frozen.
+// The watchdog process of `run --single`, and of `run` without a shell. It kills the program and its
+// descendants when `run` dies, which closes the input, and at a lease's deadline, if `run` is frozen.
 import { createInterface } from 'node:readline';
 import { Descendants, SCAN_EVERY_MS } from './descendants.ts';
 import { hostClockMs, type WatchdogState } from './lease-watchdog.ts';
@@ -20,7 +20,7 @@ const kill = (): void => void descendants?.kill();
 
 function checkDeadline(): void {
   clearTimeout(timer);
-  if (descendants === undefined) return;
+  if (descendants === undefined || deadlineMs === Number.POSITIVE_INFINITY) return;
   const remainingMs = deadlineMs - hostClockMs();
   if (remainingMs <= 0) kill();
   else timer = setTimeout(checkDeadline, Math.min(POLL_MS, remainingMs)).unref();

@@ -9,7 +9,8 @@ import type { Markers } from './markers.ts';
 
 /** One line of JSON on the watchdog's input, which replaces the previous one. */
 export interface WatchdogState {
-  readonly markers: Markers;
+  /** Absent without `--single`. */
+  readonly markers: Markers | undefined;
   /** Absent while no program runs. */
   readonly lineage: Lineage | undefined;
   /** On `hostClockMs`. */

@@ -48,18 +48,15 @@ async function start(
   { onOrphans, warn, environment, containment }: StartOptions = {},
   clientName?: string,
 ): Promise<RunningProgram> {
-  const watchdog =
-    containment?.prepare() ??
-    startWatchdog(({ message }) =>
-      warn?.(`the program will keep running if this command is killed: ${message}`),
-    );
+  const contained = containment?.prepare();
+  const watchdog = contained?.watchdog ?? startWatchdog((line) => warn?.(line));
   let child: ChildProcess;
   try {
     const env = {
       ROLLCALL_CLIENT_NAME: clientName,
       ...process.env,
       ...environment,
-      ...watchdog.environment,
+      ...contained?.environment,
     };
     child = spawn(file, args, { stdio: 'inherit', detached: true, env });
     if (child.pid === undefined) throw await new Promise((resolve) => child.once('error', resolve));
@@ -70,7 +67,7 @@ async function start(
   watchdog.guard(child.pid);
   // Ignore the 'error' event of a failed `kill`: its return value reports the failure too.
   child.on('error', () => undefined);
-  const tree = new ProcessTree(child.pid, watchdog.descendants);
+  const tree = new ProcessTree(child.pid, contained?.descendants);
   let hasEnded = false;
   const waitForAll = async (code: number | null, signal: NodeJS.Signals | null) => {
     const exitCode = code ?? 128 + (signal === null ? 0 : constants.signals[signal]);

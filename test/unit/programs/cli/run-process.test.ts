@@ -96,9 +96,16 @@ test.concurrent('the watchdog works without a shell', async ({ expect, onTestFin
     console.log('guarded');`;
   const directory = mkdtempSync(join(tmpdir(), 'rollcall-watchdog-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const watchdog = join(directory, 'watchdog.mjs');
-  const input = join(repositoryRoot(), 'src/programs/cli/run/watchdog.ts');
-  await build({ input, platform: 'node', output: { file: watchdog } });
+  const source = join(repositoryRoot(), 'src/programs/cli/run');
+  await build({
+    input: {
+      main: join(source, 'watchdog.ts'),
+      'lease-watchdog': join(source, 'lease-watchdog-main.ts'),
+    },
+    platform: 'node',
+    output: { dir: join(directory, 'cli'), format: 'cjs' },
+  });
+  const watchdog = join(directory, 'cli/main.js');
   using parent = new SpawnedProgram([
     process.execPath,
     '--input-type=module',
