@@ -193,7 +193,7 @@ test('G24: a watch leaves a frozen node without a gap or a duplicate', async () 
   using client = clientFor(env.cluster.endpoints, { timeoutMs: DEADLINE_MS });
   const ids: string[] = [];
   const [stop, reconnects] = [new AbortController(), [] as string[]];
-  const onReconnect = (reason: string): void => void reconnects.push(reason);
+  const onReconnect = ({ message }: { message: string }): void => void reconnects.push(message);
   const options = { selector: {}, resumeToken: '', signal: stop.signal, onReconnect };
   for await (const { changes } of watch(client, options)) {
     ids.push(...changes.map(({ instance }) => instance?.instance_id ?? ''));

@@ -9,7 +9,11 @@ import {
 import { detailsFromText } from '../../shared/model/legacy-errors.ts';
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../shared/schema/status-details.ts';
-import { type LocalCert, explainTlsError } from '../../shared/net/tls/failure.ts';
+import {
+  type LocalCert,
+  explainTlsError,
+  isCertificateFailure,
+} from '../../shared/net/tls/failure.ts';
 
 /**
  * The outcome of a failed call.
@@ -50,6 +54,8 @@ export class ClientError extends Error {
    * plaintext.
    */
   readonly needsTls: boolean;
+  /** True if a certificate is missing, expired or not trusted, which waiting will not fix. */
+  readonly isCertificateError: boolean;
   /** The retry delay that the node requested, in milliseconds; undefined if none. */
   readonly retryAfterMs: number | undefined;
 
@@ -63,6 +69,7 @@ export class ClientError extends Error {
       readonly unreachable?: boolean;
       readonly unknownCall?: boolean;
       readonly needsTls?: boolean;
+      readonly isCertificateError?: boolean;
       readonly retryAfterMs?: number | undefined;
       readonly cause?: unknown;
     },
@@ -80,6 +87,7 @@ export class ClientError extends Error {
     this.unreachable = parts.unreachable ?? false;
     this.unknownCall = parts.unknownCall ?? false;
     this.needsTls = parts.needsTls ?? false;
+    this.isCertificateError = parts.isCertificateError ?? false;
     this.retryAfterMs = parts.retryAfterMs;
   }
 }
@@ -141,6 +149,7 @@ export function clientErrorFrom(
     unreachable,
     unknownCall: isUnknownCall(error),
     needsTls,
+    isCertificateError: unreachable && isCertificateFailure(error.details, ownCert),
     retryAfterMs: sent?.retryAfterMs,
     cause: error,
   });

@@ -2,24 +2,20 @@
 // certificate error during an outage is also reported, because waiting will not fix it.
 import type { ClientError } from './client-error.ts';
 
+export type OutageCause = Pick<ClientError, 'message' | 'isCertificateError'>;
+
 export interface OutageListener {
   readonly onStart: (reason: string) => void;
   readonly onEnd: () => void;
 }
 
-/** Certificate errors need an operator. */
-const CERTIFICATE_ERROR = /\bcertificate\b/;
-
 /**
  * Returns a key that identifies an error that needs an operator, so that it is reported only once.
  * Returns '' for a transient error.
  */
-export function actionableProblem({
-  fate,
-  message,
-}: Pick<ClientError, 'fate' | 'message'>): string {
+export function actionableProblem({ fate, message, isCertificateError }: ClientError): string {
   if (fate === 'final') return message;
-  return CERTIFICATE_ERROR.test(message) ? 'certificate' : '';
+  return isCertificateError ? 'certificate' : '';
 }
 
 export class Outage {
@@ -32,12 +28,11 @@ export class Outage {
     this.#listener = listener;
   }
 
-  markDown(component: object, reason: string): void {
+  markDown(component: object, { message, isCertificateError }: OutageCause): void {
     const isFirst = this.#affected.size === 0;
-    const isCertError = CERTIFICATE_ERROR.test(reason);
     this.#affected.add(component);
-    if (isFirst || (isCertError && !this.#isCertError)) this.#listener.onStart(reason);
-    this.#isCertError = isCertError || (this.#isCertError && !isFirst);
+    if (isFirst || (isCertificateError && !this.#isCertError)) this.#listener.onStart(message);
+    this.#isCertError = isCertificateError || (this.#isCertError && !isFirst);
   }
 
   markUp(component: object): void {

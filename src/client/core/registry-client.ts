@@ -24,7 +24,6 @@ import { type Attempt, changeCluster } from './cluster-change.ts';
 import { NodeSelector, PROBE_TIMEOUT_MS } from './node-selector.ts';
 import { ATTEMPT_TIMEOUT_MS, withFailover } from './retry.ts';
 import type { ClientRuntime } from './runtime.ts';
-import { actionableProblem } from './outage.ts';
 
 export interface RegistryClientOptions extends ChannelSettings {
   /** At least one `host:port`. A name with several addresses stands for all of them. */
@@ -281,7 +280,7 @@ export class RegistryClient {
         : undefined;
       return status;
     } catch (error) {
-      if (error instanceof ClientError && actionableProblem(error) === 'certificate')
+      if (error instanceof ClientError && error.isCertificateError)
         this.certificateProblem = error.message;
       throw error;
     }

@@ -184,6 +184,7 @@ function combinedError(
     status: primary.status,
     details: noQuorum ?? primary,
     unreachable,
+    isCertificateError: unreachable && failures.some((failure) => failure.isCertificateError),
     cause: last,
   });
 }

@@ -7,6 +7,7 @@ import type { WatchRequest } from '../../shared/schema/gen/rollcall/v1/WatchRequ
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { Acknowledger, type InstancesInUse } from './acknowledger.ts';
 import { ClientError, isServiceError } from './client-error.ts';
+import type { OutageCause } from './outage.ts';
 import type { RegistryClient } from './registry-client.ts';
 
 export interface StreamOptions {
@@ -17,7 +18,7 @@ export interface StreamOptions {
   >;
   readonly inUse: InstancesInUse | undefined;
   readonly signal: AbortSignal;
-  readonly onStale: ((reason: string, allFailed: boolean) => void) | undefined;
+  readonly onStale: ((cause: OutageCause, allFailed: boolean) => void) | undefined;
 }
 
 export type StreamEvent =
@@ -207,12 +208,14 @@ export class WatchStream {
     else this.#requestMove(found);
   }
 
-  get #suspicion(): string {
-    if (!this.#isStale) return `${this.endpoint} did not respond in time`;
+  get #suspicion(): OutageCause {
+    if (!this.#isStale)
+      return { message: `${this.endpoint} did not respond in time`, isCertificateError: false };
     const ageMs = this.#ageMs ?? UNKNOWN_AGE_MS;
     const since =
       ageMs === UNKNOWN_AGE_MS ? 'since it started' : `for ${Math.round(ageMs / 1000)} s`;
     const cause = this.#client.certificateProblem;
-    return `${this.endpoint} has not been current ${since}${cause ? `, and ${cause}` : ''}`;
+    const message = `${this.endpoint} has not been current ${since}${cause ? `, and ${cause}` : ''}`;
+    return { message, isCertificateError: cause !== undefined };
   }
 }

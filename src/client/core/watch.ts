@@ -5,6 +5,7 @@ import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { InstancesInUse } from './acknowledger.ts';
 import { ClientError, isAuthRejection } from './client-error.ts';
+import type { OutageCause } from './outage.ts';
 import type { RegistryClient } from './registry-client.ts';
 import { backoffMs, Rounds } from './retry.ts';
 import { WatchStream } from './watch-stream.ts';
@@ -36,12 +37,12 @@ export interface WatchOptions {
    * Called with the error and the next endpoint when a stream ends. `allFailed` is true if all
    * endpoints have failed since the last message.
    */
-  readonly onReconnect?: (reason: string, endpoint: string, allFailed: boolean) => void;
+  readonly onReconnect?: (cause: OutageCause, endpoint: string, allFailed: boolean) => void;
   /**
    * Called when the node is not current or stops responding, and again with `allFailed` whenever no
    * other node turns out to be current. The stream stays open until another has taken over.
    */
-  readonly onStale?: (reason: string, allFailed: boolean) => void;
+  readonly onStale?: (cause: OutageCause, allFailed: boolean) => void;
 }
 
 /** The retry delay after an authentication failure: time for the token file to be rotated. */
@@ -101,7 +102,7 @@ export async function* watch(
       const isTimedOut = runtime.now() - startedAt >= client.timeoutMs;
       const isHopeless = error.unreachable && rounds.completed >= 2;
       if (!retryForever && !hasReceivedMessage && (isTimedOut || isHopeless)) throw error;
-      options.onReconnect?.(error.message, rounds.next, rounds.completed > 0);
+      options.onReconnect?.(error, rounds.next, rounds.completed > 0);
       if (!isRoundOver) continue;
       const pauseMs = backoffMs(rounds.completed, () => runtime.random());
       await runtime.sleep(Math.max(pauseMs, error.retryAfterMs ?? 0), signal);

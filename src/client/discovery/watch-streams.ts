@@ -9,7 +9,7 @@ import type { InstancesInUse } from '../core/acknowledger.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
-import type { Outage } from '../core/outage.ts';
+import type { Outage, OutageCause } from '../core/outage.ts';
 import { combineHolds } from './drain-holds.ts';
 import { type FetchChecks, type WatchStatus, WatchedService } from './watched-service.ts';
 import { policyFrom } from '../../shared/model/call-policy.ts';
@@ -161,9 +161,9 @@ export class WatchStreams {
 
   async #run(stream: Stream): Promise<void> {
     const { namespace, services, stop } = stream;
-    const onStale = (reason: string, allFailed: boolean): void => {
+    const onStale = (cause: OutageCause, allFailed: boolean): void => {
       markOffline(stream);
-      if (allFailed) this.#outage.markDown(stream, reason);
+      if (allFailed) this.#outage.markDown(stream, cause);
     };
     try {
       const messages = this.#api.watch({
@@ -173,9 +173,9 @@ export class WatchStreams {
         inUse: stream.inUse,
         retryForever: true,
         signal: stop.signal,
-        onReconnect: (reason, _endpoint, allFailed) => {
+        onReconnect: (cause, _endpoint, allFailed) => {
           stream.isConnected = false;
-          onStale(reason, allFailed);
+          onStale(cause, allFailed);
         },
         onStale,
       });

@@ -195,7 +195,7 @@ export class ActiveInstances {
     switch (event.kind) {
       case 'outage': {
         const { fate, message: reason } = event.error;
-        if (fate !== 'final') return this.#outage.markDown(this, reason);
+        if (fate !== 'final') return this.#outage.markDown(this, event.error);
         // A rejection shows that the registry is available.
         this.#outage.markUp(this);
         this.#areHeartbeatsRejected = true;

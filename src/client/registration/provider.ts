@@ -212,7 +212,7 @@ export class Provider {
         return host;
       } catch (error) {
         if (!(error instanceof ClientError) || error.fate === 'final') throw error;
-        this.#outage.markDown(this, error.message);
+        this.#outage.markDown(this, error);
         await this.#api.runtime.sleep(RETRY_MS, stop);
       }
     }

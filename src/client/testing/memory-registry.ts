@@ -170,7 +170,8 @@ export class MemoryRegistry {
       while (!signal.aborted) {
         const at = this.registry.revision;
         if (this.#isDown) {
-          options.onReconnect?.('the registry is unavailable', 'test', true);
+          const cause = { message: 'the registry is unavailable', isCertificateError: false };
+          options.onReconnect?.(cause, 'test', true);
           await this.#nextEvent(this.clock.now() + PROGRESS_MS);
           continue;
         }

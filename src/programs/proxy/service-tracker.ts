@@ -170,8 +170,8 @@ export class ServiceTracker {
       resumeToken: '',
       retryForever: true,
       signal,
-      onReconnect: (reason, _endpoint, allFailed) => {
-        if (allFailed && !this.#skipOutageReport) this.#parts.onOutage(reason);
+      onReconnect: ({ message }, _endpoint, allFailed) => {
+        if (allFailed && !this.#skipOutageReport) this.#parts.onOutage(message);
         this.#skipOutageReport ||= allFailed;
         if (allFailed) void this.#listFromCache(signal);
       },

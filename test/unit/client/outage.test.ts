@@ -9,14 +9,17 @@ test('an outage is reported once, and again if a certificate error prolongs it',
     onEnd: () => reports.push('over'),
   });
   const [one, other] = [{}, {}];
-  outage.markDown(one, 'n1 refused the connection');
-  outage.markDown(other, 'n2 did not respond in time');
-  outage.markDown(one, 'n1 refuses this certificate');
-  outage.markDown(other, 'n2 refuses this certificate');
-  outage.markDown(one, 'n3 refused the connection');
+  outage.markDown(one, { message: 'n1 refused the connection', isCertificateError: false });
+  outage.markDown(other, {
+    message: 'certificate.test did not respond in time',
+    isCertificateError: false,
+  });
+  outage.markDown(one, { message: 'n1 refuses this certificate', isCertificateError: true });
+  outage.markDown(other, { message: 'n2 refuses this certificate', isCertificateError: true });
+  outage.markDown(one, { message: 'n3 refused the connection', isCertificateError: false });
   outage.markUp(one);
   outage.markUp(other);
-  outage.markDown(one, 'n1 refuses this certificate');
+  outage.markDown(one, { message: 'n1 refuses this certificate', isCertificateError: true });
   outage.markUp(one);
   const refused = ['n1 refused the connection', 'n1 refuses this certificate', 'over'];
   expect(reports).toEqual([...refused, 'n1 refuses this certificate', 'over']);

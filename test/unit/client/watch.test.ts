@@ -57,7 +57,7 @@ async function runWatch(
       selector: {},
       resumeToken: '',
       signal: stop.signal,
-      onReconnect: (reason) => reconnects.push(reason),
+      onReconnect: (cause) => reconnects.push(cause.message),
     });
     for await (const { revision } of messages) {
       revisions.push(revision);

@@ -80,8 +80,8 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
           consistency: readOptions(flags).consistency,
           signal: AbortSignal.any([context.interruption(), end.signal]),
           onAuthFailure: showOutage,
-          onStale: showOutage,
-          onReconnect: (reason, endpoint) => showOutage(`${reason}; trying ${endpoint}`),
+          onStale: ({ message }) => showOutage(message),
+          onReconnect: ({ message }, endpoint) => showOutage(`${message}; trying ${endpoint}`),
         });
         for await (const message of messages) {
           tracker.apply(message, context.runtime.unixNow());

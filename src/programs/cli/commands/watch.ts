@@ -139,14 +139,14 @@ async function follow(
       signal,
       consistency: readOptions(flags).consistency,
       acceptsStale: flags.consistency === undefined,
-      onStale: (reason, allFailed) => {
-        if (allFailed) outage.markDown(outage, reason);
-        else if (!hasFailedOver) context.warn(`${reason}; looking for another node`);
+      onStale: (cause, allFailed) => {
+        if (allFailed) outage.markDown(outage, cause);
+        else if (!hasFailedOver) context.warn(`${cause.message}; looking for another node`);
         hasFailedOver = true;
       },
-      onReconnect: (reason, endpoint, allFailed) => {
-        if (allFailed) outage.markDown(outage, reason);
-        else if (!hasFailedOver) context.warn(`${reason}; resuming on ${endpoint}`);
+      onReconnect: (cause, endpoint, allFailed) => {
+        if (allFailed) outage.markDown(outage, cause);
+        else if (!hasFailedOver) context.warn(`${cause.message}; resuming on ${endpoint}`);
         hasFailedOver = true;
       },
       onAuthFailure: (reason) => {

@@ -8,12 +8,12 @@ export const CLOSED_BEFORE_DATA = 'the connection was closed before any data arr
 
 /**
  * A pattern for an error text and its explanation. `found` is the pattern's first capture group.
- * `cause` marks errors that a problem with the local client certificate may explain.
+ * `cause` marks certificate errors, and those that the local client certificate may explain.
  */
 type KnownFailure = readonly [
   pattern: RegExp,
   explain: (endpoint: string, found: string) => string,
-  cause?: 'clientCertificate',
+  cause?: 'certificate' | 'clientCertificate',
 ];
 
 /** OpenSSL's errors when the server responds in plaintext. */
@@ -24,11 +24,13 @@ const FAILURES: readonly KnownFailure[] = [
     // Extracts Rollcall's own certificate error, without the text that grpc-js appends.
     /its certificate ((?:is|does) .+?)(?= \(\d{4}-|\. Resolution note|$)/,
     (endpoint, certError) => `the certificate of ${endpoint} ${certError}`,
+    'certificate',
   ],
-  [/^this port (speaks TLS: .+)/, (endpoint, advice) => `${endpoint} ${advice}`],
+  [/^this port (speaks TLS: .+)/, (endpoint, advice) => `${endpoint} ${advice}`, 'certificate'],
   [
     /alert certificate required|alert handshake failure/,
     (endpoint) => `${endpoint} requires a client certificate: set tls-cert and tls-key`,
+    'certificate',
   ],
   [NO_TLS, (endpoint) => `${endpoint} does not use TLS: connect without certificates`],
   [
@@ -39,11 +41,17 @@ const FAILURES: readonly KnownFailure[] = [
     /ERR_TLS_CERT_ALTNAME_INVALID/,
     (endpoint) =>
       `the certificate of ${endpoint} is not valid for this host name: connect with a name that it lists, or reissue it for this host`,
+    'certificate',
   ],
-  [/certificate has expired/, (endpoint) => `the certificate of ${endpoint} has expired`],
+  [
+    /certificate has expired/,
+    (endpoint) => `the certificate of ${endpoint} has expired`,
+    'certificate',
+  ],
   [
     /self-signed certificate|unable to (?:get|verify)|certificate signature failure/,
     (endpoint) => `the certificate of ${endpoint} was not issued by the configured CA (tls-ca)`,
+    'certificate',
   ],
   [
     /alert (?:unknown ca|bad certificate|certificate expired)/,
@@ -62,6 +70,13 @@ const FAILURES: readonly KnownFailure[] = [
 
 /** The symptom of a rejected certificate when the connection closes before the alert arrives. */
 const CONNECTION_RESET = /(?:read|write) (?:ECONNRESET|EPIPE)/;
+
+/** Whether the error needs an operator, who must replace or configure a certificate. */
+export function isCertificateFailure(details: string, localCert?: LocalCert): boolean {
+  const known = FAILURES.find(([pattern]) => pattern.test(details));
+  if (known !== undefined) return known[2] !== undefined;
+  return CONNECTION_RESET.test(details) && localCert?.certProblem !== undefined;
+}
 
 /** Like `explainTlsError`, for connections between nodes. */
 export const explainPeerError = (details: string, address: string): string | undefined =>
