@@ -20,6 +20,8 @@ const CLIENTS = 32;
 const SAMPLES = 30;
 /** The growth from the second third of the run to the last. */
 const MAX_GROWTH = 1.1;
+/** Well above the range in docs/reference/sizing.md, which depends on the host. */
+const MAX_MEGABYTES = 600;
 
 async function addressesOf({ logFile }: ProcessNode) {
   const dns = new URL(`dns://${await listenerAddress(logFile, 'dns')}`);
@@ -81,5 +83,6 @@ scenario('memory follows the live data', async () => {
   const peakOf = (third: number): number =>
     Math.max(...peaks.slice((third * SAMPLES) / 3, ((third + 1) * SAMPLES) / 3));
   expect(peakOf(2)).toBeLessThan(peakOf(1) * MAX_GROWTH);
+  expect(Math.max(...peaks)).toBeLessThan(MAX_MEGABYTES);
   return `${NAMES} names: at most ${[0, 1, 2].map(peakOf).join(', ')} MB in each third`;
 });
