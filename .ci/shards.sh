@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs one stage at a time as a shard, and keeps each shard's latest result in the committed file
+# Runs one stage at a time as a shard, and keeps each shard's latest result in the untracked file
 # RESULTS. A script also sets LAST_RELEASE and FINAL_SHARDS, and calls `shard_main "$@"`.
 source "$(dirname "${BASH_SOURCE[0]}")/stages.sh"
 
@@ -7,7 +7,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/stages.sh"
 # number of later commits, or to - if this branch has no run of the shard.
 read_result() {
   read -r _ last_commit last_seed last_result last_seconds < <(
-    grep "^$1"$'\t' "$RESULTS" || echo "$1 - - - -"
+    grep -s "^$1"$'\t' "$RESULTS" || echo "$1 - - - -"
   )
   age=-
   if git merge-base --is-ancestor -- "$last_commit" HEAD 2>/dev/null; then
@@ -50,7 +50,7 @@ oldest_shard() {
   done | sort --stable --key 1,1gr | awk 'NR == 1 { print $2 }'
 }
 
-has_changes() { [[ -n $(git status --porcelain -- . ":!$RESULTS") ]]; }
+has_changes() { [[ -n $(git status --porcelain) ]]; }
 
 run_shard() {
   local commit result=passed was_changed=
@@ -70,9 +70,9 @@ run_shard() {
   if [[ -n $was_changed || $(git rev-parse --short=8 HEAD) != "$commit" ]] || has_changes; then
     echo 'This run is not recorded, because it did not test one unchanged commit.'
   else
-    { grep -v "^$1"$'\t' "$RESULTS"; printf '%s\t%s\t%s\t%s\t%s\n' "$1" "$commit" "$TEST_SEED" $result $SECONDS; } |
+    { grep -sv "^$1"$'\t' "$RESULTS"; printf '%s\t%s\t%s\t%s\t%s\n' "$1" "$commit" "$TEST_SEED" $result $SECONDS; } |
       LC_ALL=C sort --output "$RESULTS"
-    echo "Commit this line of $RESULTS: $(grep "^$1"$'\t' "$RESULTS")"
+    echo "Recorded in $RESULTS: $(grep "^$1"$'\t' "$RESULTS")"
   fi
   [[ $result != failed ]] || { echo "To repeat it: TEST_SEED=$TEST_SEED $0 $1"; return 1; }
 }

@@ -27,5 +27,5 @@ jobs:
           # Some shards build earlier releases.
           fetch-depth: 0
       - uses: ./.github/actions/toolchains
-      # Fault injection needs root. The log ends with the line for .ci/shard-results.tsv.
+      # Fault injection needs root. The log ends with the shard's result.
       - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" CI=true .ci/extended ${{ matrix.stage }}

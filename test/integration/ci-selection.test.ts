@@ -8,8 +8,8 @@ const PRELUDE = `set -uo pipefail; unset TEST_SEED
   source "$0/.ci/shards.sh"; source "$0/.ci/changed.sh"
   commit() { git add -A; git -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m a; }
   edit() { for file; do mkdir -p "$(dirname "$file")"; echo >>"$file"; done; }
-  git init -q; cp "$0/CONTRIBUTING.md" .; touch results; commit
-  STAGES=(one two); FINAL_SHARDS=(two); LIMIT_MINUTES=5; RESULTS=results
+  git init -q; cp "$0/CONTRIBUTING.md" .; commit
+  STAGES=(one two); FINAL_SHARDS=(two); LIMIT_MINUTES=5; RESULTS=.git/results
   LAST_RELEASE=$(git rev-parse HEAD)
   stage_setup() { true; }
   stage_one() { step 1 true; }
@@ -26,7 +26,7 @@ function run(script: string): readonly string[] {
 
 describe('shards', () => {
   test('a run replaces the line of its shard, and draws a new seed', () => {
-    const lines = run('shard two; shard one; cat results; commit; shard one; cat results');
+    const lines = run('shard two; shard one; cat $RESULTS; commit; shard one; cat $RESULTS');
     for (const line of lines) expect(line).toMatch(/^(one|two)\t[\da-f]{8}\t\d+\tpassed\t\d+$/);
     const [before, two, after, twoAgain, more] = lines.map((line) => line.split('\t'));
     expect([twoAgain, more]).toEqual([two, undefined]);

@@ -35,11 +35,6 @@ test('every group of mutants is a shard', () => {
   expect(namesIn('.ci/extended', /\{ mutants (\w+); \}/g)).toEqual(Object.keys(groups));
 });
 
-test('every recorded result belongs to a shard', () => {
-  const recorded = namesIn('.ci/shard-results.tsv', /^([^\t\n]+)/gm);
-  expect(stagesOf('.ci/extended')).toEqual(expect.arrayContaining([...recorded]));
-});
-
 test('the shards take the last release from the compatibility page', () => {
   const [last] = namesIn('docs/reference/compatibility.md', /^\| [\d.]+ \| ([\da-f]{7,}) \|$/gm);
   expect(namesIn('.ci/extended', /^LAST_RELEASE=(\w+)$/gm)).toEqual([last]);
