@@ -62,7 +62,13 @@ export class InstanceFixture {
     const condition = this.cutOff.has(by)
       ? 'dead'
       : (this.fault(by, address, probe) ?? this.conditionOf(address));
-    if (condition === 'gone') return outcomeOf('failed', 'connection refused');
+    if (condition === 'gone')
+      return Promise.resolve({
+        result: 'failed',
+        output: 'connection refused',
+        reached: true,
+        isRefused: true,
+      });
     if (condition === 'hangs' || condition === 'dead') {
       const output = `timed out after ${probe.timeoutMs} ms`;
       const reached = condition === 'hangs';

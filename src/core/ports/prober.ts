@@ -24,6 +24,8 @@ export interface ProbeOutcome {
   readonly body?: string | undefined;
   /** The host responded, even if only to refuse the connection, so the network path works. */
   readonly reached: boolean;
+  /** The connection was refused. Not sent to peers, which compare the output. */
+  readonly isRefused?: true;
 }
 
 /** The output of a probe whose connection was refused, by the host or by a firewall on the way. */

@@ -84,9 +84,9 @@ export class Attempt {
   }
 
   fail(error: unknown): void {
-    const { message: output, isLocalFault, isReachable } = classifyError(error);
+    const { message: output, isLocalFault, isReachable, ...refusal } = classifyError(error);
     const reached = this.#isReached || isReachable;
-    this.#end({ result: isLocalFault ? 'unknown' : 'failed', output, reached });
+    this.#end({ result: isLocalFault ? 'unknown' : 'failed', output, reached, ...refusal });
   }
 
   #timeOut(): void {

@@ -41,6 +41,7 @@ export interface Failure {
   readonly isLocalFault: boolean;
   /** The error proves that the instance's host was reachable. */
   readonly isReachable: boolean;
+  readonly isRefused?: true;
 }
 
 /** Check output for each certificate verification error of OpenSSL or Node. */
@@ -92,6 +93,7 @@ export function classifyError(error: unknown): Failure {
     message: MESSAGES[code] ?? fallbackMessage(code),
     isLocalFault: LOCAL_FAULTS.has(code),
     isReachable: REACHABLE_CODES.has(code),
+    ...(code === 'ECONNREFUSED' && { isRefused: true }),
   };
 }
 

@@ -8,7 +8,7 @@ import { recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
 import type { LocalCheck } from './host-service.ts';
 import { OutputExcerpt } from './output-excerpt.ts';
 
-export type CheckOutcome = Pick<ProbeOutcome, 'result' | 'output'>;
+export type CheckOutcome = Pick<ProbeOutcome, 'result' | 'output' | 'isRefused'>;
 /** Never rejects. */
 export type RunCheck = (check: LocalCheck, stop: AbortSignal) => Promise<CheckOutcome>;
 

@@ -1,5 +1,4 @@
 // The check results of one run of a container: its state, its HEALTHCHECK and the agent's probe.
-import { CONNECTION_REFUSED } from '../../../core/ports/prober.ts';
 import type { Container } from '../../../integrations/docker/container.ts';
 import { TEST_PORT_LABEL } from '../../../integrations/docker/labels.ts';
 import {
@@ -144,12 +143,12 @@ export class ContainerHealth {
     this.#notify();
   }
 
-  #onStateProbe({ result, output }: CheckOutcome): void {
+  #onStateProbe({ result, output, isRefused }: CheckOutcome): void {
     const failure = result === 'failed' ? ({ status: 'unhealthy', output } as const) : undefined;
     if (this.#isAssigned && !this.#isEngineAvailable) this.#addressLoss ??= failure;
     // A timeout may come from a firewall that only the agent is behind.
-    const isRefused = failure !== undefined && output.includes(CONNECTION_REFUSED);
-    this.#refusal = isRefused ? { ...failure, output: `${output}, ${REFUSAL_REMEDY}` } : undefined;
+    this.#refusal =
+      failure && isRefused ? { ...failure, output: `${output}, ${REFUSAL_REMEDY}` } : undefined;
     this.#isUntested &&= this.#refusal !== undefined;
     this.#applyState();
   }

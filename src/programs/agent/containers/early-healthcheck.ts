@@ -1,6 +1,5 @@
 // Runs a starting container's own HEALTHCHECK before Docker does, which by default waits for 30 s.
 import type { ClientRuntime } from '../../../client/index.ts';
-import { CONNECTION_REFUSED } from '../../../core/ports/prober.ts';
 import type { Container, Healthcheck } from '../../../integrations/docker/container.ts';
 import type { Engine } from '../../../integrations/docker/engine.ts';
 import type { RunCheck } from '../check-runner.ts';
@@ -32,8 +31,7 @@ export async function passesEarly(
   const { runtime, engine, runCheck } = context;
   if (healthcheck === undefined || !engine.delaysFirstHealthcheck) return false;
   const isRefused = async (): Promise<boolean> =>
-    portProbe !== undefined &&
-    (await runCheck(portProbe, stop)).output.includes(CONNECTION_REFUSED);
+    portProbe !== undefined && (await runCheck(portProbe, stop)).isRefused === true;
   while (!stop.aborted && (await isRefused())) await runtime.sleep(STARTING_INTERVAL_MS, stop);
   for (let pauseMs = FIRST_PAUSE_MS; !stop.aborted; pauseMs *= BACKOFF_FACTOR) {
     const code = await exitCodeOf(context, id, healthcheck, stop).catch(() => undefined);

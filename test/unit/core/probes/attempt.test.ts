@@ -59,7 +59,12 @@ test('a TCP self-connection counts as connection refused', async () => {
     finish: () => socket.resetAndDestroy(),
   }));
   const output = 'connection refused';
-  expect(await attempt.outcome).toEqual({ result: 'failed', output, reached: true });
+  expect(await attempt.outcome).toEqual({
+    result: 'failed',
+    output,
+    reached: true,
+    isRefused: true,
+  });
 });
 
 test('a response that arrived during a process stall counts', async () => {

@@ -31,7 +31,12 @@ test.for([
   ['EMFILE', '10.0.0.2'],
 ] as const)('with several addresses, ECONNREFUSED takes precedence over %s', ([code, address]) => {
   const errors = [failed('ECONNREFUSED'), failed(code, address)];
-  const refused = { message: 'connection refused', isLocalFault: false, isReachable: true };
+  const refused = {
+    message: 'connection refused',
+    isLocalFault: false,
+    isReachable: true,
+    isRefused: true,
+  };
   expect(classifyError(new AggregateError(errors))).toEqual(refused);
   expect(classifyError(new AggregateError(errors.toReversed()))).toEqual(refused);
 });

@@ -214,7 +214,10 @@ describe('every check', () => {
   const kinds: readonly CheckTarget[] = [http(), tcp, grpc()];
 
   test.for(kinds)('$kind: fails with connection refused on a closed port', async (target) => {
-    expect(await probe(await closedPort(), target)).toEqual(failed('connection refused'));
+    expect(await probe(await closedPort(), target)).toEqual({
+      ...failed('connection refused'),
+      isRefused: true,
+    });
   });
 
   test.for([http(), http({ tls: true }), grpc(), grpc('', true)])(

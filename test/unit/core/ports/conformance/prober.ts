@@ -29,7 +29,8 @@ export function proberConformance(name: string, create: () => ProberHarness): vo
       const port = await instance(condition);
       const probe = { host: '127.0.0.1', port, target, timeoutMs: 200, loopback: true };
       const outcome = await finish(prober.probe(probe));
-      expect(outcome).toEqual({ result, output, reached: true });
+      const isRefused = condition === 'gone' || undefined;
+      expect(outcome).toEqual({ result, output, reached: true, isRefused });
     });
 
     test('uses the port of the target if it specifies one', async () => {
