@@ -20,8 +20,10 @@ type attempt struct {
 	tried    []target // By the earlier attempts of the request.
 	began    time.Time
 	epoch    int
+	wait     *wait // During which it began.
+	turn     *turn // Nil unless the request was held.
 
-	isProbe, hasFailed, isReleased bool
+	isProbe, hasFailed, isUnreachable, isReleased bool
 }
 
 type outcome int
@@ -29,6 +31,7 @@ type outcome int
 const (
 	cancelled outcome = iota
 	succeeded
+	serverError // A response that counts as a failure.
 	failed
 	unreachable
 )
@@ -49,7 +52,7 @@ func (v *view) pick(eligible func(*endpoint) bool) *attempt {
 		e = v.balance(e, eligible)
 	}
 	v.inFlight[targetOf(e.Instance)]++
-	return &attempt{view: v, endpoint: e, instance: e.Instance, began: now, epoch: v.epoch, isProbe: isProbe}
+	return &attempt{view: v, endpoint: e, instance: e.Instance, began: now, epoch: v.epoch, wait: v.wait, isProbe: isProbe}
 }
 
 func anyEndpoint(*endpoint) bool { return true }
@@ -108,9 +111,14 @@ func (a *attempt) next(wasSent bool, eligible func(*endpoint) bool) *attempt {
 	next := a.view.pick(a.untried(eligible))
 	if next != nil {
 		next.tried = append(slices.Clip(a.tried), targetOf(a.instance))
+		a.noteRefusal()
 	}
 	return next
 }
+
+// noteRefusal requires the lock. It follows the decision about a bridge, which a concurrent request
+// would otherwise miss.
+func (a *attempt) noteRefusal() { a.endpoint.hasRefused = a.endpoint.hasRefused || a.isUnreachable }
 
 // canRetry requires the lock.
 func (a *attempt) canRetry(wasSent bool, eligible func(*endpoint) bool) bool {
@@ -162,8 +170,10 @@ func (a *attempt) record(result outcome) {
 	if result == cancelled || a.hasFailed || a.isReleased {
 		return
 	}
-	if result != unreachable {
-		a.endpoint.acceptedIn = max(a.endpoint.acceptedIn, a.epoch+1)
+	if a.isUnreachable = result == unreachable; result == succeeded || result == serverError {
+		a.reached()
+	} else {
+		a.turn.fail()
 	}
 	if result == succeeded {
 		b.recordSuccess(a.began, now)
@@ -199,6 +209,7 @@ func (a *attempt) release() {
 	if a.isReleased {
 		return
 	}
+	a.turn.end()
 	if a.isReleased = true; a.isProbe {
 		a.endpoint.breaker.probed = time.Time{}
 	}

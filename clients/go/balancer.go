@@ -70,6 +70,8 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	if a == nil {
 		return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 	}
+	call.endHold(v)
+	a.reached()
 	return balancer.PickResult{SubConn: p.ready[a.endpoint], Done: func(done balancer.DoneInfo) {
 		a.record(grpcOutcome(done))
 		a.release()
@@ -101,8 +103,8 @@ func grpcOutcome(done balancer.DoneInfo) outcome {
 type grpcCall struct {
 	failed        *attempt
 	err           error
-	heldIn        *wait
-	hasOwnRetries bool // The application's retry policy decides, and not the call policy.
+	stopHolding   func() bool // Nil unless the call is held.
+	hasOwnRetries bool        // The application's retry policy decides, and not the call policy.
 }
 
 type grpcCallKey struct{}

@@ -2,22 +2,20 @@ package rollcall
 
 import (
 	"context"
+	"sync"
+	"time"
 
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/connectivity"
 )
 
-// A phase of a view changes when a wait starts or ends.
+// A phase of a channel changes with the epoch of its view, and for each new round of connections.
 type phase struct {
-	view  *view
-	wait  *wait
-	epoch int
+	resolver     *serviceResolver
+	epoch, round int
 }
 
 type phaseKey struct{}
-
-// phase requires the lock.
-func (v *view) phase() phase { return phase{v, v.wait, v.epoch} }
 
 type holdingBuilder struct{ balancer.Builder }
 
@@ -63,8 +61,10 @@ type phaseChannel struct {
 }
 
 func (c *phaseChannel) UpdateState(state balancer.State) {
-	if state.ConnectivityState == connectivity.TransientFailure && c.phase.view != nil {
-		state.Picker = holdingPicker{state.Picker, c.phase}
+	if state.ConnectivityState == connectivity.TransientFailure && c.phase.resolver != nil {
+		state.Picker = holdingPicker{state.Picker, c.phase, sync.OnceFunc(func() {
+			time.AfterFunc(retryPause, func() { c.phase.resolver.reconnect(c.phase) })
+		})}
 	}
 	if !c.isReplaced {
 		c.ClientConn.UpdateState(state)
@@ -76,36 +76,59 @@ func (c *phaseChannel) UpdateState(state balancer.State) {
 type holdingPicker struct {
 	failing balancer.Picker
 	phase   phase
+	// gRPC's own backoff could outlast the wait for a successor that is listed before it listens.
+	reconnectSoon func()
 }
 
 func (p holdingPicker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
-	v, call := p.phase.view, callOf(info.Ctx)
+	v, call := p.phase.resolver.view, callOf(info.Ctx)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	result, err := p.failing.Pick(info)
-	if v.phase() == p.phase && isRefused(err) {
+	if v.epoch == p.phase.epoch && isRefused(err) {
 		for _, e := range v.currentTable().endpoints {
 			v.bridge(e)
 		}
 	}
-	switch w := v.wait; {
+	if v.wait == nil {
+		call.endHold(v)
+	}
+	switch {
 	case v.ctx.Err() != nil:
 		return balancer.PickResult{}, ErrClosed
-	case w != nil && call.heldIn != w:
-		if w.held == maxHeld {
+	case v.wait != nil:
+		if !call.hold(info.Ctx, v) {
 			return balancer.PickResult{}, v.noInstanceError()
 		}
-		w.held, call.heldIn = w.held+1, w
-		context.AfterFunc(info.Ctx, func() {
-			v.mu.Lock()
-			defer v.mu.Unlock()
-			w.held--
-		})
-	case w != nil || v.phase() != p.phase:
+		if len(v.healthy) > 0 {
+			p.reconnectSoon()
+		}
+	case v.epoch != p.phase.epoch:
 	case v.healthy != nil && len(v.currentTable().endpoints) == 0:
 		return balancer.PickResult{}, v.noInstanceError()
 	default:
 		return result, err
 	}
 	return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
+}
+
+// hold counts the call as held, unless too many are. It requires the lock, as does endHold.
+func (c *grpcCall) hold(ctx context.Context, v *view) bool {
+	if c.stopHolding == nil && v.held() < maxHeld {
+		v.heldCalls++
+		c.stopHolding = context.AfterFunc(ctx, func() {
+			v.mu.Lock()
+			defer v.mu.Unlock()
+			c.endHold(v)
+		})
+	}
+	return c.stopHolding != nil
+}
+
+func (c *grpcCall) endHold(v *view) {
+	if c.stopHolding != nil {
+		c.stopHolding()
+		c.stopHolding = nil
+		v.heldCalls--
+	}
 }

@@ -96,6 +96,7 @@ type serviceResolver struct {
 
 	mu           sync.Mutex
 	last         resolverInput
+	round        int
 	hadAddresses bool
 }
 
@@ -125,13 +126,24 @@ func (r *serviceResolver) run(ctx context.Context) {
 	}
 }
 
+// reconnect gives the channel new connections, unless the phase in which they failed is over.
+func (r *serviceResolver) reconnect(failed phase) {
+	r.mu.Lock()
+	if r.last.phase == failed {
+		r.round++
+	}
+	r.mu.Unlock()
+	r.update()
+}
+
 // update returns the signal of the next change.
 func (r *serviceResolver) update() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v := r.view
 	v.mu.Lock()
-	input, changed, err := resolverInput{v.phase(), v.currentTable(), v.policy, r.configs.entries.Load()}, v.changed, r.problem()
+	now, isWaiting := phase{r, v.epoch, r.round}, v.wait != nil
+	input, changed, err := resolverInput{now, v.currentTable(), v.policy, r.configs.entries.Load()}, v.changed, r.problem()
 	isNew := input != r.last || err == ErrClosed
 	var addresses []resolver.Address
 	if r.last = input; isNew && err == nil {
@@ -142,7 +154,7 @@ func (r *serviceResolver) update() <-chan struct{} {
 		}
 	}
 	v.mu.Unlock()
-	if r.hadAddresses = r.hadAddresses || len(addresses) > 0 || input.phase.wait != nil; isNew && r.hadAddresses {
+	if r.hadAddresses = r.hadAddresses || len(addresses) > 0 || isWaiting; isNew && r.hadAddresses {
 		config := serviceConfig(r.channel, input.policy, *input.methods)
 		// The only error is an empty list, which is explained below.
 		_ = r.channel.UpdateState(resolver.State{

@@ -10,10 +10,14 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
@@ -167,6 +171,34 @@ func TestGRPCBridgesTheFirstRefusal(t *testing.T) {
 
 	next.Stop()
 	eventually(t, func() bool { return strings.Contains(fmt.Sprint(s.call()), "refused") })
+}
+
+func TestGRPCHoldsCallsUntilAListedSuccessorListens(t *testing.T) {
+	client := rollcalltest.New(t).Client()
+	old, next := serveRestarting(t, client, "pay", time.Hour), listen(t)
+	server := grpc.NewServer()
+	healthpb.RegisterHealthServer(server, health.NewServer())
+	go server.Serve(next)
+	defer server.Stop()
+	var refusals atomic.Int32
+	// Only the library can retry in time with this backoff.
+	s := dial(t, client, "pay",
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff: backoff.Config{BaseDelay: time.Hour, MaxDelay: time.Hour}, MinConnectTimeout: time.Minute,
+		}),
+		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			if address == next.Addr().String() && refusals.Add(1) <= 3 {
+				return nil, syscall.ECONNREFUSED
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", address)
+		}))
+	s.reach(t, old)
+	equal(t, old.Deregister(background), nil)
+	held := inBackground(s.call)
+	holds(t, client.Watch(rollcall.Query{Service: "pay"}), 1)
+	must(client.Register(background, rollcall.Instance{Service: "pay", Host: "127.0.0.1", Port: portOf(next)}))
+	equal(t, <-held, nil)
+	equal(t, refusals.Load() > 3, true)
 }
 
 func TestGRPCFailsAfterTheRestartTimeout(t *testing.T) {

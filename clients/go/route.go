@@ -80,7 +80,7 @@ func (r *route) send(
 ) (response *http.Response, wasSent bool, err error) {
 	r.closeConnectionsBefore(a.epoch)
 	var isTraced, isConnected atomic.Bool
-	routed := request.Clone(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+	routed := request.Clone(httptrace.WithClientTrace(a.traceTurn(ctx), &httptrace.ClientTrace{
 		GetConn: func(string) {
 			isTraced.Store(true)
 			// net/http takes a second connection only if it is safe to repeat the request.
@@ -93,7 +93,7 @@ func (r *route) send(
 	routed.URL.Host, routed.Host, routed.Body = a.instance.Addr(), cmp.Or(request.Host, request.URL.Host), body
 	response, err = r.instances.RoundTrip(routed)
 	if err == nil && response.StatusCode >= 500 && response.StatusCode != http.StatusNotImplemented {
-		a.record(failed)
+		a.record(serverError)
 	} else {
 		a.record(a.outcomeOf(ctx, err))
 	}

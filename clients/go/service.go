@@ -153,7 +153,7 @@ func (s *Service) Do(ctx context.Context, request func(context.Context, Instance
 	for a != nil {
 		func(current *attempt) {
 			defer current.release()
-			err, a = request(ctx, current.instance), nil
+			err, a = request(current.traceTurn(ctx), current.instance), nil
 			result := current.outcomeOf(ctx, err)
 			if current.record(result); result != unreachable {
 				return
@@ -172,7 +172,7 @@ func (s *Service) begin(ctx context.Context) (context.Context, context.CancelFun
 	a, err := s.firstAttempt(ctx)
 	ctx, cancel := s.withTimeout(ctx)
 	if errors.Is(err, ErrNoInstance) {
-		a, err = s.awaitSuccessor(ctx)
+		a, err = s.awaitSuccessor(ctx, &s.queue.untried)
 	}
 	return ctx, cancel, a, err
 }

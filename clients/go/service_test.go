@@ -61,7 +61,7 @@ func TestTransportHoldsDrainUntilBodyIsRead(t *testing.T) {
 	}
 	wantInUse(t, s)
 	s.mu.Lock()
-	s.endWait()
+	s.expireWait()
 	s.mu.Unlock()
 	if _, err := web.Head("http://pay/"); !errors.Is(err, ErrNoInstance) {
 		t.Errorf("empty service: got %v", err)

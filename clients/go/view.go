@@ -29,8 +29,10 @@ type view struct {
 	retained   map[string]*endpoint // On probation, because the registry has lost them.
 	excluded   map[string]bool      // Registered, but not healthy or without the port.
 	wait       *wait                // Nil unless requests are held for a successor.
-	epoch      int                  // The number of waits that have ended.
-	table      *table               // Built on demand, so that a burst of changes is sorted once.
+	epoch      int                  // Changes when a wait starts, gets a successor or expires.
+	queue      queue
+	heldCalls  int    // Of gRPC, which keeps them itself.
+	table      *table // Built on demand, so that a burst of changes is sorted once.
 	inFlight   map[target]int
 	policy     *wire.CallPolicy
 	budget     retryBudget
@@ -50,8 +52,8 @@ type endpoint struct {
 	lastResort bool          // The registry keeps it in use although it has failed.
 	remaining  time.Duration // Of its retention.
 	breaker    breaker
-	acceptedIn int // One more than the epoch of the last attempt that was not unreachable.
-	credit     int // The requests that it has lost because of its load; negative for those gained.
+	hasRefused bool // It has refused the latest connection, or was unreachable.
+	credit     int  // The requests that it has lost because of its load; negative for those gained.
 }
 
 // A target includes the address, because an ID may move while requests to it are in flight.
@@ -79,7 +81,14 @@ func newView(ctx context.Context, namespace string, query Query) *view {
 		namespace: namespace, name: query.Service, port: query.Port, key: query.key(namespace),
 		retained: map[string]*endpoint{}, inFlight: map[target]int{}, changed: make(chan struct{}),
 	}
+	v.queue.turns = map[*turn]struct{}{}
 	v.ctx, v.stop = context.WithCancel(ctx)
+	context.AfterFunc(v.ctx, func() {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		v.expireWait()
+		v.queue.endTurns()
+	})
 	return v
 }
 
@@ -115,11 +124,13 @@ func (v *view) apply(reset bool, changes []*wire.Change) {
 			}
 		}
 	}
-	if len(v.healthy) == 0 {
+	if len(v.healthy) == 0 && hadHealthy {
+		v.queue.endTurns()
 		v.startWait(timeout)
-	} else if hasArrival {
-		v.endWait()
+	} else if hasArrival && v.wait != nil {
+		v.epoch++
 	}
+	v.giveTurns()
 	v.notify()
 }
 

@@ -1,6 +1,7 @@
 package rollcall
 
 import (
+	"container/list"
 	"context"
 	"fmt"
 	"slices"
@@ -24,14 +25,9 @@ const (
 
 var failureReasons = []string{"ttl_expired", "silent", "checks_failed", "address_reused", "demoted"}
 
-// A wait lasts from the departure or crash of the last healthy instance until a successor is listed,
-// or its restart timeout has passed. Requests are held meanwhile. The view's lock guards it.
-type wait struct {
-	held  int
-	timer *time.Timer
-	until time.Time
-	ended chan struct{}
-}
+// A wait lasts from the departure or crash of the last healthy instance until a successor has taken
+// the held requests, or the restart timeout has passed. The view's lock guards it.
+type wait struct{ timer *time.Timer }
 
 // waitAfter returns the timeout of the wait that the change justifies, which has taken e out of rotation.
 func (v *view) waitAfter(change *wire.Change, e *endpoint) time.Duration {
@@ -67,84 +63,121 @@ func (v *view) restartTimeoutOf(metadata map[string]string) time.Duration {
 }
 
 // bridge starts a short wait after e has refused a connection, because it may have crashed just now.
-// It does so once, until e has accepted again. It requires the lock, as do startWait and endWait.
+// It does so once, until e has accepted again. It requires the lock, as do the next four methods.
 func (v *view) bridge(e *endpoint) {
-	if v.wait == nil && e.acceptedIn > v.epoch && v.healthy[e.ID] == e {
-		v.startWait(min(v.restartTimeoutOf(e.Metadata), bridgeTimeout))
+	timeout := min(v.restartTimeoutOf(e.Metadata), bridgeTimeout)
+	if v.wait == nil && timeout > 0 && !e.hasRefused && v.healthy[e.ID] == e {
+		v.startWait(timeout)
 		v.notify()
 	}
+	e.hasRefused = true
 }
 
-// startWait starts a wait, or gives a bridge its new timeout.
+// startWait replaces a wait that is on.
 func (v *view) startWait(timeout time.Duration) {
-	if timeout == 0 {
+	if timeout == 0 || v.ctx.Err() != nil {
+		v.expireWait()
 		return
 	}
 	if v.wait != nil {
-		v.wait.until = time.Now().Add(timeout)
-		v.wait.timer.Reset(timeout)
-		return
+		v.wait.timer.Stop()
 	}
-	w := &wait{until: time.Now().Add(timeout), ended: make(chan struct{})}
+	w := &wait{}
 	w.timer = time.AfterFunc(timeout, func() {
 		v.mu.Lock()
 		defer v.mu.Unlock()
-		if v.wait == w && time.Until(w.until) <= 0 {
-			v.endWait()
+		if v.wait == w {
+			v.expireWait()
 			v.notify()
 		}
 	})
 	v.wait = w
+	v.epoch++
 }
 
-func (v *view) endWait() {
-	if w := v.wait; w != nil {
-		w.timer.Stop()
-		close(w.ended)
+// expireWait leaves the held requests to their turns if there is an instance.
+func (v *view) expireWait() {
+	if v.wait != nil {
+		v.wait.timer.Stop()
 		v.wait = nil
 		v.epoch++
 	}
+	if len(v.healthy) == 0 {
+		v.queue.releaseAll()
+	}
 }
+
+// reached follows the acceptance of a request. It ends the wait unless other requests are left.
+func (a *attempt) reached() {
+	v := a.view
+	a.endpoint.hasRefused = false
+	a.turn.end()
+	if v.wait != nil && v.wait == a.wait && len(v.healthy) > 0 && v.held()+len(v.queue.turns) == 0 {
+		v.wait.timer.Stop()
+		v.wait = nil
+	}
+}
+
+func (v *view) held() int { return v.queue.len() + v.heldCalls }
 
 // Held returns the number of requests that wait for the successor of the last instance, at most
 // 10,000. It includes those of transports and channels with an equal query. See [WithRestartTimeout].
 func (s *Service) Held() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.wait == nil {
-		return 0
-	}
-	return s.wait.held
+	return s.held()
 }
 
-// awaitSuccessor holds a request while a wait is on, and then starts an attempt on any instance.
-func (s *Service) awaitSuccessor(ctx context.Context) (*attempt, error) {
+// awaitSuccessor holds a request in a list of the queue while a wait is on, and then starts an
+// attempt on any instance.
+func (s *Service) awaitSuccessor(ctx context.Context, in *list.List) (*attempt, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for w := s.wait; w != nil; w = s.wait {
-		if w.held == maxHeld {
+	for {
+		t, err := s.hold(ctx, in)
+		if err != nil {
+			t.end()
+			return nil, err
+		}
+		if a := s.pick(anyEndpoint); a != nil {
+			a.turn = t
+			return a, nil
+		}
+		if s.wait == nil {
 			return nil, s.noInstanceError()
 		}
-		w.held++
+		// The successor has left already.
+		in = &s.queue.tried
+	}
+}
+
+// hold requires the lock, and releases it while the request is held.
+func (s *Service) hold(ctx context.Context, in *list.List) (t *turn, err error) {
+	if s.wait != nil {
+		if s.held() >= maxHeld {
+			return nil, s.noInstanceError()
+		}
+		released := make(chan *turn, 1)
+		entry := in.PushBack(released)
+		s.giveTurns()
 		s.mu.Unlock()
 		select {
-		case <-w.ended:
+		case t = <-released:
 		case <-ctx.Done():
 		case <-s.closed:
 		case <-s.ctx.Done():
 		}
 		s.mu.Lock()
-		w.held--
-		if ctx.Err() != nil {
-			return nil, fmt.Errorf("%w: %w", s.noInstanceError(), ctx.Err())
-		} else if s.ctx.Err() != nil || isClosed(s.closed) {
-			return nil, ErrClosed
+		if in.Remove(entry); len(released) > 0 {
+			t = <-released
 		}
 	}
-	if a := s.pick(anyEndpoint); a != nil {
-		return a, nil
+	if ctx.Err() != nil {
+		return t, fmt.Errorf("%w: %w", s.noInstanceError(), ctx.Err())
+	} else if s.ctx.Err() != nil || isClosed(s.closed) {
+		return t, ErrClosed
 	}
-	return nil, s.noInstanceError()
+	return t, nil
 }
 
 // isRefused reads the text, because gRPC keeps no more of the error. It also covers Windows.
@@ -157,10 +190,11 @@ func (s *Service) retryOnSuccessor(ctx context.Context, last *attempt, err error
 	if isRefused(err) && last.epoch == s.epoch {
 		s.bridge(last.endpoint)
 	}
-	isRestart := s.wait != nil || s.epoch != last.epoch
+	last.noteRefusal()
+	isRestart := s.wait != nil || (last.wait == nil && s.epoch != last.epoch)
 	s.mu.Unlock()
 	if !isRestart || ctx.Err() != nil {
 		return nil, err
 	}
-	return s.awaitSuccessor(ctx)
+	return s.awaitSuccessor(ctx, &s.queue.tried)
 }

@@ -74,30 +74,34 @@ func TestCrashStartsAWaitOfAtMostTenSeconds(t *testing.T) {
 			s.apply(false, []*wire.Change{crash})
 			want(t, s.wait != nil, timeout > 0)
 			s.apply(false, []*wire.Change{first})
-			want(t, s.wait != nil || s.healthy["a"].breaker.isOpen(), false)
+			want(t, s.healthy["a"].breaker.isOpen(), false)
 		}
 	}
 }
 
-func TestRefusalIsBridgedOnceAfterAnAcceptedConnection(t *testing.T) {
-	s := newService()
-	s.apply(true, []*wire.Change{restarting("a", "20")})
-	attemptsWith := func(cause error) (attempts int) {
-		_ = s.Do(t.Context(), func(context.Context, Instance) error {
-			if attempts++; cause == nil {
-				return nil
-			}
-			return &net.OpError{Op: "dial", Err: cause}
-		})
-		return attempts
-	}
-	want(t, attemptsWith(syscall.ECONNREFUSED), 1)
-	for range 2 {
-		attemptsWith(nil)
-		want(t, attemptsWith(syscall.EHOSTUNREACH), 1)
-		want(t, attemptsWith(syscall.ECONNREFUSED), 2)
-		want(t, attemptsWith(syscall.ECONNREFUSED), 1)
-	}
+func TestRefusalIsBridgedOnceUntilAConnectionIsAccepted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newService()
+		s.apply(true, []*wire.Change{put("a", 1)})
+		isHeldAfter := func(cause error) bool {
+			began := time.Now()
+			err := s.Do(t.Context(), func(context.Context, Instance) error {
+				if cause == nil {
+					return nil
+				}
+				return &net.OpError{Op: "dial", Err: cause}
+			})
+			want(t, errors.Is(err, cause), true)
+			return time.Since(began) >= bridgeTimeout
+		}
+		for range 2 {
+			want(t, isHeldAfter(syscall.ECONNREFUSED), true)
+			want(t, isHeldAfter(syscall.ECONNREFUSED), false)
+			isHeldAfter(nil)
+		}
+		want(t, isHeldAfter(syscall.EHOSTUNREACH), false)
+		want(t, isHeldAfter(syscall.ECONNREFUSED), false)
+	})
 }
 
 func TestBridgeBecomesTheWaitOfACrash(t *testing.T) {
