@@ -16,7 +16,7 @@ from support import CALLERS, Handler, ServerTest, settings
 from rollcall_client import NoInstanceError, Registration, ReportedCheck
 from rollcall_client import _wire_pb2 as wire
 from rollcall_client._breaker import Breaker
-from rollcall_client._restart import MAX_HELD, restart_timeout_of
+from rollcall_client._restart import restart_timeout_of
 from rollcall_client._view import View
 from rollcall_client.httpx import Transport
 from rollcall_client.requests import Session
@@ -48,7 +48,7 @@ class RulesTest(unittest.TestCase):
         view = View(None, lambda: None)
         view.apply(True, view.decode(state))
         view.apply(not changes, view.decode(changes), is_lost)
-        return view.is_waiting
+        return view.wait.is_on
 
     def test_only_a_departure_or_crash_of_the_last_instance_starts_a_wait(self) -> None:
         a = put("a", metadata={KEY: "600000"})
@@ -84,21 +84,19 @@ class RulesTest(unittest.TestCase):
                 view.breakers["a"] = Breaker()
                 began = time.monotonic()
                 view.apply(False, view.decode([crash]))
-                self.assertTrue(began + timeout <= view.wait_until <= time.monotonic() + timeout)
+                self.assertTrue(began + timeout <= view.wait.until <= time.monotonic() + timeout)
                 view.apply(False, view.decode([first]))
-                self.assertFalse(view.is_waiting or view.breakers)
+                self.assertFalse(view.breakers)
 
-    def test_only_a_new_instance_ends_a_bridge_and_the_last_crash_extends_it(self) -> None:
+    def test_only_the_last_crash_extends_a_bridge(self) -> None:
         view = View(None, lambda: None)
-        for last, is_extended in ((put("c"), False), (removal("b", "crashed"), True)):
-            view.apply(True, view.decode([put("a"), put("b")]))
-            view.accepting.add("a")
-            view.bridge(view.instances[0])
-            until = view.wait_until
-            view.apply(False, view.decode([removal("a", "crashed"), put("b")]))
-            self.assertEqual(view.wait_until, until)
-            view.apply(False, view.decode([last]))
-            self.assertEqual((view.wait_until > until, view.is_waiting), (is_extended, is_extended))
+        view.apply(True, view.decode([put("a"), put("b")]))
+        view.bridge(view.instances[0])
+        until = view.wait.until
+        view.apply(False, view.decode([removal("a", "crashed"), put("b")]))
+        self.assertEqual(view.wait.until, until)
+        view.apply(False, view.decode([removal("b", "crashed")]))
+        self.assertTrue(0 < until < view.wait.until)
 
     def test_only_a_lost_state_starts_a_probation(self) -> None:
         for has_probation in (True, False):
@@ -207,6 +205,31 @@ class RestartTest(ServerTest):
             self.provide(live)
             self.assertEqual(response.result(60).status_code, 200)
 
+    def test_a_request_is_tried_until_a_listed_successor_listens(self) -> None:
+        view, live = self.payment._view, self.serve()
+        for call in CALLERS:
+            self.provide(1).deregister()
+            response = self.pool.submit(call, self.client, "POST", "http://payment/")
+            eventually(lambda: self.payment.held == 1)
+            self.provide(1)
+            eventually(lambda: "payment" in view.refusing and self.payment.held == 1)
+            self.provide(live)
+            self.assertEqual(response.result(60).status_code, 200)
+        self.assertEqual(len(self.seen), len(CALLERS))
+
+    def test_responses_that_never_come_do_not_stall_the_release(self) -> None:
+        self.provide(1).deregister()
+        pool = ThreadPoolExecutor(15)
+        self.addCleanup(pool.shutdown, wait=False)
+        for call in CALLERS * 5:
+            pool.submit(call, self.client, "POST", "http://payment/")
+        eventually(lambda: self.payment.held == 15)
+        with patch("rollcall_client._wait._CONNECTING_TURN", 3600):
+            self.provide(self.serve("hang"))
+            for _ in range(15):
+                self.assertTrue(self.hung.acquire(timeout=60))
+        self.client.close()
+
     def test_a_successor_gets_no_connection_of_its_predecessor(self) -> None:
         port, limits = self.serve(), httpx.Limits(keepalive_expiry=3600)
         web: Any
@@ -229,11 +252,11 @@ class RestartTest(ServerTest):
 
         async def run() -> None:
             async with httpx.AsyncClient(**settings(self.client, True)) as web:
-                self.payment._view.held = MAX_HELD - 2
+                self.payment._view.wait.limit = 2
                 cancelled, kept = (
                     asyncio.ensure_future(web.post(f"http://payment/{path}")) for path in "ab"
                 )
-                await asyncio.to_thread(eventually, lambda: self.payment.held == MAX_HELD)
+                await asyncio.to_thread(eventually, lambda: self.payment.held == 2)
                 with self.assertRaisesRegex(*NO_INSTANCE):
                     await web.post("http://payment/c")
                 cancelled.cancel()
@@ -242,7 +265,7 @@ class RestartTest(ServerTest):
 
         asyncio.run(run())
         self.assertEqual([one[1] for one in self.seen], ["/b"])  # type: ignore[index]
-        self.assertEqual(self.payment.held, MAX_HELD - 2)
+        self.assertEqual(self.payment.held, 0)
 
     def test_closing_the_client_ends_the_wait(self) -> None:
         self.provide(1).deregister()

@@ -3,13 +3,13 @@
 import math
 import re
 import time
-from collections.abc import Callable, Collection, Container, Iterator
+from collections.abc import Collection, Container, Iterator
 from contextlib import contextmanager
 
 from ._balancer import Picked, is_refused, pick
 from ._client import Client
-from ._restart import MAX_HELD
 from ._service import Service
+from ._wait import Held
 
 # Servers close idle connections without notice, gunicorn after 2 s, and a POST is not retried.
 IDLE_TIMEOUT = 1.0
@@ -90,14 +90,16 @@ class Attempts:
 
     def prepare(self) -> None:
         """Holds the request while the last instance restarts. Raises a RollcallError."""
-        while not self.has_picked and (timeout := self._pick_or_hold()):
-            with self._holding() as has_ended:
-                self._service._until(has_ended, timeout)
+        while not self.has_picked and (held := self._pick_or_hold()):
+            with self._holding(held):
+                while (timeout := self._sleep_time(held)) is not None:
+                    held.monitor.until(held.is_awake, timeout)
 
     async def aprepare(self) -> None:
-        while not self.has_picked and (timeout := self._pick_or_hold()):
-            with self._holding() as has_ended:
-                await self._service._auntil(has_ended, timeout)
+        while not self.has_picked and (held := self._pick_or_hold()):
+            with self._holding(held):
+                while (timeout := self._sleep_time(held)) is not None:
+                    await held.monitor.auntil(held.is_awake, timeout)
 
     def less_time_held(self, timeout: float | None) -> float | None:
         return timeout and max(0.001, timeout - self.time_held)
@@ -126,7 +128,7 @@ class Attempts:
         return shortest(_FAILOVER_CONNECT_TIMEOUT, time_left and time_left / 2)
 
     def retries_status(self, status: int) -> bool:
-        self.picked.note_accepted()
+        self.picked.connected(has_response=True)
         if status >= 500 and status != 501:
             self.picked.fail()
         else:
@@ -136,55 +138,64 @@ class Attempts:
     def retries_error(self, error: Exception, *, was_sent: bool, is_timeout: bool) -> bool:
         self.picked.fail(error)
         if was_sent:
-            self.picked.note_accepted()
             return not is_timeout and self._advance(was_sent)
-        return self._advance(was_sent) or self._moves_to_successor(error)
+        failed = self.picked
+        # One step, so that a concurrent request that finds the refusal noted also finds the bridge.
+        with self._view.monitor:
+            retries = self._advance(was_sent) or self._moves_to_successor(error)
+            failed.note_refusal(error)
+        return retries
 
     def _moves_to_successor(self, error: Exception) -> bool:
         """The successor may have the address that has failed."""
-        view = self._view
-        with view.monitor:
-            if view.epoch == self.picked.epoch and is_refused(error):
-                view.bridge(self.picked.instance)
-            if not view.is_waiting and view.epoch == self.picked.epoch:
-                return False
+        wait = self._view.wait
+        if wait.epoch == self.picked.epoch and is_refused(error):
+            self._view.bridge(self.picked.instance)
+        if not wait.is_on and wait.epoch == self.picked.epoch:
+            return False
         self.picked.release()
         self._tried.clear()
         self.has_picked, self._needs_successor = False, True
         return True
 
-    def _pick_or_hold(self) -> float:
-        """Returns how long to hold the request, or 0 once it has an instance."""
-        service, view = self._service, self._view
-        with view.monitor:
+    def _pick_or_hold(self) -> Held | None:
+        service, wait = self._service, self._view.wait
+        with self._view.monitor:
             _, instances = service._snapshot()
-            now = time.monotonic()
-            is_held = now < view.wait_until and (self._needs_successor or not instances)
-            is_late = now >= self._hold_until and (
-                is_held or self._needs_successor or self.time_held
-            )
-            if is_late or (is_held and view.held >= MAX_HELD):
+            is_held = wait.is_on and (self._needs_successor or not instances)
+            is_late = time.monotonic() >= self._hold_until and (is_held or self._needs_successor)
+            if is_late or (is_held and wait.held >= wait.limit):
                 raise service._no_instance()
             if is_held:
-                view.held += 1
-                self._epoch = view.epoch
-                return min(view.wait_until, self._hold_until) - now
+                return wait.hold(was_tried=self._needs_successor)
             self.picked, self.has_picked = service._pick(self._avoided), True
-            return 0
+            return None
+
+    def _sleep_time(self, held: Held) -> float | None:
+        """Returns None once the request is released, and picks an instance if there is one."""
+        service, wait = self._service, self._view.wait
+        with self._view.monitor:
+            timeout = wait.sleep_time(held)
+            _, instances = service._snapshot()
+            if (left := self._hold_until - time.monotonic()) <= 0:
+                raise service._no_instance()
+            if held.is_released:
+                self._needs_successor = True
+                if instances:
+                    self.picked, self.has_picked = service._pick(self._avoided), True
+                    self.picked.turn, held.turn = held.turn, None
+                return None
+        return service._watch.start(held.is_awake, min(timeout, left))
 
     @contextmanager
-    def _holding(self) -> Iterator[Callable[[], bool]]:
-        view, began = self._view, time.monotonic()
+    def _holding(self, held: Held) -> Iterator[None]:
+        began = time.monotonic()
         try:
-            yield (
-                lambda: (
-                    not view.is_waiting or view.epoch != self._epoch or self._service._has_failed()
-                )
-            )
+            yield
         finally:
             self.time_held += time.monotonic() - began
-            with view.monitor:
-                view.held -= 1
+            with self._view.monitor:
+                self._view.wait.leave(held)
 
     def _max_attempts(self, was_sent: bool) -> int:
         limit = self.picked.view.policy.max_attempts or _DEFAULT_ATTEMPTS

@@ -9,6 +9,7 @@ from collections.abc import Collection, Iterator
 from ._breaker import Breaker
 from ._config import rng
 from ._view import Instance, View
+from ._wait import Turn
 
 _UNREACHABLE = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH)
 _MAX_CAUSES = 32
@@ -47,7 +48,8 @@ class Picked:
     def __init__(self, view: View, instance: Instance) -> None:
         self.instance = instance
         self.view = view
-        self.epoch = view.epoch
+        self.epoch = view.wait.epoch
+        self.turn: Turn | None = None  # Set if the request was held.
         self._owner = os.getpid()
         self._began = time.monotonic()
         self._generation = view.record_of(instance).generation
@@ -59,12 +61,18 @@ class Picked:
             self._probed, breaker.probed_at = breaker, self._began
         view.hold(instance)
 
-    def note_accepted(self) -> None:
+    def connected(self, has_response: bool = False) -> None:
         view = self.view
         with view.monitor:
-            is_listed = view.record_of(self.instance).generation == self._generation > 0
-            if is_listed and view.epoch == self.epoch:
-                view.accepting.add(self.instance.id)
+            if self.turn:
+                self.turn.end() if has_response else self.turn.connected()
+            if self._is_listed():
+                view.refusing.discard(self.instance.id)
+            view.wait.reached(self.epoch)
+
+    def note_refusal(self, error: BaseException) -> None:
+        if is_unreachable(error) and self._is_listed():
+            self.view.refusing.add(self.instance.id)
 
     def succeed(self) -> None:
         view = self.view
@@ -95,6 +103,8 @@ class Picked:
             if self._has_failed:
                 return
             self._has_failed = True
+            if self.turn:
+                self.turn.failed()
             if self.instance.probation:
                 view.end_probation(key)
             if not (breaker := self._breaker()):
@@ -117,13 +127,18 @@ class Picked:
         with self.view.monitor:
             if self._is_in_flight:
                 self._is_in_flight = False
+                if self.turn:
+                    self.turn.end()
                 if self._probed:
                     self._probed.probed_at = None
                 self.view.release(self.instance)
 
-    def _breaker(self) -> Breaker | None:
+    def _is_listed(self) -> bool:
         record = self.view.record_of(self.instance)
-        if not record.instance or record.generation != self._generation:
+        return bool(record.instance) and record.generation == self._generation
+
+    def _breaker(self) -> Breaker | None:
+        if not self._is_listed():
             return None
         return self.view.breakers.setdefault(self.instance.id, Breaker())
 

@@ -7,8 +7,9 @@ from contextlib import suppress
 
 
 class Monitor(threading.Condition):
-    def __init__(self) -> None:
-        super().__init__()
+    def __init__(self, lock: threading.RLock | None = None) -> None:
+        self.lock = lock or threading.RLock()
+        super().__init__(self.lock)
         self._events: dict[asyncio.Event, asyncio.AbstractEventLoop] = {}
 
     def notify_all(self) -> None:

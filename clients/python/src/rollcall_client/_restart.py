@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from . import _wire_pb2 as wire
 from ._config import milliseconds
 
-MAX_HELD = 10_000
 DEFAULT_TIMEOUT = 30.0
 # A crashed program may never return.
 MAX_CRASH_TIMEOUT = 10.0

@@ -68,7 +68,7 @@ class Runtime:
             for watch in sorted(self.watches.values(), key=lambda one: -one.used_at):
                 view, idle = watch.view, now - watch.used_at
                 with view.monitor:
-                    if watch.users or view.has_requests or view.is_waiting:
+                    if watch.users or view.has_requests or view.wait.is_on or view.wait.held:
                         continue
                     is_empty = not view.instances
                 counts[is_empty] += 1

@@ -46,7 +46,7 @@ class Service:
     @property
     def held(self) -> int:
         """The requests of adapters that wait for the last instance's successor; at most 10,000."""
-        return self._view.held
+        return self._view.wait.held
 
     def instances(self, timeout: float | None = LIST_TIMEOUT) -> tuple[Instance, ...]:
         """Returns the list, sorted by id."""
@@ -94,7 +94,7 @@ class Service:
         """Ends the watch, unless an equal query shares it. Drains then no longer wait for it."""
         self._release()
         if watch := self._watches.peek():
-            watch.view.monitor.notify_all()
+            watch.view.wake_all()
 
     async def aclose(self) -> None:
         await asyncio.to_thread(self.close)

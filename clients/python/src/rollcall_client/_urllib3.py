@@ -41,6 +41,7 @@ class _Connection(HTTPConnection):
         attempt.failed_to_connect = True
         super().connect()
         attempt.failed_to_connect = False
+        attempt.picked.connected()
 
     @property
     def sock(self) -> Any:
@@ -55,7 +56,10 @@ class _Connection(HTTPConnection):
             connected.settimeout(self.timeout)
 
     def request(self, *args: Any, **options: Any) -> None:
-        self.timeout = _current.get().send_timeout
+        attempt = _current.get()
+        self.timeout = attempt.send_timeout
+        if self.sock:
+            attempt.picked.connected()
         super().request(*args, **options)
 
     def getresponse(self) -> Any:

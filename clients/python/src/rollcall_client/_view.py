@@ -1,6 +1,5 @@
 """The local list of a service's instances, and the requests in flight to them."""
 
-import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
@@ -19,6 +18,7 @@ from ._restart import (
     is_draining,
     restart_timeout_of,
 )
+from ._wait import RestartWait
 
 _MAX_IN_USE = 256
 # Long enough for an instance to register again.
@@ -90,11 +90,9 @@ class View:
         # The requests that an instance has lost because of its load; negative for those gained.
         self.credits: Counter[str] = Counter()
         self.cumulative_weights: list[int] = []
-        self.wait_until = -float("inf")  # Until then, requests are held for a successor.
+        self.wait = RestartWait(self.monitor)
         self.default_wait = DEFAULT_TIMEOUT
-        self.epoch = 0  # Counts those waits.
-        self.held = 0
-        self.accepting: set[str] = set()  # The ids that have accepted since the last wait began.
+        self.refusing: set[str] = set()  # The ids that were last refusing or unreachable.
         self._port_name = port_name
         self._on_unused = on_unused
         self._probations: dict[str, _Probation] = {}
@@ -119,10 +117,6 @@ class View:
     def has_requests(self) -> bool:
         return bool(self._in_flight)
 
-    @property
-    def is_waiting(self) -> bool:
-        return time.monotonic() < self.wait_until
-
     def record_of(self, instance: Instance) -> Update:
         return self.healthy.get(instance.id) or Update(None)
 
@@ -133,7 +127,7 @@ class View:
     def apply(self, reset: bool, changes: list[tuple[str, Update]], is_lost: bool = False) -> None:
         """``is_lost``: the registry has lost its state, so what the reset lacks may still run."""
         gone = self.healthy.keys() - dict(changes).keys() if reset else set()
-        is_changed, had_healthy, has_arrival, timeout = reset, bool(self.healthy), False, 0.0
+        is_changed, had_healthy, timeout = reset, bool(self.healthy), 0.0
         missing = Update(None, is_departure=not is_lost)
         for key, update in [*changes, *((key, missing) for key in gone)]:
             before = self.healthy.pop(key, Update(None))
@@ -144,22 +138,27 @@ class View:
             if not update.instance or update.generation != before.generation:
                 self.breakers.pop(key, None)
                 self.credits.pop(key, None)
-                self.accepting.discard(key)
-                has_arrival |= bool(update.instance)
+                self.refusing.discard(key)
             self._probations.pop(key, None)
             if is_lost and self.has_probation and key in gone and before.instance:
                 self._probations[key] = _Probation(replace(before.instance, probation=True))
-        if self.healthy and has_arrival:
-            self.wait_until = -float("inf")
-        elif had_healthy and not self.healthy:
-            self._start_wait(timeout)
+        if had_healthy and not self.healthy:
+            self.wait.start(timeout)
+            self.wait.wake_all()  # The deadline may be earlier than that of a previous wait.
+        self.wait.listed(bool(self.healthy))
         if is_changed:
             self._publish()
 
     def bridge(self, refusing: Instance) -> None:
         """Starts a short wait, because the instance may have crashed just now."""
-        if refusing.id in self.accepting and not self.is_waiting:
-            self._start_wait(min(self._restart_timeout(refusing), BRIDGE_TIMEOUT))
+        is_first = refusing.id in self.healthy and refusing.id not in self.refusing
+        if is_first and not self.wait.is_on:
+            self.wait.start(min(self._restart_timeout(refusing), BRIDGE_TIMEOUT))
+
+    def wake_all(self) -> None:
+        with self.monitor:
+            self.monitor.notify_all()
+            self.wait.wake_all()
 
     def age_probations(self, elapsed: float) -> None:
         for key, probation in list(self._probations.items()):
@@ -208,12 +207,6 @@ class View:
 
     def _restart_timeout(self, instance: Instance) -> float:
         return restart_timeout_of(instance.metadata, self.default_wait)
-
-    def _start_wait(self, timeout: float) -> None:
-        if timeout:
-            self.accepting.clear()
-            self.wait_until = time.monotonic() + timeout
-            self.epoch += 1
 
     def _publish(self) -> None:
         self._sorted = None

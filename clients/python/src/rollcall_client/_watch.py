@@ -136,7 +136,7 @@ class Watch:
     def close(self) -> None:
         self.closed = True
         self._interrupt()
-        self.view.monitor.notify_all()
+        self.view.wake_all()
 
     def join(self) -> None:
         if self._thread:

@@ -38,7 +38,7 @@ class _PoolKey(NamedTuple):
 
     def is_retired(self) -> bool:
         with self.view.monitor:
-            is_replaced = self.epoch < self.view.epoch and not self.view.has_requests
+            is_replaced = self.epoch < self.view.wait.epoch and not self.view.has_requests
         return self.view.is_retired or is_replaced
 
 
@@ -210,6 +210,8 @@ class _Exchange:
         self._has_left_pool = True
         if event == "connection.start_tls.started":
             info["timeout"] = self._handshake_timeout
+        elif event.endswith(".send_request_headers.started"):
+            self._attempts.picked.connected()
         elif event.endswith(".failed"):
             self._failure = info["exception"]
         elif event == "connection.retry.started" and self._connect_limit:
