@@ -1,4 +1,8 @@
 import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -22,16 +26,17 @@ final class HeldCalls {
   public static void main(String[] args) throws Exception {
     HeldCalls test = new HeldCalls();
     test.refusedCallMovesToSuccessorAtTheSameAddress();
+    test.callsAreReleasedOnceTheSuccessorListens();
     test.callsAreLimitedAndEndWithTheClient();
   }
 
-  private Registration provide() {
-    var definition = new Definition("pay", 1).id("pay").restartTimeout(Duration.ofHours(1));
-    return client.register(definition).ready(TIMEOUT);
+  private Registration provide(int port) {
+    var definition = new Definition("pay", port).id("pay").host("127.0.0.1");
+    return client.register(definition.restartTimeout(Duration.ofHours(1))).ready(TIMEOUT);
   }
 
   private void refusedCallMovesToSuccessorAtTheSameAddress() throws Exception {
-    Registration old = provide();
+    Registration old = provide(1);
     Call call = pay.ready(TIMEOUT).call();
     try (Pick pick = call.pick()) {
       require(!old.deregister(Duration.ofMillis(1)), "the drain waits for " + pick.instance());
@@ -41,11 +46,38 @@ final class HeldCalls {
     require(call.shouldRetry(true).join(), "the call is repeated");
     var next = CompletableFuture.supplyAsync(call::pick);
     await(() -> pay.held() == 1);
-    Registration successor = provide();
-    next.join().close();
+    Registration successor;
+    try (ServerSocket server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+      successor = provide(server.getLocalPort());
+      next.join().close();
+    }
     call.fail(new ConnectException());
-    require(!call.shouldRetry(true).join(), "the call moves once");
+    require(call.shouldRetry(true).join(), "the call is repeated while the wait is on");
+    require(codeOf(() -> call.pick(Duration.ZERO)).equals("UNAVAILABLE"), "it keeps its limit");
     successor.close();
+  }
+
+  private void callsAreReleasedOnceTheSuccessorListens() throws Exception {
+    await(() -> pay.instances().isEmpty());
+    List<Call> calls = Stream.generate(pay::call).limit(9).toList();
+    var held = calls.stream().map(Call::successor).toList();
+    held.get(4).cancel(false);
+    try (Socket reserved = new Socket();
+        ServerSocket server = new ServerSocket()) {
+      reserved.setReuseAddress(true);
+      reserved.bind(new InetSocketAddress("127.0.0.1", 0));
+      Registration successor = provide(reserved.getLocalPort());
+      pay.ready(TIMEOUT);
+      require(pay.held() == 8, "calls are held until the successor listens");
+      server.setReuseAddress(true);
+      server.bind(reserved.getLocalSocketAddress());
+      for (int number : new int[] {0, 1, 2, 3, 5, 6, 7, 8}) {
+        require(held.get(number).join(), "a call without a response does not stall the next");
+        calls.get(number).pick().close();
+      }
+      successor.close();
+    }
+    await(() -> pay.instances().isEmpty());
   }
 
   private void callsAreLimitedAndEndWithTheClient() throws Exception {

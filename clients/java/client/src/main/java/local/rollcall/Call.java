@@ -21,8 +21,8 @@ import rollcall.client.Wire;
  * {@link #begin}.
  */
 public final class Call {
+  static final long CONNECT_MS = 500;
   private static final int ATTEMPTS = 3;
-  private static final long CONNECT_MS = 500;
   private static final long PROBE_PAUSE_MS = 300_000;
   private static final Set<String> IDEMPOTENT = Set.of("GET", "HEAD", "OPTIONS", "PUT", "DELETE");
 
@@ -38,7 +38,8 @@ public final class Call {
   private boolean wasSent;
   private boolean hasFailedProbe;
   private boolean hasNoAlternative;
-  private long knownWaits;
+  private final Hold hold = new Hold();
+  private long heldMs;
 
   // Of the latest attempt.
   private Instance instance;
@@ -87,13 +88,12 @@ public final class Call {
     return pick(Duration.ofMillis(Tasks.FOREVER_MS));
   }
 
-  /** Like {@link #pick()}, but waits for a successor no longer than this. */
+  /** Like {@link #pick()}, but waits for a successor no longer than this in all attempts. */
   public Pick pick(Duration timeout) {
-    long untilMs = Tasks.nowMs() + Tasks.toMs(timeout);
     while (true) {
-      Pick pick = draw();
+      Pick pick = needsSuccessor() ? null : draw();
       if (pick == null) {
-        awaitSuccessor(untilMs - Tasks.nowMs());
+        awaitSuccessor(Tasks.toMs(timeout) - heldMs);
       } else if (select(pick.instance()).join()) {
         begin();
         return pick;
@@ -117,6 +117,7 @@ public final class Call {
   }
 
   private void awaitSuccessor(long timeoutMs) {
+    long sinceMs = Tasks.nowMs();
     CompletableFuture<Boolean> successor = successor();
     try {
       if (successor.get(timeoutMs, TimeUnit.MILLISECONDS)) {
@@ -128,6 +129,7 @@ public final class Call {
       // The error is that of any call without an instance.
     } finally {
       successor.cancel(false);
+      heldMs += Tasks.nowMs() - sinceMs;
     }
     // This throws if the client was closed.
     service.instances();
@@ -136,23 +138,23 @@ public final class Call {
 
   /**
    * Completes with whether the service has an instance. If its last one has left or crashed, that
-   * is once a successor is listed, or after the restart timeout or the call policy's timeout.
-   * Cancel the result to give up. Do not block the thread that completes it.
+   * is at this call's turn with the successor, or after the restart timeout or the call policy's
+   * timeout. Cancel the result to give up. Do not block the thread that completes it.
    */
   public CompletableFuture<Boolean> successor() {
     synchronized (service) {
-      if (!table.list().isEmpty()) {
-        return completedFuture(true);
-      }
-      return hold();
+      CompletableFuture<Boolean> held = service.restart.hold(hold);
+      remaining()
+          .ifPresent(left -> held.completeOnTimeout(false, left.toMillis(), TimeUnit.MILLISECONDS));
+      return held;
     }
   }
 
-  private CompletableFuture<Boolean> hold() {
-    CompletableFuture<Boolean> held = service.restart.hold();
-    remaining()
-        .ifPresent(left -> held.completeOnTimeout(false, left.toMillis(), TimeUnit.MILLISECONDS));
-    return held;
+  /** Returns whether the next attempt must await {@link #successor} although one may be listed. */
+  public boolean needsSuccessor() {
+    synchronized (service) {
+      return hold.isDue;
+    }
   }
 
   /**
@@ -185,7 +187,6 @@ public final class Call {
   public CompletableFuture<Boolean> select(Instance chosen) {
     synchronized (service) {
       instance = chosen;
-      knownWaits = Math.max(knownWaits, service.restart.ended);
       waitsBefore = service.restart.started;
       endpoint = table.endpoint(chosen);
       selection = ++endpoint.selections;
@@ -206,6 +207,7 @@ public final class Call {
       if (probed.isUnsent()) {
         attempts++;
         hasFailedProbe = true;
+        endpoint.hasRefused |= probed == Outcome.UNREACHABLE;
         record(instance, endpoint, isTrial, probed);
       } else {
         table.hasPassedProbe = true;
@@ -222,6 +224,7 @@ public final class Call {
         isOpen = true;
         attempts++;
         beganMs = Tasks.nowMs();
+        hold.sent();
       }
     }
   }
@@ -231,7 +234,8 @@ public final class Call {
     synchronized (service) {
       end(Outcome.of(status));
       endpoint.setReachable(true);
-      endpoint.acceptedIn = Math.max(endpoint.acceptedIn, waitsBefore);
+      endpoint.hasRefused = false;
+      service.restart.reached(waitsBefore);
       endpoint.lastAccepted = Math.max(endpoint.lastAccepted, selection);
       if (hasFailedProbe && !table.hasPassedProbe) {
         hasFailedProbe = false;
@@ -261,8 +265,7 @@ public final class Call {
   }
 
   /**
-   * Decides whether the request gets another attempt. If the last instance has begun to refuse
-   * connections, that takes up to 1 s, in which the registry may report a crash.
+   * Decides whether the request gets another attempt. During a restart, an unsent one does.
    *
    * @param repeatable whether it is idempotent, and its body can be sent again
    */
@@ -284,31 +287,35 @@ public final class Call {
                 && table.budget.take());
       }
       boolean isSafe = repeatable || !wasSent;
-      if (!isSafe || canMove(attempts, false)) {
-        return completedFuture(isSafe);
-      }
-      if (mayBridge() && endpoint.isRefusing) {
+      boolean moves = isSafe && canMove(attempts, false);
+      if (isSafe && !moves && mayBridge() && endpoint.isRefusing) {
         service.restart.bridge(instance);
       }
-      boolean moves = movesToSuccessor();
-      return moves && service.restart.isBridging() ? hold() : completedFuture(moves);
+      endpoint.hasRefused |= isSafe && result == Outcome.UNREACHABLE;
+      return completedFuture(moves || (isSafe && movesToSuccessor()));
     }
   }
 
   /** An instance gets one bridge, until it has responded again. */
   private boolean mayBridge() {
     return !staysWithChoice
-        && !service.restart.isOn()
-        && endpoint.acceptedIn == service.restart.started
+        && !hasRestarted()
+        && !endpoint.hasRefused
         && table.endpoint(instance) == endpoint;
   }
 
-  /** Starts over once for each restart, because the successor may have the address that failed. */
+  private boolean hasRestarted() {
+    return service.restart.isOn() || waitsBefore != service.restart.started;
+  }
+
+  /** Starts over, because the successor may have the address that failed. */
   private boolean movesToSuccessor() {
-    if (knownWaits == service.restart.started || Tasks.nowMs() >= deadlineMs) {
+    // A load balancer that has skipped the previous hold would retry without a pause.
+    if (!hasRestarted() || hold.isDue || Tasks.nowMs() >= deadlineMs) {
       return false;
     }
-    knownWaits = service.restart.started;
+    service.restart.refusedBy(instance);
+    hold.isDue = true;
     tried.clear();
     attempts = 0;
     return true;
@@ -337,6 +344,7 @@ public final class Call {
 
   private void end(Outcome reported) {
     synchronized (service) {
+      hold.endTurn(reported == Outcome.UNREACHABLE);
       if (!isOpen) {
         return;
       }
@@ -349,8 +357,7 @@ public final class Call {
       // The failed connection may have been to the target of a redirect. That may be the instance
       // itself, if it has stopped during this attempt. A crash is reported too late to show that.
       wasSent |= state.lastAccepted >= selection || !(service.contains(target) || state.hasCrashed);
-      boolean mayRestart =
-          mayBridge() || (knownWaits != service.restart.started && service.contains(target));
+      boolean mayRestart = mayBridge() || (hasRestarted() && service.contains(target));
       CompletableFuture<Outcome> confirmed =
           reported == Outcome.UNREACHABLE && (!hasNoAlternative || mayRestart)
               ? probe().thenApply(probed -> probed.isUnsent() ? probed : Outcome.UNAVAILABLE)

@@ -12,7 +12,7 @@ import java.util.concurrent.Executors;
 /** What calls have learned about one generation of an instance. Its service's lock guards it. */
 final class Endpoint {
   /** For this long, a response or a connection shows that the instance is reachable. */
-  private static final long REACHABLE_MS = 250;
+  static final long REACHABLE_MS = 250;
 
   private static final Executor PROBES =
       Executors.newCachedThreadPool(task -> Tasks.daemon("probe", task));
@@ -27,8 +27,8 @@ final class Endpoint {
   /** The highest number of an attempt that has passed its probe or received a response. */
   long lastAccepted;
 
-  /** The number of waits that had started before the last attempt that got a response. */
-  long acceptedIn = -1;
+  /** Whether the latest connection of a call was refused or unreachable. */
+  boolean hasRefused;
 
   boolean hasCrashed;
 

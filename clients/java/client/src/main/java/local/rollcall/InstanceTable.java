@@ -73,11 +73,11 @@ final class InstanceTable {
     return entries.values().stream().anyMatch(entry -> !entry.isOnProbation());
   }
 
-  /** Ends a message, which may start or end the wait for a successor. */
+  /** Ends a message, which may start the wait for a successor or release its calls. */
   void updateWait(RestartWait restart, boolean hadHealthy) {
-    if (hasHealthy() && hasArrival) {
-      restart.end(true);
-    } else if (hadHealthy && !hasHealthy() && restartTimeoutMs > 0) {
+    boolean hasHealthy = hasHealthy();
+    restart.listed(hasHealthy, hasArrival);
+    if (hadHealthy && !hasHealthy) {
       restart.start(restartTimeoutMs);
     }
     restartTimeoutMs = 0;

@@ -30,7 +30,7 @@ public final class Service {
   /** Later calls fail at once, so that an outage cannot block all threads of a server. */
   private long firstListDueMs = Tasks.nowMs() + FIRST_LIST_MS;
 
-  final RestartWait restart = new RestartWait(this);
+  final RestartWait restart;
 
   private final String name;
   private final String description;
@@ -54,6 +54,7 @@ public final class Service {
     this.name = name;
     description = port.isEmpty() ? name : name + " with a port named " + port;
     table = new InstanceTable(port);
+    restart = new RestartWait(this, table);
   }
 
   /**
@@ -120,7 +121,7 @@ public final class Service {
 
   /** Returns whether the last instance has left or crashed, and calls wait for its successor. */
   public synchronized boolean isRestarting() {
-    return restart.isOn();
+    return restart.isOn() && (restart.held() > 0 || !table.hasHealthy());
   }
 
   /** Returns the number of calls that wait for a successor, which is at most 10,000. */
@@ -344,7 +345,7 @@ public final class Service {
 
   synchronized void close() {
     closed = true;
-    restart.end(false);
+    restart.close();
     endWatch();
     notifyAll();
   }

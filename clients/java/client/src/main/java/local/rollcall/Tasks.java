@@ -2,6 +2,7 @@ package local.rollcall;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -17,9 +18,11 @@ final class Tasks {
     return Thread.ofPlatform().name("rollcall-" + name).daemon().unstarted(task);
   }
 
-  static void later(String name, long delayMs, Runnable task) {
-    CompletableFuture.delayedExecutor(delayMs, TimeUnit.MILLISECONDS, Runnable::run)
-        .execute(() -> daemon(name, task).start());
+  /** Cancelling the result frees the timer, but does not stop a task that is due. */
+  static Future<?> later(String name, long delayMs, Runnable task) {
+    var due = new CompletableFuture<Void>().completeOnTimeout(null, delayMs, TimeUnit.MILLISECONDS);
+    due.thenRun(() -> daemon(name, task).start());
+    return due;
   }
 
   static long nowMs() {

@@ -184,5 +184,9 @@ final class CallScope {
   private synchronized void close() {
     closed = true;
     choices.forEach(Choice::cancel);
+    if (call.isDone()) {
+      // Frees the turn of a request that was released and not sent.
+      call.join().cancel();
+    }
   }
 }

@@ -10,6 +10,7 @@ import local.rollcall.Service;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.loadbalancer.DefaultResponse;
+import org.springframework.cloud.client.loadbalancer.EmptyResponse;
 import org.springframework.cloud.client.loadbalancer.Request;
 import org.springframework.cloud.client.loadbalancer.Response;
 import org.springframework.cloud.loadbalancer.core.ReactorServiceInstanceLoadBalancer;
@@ -67,6 +68,12 @@ final class ReservingLoadBalancer implements ReactorServiceInstanceLoadBalancer 
           }
           var scope = outer != null && outer.owns(first.service) ? outer : new CallScope();
           Call call = scope.callOf(first.service, newCall);
+          if (call.needsSuccessor()) {
+            return scope
+                .awaitSuccessor(call)
+                .flatMap(isListed ->
+                    isListed ? choose(request, outer, round) : Mono.just(new EmptyResponse()));
+          }
           return Flux.fromIterable(call.alternatives(first.instance))
               .concatMap(group -> chooseAmong(request, Candidates.of(first.service, group)))
               .next()
