@@ -85,7 +85,8 @@ const THIS_RELEASE = Object.entries({
   'an expiry, a failed check, maintenance and a timeout of 0 hold no request':
     restart.unplannedDepartures,
   'a close is followed by a heartbeat, and a rejection closes no connection': heartbeatConnection,
-  'only the first refusal after an accepted connection is held, for 1 s': restart.bridgedRefusals,
+  'only the first of a series of refusals is held, for 1 s': restart.bridgedRefusals,
+  'held requests reach a successor that is slow to listen and to accept': restart.pacedRelease,
   'a killed provider leaves within 1 s, also after a reconnection': crashes.killedProviders,
   'a request waits for the restart of a killed provider': crashes.restartAfterCrash,
   'an instance states its restart timeout, and can wait until it is healthy':

@@ -7,6 +7,7 @@ import {
 } from '../../../../src/shared/model/restart-timeout.ts';
 import type { Instance } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { freePorts } from '../../../support/free-ports.ts';
+import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import type { Drivers } from './driver.ts';
 import { Fixture, type Scenario } from './fixture.ts';
 import { echo, provide, type Provider } from './requests.ts';
@@ -94,6 +95,51 @@ export const heldRequests: Scenario = async (setup) => {
   });
 };
 
+const BURST = 200;
+
+/** Has room for 10 connections in its accept queue, and blocks for 1 s on its first request. */
+const SLOW_TO_ACCEPT = `
+  let isFirst = true;
+  require('node:http').createServer((request, response) => {
+    if (isFirst) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
+    isFirst = false;
+    request.resume().on('end', () => response.end('done', () => console.log(request.url + ';')));
+  }).listen({ host: '127.0.0.1', port: Number(process.argv[1]), backlog: 10 });`;
+
+/** Prints the path of each request that it has served, and a semicolon. */
+export const slowSuccessor = (port: number): SpawnedProgram =>
+  new SpawnedProgram([process.execPath, '-e', SLOW_TO_ACCEPT, String(port)]);
+
+/** The successor is listed before it listens. */
+export const pacedRelease: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  using clients = fixture.drivers();
+  const ports = await freePorts(clients.all.length);
+  await clients.each(async (client) => {
+    const { name: service, program } = client;
+    const port = ports[clients.all.indexOf(client)] ?? 0;
+    await fixture.put(service, service, restarting());
+    await client.send('watch', { service });
+    await client.lists([service]);
+    // In the Node SDK, this selects the load balancer that `start` uses.
+    await client.send('ready', { service });
+    await client.send('reportHeld');
+    await fixture.remove(service);
+    await client.lists([]);
+    const paths = Array.from({ length: BURST }, (_, number) => `/${number}`);
+    for (const path of paths) await client.send('start', { ...POST, service, path });
+    await program.prints(`holding ${BURST}`);
+    await fixture.put(service, service, { port });
+    await client.lists([service]);
+    using successor = slowSuccessor(port);
+    await successor.until(`the requests of ${service}`, () => successor.count(';') >= BURST);
+    await client.send('start', { ...POST, service, path: '/last' });
+    await successor.prints('/last;');
+    const received = successor.output.match(/\/\d+(?=;)/g) ?? [];
+    assert.deepEqual(received.toSorted(), paths.toSorted(), service);
+  });
+};
+
 export const unplannedDepartures: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
   using clients = fixture.drivers();
@@ -154,6 +200,7 @@ export const bridgedRefusals: Scenario = async (setup) => {
   await fixture.put('pay', 'a', { port });
   await clients.watch('pay', ['a']);
   await clients.send('reportHeld');
+  await failAfter(990);
   await failAfter(0);
   {
     await using _ = await provide(fixture, 'pay', 'b', closing, { port });
@@ -162,8 +209,10 @@ export const bridgedRefusals: Scenario = async (setup) => {
     await clients.send('call', POST);
   }
   await failAfter(990);
+  await holdNone(clients);
+  const before = timesHeld(clients);
   await failAfter(0);
-  assert.deepEqual(new Set(timesHeld(clients)), new Set([1]));
+  assert.deepEqual(timesHeld(clients), before);
 };
 
 export const ownRestartTimeout: Scenario = async (setup) => {

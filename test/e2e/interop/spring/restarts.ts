@@ -5,6 +5,7 @@ import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/restart-timeou
 import { freePorts } from '../../../support/free-ports.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { killAndWatch } from '../clients/crashes.ts';
+import { slowSuccessor } from '../clients/restart.ts';
 import { eventually, TIMEOUT_MS } from '../eventually.ts';
 import { type Application, APPLICATIONS, post, type Profile } from './application.ts';
 import type { Deployment, Scenario } from './deployment.ts';
@@ -101,6 +102,26 @@ export const restart: Scenario = async (deployment) => {
     }),
   );
   return `${urls.length} held POSTs reached the successor`;
+};
+
+/** The successor is listed before it listens. */
+export const pacedRelease: Scenario = async (deployment) => {
+  const [old = 0, port = 0] = await freePorts(2);
+  await deployment.put(old, restarting(600_000));
+  await deployment.lists({ port: old });
+  await remove(deployment, old);
+  const urls = [...deployment.routes].flatMap(([type, url]) =>
+    Array<string>(type === 'Gateway' ? 160 : 10).fill(url),
+  );
+  const responses = Promise.all(urls.map((url, number) => post(`${url}/paced-${number}`)));
+  await holds(deployment, urls.length);
+  await deployment.put(port, restarting(0));
+  await deployment.lists({ port });
+  using successor = slowSuccessor(port);
+  assert.deepEqual(new Set(await responses), new Set(['done']));
+  await successor.prints(';', urls.length);
+  assert.equal(successor.count(';'), urls.length);
+  return `${urls.length} held POSTs arrived once`;
 };
 
 export const crash =

@@ -74,6 +74,7 @@ for (const release of RELEASES) {
       'a provider is ready once it is listed, and callers wait for its successor',
       restarts.restart,
     );
+    add('held requests reach a successor that is slow to accept', restarts.pacedRelease);
     add('callers wait after the crash of a provider that has reconnected', restarts.crash(true));
     add('callers wait after the crash of a provider', restarts.crash(false), FULL);
     add('a held request keeps its time limits and its route', restarts.heldWithinLimits, FULL);
