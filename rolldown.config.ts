@@ -9,7 +9,7 @@ import { sdkBundle } from './packaging/sdk-bundle.ts';
  * Dependencies stay external, except those of which only a small part is used, and msgpackr, which
  * `require` would load with its native addon.
  */
-const BUNDLED = /^(?:zod|undici|msgpackr)(?:\/|$)/;
+const BUNDLED = /^(?:zod|undici|msgpackr|@exodus\/bytes)(?:\/|$)/;
 
 /** The imports of a bundled package are bundled with it. */
 const isExternal = (id: string, importer = ''): boolean =>
@@ -27,7 +27,7 @@ const packageFiles: Plugin = {
     emit('package.json', '{ "type": "commonjs" }\n');
     const folders = Object.values(bundle)
       .flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []))
-      .flatMap((id) => /^.*node_modules[\\/][^\\/]+/.exec(id) ?? []);
+      .flatMap((id) => /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(id) ?? []);
     for (const folder of new Set(folders)) {
       const license = readdirSync(folder).find((name) => /^license/i.test(name)) ?? 'LICENSE';
       emit(`parts/${basename(folder)}.LICENSE`, readFileSync(join(folder, license), 'utf8'));

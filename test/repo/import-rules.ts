@@ -92,6 +92,7 @@ const SUBFOLDER_ORDER: Readonly<Record<string, string>> = {
 
 /** The folders that may use each package. Unlisted packages may not be used in src. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
+  '@exodus/bytes': ['input'],
   '@grpc/grpc-js': ['schema', 'net/tls', 'net/grpc', 'api', 'client'],
   '@opentelemetry/api': ['client'],
   '@grpc/proto-loader': ['schema', 'api'],

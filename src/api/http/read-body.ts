@@ -70,7 +70,7 @@ function decodeBody(bytes: Buffer, request: IncomingMessage): string {
     const [type = ''] = request.headersDistinct['content-type'] ?? [];
     const [, charset] = /;\s*charset\s*=\s*"?([\w.:-]+)/i.exec(type) ?? [];
     const problem = messageOf(cause);
-    if (charset === undefined || /^utf-?(?:8|16)/i.test(charset)) {
+    if (charset === undefined || /^utf-?8/i.test(charset)) {
       throw new InputError('', `${problem}, or set its charset in Content-Type`);
     }
     return decodeAs(charset, bytes);

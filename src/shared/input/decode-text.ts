@@ -1,29 +1,22 @@
-// Decodes user-supplied bytes as text. Input is UTF-8 unless a BOM or the first bytes indicate
-// otherwise. Other encodings are not guessed, because a wrong guess would store garbled names.
-import { isUtf8 } from 'node:buffer';
+// Decodes user-supplied bytes as text. Input is UTF-8 unless it has the BOM of UTF-16. Encodings are
+// not guessed, because a wrong guess would store garbled names.
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
-const LINE_END = 0x0a;
-
-/**
- * Decodes UTF-8 or UTF-16, with or without a BOM. Throws on invalid input, naming the first invalid
- * line for UTF-8.
- */
+/** Throws on invalid input, naming the first invalid line. */
 export function decodeText(bytes: Uint8Array): string {
-  const [first, second, third, fourth] = bytes;
-  const hasBom = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
-  if ((hasBom && first === 0xff && third === 0 && fourth === 0) || (first === 0 && second === 0)) {
-    throw new Error('it is not UTF-8 text (possibly UTF-32): save it as UTF-8');
+  const encoding = getBOMEncoding(bytes) ?? 'utf-8';
+  let text: string;
+  try {
+    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch (cause) {
+    const [valid = ''] = new TextDecoder(encoding).decode(bytes).split('\ufffd', 1);
+    const line = valid.split('\n').length;
+    throw new Error(`line ${line} is not ${encoding.toUpperCase()}: save the file as UTF-8`, {
+      cause,
+    });
   }
-  // Without a BOM, the first character determines the encoding: it is ASCII in all supported files
-  // (YAML 1.2, section 5.2).
-  if (first === 0xff ? hasBom : second === 0) return decodeUtf16(bytes, 'utf-16le');
-  if (first === 0xfe ? hasBom : first === 0 && second !== undefined) {
-    return decodeUtf16(bytes, 'utf-16be');
-  }
-  if (!isUtf8(bytes)) {
-    throw new Error(`line ${firstInvalidLine(bytes)} is not UTF-8: save the file as UTF-8`);
-  }
-  return new TextDecoder().decode(bytes);
+  if (!text.includes('\0')) return text;
+  throw new Error('it has NUL bytes, as UTF-32 and UTF-16 without a BOM do: save it as UTF-8');
 }
 
 /**
@@ -31,22 +24,3 @@ export function decodeText(bytes: Uint8Array): string {
  * would take the rest of the file for part of a comment.
  */
 export const withLineFeeds = (text: string): string => text.replaceAll(/\r(?!\n)/g, '\n');
-
-function decodeUtf16(bytes: Uint8Array, encoding: 'utf-16le' | 'utf-16be'): string {
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch (cause) {
-    throw new Error('it is invalid UTF-16: save it as UTF-8', { cause });
-  }
-}
-
-/** A UTF-8 sequence never spans a newline, so each line can be validated separately. */
-function firstInvalidLine(bytes: Uint8Array): number {
-  let line = 1;
-  for (let start = 0; start <= bytes.length; line++) {
-    const end = bytes.indexOf(LINE_END, start);
-    if (end === -1 || !isUtf8(bytes.subarray(start, end))) break;
-    start = end + 1;
-  }
-  return line;
-}

@@ -13,8 +13,6 @@ describe('text is read', () => {
     ['UTF-8 with a BOM', Buffer.from(`\ufeff${TEXT}`)],
     ['UTF-16LE with a BOM', Buffer.concat([Buffer.from([0xff, 0xfe]), utf16])],
     ['UTF-16BE with a BOM', Buffer.concat([Buffer.from([0xfe, 0xff]), swapped])],
-    ['UTF-16LE without a BOM', utf16],
-    ['UTF-16BE without a BOM', swapped],
   ] as const)('from %s', ([, bytes]) => {
     expect(decodeText(bytes)).toBe(TEXT);
   });
@@ -33,10 +31,12 @@ describe('other encodings are rejected instead of garbled', () => {
     [
       'truncated UTF-16',
       Buffer.concat([Buffer.from([0xff, 0xfe]), utf16.subarray(1)]),
-      'invalid UTF-16',
+      'is not UTF-16LE',
     ],
-    ['UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]), 'not UTF-8 text'],
-    ['zeros', Buffer.alloc(8), 'not UTF-8 text'],
+    ['UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]), 'has NUL bytes'],
+    ['UTF-16LE without a BOM', Buffer.from('port: 80', 'utf16le'), 'UTF-16 without a BOM'],
+    ['UTF-16BE without a BOM', swapped, 'save the file as UTF-8'],
+    ['zeros', Buffer.alloc(8), 'has NUL bytes'],
   ] as const)('%s', ([, bytes, problem]) => {
     expect(() => decodeText(bytes)).toThrow(problem);
   });
