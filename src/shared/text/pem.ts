@@ -1,13 +1,9 @@
-// Lenient PEM parsing of certificates and keys, tolerant of copy-and-paste artifacts.
+// Finds the certificates and keys in PEM text for node:crypto, and explains what it rejects.
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { unquote } from './unquote.ts';
 
 /** A body never spans another BEGIN line, which keeps the search linear. */
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----BEGIN )[^])*?)-----END \1-----/g;
-/**
- * Stray characters in a block: indentation, escaped newlines, quotes, prompts and email quoting.
- */
-const STRAY_CHARACTERS = /\\+[nrt]?|[^A-Za-z0-9+/=]+/g;
 /** Base64-encoded PEM, as in Kubernetes secrets. */
 const BASE64_PEM = /^[\s"'`]*LS0tLS1CRUdJTi/;
 /** Matches intact or corrupt PEM, with or without leading text. */
@@ -28,17 +24,13 @@ export function decodePem(bytes: Buffer): string {
   return normalizePem(bytes.toString('latin1').replaceAll('\0', ''));
 }
 
-/** Returns only the PEM blocks, normalized. Text without blocks is returned as is. */
-export function normalizePem(input: string): string {
-  const text = BASE64_PEM.test(input) ? Buffer.from(input, 'base64').toString('latin1') : input;
-  const blocks = [...text.matchAll(BLOCK)].map(([block, label, body = '']) => {
-    // Legacy encrypted keys start with headers.
-    if (body.includes(':')) return block;
-    const lines = body.replaceAll(STRAY_CHARACTERS, '').match(/.{1,64}/g) ?? [];
-    return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`].join('\n');
-  });
-  return blocks.length === 0 ? text : `${blocks.join('\n')}\n`;
-}
+/** Returns only the PEM blocks, without indentation. Text without blocks is returned as is. */
+export const normalizePem = (text: string): string =>
+  text
+    .match(BLOCK)
+    ?.join('\n')
+    .replaceAll(/\s+/g, (gap) => (/[\r\n]/.test(gap) ? '\n' : gap))
+    .concat('\n') ?? text;
 
 /**
  * Returns at least one certificate, or throws an Error whose message is phrased to follow the file
@@ -49,7 +41,7 @@ export function certificatesIn(pem: string): readonly X509Certificate[] {
   try {
     if (blocks.length > 0) return blocks.map(([block]) => new X509Certificate(block));
   } catch (cause) {
-    throw new Error(`is not a PEM certificate: ${CORRUPT}`, { cause });
+    throw new Error(`is not a PEM certificate${contentHint(pem, 'CERTIFICATE')}`, { cause });
   }
   throw new Error(`is not a PEM certificate${contentHint(pem, 'CERTIFICATE')}`);
 }
@@ -68,12 +60,13 @@ export function parsePrivateKey(pem: string): KeyObject {
   }
 }
 
-const CORRUPT = 'it is corrupt or truncated';
-
 function contentHint(pem: string, wanted: 'CERTIFICATE' | 'PRIVATE KEY'): string {
   if (pem.trim() === '') return ': it is empty';
+  if (BASE64_PEM.test(pem)) return ': it is base64-encoded: decode it with base64 -d';
+  if (/-----BEGIN [A-Z0-9 ]+-----[^\r\n]/.test(pem))
+    return ': its line breaks are missing or escaped: use real ones, or a file';
   const labels = [...pem.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----/g)].map(([, label = '']) => label);
-  if (labels.some((label) => label.endsWith(wanted))) return `: ${CORRUPT}`;
+  if (labels.some((label) => label.endsWith(wanted))) return ': it is corrupt or truncated';
   if (labels.some((label) => label.endsWith('PRIVATE KEY'))) return ', but a private key';
   if (labels.includes('CERTIFICATE')) return ', but a certificate';
   return `: expected -----BEGIN ${wanted}-----`;

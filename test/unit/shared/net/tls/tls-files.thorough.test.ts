@@ -120,24 +120,25 @@ test('an expired CA is accepted alongside a valid one', () => {
   }
 });
 
+test.for<[string, (pem: string) => string, string]>([
+  ['escaped newlines', (pem) => pem.replaceAll('\n', '\\n'), 'line breaks are missing or escaped'],
+  ['no newlines', (pem) => pem.replaceAll('\n', ''), 'line breaks are missing or escaped'],
+  ['base64 around it, as in Kubernetes secrets', (pem) => btoa(pem), 'decode it with base64 -d'],
+  ['the quoting of an email', (pem) => pem.replaceAll('\nM', '\n> M'), 'corrupt'],
+])('PEM with %s is rejected with the cause', ([, encode, cause]) => {
+  using certs = new Certificates();
+  const from = encode(readFileSync(certs.path('ca.crt'), 'utf8'));
+  const ca = { sourceName: 'ROLLCALL_TLS_CA', from };
+  expect(() => new TlsFiles({ ca, keyPair: undefined })).toThrow(cause);
+});
+
 test.for<[string, (pem: string, path: string) => string]>([
   ['a quoted path, as in env files', (_, path) => `"${path}"`],
   ['a path with a trailing newline', (_, path) => ` ${path}\r\n`],
   ['quoted PEM', (pem) => `"${pem}"`],
-  ['PEM with escaped newlines', (pem) => pem.replaceAll('\n', '\\n')],
-  ['PEM without newlines', (pem) => pem.replaceAll('\n', '')],
   ['indented PEM with trailing spaces and blank lines', (pem) => pem.replaceAll('\n', ' \r\n\n  ')],
   ['PEM after openssl bag attributes', (pem) => `Bag Attributes\n  friendlyName: ca\n${pem}`],
-  ['base64 PEM, as in Kubernetes secrets', (pem) => btoa(pem)],
-  ['PEM quoted in an email', (pem) => pem.replaceAll('\nM', '\n> M')],
   ['PEM with the legacy label', (pem) => pem.replaceAll('CERTIFICATE', 'X509 CERTIFICATE')],
-  [
-    'a file with non-breaking spaces',
-    (pem, path) => {
-      writeFileSync(`${path}.web`, pem.replaceAll('\n', '\n\u{a0}'));
-      return `${path}.web`;
-    },
-  ],
   [
     'a file in quotes',
     (pem, path) => {
