@@ -39,7 +39,6 @@ import { inNamespace } from './options/default-namespace.ts';
 import { parseFile } from './options/instance-input.ts';
 import { withDefaultNamespace } from './options/default-namespace.ts';
 import { referenceOf } from './options/qualified-id.ts';
-import { shellGlobError } from './options/shell-glob.ts';
 import { explainAbsence, explainEmptyList } from './output/empty-list-hint.ts';
 import { jsonLine } from './output/json-output.ts';
 
@@ -111,11 +110,7 @@ function readReferences(
       '--generation: requires a single id, without --file or a namespace in it',
     );
   }
-  if (file === undefined) {
-    const globError = shellGlobError(ids);
-    if (globError !== undefined) throw globError;
-    return ids.map((id) => referenceOf(id, flags));
-  }
+  if (file === undefined) return ids.map((id) => referenceOf(id, flags));
   if (ids.length > 0) throw new ConfigError(`${ids[0]}: cannot be combined with --file`);
   const references = parseFile(file, context, (text) =>
     readInstanceReferences(text, (consulFile) => readConsulFile(consulFile, defaultLimits)),

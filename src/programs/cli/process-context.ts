@@ -5,7 +5,7 @@ import { createReadStream, fstatSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { maskTokens } from '../../shared/model/token-text.ts';
 import { readTextFile } from '../../shared/input/text-file.ts';
-import { expandHome } from '../../shared/input/home-path.ts';
+import { cleanPath } from '../../shared/text/unquote.ts';
 import type { CliContext } from './context.ts';
 import { launchCommand } from './launch-command.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
@@ -39,7 +39,7 @@ export function processContext(): CliContext {
     writeBytes,
     streamBytes: (path) => (path === '-' ? process.stdin : createReadStream(path)),
     warn: (text) => process.stderr.write(`${maskTokens(text)}\n`),
-    readText: (path) => readTextFile(path === '-' ? 0 : expandHome(path, process.env['HOME'])),
+    readText: (path) => readTextFile(path === '-' ? 0 : cleanPath(path)),
     prompt,
     lookupHost: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
     randomHex: (bytes) => randomBytes(bytes).toString('hex'),

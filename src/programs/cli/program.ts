@@ -5,7 +5,6 @@ import { messageOf } from '../../shared/lib/errors.ts';
 import type { AddCommands } from './commands/all.ts';
 import { type CliContext, CommandFailed } from './context.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
-import { shellGlobError } from './options/shell-glob.ts';
 import { ALIAS_HELP, resolveAliases } from './options/flag-aliases.ts';
 import { commandName, moveGlobalOptions } from './options/global-options.ts';
 import { expandArgs } from './options/home-expansion.ts';
@@ -105,7 +104,7 @@ function withAdvice(error: unknown, program: Command, args: readonly string[]): 
   if (error.code !== 'commander.excessArguments') return error;
   // Commander lists the arguments, and one of them may be a secret.
   error.message = error.message.replace(/(?<=but got \d+): .*/s, '.');
-  return shellGlobError(args) ?? withServiceHint(error, program);
+  return withServiceHint(error, program);
 }
 
 /** Command names used by other tools, which are too different from ours for typo matching. */

@@ -1,8 +1,7 @@
 // Settings that name files: home directory expansion, and the rules between the TLS settings.
-import { expandHome } from '../input/home-path.ts';
-import { messageOf } from '../lib/errors.ts';
 import type { TlsPaths } from '../net/tls/tls-files.ts';
 import { tlsPaths } from '../net/tls/tls-paths.ts';
+import { cleanPath } from '../text/unquote.ts';
 import { ConfigError } from './config-error.ts';
 import type { ParsedConfig } from './schema.ts';
 
@@ -16,7 +15,7 @@ export function tlsPathsOf(
   const file = (key: 'tls_ca' | 'tls_cert' | 'tls_key') => {
     const path = parsed[key];
     const sourceName = nameOf(key);
-    return { sourceName, from: path && expandPath(sourceName, path, home) };
+    return { sourceName, from: path && cleanPath(path, home) };
   };
   const result = tlsPaths({ ca: file('tls_ca'), cert: file('tls_cert'), key: file('tls_key') });
   if (result.kind === 'invalid') throw new ConfigError(result.problem);
@@ -31,9 +30,11 @@ export function tlsPathsOf(
 }
 
 export function expandPath(sourceName: string, path: string, home: string | undefined): string {
-  try {
-    return expandHome(path, home);
-  } catch (error) {
-    throw new ConfigError(`${sourceName}: ${messageOf(error)}`);
-  }
+  const clean = cleanPath(path, home);
+  if (clean === '' && path !== '') throw new ConfigError(`${sourceName}: must be a path`);
+  if (!clean.startsWith('~')) return clean;
+  const [user] = clean.split('/');
+  throw new ConfigError(
+    `${sourceName}: ${user} is not a known home directory: use the full path, or ./${clean}`,
+  );
 }

@@ -84,28 +84,11 @@ function yamlDocuments(text: string, skips: SkipsType | undefined): readonly Raw
   try {
     return parseYamlDocuments(text, false, skips);
   } catch (cause) {
-    throw new Error(likelyCause(text) ?? messageOf(cause), { cause });
+    // The parser's position does not help with a character that looks like a space.
+    const line = text.split('\n').findIndex((one) => /[\u00a0\u2007\u202f\u3000]/.test(one)) + 1;
+    const hint = line === 0 ? '' : `; line ${line} has a non-standard space, such as U+00A0`;
+    throw new Error(messageOf(cause) + hint, { cause });
   }
-}
-
-/**
- * Common artifacts of editors, chat tools and other formats, for which the parser's error is
- * misleading.
- */
-const ARTIFACTS: readonly (readonly [RegExp, string])[] = [
-  [/^\s*(?:```|~~~)/, 'starts a Markdown code block: remove such lines'],
-  [/^\s*\/[/*]/, 'begins with / as a comment: comments begin with #'],
-  [/[\u00a0\u2007\u202f\u3000]/, 'has a non-standard space (such as U+00A0): use a plain space'],
-  [/[\u201c-\u201f]/, 'has curly quotes: use straight quotes'],
-  [/^ *\t/, 'begins with a tab: indent with spaces'],
-];
-
-function likelyCause(text: string): string | undefined {
-  for (const [position, line] of text.split('\n').entries()) {
-    const artifact = ARTIFACTS.find(([pattern]) => pattern.test(line));
-    if (artifact !== undefined) return `line ${position + 1} ${artifact[1]}`;
-  }
-  return undefined;
 }
 
 /** Converts in place: copying a mapping with thousands of keys is slower than parsing it. */

@@ -12,12 +12,12 @@ export function unquote(text: string): string {
 }
 
 /**
- * Returns the path unchanged if it exists. Otherwise unquotes it and expands a leading ~ or $HOME,
- * as a shell would have.
+ * Unquotes a path and expands a leading ~, as a shell would have. A path that exists as it is
+ * written stays: a node that no longer found its data there would start empty.
  */
-export function cleanPath(text: string): string {
-  if (existsSync(text)) return text;
-  return unquote(text).replace(/^(?:~|\$HOME|\$\{HOME\})(?=\/)/, () => homedir());
+export function cleanPath(text: string, home?: string): string {
+  if (existsSync(text)) return text.replace(/^~/, './~');
+  return unquote(text).replace(/^~(?=\/|$)/, () => home || homedir());
 }
 
 const FILE_ERROR_TEXTS: Readonly<Record<string, string>> = {

@@ -31,7 +31,6 @@ import {
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { adoptionFields, adoptOption } from '../options/adopted-secret.ts';
-import { shellGlobError } from '../options/shell-glob.ts';
 import { impactLines, isUnused } from '../output/grant-impact.ts';
 import { grantTable } from '../output/grant-table.ts';
 import { jsonLine } from '../output/json-output.ts';
@@ -172,7 +171,7 @@ function rejectExtraArgs(extra: readonly string[], args: readonly string[]): voi
     value === undefined
       ? `name: "${args.join(' ')}" contains spaces: use ${args.join('-')}`
       : `${option}: repeat the flag for each value: ${option} ${value}`;
-  throw shellGlobError(args) ?? new ConfigError(problem);
+  throw new ConfigError(problem);
 }
 
 function grantName(nameArg: string | undefined, { name = nameArg }: Partial<CreateFlags>): string {

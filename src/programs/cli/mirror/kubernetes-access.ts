@@ -71,7 +71,7 @@ function kubeconfigPaths(
     .split(delimiter)
     .filter(Boolean);
   if (listed.length > 0) {
-    const existing = listed.map(cleanPath).filter((path) => existsSync(path));
+    const existing = listed.map((path) => cleanPath(path)).filter((path) => existsSync(path));
     if (existing.length > 0) return existing;
     throw missingFile('KUBECONFIG');
   }

@@ -19,7 +19,7 @@ const PATH_OPTIONS = new Set([
 
 /**
  * Expands ~ in path options. Arguments after -- belong to another program and are unchanged. Throws
- * ConfigError if the home directory is unknown.
+ * ConfigError for the home directory of another user.
  */
 export function expandArgs(args: readonly string[], home: string | undefined): readonly string[] {
   const end = args.indexOf('--');

@@ -198,8 +198,8 @@ describe('global options', () => {
     context.environment['HOME'] = '/home/ops';
     const { err } = await run('register --file=~/gone.yaml', context);
     expect(err).toBe('rollcall: --file: /home/ops/gone.yaml cannot be read: ENOENT: no such file');
-    expect((await run('check-data --data-dir=~/x')).err).toBe(
-      'rollcall: --data-dir: ~ is not a known home directory: use the full path, or ./~/x',
+    expect((await run('check-data --data-dir=~ops/x')).err).toBe(
+      'rollcall: --data-dir: ~ops is not a known home directory: use the full path, or ./~ops/x',
     );
   });
 });

@@ -1,8 +1,6 @@
 // Lenient parsing of typed words and times, and hints for unknown names.
-import { readdirSync } from 'node:fs';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { shellGlobError } from '../../../../src/programs/cli/options/shell-glob.ts';
 import { warnIfIncomplete } from '../../../../src/programs/cli/history-pages.ts';
 import { FakeContext } from '../../../support/cli-context.ts';
 import { runScripted, run } from '../../../support/cli-run.ts';
@@ -74,20 +72,10 @@ test.for<[readonly string[], string]>([
   [['services', '--timeout-ms', '0.500'], 'or a time like 5s.'],
   [['explain', ' '], "command-argument value ' ' is invalid for argument 'id'. It is empty."],
   [['services', 'payment'], 'Use rollcall instances NAME to list the instances of one service.'],
-  [['services', '--namespace', ...visibleFiles()], "quote it, as in '*'"],
 ])('%j is rejected: %s', async ([args, problem]) => {
   const { exitCode, err } = await run(args);
   expect({ exitCode, err }).toEqual({ exitCode: 2, err: expect.stringContaining(problem) });
 });
-
-test('an excess argument is still reported if the directory is unreadable', () => {
-  expect(shellGlobError(['get', 'a', 'b'], '/nowhere')).toBeUndefined();
-});
-
-/** The shell expansion of an asterisk. */
-function visibleFiles(): readonly string[] {
-  return readdirSync('.').filter((name) => !name.startsWith('.'));
-}
 
 test('an error about a future revision names its flag', async () => {
   const details =

@@ -128,15 +128,12 @@ describe('an instance', () => {
     [`${one}version: !!binary aGk=`, 'binary at line 4, column 10'],
     ['service_name: s\nservice_name: t', 'Map keys must be unique at line 2, column 1'],
     ['{"service_name": "s", "service_name": "t"}', 'Map keys must be unique at line 1'],
-    ['a:\n\tb: 1', 'line 2 begins with a tab: indent with spaces'],
+    ['a:\n\tb: 1', 'Tabs are not allowed as indentation at line 2'],
     [`${one}ttl: 30`, 'ttl: 30 has no unit: use 30s or 30ms'],
     [`${one}ttl_ms: soon`, 'ttl_ms: invalid duration "soon": use 10s, or 10000 for milliseconds'],
     [`${one}healthcheck: /up`, 'healthcheck: no such field: use checks'],
-    ['```yaml\na: b\n```', 'line 1 starts a Markdown code block: remove such lines'],
-    [
-      '{"host": "h",\n// mine\n"port": {}]',
-      'line 2 begins with / as a comment: comments begin with #',
-    ],
+    ['```yaml\na: b\n```', 'at line 1, column 1'],
+    ['{"host": "h",\n// mine\n"port": {}]', 'at line 3, column 11'],
     ['host:\u00a0h\nport: 1', 'line 1 has a non-standard space'],
   ] as const)('%j is rejected: %s', ([text, problem]) => {
     expect(() => readInstanceDefinitions(text)).toThrow(problem);

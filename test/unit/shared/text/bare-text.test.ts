@@ -1,7 +1,6 @@
-// Stripping of values from environment files, and expansion of paths that no shell has processed.
-import { homedir } from 'node:os';
+// Stripping of values from environment files.
 import { expect, test } from 'vitest';
-import { cleanPath, unquote } from '../../../../src/shared/text/unquote.ts';
+import { unquote } from '../../../../src/shared/text/unquote.ts';
 
 test.for([
   ['payment', 'payment'],
@@ -12,8 +11,4 @@ test.for([
   ['"a" and "b"', '"a" and "b"'],
 ] as const)('%j becomes %j', ([text, bare]) => {
   expect(unquote(text)).toBe(bare);
-});
-
-test.for(['~/a', '$HOME/a', '"${HOME}/a"'])('%s expands to the home directory', (path) => {
-  expect(cleanPath(path)).toBe(`${homedir()}/a`);
 });

@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { expandHome } from '../../../../src/shared/input/home-path.ts';
+import { cleanPath } from '../../../../src/shared/text/unquote.ts';
 import { tempDirForEach } from '../../../support/hooks.ts';
 
 describe('a path that begins with ~', () => {
@@ -16,13 +16,19 @@ describe('a path that begins with ~', () => {
   });
 
   test('resolves to the home directory', () => {
-    expect(expandHome('~/n1', '/home/ops')).toBe('/home/ops/n1');
+    expect(cleanPath('~/n1', '/home/ops')).toBe('/home/ops/n1');
+  });
+
+  test('loses the quotes of an environment file, unless a directory has them', () => {
+    expect(cleanPath('"~/n1"\r', '/home/ops')).toBe('/home/ops/n1');
+    mkdirSync(join(folder, '"~', 'n1"'), { recursive: true });
+    expect(cleanPath('"~/n1"', '/home/ops')).toBe('"~/n1"');
   });
 
   test('is used literally if it exists, with or without a home directory', () => {
     mkdirSync(join(folder, '~', 'n1'), { recursive: true });
-    expect(expandHome('~/n1', '/home/ops')).toBe('./~/n1');
-    expect(expandHome('~/n1', undefined)).toBe('./~/n1');
-    expect(expandHome('~/n2', '/home/ops')).toBe('/home/ops/n2');
+    expect(cleanPath('~/n1', '/home/ops')).toBe('./~/n1');
+    expect(cleanPath('~/n1', undefined)).toBe('./~/n1');
+    expect(cleanPath('~/n2', '/home/ops')).toBe('/home/ops/n2');
   });
 });
