@@ -9,7 +9,7 @@ import { sdkBundle } from './packaging/sdk-bundle.ts';
  * Dependencies stay external, except those of which only a small part is used, and msgpackr, which
  * `require` would load with its native addon.
  */
-const BUNDLED = /^(?:zod|undici|msgpackr|@exodus\/bytes)(?:\/|$)/;
+const BUNDLED = /^(?:zod|undici|msgpackr|pretty-bytes|@exodus\/bytes)(?:\/|$)/;
 
 /** The imports of a bundled package are bundled with it. */
 const isExternal = (id: string, importer = ''): boolean =>

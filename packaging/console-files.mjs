@@ -28,6 +28,7 @@ export async function assembleConsole(folder) {
   for (const file of COPIED) copyFileSync(file, join(folder, basename(file)));
   for (const name of ['preact', 'uplot', 'eventsource-parser'])
     copyFileSync(`node_modules/${name}/LICENSE`, join(folder, `${name}.LICENSE`));
+  copyFileSync('node_modules/pretty-bytes/license', join(folder, 'pretty-bytes.LICENSE'));
   // The minified build is only available as a script, so append an export to make it a module.
   const uplot = readFileSync('node_modules/uplot/dist/uPlot.iife.min.js', 'utf8');
   writeFileSync(join(folder, 'uplot.mjs'), `${uplot}export default uPlot;\n`);

@@ -109,6 +109,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'modern-tar': ['cli'],
   msgpackr: ['msgpack', 'ports'],
   preact: ['console'],
+  'pretty-bytes': ['text'],
   uplot: ['console'],
   'prom-client': ['api', 'proxy'],
   pino: ['telemetry', 'ports', 'storage', 'transport', 'api', 'dns'],

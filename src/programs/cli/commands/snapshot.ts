@@ -16,7 +16,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { runOffline } from '../offline.ts';
 import { aboveRevisionOption, addNodeOptions, loadNodeTarget } from '../options/node-options.ts';
 import { withBinaryOutput } from '../options/output-option.ts';
-import { formatBytes } from '../output/table.ts';
+import { formatBytes } from '../../../shared/text/format-bytes.ts';
 import { shellWord, printable } from '../../../shared/text/printable.ts';
 
 interface SaveFlags extends ClientFlags {

@@ -34,7 +34,8 @@ import {
   queryOtherMembers,
   type NodeResponse,
 } from '../node-responses.ts';
-import { formatBytes, formatTable } from '../output/table.ts';
+import { formatBytes } from '../../../shared/text/format-bytes.ts';
+import { formatTable } from '../output/table.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { waitUntilWritable } from '../writable.ts';
 import { utcMinute } from '../../../shared/model/grant-expiry.ts';

@@ -69,17 +69,3 @@ export function truncateLine(line: string, width: number): string {
   }
   return width < 1 ? '' : `${cut}…`;
 }
-
-const UNITS = ['KiB', 'MiB', 'GiB', 'TiB'] as const;
-
-/** Formats a size, such as `64.0 MiB`. */
-export function formatBytes(bytes: number): string {
-  let size = bytes;
-  let unit = 'B';
-  for (const next of UNITS) {
-    if (size < 1024) break;
-    size /= 1024;
-    unit = next;
-  }
-  return unit === 'B' ? `${size} B` : `${size.toFixed(1)} ${unit}`;
-}

@@ -9,7 +9,8 @@ import {
   leaderPeriodsOf,
 } from '../model/cluster-metrics.ts';
 import type { NodeStatus } from '../model/messages.ts';
-import { pluralize, formatDuration, formatBytes, formatLatency } from '../model/format.ts';
+import { formatBytes } from '../../../shared/text/format-bytes.ts';
+import { pluralize, formatDuration, formatLatency } from '../model/format.ts';
 import { Timestamp } from './badges.tsx';
 import { Mirrors, useMirrorProblems } from './mirrors.tsx';
 import { type Line, Plot } from './plot.tsx';

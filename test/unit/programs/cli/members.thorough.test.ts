@@ -184,8 +184,8 @@ describe('rollcall status', () => {
     };
     const { out, err } = await runCli('status', () => ok({}), learner);
     const [head = '', row = ''] = out.split('\n');
-    expect(head).toMatch(/ {2}LOG FROM {2}LOG {7}STATE$/);
-    expect(row).toMatch(/^n4 .* learner .* 1001 {6}64\.0 MiB {2}1\.5 KiB$/);
+    expect(head).toMatch(/ {2}LOG FROM {2}LOG {5}STATE$/);
+    expect(row).toMatch(/^n4 .* learner .* 1001 {6}64 MiB {2}1\.5 KiB$/);
     expect(err).toBe('n4: waits for a snapshot');
   });
 });

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { describeMessage } from '../../../../src/programs/cli/commands/watch.ts';
 import { toApiJson, jsonLine } from '../../../../src/programs/cli/output/json-output.ts';
 import { checkRevision } from '../../../../src/programs/cli/options/revision-option.ts';
-import { formatBytes, formatTable } from '../../../../src/programs/cli/output/table.ts';
+import { formatTable } from '../../../../src/programs/cli/output/table.ts';
 import { printable } from '../../../../src/shared/text/printable.ts';
 import { instanceMessage } from '../../../support/instance-message.ts';
 
@@ -85,20 +85,6 @@ describe('a table', () => {
   test('replaces control characters from clients', () => {
     expect(printable('a\u001b[2Jb\u0007\n')).toBe('a\u{fffd}[2Jb\u{fffd}\u{fffd}');
     expect(formatTable(['id'], [['x\u001b[31m']])).not.toContain('\u001b');
-  });
-});
-
-describe('a size', () => {
-  test.for([
-    [0, '0 B'],
-    [1023, '1023 B'],
-    [1024, '1.0 KiB'],
-    [1_048_575, '1024.0 KiB'],
-    [67_108_864, '64.0 MiB'],
-    [5 * 2 ** 40, '5.0 TiB'],
-    [2 ** 53, '8192.0 TiB'],
-  ] as const)('of %i bytes is %s', ([bytes, expected]) => {
-    expect(formatBytes(bytes)).toBe(expected);
   });
 });
 
