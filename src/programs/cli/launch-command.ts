@@ -2,6 +2,7 @@
 // into another terminal.
 import { realpathSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { shellWord } from '../../shared/text/printable.ts';
 
 /**
  * Returns `rollcall` if PATH resolves it to this program, otherwise the program's path. Ignores
@@ -14,7 +15,7 @@ export function launchCommand(programPath: string, searchPath: string | undefine
     .filter((folder) => folder !== '' && !folder.includes('node_modules'))
     .map((folder) => tryRealpath(join(folder, 'rollcall')))
     .find((path) => path !== undefined);
-  return program !== undefined && found === program ? 'rollcall' : shellQuote(programPath);
+  return program !== undefined && found === program ? 'rollcall' : shellWord(programPath);
 }
 
 /** Returns undefined if the path does not exist. */
@@ -24,9 +25,4 @@ function tryRealpath(path: string): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Quotes text as a single POSIX shell word. */
-export function shellQuote(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -22,7 +22,7 @@ import {
   createLeafFiles,
   nodeHosts,
 } from '../make-certificates.ts';
-import { shellQuote } from '../launch-command.ts';
+import { shellWord } from '../../../shared/text/printable.ts';
 import type { PlannedNode } from './plan.ts';
 
 export interface DevCertificates {
@@ -100,7 +100,7 @@ export function tlsPathsOf({ ca, client }: DevCertificates): TlsPaths {
 
 /** A shell `export` line that configures TLS for client commands. */
 export const tlsExports = ({ ca, client }: DevCertificates): string =>
-  `export ROLLCALL_TLS_CA=${shellQuote(ca)} ROLLCALL_TLS_CERT=${shellQuote(client.certificate)} ROLLCALL_TLS_KEY=${shellQuote(client.key)}`;
+  `export ROLLCALL_TLS_CA=${shellWord(ca)} ROLLCALL_TLS_CERT=${shellWord(client.certificate)} ROLLCALL_TLS_KEY=${shellWord(client.key)}`;
 
 export const curlOptions = ({ ca, client }: DevCertificates): string =>
-  `--cacert ${shellQuote(ca)} --cert ${shellQuote(client.certificate)} --key ${shellQuote(client.key)}`;
+  `--cacert ${shellWord(ca)} --cert ${shellWord(client.certificate)} --key ${shellWord(client.key)}`;

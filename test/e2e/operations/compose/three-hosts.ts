@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { shellQuote } from '../../../../src/programs/cli/launch-command.ts';
+import { shellWord } from '../../../../src/shared/text/printable.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { commandsOf, runCommands } from '../../../support/harness/runbook.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
@@ -46,7 +46,7 @@ async function startHosts(): Promise<Shell> {
   const namespaces = `/proc/${init.pid}/ns`;
   const enter = `nsenter --net=${namespaces}/net --mount=${namespaces}/mnt --pid=${namespaces}/pid_for_children`;
   return (commands) =>
-    runCommands(`${enter} bash -euc ${shellQuote(setup + commands)}`, [], { timeoutMs: 600_000 });
+    runCommands(`${enter} bash -euc ${shellWord(setup + commands)}`, [], { timeoutMs: 600_000 });
 }
 
 export async function runOnThreeHosts(trial: Trial): Promise<void> {
@@ -58,7 +58,7 @@ export async function runOnThreeHosts(trial: Trial): Promise<void> {
   await shell(`${commandsOf('production', 'renew the certificates')} --force`);
 
   const onEach = async (command: string): Promise<readonly string[]> =>
-    (await shell(HOSTS.map((host) => `ssh root@${host} ${shellQuote(command)}`).join('\n')))
+    (await shell(HOSTS.map((host) => `ssh root@${host} ${shellWord(command)}`).join('\n')))
       .trim()
       .split('\n');
   const containers = await onEach('docker ps -q');

@@ -3,7 +3,7 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { tempDir } from '../../../support/disposable.ts';
-import { shellQuote } from '../../../../src/programs/cli/launch-command.ts';
+import { shellWord } from '../../../../src/shared/text/printable.ts';
 import { runCommands } from '../../../support/harness/runbook.ts';
 import { until } from '../../../support/poll.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
@@ -73,7 +73,7 @@ export class Hosts {
   }
 
   on(host: number, commands: string): Promise<string> {
-    return this.run(`ssh root@10.0.0.${host} ${shellQuote(commands)}`);
+    return this.run(`ssh root@10.0.0.${host} ${shellWord(commands)}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
