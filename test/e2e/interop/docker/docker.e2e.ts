@@ -277,6 +277,8 @@ scenario('the agent dies, and its successor finishes a stop', async () => {
     docker.run('web', ...PUBLISHED, ...DRAINED, '--stop-timeout=60');
   const [kept, removed, stopped] = await Promise.all([start(), start(), start()]);
   await catalogue.becomes('web', ...healthy(3));
+  // Otherwise the two running containers would stay in rotation as a last resort.
+  await catalogue.rollcall(['protect', 'web', '--off']).exited();
   agent.kill('SIGKILL');
   const stopping = docker.cli('stop', stopped);
   await docker.cli('rm', '-f', removed);

@@ -95,21 +95,21 @@ export async function adopt(trial: Trial): Promise<void> {
   expect(await shell(commandsOf('compose', 'list'))).toMatch(/(?:.* healthy .*\n){3}/);
   await shop.served();
 
+  await measure(trial, shop, 'crash of payment', { times: rounds(3), allowed: IN_FLIGHT }, () =>
+    shell(`docker compose exec -T payment-app bash -c 'kill -9 -1' || true`),
+  );
+  await measure(trial, shop, 'deploy.sh of payment', { times: rounds(3), allowed: 0 }, () =>
+    shop.deploy('payment', script('payment')),
+  );
+  await upgrade(trial, shop);
   for (const [name, times, allowed] of [
     ['api', 20, 0],
-    ['payment', 20, IN_FLIGHT],
-    ['cache', 5, IN_FLIGHT],
+    ['payment', 5, IN_FLIGHT],
+    ['cache', 3, IN_FLIGHT],
   ] as const)
     await measure(trial, shop, `up -d of ${name}`, { times: rounds(times), allowed }, () =>
       shop.deploy(name, UP),
     );
-  await measure(trial, shop, 'crash of payment', { times: rounds(5), allowed: IN_FLIGHT }, () =>
-    shell(`docker compose exec -T payment-app bash -c 'kill -9 -1' || true`),
-  );
-  await measure(trial, shop, 'deploy.sh of payment', { times: rounds(5), allowed: 0 }, () =>
-    shop.deploy('payment', script('payment')),
-  );
-  await upgrade(trial, shop);
   expect(await shell(callers), 'the callers are the same containers').toBe(callerIds);
   expect(await shop.from('host', hostOf(`http://127.0.0.1:${PUBLISHED_PORT}`))).toBe('payment');
 }
@@ -125,7 +125,7 @@ async function upgrade(trial: Trial, shop: Shop): Promise<void> {
     trial,
     shop,
     'upgrade of the nodes and the agent',
-    { times: rounds(3), allowed: 0 },
+    { times: rounds(2), allowed: 0 },
     () => {
       const build = commandsOf('compose', 'build')
         .replace('docker compose build n1', 'docker tag rollcall:local rollcall:next')

@@ -57,6 +57,7 @@ export const failuresOf = ({ sent, failed }: Totals): string => `${failed} of ${
 export class Caller {
   readonly #shell: Shell;
   readonly #service: string;
+  #container: string | undefined;
   #counted = 0;
 
   constructor(shell: Shell, service = 'shop') {
@@ -84,7 +85,8 @@ export class Caller {
   }
 
   async #reports(): Promise<readonly (Totals & { readonly response: string | undefined })[]> {
-    const log = await this.#shell(`docker compose logs ${this.#service} | grep -v FAILED || true`);
+    this.#container ??= (await this.#shell(`docker compose ps -q ${this.#service}`)).trim();
+    const log = await this.#shell(`docker logs ${this.#container} | grep -v FAILED || true`);
     return Array.from(log.matchAll(REPORT), ([, , sent, failed, gapMs, response]) => ({
       sent: Number(sent),
       failed: Number(failed),
