@@ -14,9 +14,11 @@ services:
     volumes: ["/var/lib/rollcall"]
     sysctls: {net.ipv4.ip_unprivileged_port_start: 0}
     mem_limit: 512m
-    # Passes while the cache lists a healthy instance, for callers with `condition: service_healthy`.
+    # For callers with `condition: service_healthy`: passes once the cache has listed a healthy instance.
+    # A failure during a deployment would make `up` fail.
     healthcheck:
-      test: ["CMD", "grep", "-q", '"host":', "/var/lib/rollcall/cache"]
+      test: >-
+        [ -e /dev/shm/served ] || { grep -q '"host":' /var/lib/rollcall/cache && : >/dev/shm/served; }
       interval: 5s
       start_period: 5m
 
