@@ -101,7 +101,6 @@ export async function adopt(trial: Trial): Promise<void> {
   await measure(trial, shop, 'deploy.sh of payment', { times: rounds(3), allowed: 0 }, () =>
     shop.deploy('payment', script('payment')),
   );
-  await upgrade(trial, shop);
   for (const [name, times, allowed] of [
     ['api', 20, 0],
     ['payment', 5, IN_FLIGHT],
@@ -110,6 +109,8 @@ export async function adopt(trial: Trial): Promise<void> {
     await measure(trial, shop, `up -d of ${name}`, { times: rounds(times), allowed }, () =>
       shop.deploy(name, UP),
     );
+  // Last, because any later `up` would return to the suite's image.
+  await upgrade(trial, shop);
   expect(await shell(callers), 'the callers are the same containers').toBe(callerIds);
   expect(await shop.from('host', hostOf(`http://127.0.0.1:${PUBLISHED_PORT}`))).toBe('payment');
 }
