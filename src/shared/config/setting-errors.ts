@@ -27,7 +27,10 @@ export function toConfigError(
   // Redact first: a truncated URL may lack the @ that ends its credentials.
   const shown = redactQuoted(JSON.stringify(setting.value) ?? String(setting.value));
   const short = shown.length > 80 ? `${shown.slice(0, 77)}…` : shown;
-  return new ConfigError(`${setting.sourceName}: ${redactQuoted(issue.message)} (got ${short})`);
+  // Docker's --env-file keeps the quotes around a value.
+  const isQuoted = typeof setting.value === 'string' && /^(["']).*\1$/.test(setting.value);
+  const problem = isQuoted ? 'has quotes around its value: remove them' : issue.message;
+  return new ConfigError(`${setting.sourceName}: ${redactQuoted(problem)} (got ${short})`);
 }
 
 /** An invalid URL may have no scheme, and any character in its password. */

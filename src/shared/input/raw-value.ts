@@ -84,12 +84,20 @@ function yamlDocuments(text: string, skips: SkipsType | undefined): readonly Raw
   try {
     return parseYamlDocuments(text, false, skips);
   } catch (cause) {
-    // The parser's position does not help with a character that looks like a space.
-    const line = text.split('\n').findIndex((one) => /[\u00a0\u2007\u202f\u3000]/.test(one)) + 1;
-    const hint = line === 0 ? '' : `; line ${line} has a non-standard space, such as U+00A0`;
-    throw new Error(messageOf(cause) + hint, { cause });
+    const lines = text.split('\n');
+    const hints = HINTS.flatMap(([pattern, hint]) => {
+      const line = lines.findIndex((one) => pattern.test(one)) + 1;
+      return line === 0 ? [] : `line ${line} ${hint}`;
+    });
+    throw new Error([messageOf(cause), ...hints].join('; '), { cause });
   }
 }
+
+/** Causes that the parser's error does not name. They are added to it, as they may be harmless. */
+const HINTS = [
+  [/^\s*(?:\/[/*]|```)/, 'is not a comment, which begins with #'],
+  [/[\u00a0\u2007\u202f\u3000]/, 'has a non-standard space, such as U+00A0'],
+] as const;
 
 /** Converts in place: copying a mapping with thousands of keys is slower than parsing it. */
 function toRaw(value: unknown): RawValue {

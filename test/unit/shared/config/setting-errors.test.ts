@@ -37,3 +37,8 @@ test.for([
 test('backup_dir may start with ~', () => {
   expect(fromFile('backup_dir: ~/b').backups?.directory).toBe('/home/ann/b');
 });
+
+test('a value that still has the quotes of an environment file is reported as such', () => {
+  const variables = { ROLLCALL_NODE_ID: 'n1', ROLLCALL_LISTEN_CLIENT: '"127.0.0.1:7400"' };
+  expect(() => configOf({}, variables)).toThrow('ROLLCALL_LISTEN_CLIENT: has quotes around');
+});

@@ -133,7 +133,7 @@ describe('an instance', () => {
     [`${one}ttl_ms: soon`, 'ttl_ms: invalid duration "soon": use 10s, or 10000 for milliseconds'],
     [`${one}healthcheck: /up`, 'healthcheck: no such field: use checks'],
     ['```yaml\na: b\n```', 'at line 1, column 1'],
-    ['{"host": "h",\n// mine\n"port": {}]', 'at line 3, column 11'],
+    ['{"host": "h",\n// mine\n"port": {}]', 'line 2 is not a comment, which begins with #'],
     ['host:\u00a0h\nport: 1', 'line 1 has a non-standard space'],
   ] as const)('%j is rejected: %s', ([text, problem]) => {
     expect(() => readInstanceDefinitions(text)).toThrow(problem);
