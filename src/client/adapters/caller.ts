@@ -141,7 +141,7 @@ export class ServiceCaller {
     return this.#hold(signal, key, true);
   }
 
-  /** Holds requests for a few seconds, unless an instance takes one sooner. @internal */
+  /** Holds requests as in a restart, unless an instance takes one sooner. @internal */
   expectStart(): void {
     this.#parts.view.expectStart();
   }

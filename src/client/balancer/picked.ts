@@ -176,5 +176,8 @@ function connectErrorOf(error: unknown): string | undefined {
     const codes = new Set(error.errors.map(connectErrorOf));
     return CONNECT_ERRORS.find((code) => codes.has(code));
   }
+  // A port that closes resets the connections in its accept queue.
+  const isReset = errorCode(error) === 'ECONNRESET' && Reflect.get(error, 'syscall') === 'connect';
+  if (isReset) return 'ECONNREFUSED';
   return CONNECT_ERRORS.includes(errorCode(error)) ? errorCode(error) : connectErrorOf(error.cause);
 }

@@ -22,8 +22,6 @@ export interface Filter {
 const MAX_CRASH_WAIT_MS = 10_000;
 /** Covers the time from a crash until the watch reports it. */
 const BRIDGE_MS = 1000;
-/** Short, because the service may not exist at all. */
-const START_MS = 10_000;
 
 export class FilteredView implements ServiceView {
   readonly restart: RestartWait;
@@ -98,7 +96,7 @@ export class FilteredView implements ServiceView {
   }
 
   expectStart(): void {
-    if (!this.restart.isOn) this.restart.start(this.#timeoutOf({ metadata: {} }, START_MS));
+    if (!this.restart.isOn) this.restart.start(this.#timeoutOf({ metadata: {} }, Infinity));
   }
 
   explain(remarks: readonly string[] = []): string {

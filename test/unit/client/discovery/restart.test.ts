@@ -243,6 +243,16 @@ test.for(['healthy', 'last_resort'])(
   },
 );
 
+test('a connection that a closing port resets counts as refused', async () => {
+  await using env = await setUp();
+  const reset = (syscall: string): Error =>
+    Object.assign(new Error(), { code: 'ECONNRESET', syscall });
+  env.caller.pick().fail(reset('read'));
+  expect(env.caller.isWaiting).toBe(false);
+  env.caller.pick().fail(reset('connect'));
+  expect(env.caller.isWaiting).toBe(true);
+});
+
 test('a held request of node:http gets the event of its timeout option', async () => {
   await using env = await setUp();
   await env.leave();

@@ -70,7 +70,7 @@ describe.concurrent('connection reuse', () => {
     const response = `HTTP/1.1 ${head}\r\n\r\n`;
     await using instance = await rawInstance((socket) => socket.write(response));
     await using env = await httpProxy([instance], { runtime });
-    await call(dialTo(env.port), GET + GET, 2 * response.length);
+    await readUntil(dialTo(env.port).end(GET + GET));
     expect(instance.sockets).toHaveLength(count);
   });
 
