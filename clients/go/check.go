@@ -2,14 +2,10 @@ package rollcall
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"time"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"rollcall.local/rollcall/internal/wire"
 )
@@ -93,7 +89,6 @@ func WithCheck(check Check) RegisterOption {
 	return RegisterOption{func(r *Registration) error {
 		message, err := check.toWire()
 		r.record.Checks = append(r.record.Checks, message)
-		r.level = max(r.level, check.commandLevel())
 		return err
 	}}
 }
@@ -155,40 +150,4 @@ func (c Check) toWire() (*wire.HealthCheck, error) {
 
 func (c Check) tls() CheckTLS {
 	return *cmp.Or(cmp.Or(c.HTTP, &HTTPCheck{}).TLS, cmp.Or(c.GRPC, &GRPCCheck{}).TLS, &CheckTLS{})
-}
-
-// commandLevel is the level from which nodes know all fields of the check.
-func (c Check) commandLevel() uint32 {
-	switch h := cmp.Or(c.HTTP, &HTTPCheck{}); {
-	case h.FailureBodyBytes != 0:
-		return 20
-	case c.Reported != nil, c.InitialStatus != 0, c.Address != "", c.DeregisterAfter != 0,
-		h.Body != "", h.MaxRedirects != 0, h.WarningStatuses != "":
-		return 12
-	case h.ExpectedStatuses != "", h.BodyContains != "", c.tls() != CheckTLS{}:
-		return 9
-	}
-	return 0
-}
-
-// requireLevel prevents an older node from skipping fields, and registering a weaker check. It
-// waits 10 s, because a new cluster raises its level only after its first election.
-func (n *nodes) requireLevel(ctx context.Context, level uint32) error {
-	for polls := 0; level > 0; polls++ {
-		var response wire.StatusResponse
-		err := n.call(ctx, &rpc{method: "Cluster/Status", request: &wire.StatusRequest{}, response: &response})
-		if err != nil || response.CommandLevel >= level {
-			return err
-		}
-		if response.LeaderId == "" {
-			polls = 0
-			n.leaveCurrent()
-		}
-		if polls == 40 || !sleep(ctx, 250*time.Millisecond) {
-			return errors.Join(context.Cause(ctx), status.Errorf(codes.Unimplemented,
-				"a check needs command level %d, and the cluster is at level %d: upgrade all nodes",
-				level, response.CommandLevel))
-		}
-	}
-	return nil
 }

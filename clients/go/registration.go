@@ -31,7 +31,6 @@ type Registration struct {
 	fenced     chan struct{}
 	bound      net.IP // Of the listener, if known.
 	isSelf     bool   // The instance lives and dies with this process.
-	level      uint32 // The command level that the checks need.
 	reporters  map[string]*reporter
 	started    chan struct{} // Closed once the first registration has succeeded or set startErr.
 	startErr   error
@@ -272,9 +271,6 @@ func (r *Registration) registerFirst(ctx context.Context) error {
 	}
 	if r.record.InstanceId == "" {
 		r.record.InstanceId = defaultID(r.record, r.record.Host)
-	}
-	if err := r.client.nodes.requireLevel(ctx, r.level); err != nil {
-		return err
 	}
 	// SetStatus may be called, and give up, while a background registration is in flight.
 	for {

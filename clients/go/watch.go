@@ -19,8 +19,8 @@ const (
 	staleAfter       = 3 * time.Second
 	// A progress message may be 1 s late.
 	idleTimeout = 3500 * time.Millisecond
-	// Nodes before 0.4.0 report no age, and may be silent for 5 s, even after a resume.
-	legacyIdleTimeout = 6500 * time.Millisecond
+	// The wait for a stream's first message, and for each further page of a large one.
+	pageTimeout = 6500 * time.Millisecond
 	// A drain must learn of the new stream from one node before it loses the old one on another.
 	overlap = 500 * time.Millisecond
 	// Leaves time to rotate a token.
@@ -89,7 +89,7 @@ func (w *watch) move() {
 	}
 	next := w.open(c)
 	select {
-	case <-time.After(legacyIdleTimeout):
+	case <-time.After(pageTimeout):
 		next.cancel()
 		w.fail(c, fmt.Errorf("%s did not respond in time", c.address))
 	case first, ok := <-next.messages:
@@ -120,8 +120,8 @@ func (w *watch) receive(message *wire.WatchResponse) {
 		}
 		w.failures, w.denials, w.logged = 0, 0, nil
 		w.client.nodes.observe(w.active.conn, message.MembershipIndex)
-		if age == 0 || message.More {
-			w.search.Reset(legacyIdleTimeout)
+		if message.More {
+			w.search.Reset(pageTimeout)
 		} else {
 			w.search.Reset(idleTimeout)
 		}

@@ -2,7 +2,6 @@ package rollcalltest
 
 import (
 	"cmp"
-	"math"
 	"path"
 	"slices"
 	"time"
@@ -89,7 +88,7 @@ func (r *Registry) respond(request proto.Message) proto.Message {
 	case *wire.HeartbeatRequest:
 		return &wire.HeartbeatResponse{}
 	}
-	return &wire.StatusResponse{CommandLevel: math.MaxUint32}
+	return &wire.StatusResponse{}
 }
 
 func (r *Registry) publish() {

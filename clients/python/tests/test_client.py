@@ -9,7 +9,6 @@ import threading
 import time
 import unittest
 from contextlib import suppress
-from importlib.metadata import requires
 from pathlib import Path
 from typing import Any
 
@@ -83,8 +82,7 @@ class ClientTest(unittest.TestCase):
                 self.assertIs(codes[-1], grpc.StatusCode.UNAVAILABLE)
                 self.assertEqual(sum("watch" in one.name for one in threading.enumerate()), 1)
 
-    def test_grpcio_is_installed_with_the_client_but_not_needed(self) -> None:
-        self.assertIn("grpcio>=1.86.1", requires("rollcall-client") or [])
+    def test_grpcio_is_not_needed(self) -> None:
         program = (
             "import sys; sys.modules['grpc'] = None\n"
             "from rollcall_client._status import StatusCode\n"

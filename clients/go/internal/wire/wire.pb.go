@@ -2805,7 +2805,6 @@ type StatusResponse struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	LeaderId        string                 `protobuf:"bytes,6,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	Members         []*Member              `protobuf:"bytes,13,rep,name=members,proto3" json:"members,omitempty"`
-	CommandLevel    uint32                 `protobuf:"varint,23,opt,name=command_level,json=commandLevel,proto3" json:"command_level,omitempty"`
 	Withheld        []string               `protobuf:"bytes,27,rep,name=withheld,proto3" json:"withheld,omitempty"`
 	ClusterUuid     string                 `protobuf:"bytes,28,opt,name=cluster_uuid,json=clusterUuid,proto3" json:"cluster_uuid,omitempty"`
 	AgeMs           uint32                 `protobuf:"varint,29,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
@@ -2857,13 +2856,6 @@ func (x *StatusResponse) GetMembers() []*Member {
 		return x.Members
 	}
 	return nil
-}
-
-func (x *StatusResponse) GetCommandLevel() uint32 {
-	if x != nil {
-		return x.CommandLevel
-	}
-	return 0
 }
 
 func (x *StatusResponse) GetWithheld() []string {
@@ -3188,11 +3180,10 @@ const file_rollcall_client__wire_proto_rawDesc = "" +
 	"\x03PUT\x10\x01\x12\n" +
 	"\n" +
 	"\x06REMOVE\x10\x02\"\x0f\n" +
-	"\rStatusRequest\"\xa0\x02\n" +
+	"\rStatusRequest\"\xfb\x01\n" +
 	"\x0eStatusResponse\x12\x1b\n" +
 	"\tleader_id\x18\x06 \x01(\tR\bleaderId\x121\n" +
-	"\amembers\x18\r \x03(\v2\x17.rollcall.client.MemberR\amembers\x12#\n" +
-	"\rcommand_level\x18\x17 \x01(\rR\fcommandLevel\x12\x1a\n" +
+	"\amembers\x18\r \x03(\v2\x17.rollcall.client.MemberR\amembers\x12\x1a\n" +
 	"\bwithheld\x18\x1b \x03(\tR\bwithheld\x12!\n" +
 	"\fcluster_uuid\x18\x1c \x01(\tR\vclusterUuid\x12\x15\n" +
 	"\x06age_ms\x18\x1d \x01(\rR\x05ageMs\x12\x18\n" +

@@ -12,20 +12,6 @@ CheckStatus = Literal["passing", "warning", "critical"]
 
 _STATUSES = {"passing": wire.PASSING, "warning": wire.WARNING, "critical": wire.CRITICAL}
 _DURATIONS = ("interval", "timeout", "deregister_after", "ttl")
-# The fields that each command level has added.
-_LEVELS = {
-    9: {"expected_statuses", "body_contains", "tls_verify", "tls_ca", "tls_server_name"},
-    12: {
-        "reported",
-        "initial_status",
-        "address",
-        "deregister_after_ms",
-        "body",
-        "max_redirects",
-        "warning_statuses",
-    },
-    20: {"failure_body_bytes"},
-}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -115,14 +101,6 @@ def parse_checks(given: str | Check | Sequence[str | Check] | None) -> list[wire
     if isinstance(given, Sequence) and not isinstance(given, str):
         return [_encode(one) for one in given]
     return [] if given is None else [_encode(given)]
-
-
-def unsupported_field(checks: Sequence[wire.HealthCheck], level: int) -> str | None:
-    """A node at this command level would skip the field, and run a weaker check."""
-    messages = [one for check in checks for one in (check, check.http, check.grpc)]
-    used = {descriptor.name for one in messages for descriptor, _ in one.ListFields()}
-    newer = {name for added, names in _LEVELS.items() if added > level for name in names}
-    return min(used & newer, default=None)
 
 
 def reported_checks(checks: Sequence[wire.HealthCheck]) -> dict[str, wire.HealthCheck]:

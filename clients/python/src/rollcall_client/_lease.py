@@ -8,7 +8,7 @@ from contextlib import suppress
 from operator import attrgetter
 
 from . import _wire_pb2 as wire
-from ._checks import CheckStatus, parse_check_status, reported_name, unsupported_field
+from ._checks import CheckStatus, parse_check_status, reported_name
 from ._client_name import note_registration
 from ._config import build
 from ._errors import (
@@ -28,7 +28,6 @@ from ._status import StatusCode
 # Also the time for which a node waits in one call.
 DRAIN_TIMEOUT = 15.0
 _MAX_ID_LENGTH = 128
-_MAX_LEVEL_POLLS = 20
 
 
 def _is_lost(error: RollcallError) -> bool:
@@ -59,7 +58,6 @@ class Lease:
 
     def register(self) -> None:
         record = self._record
-        self._require_check_support()
         if not record.host:
             record.host = advertised_host(
                 self._nodes.addresses(self.stop), self._bound, record.port
@@ -237,23 +235,6 @@ class Lease:
             if error.code is not StatusCode.NOT_FOUND:
                 raise
             return wire.Instance()
-
-    def _require_check_support(self) -> None:
-        """Polls, because a new cluster raises its command level after its first election."""
-        checks, polls = self._record.checks, 0
-        while unsupported_field(checks, 0):
-            status = self._nodes.status(self.stop)
-            if not (name := unsupported_field(checks, status.command_level)):
-                return
-            if status.leader_id:
-                polls += 1
-            else:  # An outage, or a node that has not caught up.
-                self._nodes.close()
-            if polls == _MAX_LEVEL_POLLS or self.stop.wait(0.5):
-                problem = f"not supported at command level {status.command_level}"
-                raise RejectedError(
-                    f"check.{name}: {problem}: upgrade all nodes", StatusCode.UNIMPLEMENTED
-                )
 
     def _confirm(self, deadline: float) -> None:
         """Adopts the generation that a Register call with an unknown outcome has created."""

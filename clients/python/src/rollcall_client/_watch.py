@@ -21,8 +21,8 @@ _PROGRESS_INTERVAL_MS = 2000
 _STALE_AFTER_MS = 3000
 # A progress message may be 1 s late.
 _IDLE_TIMEOUT = 3.5
-# Nodes before 0.4.0 report no age, and may be silent for 5 s, even after a resume.
-_LEGACY_IDLE_TIMEOUT = 6.5
+# The wait for a stream's first message, and for each further page of a large one.
+_PAGE_TIMEOUT = 6.5
 # A drain must learn of the new stream from one node before it loses the old one on another.
 _OVERLAP = 0.5
 # Leaves time to rotate a token.
@@ -239,7 +239,7 @@ class Watch:
             self._fail(None, error)
             return
         self._streams.append(self._candidate)
-        self._search_at = time.monotonic() + _LEGACY_IDLE_TIMEOUT
+        self._search_at = time.monotonic() + _PAGE_TIMEOUT
 
     def _adopts(self, stream: _Stream, first: wire.WatchResponse) -> bool:
         if first.age_ms > _STALE_AFTER_MS:
@@ -287,7 +287,7 @@ class Watch:
             if self._logged:
                 log.info("watch of %s has resumed", self._selector.services[0])
             self._failures, self._denials, self._logged = 0, 0, None
-            idle = _LEGACY_IDLE_TIMEOUT if message.more or not message.age_ms else _IDLE_TIMEOUT
+            idle = _PAGE_TIMEOUT if message.more else _IDLE_TIMEOUT
             self._search_at = time.monotonic() + idle
         elif not self._failures:
             self._fail_stale(stream.connection)

@@ -521,10 +521,9 @@ class StatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class StatusResponse(_message.Message):
-    __slots__ = ("leader_id", "members", "command_level", "withheld", "cluster_uuid", "age_ms", "current", "membership_index")
+    __slots__ = ("leader_id", "members", "withheld", "cluster_uuid", "age_ms", "current", "membership_index")
     LEADER_ID_FIELD_NUMBER: _ClassVar[int]
     MEMBERS_FIELD_NUMBER: _ClassVar[int]
-    COMMAND_LEVEL_FIELD_NUMBER: _ClassVar[int]
     WITHHELD_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_UUID_FIELD_NUMBER: _ClassVar[int]
     AGE_MS_FIELD_NUMBER: _ClassVar[int]
@@ -532,13 +531,12 @@ class StatusResponse(_message.Message):
     MEMBERSHIP_INDEX_FIELD_NUMBER: _ClassVar[int]
     leader_id: str
     members: _containers.RepeatedCompositeFieldContainer[Member]
-    command_level: int
     withheld: _containers.RepeatedScalarFieldContainer[str]
     cluster_uuid: str
     age_ms: int
     current: bool
     membership_index: int
-    def __init__(self, leader_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., command_level: _Optional[int] = ..., withheld: _Optional[_Iterable[str]] = ..., cluster_uuid: _Optional[str] = ..., age_ms: _Optional[int] = ..., current: _Optional[bool] = ..., membership_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, leader_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., withheld: _Optional[_Iterable[str]] = ..., cluster_uuid: _Optional[str] = ..., age_ms: _Optional[int] = ..., current: _Optional[bool] = ..., membership_index: _Optional[int] = ...) -> None: ...
 
 class Member(_message.Message):
     __slots__ = ("client_address",)

@@ -60,9 +60,6 @@ class _MemoryNodes(Nodes):
         super().__init__(Endpoints([], False), None, None)
         self._apply = apply
 
-    def status(self, stop: threading.Event) -> wire.StatusResponse:
-        return wire.StatusResponse(command_level=2**32 - 1)
-
     def addresses(self, stop: threading.Event) -> list[str]:
         return []
 

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { tempDir } from '../../../support/disposable.ts';
 import { FULL } from '../../../support/scenario.ts';
-import { Builds } from '../../operations/upgrade/builds.ts';
 import * as crashes from './crashes.ts';
 import * as discovery from './discovery.ts';
 import * as examples from './examples.ts';
@@ -60,7 +59,7 @@ describe.concurrent('checks without a cluster', () => {
   test('the application test of the Go guide passes', () => go.guideTest(setup));
 });
 
-const ANY_RELEASE = Object.entries({
+const SCENARIOS = Object.entries({
   'a frozen node costs no registration and no change': faults.frozenNode,
   'a drain that a request outlasts is reported as incomplete': registration.drainWaits,
   'a killed leader costs no registration and no change': faults.killedLeader,
@@ -74,9 +73,6 @@ const ANY_RELEASE = Object.entries({
   'a watch that is too far behind gets a multi-part state': discovery.largeReset,
   'picks follow weights, filters and splits, including 0 %': discovery.weights,
   'mTLS and tokens work, and a token file can be rotated': settings.credentials,
-});
-
-const THIS_RELEASE = Object.entries({
   'a partitioned node costs no registration and no change': faults.partitionedNode,
   'a token that one node rejects is tried on the next': faults.rejectingNode,
   'a watch that loses its permission keeps its list': settings.lostPermission,
@@ -102,13 +98,13 @@ const THIS_RELEASE = Object.entries({
 });
 
 // One group, because vitest finishes a group before it starts the next.
-describe.concurrent('this release', () => {
+describe.concurrent('the libraries', () => {
   test('Go: go test passes', () => go.ownTests(setup));
   for (const feature of Object.keys(FEATURES))
     test(`support table: ${feature}`, () => verifyRow(feature, setup));
   test('support table: has one row for each feature', () =>
     expect([...supportTable().keys()]).toEqual(Object.keys(FEATURES)));
-  for (const [name, run] of [...ANY_RELEASE, ...THIS_RELEASE]) test(name, () => run(setup));
+  for (const [name, run] of SCENARIOS) test(name, () => run(setup));
   test('a crash holds requests for 10 s', FULL, () => restart.crashTimeout(setup));
   test('weights hold under load', FULL, () => weightsUnderLoad(setup));
 
@@ -124,13 +120,6 @@ describe.concurrent('this release', () => {
     java.heldCalls(setup),
   );
   javaTest('Java: unused watches end, and start again', FULL, () => java.unusedWatches(setup));
-});
-
-describe('release 0.3.0', FULL, () => {
-  const builds = new Builds();
-  afterAll(() => builds.remove());
-  for (const [name, run] of ANY_RELEASE)
-    test.concurrent(name, () => run({ ...setup, main: builds.mainOf('a6967ec') }));
 });
 
 describe('Python servers', FULL, () => {

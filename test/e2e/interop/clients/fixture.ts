@@ -17,8 +17,7 @@ import { build } from '../install.ts';
 import { Drivers } from './driver.ts';
 import type { Installation } from './installation.ts';
 
-/** `main` is the server of an earlier release. */
-export type Setup = Installation & { readonly main?: string };
+export type Setup = Installation;
 export type Scenario = (setup: Setup) => Promise<void>;
 
 export class Fixture implements AsyncDisposable {
@@ -51,7 +50,6 @@ export class Fixture implements AsyncDisposable {
     const cluster = await ProcessCluster.start({
       nodes: first === undefined ? 1 : 3,
       nodeFlags: [],
-      ...(setup.main !== undefined && { main: setup.main }),
       ...options,
     });
     const leader = await cluster.waitForLeader();

@@ -224,12 +224,6 @@ const checks: Scenario = async (setup) => {
   }
 };
 
-const oldCluster: Scenario = async (setup) => {
-  await using fixture = await Fixture.start(setup, { flags: ['--hold-command-level', 'true'] });
-  using program = start(fixture, 'python -m checks /dev/null');
-  await program.prints('check.address: not supported at command level');
-};
-
 const unitTests: Scenario = async ({ python }) => {
   using certificates = new Certificates();
   certificates.issue('payment', { hosts: ['payment', 'localhost'] });
@@ -260,7 +254,6 @@ export const SERVER_SCENARIOS = {
   'Python: uWSGI registers at import': workersFollow(`${UWSGI} --py-call-uwsgi-fork-hooks`, {
     registers: true,
   }),
-  'Python: a check field that the cluster lacks is named': oldCluster,
   'Python: gunicorn serves during its drain': servesDuringDrain('when_ready', GUNICORN),
   'Python: sync gunicorn workers follow changes': workersFollow(GUNICORN),
   'Python: threaded gunicorn workers follow changes': workersFollow(`${GUNICORN} --threads 4`),

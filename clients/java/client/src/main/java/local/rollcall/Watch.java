@@ -18,8 +18,8 @@ final class Watch {
   /** A progress message may be 1 s late. */
   private static final long IDLE_MS = 3500;
 
-  /** Nodes before 0.4.0 report no age, and may be silent for 5 s, even after a resume. */
-  private static final long LEGACY_IDLE_MS = 6500;
+  /** The wait for a stream's first message, and for each further page of a large one. */
+  private static final long PAGE_MS = 6500;
 
   /** A drain must learn of the new stream from one node before it loses the old one on another. */
   private static final long OVERLAP_MS = 500;
@@ -134,7 +134,7 @@ final class Watch {
     try {
       next = new WatchStream(nodes.acquire(Tasks.FOREVER_MS), request());
       service.attach(next, nodes.credentials.headers());
-      Wire.WatchResponse first = next.poll(LEGACY_IDLE_MS);
+      Wire.WatchResponse first = next.poll(PAGE_MS);
       if (first == null || (old != null && ageMs(first) > STALE_MS)) {
         throw notCurrent(next);
       }
@@ -178,7 +178,7 @@ final class Watch {
       denials = 0;
       logged = null;
       moveAtMs =
-          Tasks.nowMs() + (ageMs(message) == 0 || message.getMore() ? LEGACY_IDLE_MS : IDLE_MS);
+          Tasks.nowMs() + (message.getMore() ? PAGE_MS : IDLE_MS);
     } else if (failures == 0) {
       fail(active.node, notCurrent(active));
     }
