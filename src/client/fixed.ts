@@ -7,7 +7,6 @@ import type { Instance__Output } from '../shared/schema/gen/rollcall/v1/Instance
 import type { ReadOptions } from '../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { Selector } from '../shared/schema/gen/rollcall/v1/Selector.ts';
 import type { ServiceSummary__Output } from '../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
-import { ALL_FIELDS_LEVEL } from './core/check-support.ts';
 import { trafficSummary } from '../shared/model/no-traffic-reason.ts';
 import { futureRevisionError } from './discovery/queries.ts';
 import { parseEndpoints } from './core/names.ts';
@@ -102,7 +101,7 @@ function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]
     timeoutMs: 1000,
     runtime: processRuntime,
     staticState: changesOf,
-    status: () => Promise.resolve({ node_id: '', command_level: ALL_FIELDS_LEVEL, members: [] }),
+    status: () => Promise.resolve({ node_id: '', members: [] }),
     register: () => Promise.resolve({ ...registered, generation: '1', replaced: null }),
     registerBatch: () =>
       Promise.resolve({ ...registered, generations: [], replaced: [], replaced_count: 0 }),

@@ -8,7 +8,6 @@ export { isIdempotent, isUnavailable } from './adapters/attempts.ts';
 export type { Instance } from './discovery/instance.ts';
 export type { Picked } from './balancer/picked.ts';
 export { type PolicyName, policyNames } from './balancer/policies.ts';
-export { requireLevel } from './core/check-support.ts';
 export { ClientError } from './core/client-error.ts';
 export {
   type DefinitionUpdate,

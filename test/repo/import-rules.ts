@@ -122,6 +122,10 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   zod: ['config', 'api', 'consul/api'],
 };
 
+const REPLAY_LEVELS = 'src/shared/model/replay-levels.ts';
+/** The tables of fields state the level that a stored command gets, and compare nothing. */
+const REPLAYING = /^src\/(?:core\/(?:registry|storage)\/|shared\/model\/instance\/\w+-fields\.ts$)/;
+
 /** A folder's path without its layer: `raft` for `core/raft`. The SDK's folders keep theirs. */
 const nameOf = (folder: string): string =>
   folder.replace(/^(?:programs|integrations|core|shared)\//, '');
@@ -189,6 +193,8 @@ function importProblem(path: string, from: string, specifier: string): string | 
   if (!/\.tsx?$/.test(specifier)) return `${specifier} does not end in .ts`;
   const target = posix.join(posix.dirname(path), specifier);
   if (target === `src/${from}/index.ts`) return 'a folder may not import its own index.ts';
+  if (target === REPLAY_LEVELS && !REPLAYING.test(path))
+    return 'only replay and stored formats depend on a level up to MIN_LEVEL';
   const to = folderOf(target);
   if (to === undefined) return `${specifier} is outside the folders of src`;
   if (to === from) return orderProblem(from, path, target);

@@ -82,6 +82,11 @@ const badImports: readonly (readonly [path: string, statement: string, problem: 
     "import '../api/a.ts';",
     'consul/format may not import consul/api',
   ],
+  [
+    'src/core/node/a.ts',
+    "import '../../shared/model/replay-levels.ts';",
+    'only replay and stored formats depend on a level up to MIN_LEVEL',
+  ],
   ['src/core/ports/a.ts', "import '../node/core.ts';", 'ports may not import node'],
   ['src/shared/config/a.ts', "import '../telemetry/logger.ts';", 'config may not import telemetry'],
   [

@@ -105,10 +105,8 @@ export class MemoryCluster {
   readonly fatals: { readonly id: string; readonly code: number; readonly reason: string }[] = [];
   /** Nodes whose log is unreadable beyond its first entry after a restart. */
   readonly corruptLogs = new Set<string>();
-  /** Nodes that identify as a version that predates command levels. */
-  readonly legacyNodes = new Set<string>();
-  /** Nodes that identify as 0.3.0, whose newest peer frame is 21. */
-  readonly releasedNodes = new Set<string>();
+  /** Nodes that identify as an earlier release, with its command level. */
+  readonly releases = new Map<string, number>();
   /** Overrides what a TCP connection to an address gets. By default, a stopped node refuses it. */
   readonly ports = new Map<string, ConnectResult>();
   /** Nodes that start with --replica. */
@@ -202,7 +200,7 @@ export class MemoryCluster {
       electionMs: 6 * heartbeatMs,
       limits: { ...LIMITS, ...this.#options.limits },
       retention: this.#options.retention ?? {},
-      holdCommandLevel: this.legacyNodes.has(id) || this.#options.holdCommandLevel === true,
+      holdCommandLevel: this.releases.has(id) || this.#options.holdCommandLevel === true,
       expiryBrake: this.#options.expiryBrake ?? true,
       replacesLostCluster: this.#options.replacesLostCluster ?? false,
       autopilot: this.#options.autopilot && autopilotWith(this.#options.autopilot),
@@ -218,9 +216,8 @@ export class MemoryCluster {
   }
 
   #asVersion(id: string, hello: Hello): Hello {
-    if (this.releasedNodes.has(id)) return { ...hello, newestFrame: 21 };
-    const { commandLevel: _, newestFrame: __, ...known } = hello;
-    return this.legacyNodes.has(id) ? known : hello;
+    const commandLevel = this.releases.get(id);
+    return commandLevel === undefined ? hello : { ...hello, commandLevel, newestFrame: 35 };
   }
 
   #freeSpaceOption(id: string): Pick<NodeOptions, 'freeSpace'> {

@@ -324,7 +324,7 @@ export class ProcessCluster {
     for (const node of this.#all) node.signal('SIGCONT');
     await Promise.all([...this.#all].map((node) => node.kill(signal)));
     for (const relay of this.#relays.values()) await relay[Symbol.asyncDispose]();
-    if (this.#temporary) rmSync(this.directory, { recursive: true, force: true });
+    if (this.#temporary) rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

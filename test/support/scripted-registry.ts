@@ -10,17 +10,23 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { clientConstructors } from '../../src/shared/schema/clients.ts';
+import { encodeStatusDetails, STATUS_DETAILS_KEY } from '../../src/shared/schema/status-details.ts';
 import { bindGrpc } from './bind-grpc.ts';
 import { freeAddress } from './free-ports.ts';
 
+export interface ScriptedError {
+  readonly code: status;
+  readonly details: string;
+  readonly field?: string;
+}
+
 export type Reply =
-  | { readonly kind: 'ok'; readonly message: object }
-  | { readonly kind: 'error'; readonly code: status; readonly details: string };
+  { readonly kind: 'ok'; readonly message: object } | ({ readonly kind: 'error' } & ScriptedError);
 
 /** What a stream sends, and how it ends; without an end it stays open and silent. */
 export type WatchScript = (call: RecordedCall) => {
   readonly messages: readonly object[];
-  readonly end?: { readonly code: status; readonly details: string };
+  readonly end?: ScriptedError;
 };
 
 export interface RecordedCall {
@@ -104,9 +110,23 @@ function watchHandler(
       calls.push(one);
       const { messages, end } = watch(one);
       for (const message of messages) call.write(message);
-      if (end !== undefined) call.emit('error', end);
+      if (end !== undefined) call.emit('error', asSent(end));
     });
   };
+}
+
+/** Adds the details of a node's error, whose text starts with its reason or its invalid field. */
+export function asSent({ code, details, field }: ScriptedError): ServiceError {
+  const [, lead] = /^([a-z_][\w.[\]]*): /.exec(details) ?? [];
+  const metadata = new Metadata();
+  const isInvalid = code === status.INVALID_ARGUMENT;
+  if (lead !== undefined) {
+    const reason = isInvalid ? 'invalid_argument' : lead;
+    const fields = { field: isInvalid ? lead : field };
+    const sent = encodeStatusDetails({ code, message: details, reason, metadata: fields });
+    metadata.set(STATUS_DETAILS_KEY, Buffer.from(sent));
+  }
+  return Object.assign(new Error(details), { code, details, metadata });
 }
 
 function unaryHandler(
@@ -122,9 +142,7 @@ function unaryHandler(
       callback(null, reply.message);
       return;
     }
-    const { code, details } = reply;
-    const error: Partial<ServiceError> = { code, details, metadata: new Metadata() };
-    callback(error);
+    callback(asSent(reply));
   };
 }
 

@@ -1,5 +1,4 @@
 // Handlers for the maintenance flags of agents.
-import { AGENT_EXPIRY_LEVEL } from '../../shared/model/command-levels.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
@@ -8,7 +7,7 @@ import type { MessageOf } from '../../shared/schema/messages.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { checkAgent } from '../../shared/model/instance/instance-rules.ts';
 import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validation/request.ts';
-import { defaultRead, type InputOf } from '../validation/request-types.ts';
+import { type InputOf } from '../validation/request-types.ts';
 import { checkText, parseNamespace } from '../../shared/model/values/text.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { readOptions } from './lists.ts';
@@ -33,10 +32,11 @@ export async function setAgentMaintenance(
   checkAgent('agent', agent, limits);
   checkText('reason', reason ?? '', limits.reasonBytes);
   const command = { kind: 'setAgentMaintenance', namespace, agent, reason } as const;
-  let batch = await writeBatch(context, { ...command, ...forceOf(context, input) }, caller);
+  let batch = await writeBatch(context, { ...command, ...forceOf(input) }, caller);
   try {
     while (batch.count === AGENT_BATCH) {
-      batch = await writeBatch(context, await continuation(context, command, caller), caller);
+      // Later batches follow the current flag, so that concurrent requests do not undo each other.
+      batch = await writeBatch(context, { ...command, reason: undefined, keepsFlag: true }, caller);
     }
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error;
@@ -57,20 +57,6 @@ async function writeBatch(
   const scope = result.namespace === undefined ? '' : ` in the namespace ${result.namespace}`;
   const problem = `too many agents in maintenance mode${scope}, limit ${result.limit}`;
   throw new RegistryError('resourceExhausted', `${problem}: see rollcall maintenance list`);
-}
-
-/** Later batches follow the current flag, so that concurrent requests do not undo each other. */
-async function continuation(
-  context: CallContext,
-  command: SetAgentMaintenance,
-  caller: Caller,
-): Promise<SetAgentMaintenance> {
-  const { registry } = context.node;
-  if (registry.level >= AGENT_EXPIRY_LEVEL) {
-    return { ...command, reason: undefined, keepsFlag: true };
-  }
-  await authorizeRead(context, readOptions(parseCurrentRead(defaultRead), caller), caller);
-  return { ...command, reason: registry.agents.maintenanceOf(command.namespace, command.agent) };
 }
 
 export const endAgentMaintenance = (

@@ -1,10 +1,4 @@
 // Handlers for service definitions.
-import {
-  CALL_POLICY_LEVEL,
-  DEFINITIONS_LEVEL,
-  FOLLOW_UP_LEVEL,
-  PROTECTION_LEVEL,
-} from '../../shared/model/command-levels.ts';
 import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
 import { mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
@@ -52,7 +46,6 @@ type Written = Extract<ApplyResult, { readonly kind: 'definitionWritten' }>;
 /** A definition has at most 16 KiB, so a full page stays below the default message limit. */
 const MAX_PAGE_SIZE = 100;
 const MAX_VERSIONS = 100;
-const LEGACY_LIMIT = { default: 500, max: 20_000 };
 /** A write waits for its follow-up entries at most this long, and this part of its deadline. */
 const MAX_WAIT_MS = 10_000;
 const WAIT_FRACTION = 0.8;
@@ -77,11 +70,6 @@ export async function putDefinition(
     ? (await authorizeRead(context, readOptions(parseCurrentRead(defaultRead), caller), caller))
         .principal
     : await resolvePrincipal(context, caller);
-  const [level, feature] = newestFeature(definition);
-  if (dryRun && node.registry.level < level) {
-    const reasons = node.status().commandLevelAwaits.join('; ') || 'retry shortly';
-    throw new RegistryError('unimplemented', `not every node supports ${feature}: ${reasons}`);
-  }
   const scan = await node.slicer.run(
     node.registry.definitions.scan(
       definition,
@@ -95,8 +83,8 @@ export async function putDefinition(
     ifVersion,
     ifAbsent,
     scan,
-    memberLimit: memberLimit(context),
-    ...forceOf(context, { force }),
+    memberLimit: context.limits.maxDefinitionMembers,
+    ...forceOf({ force }),
   } as const;
   const author = {
     actor: principal.name,
@@ -124,13 +112,6 @@ function* trafficOf({ node }: CallContext, command: PutDefinition): Steps<Traffi
     .slice(0, MAX_VERSIONS);
 }
 
-function newestFeature({ protection, callPolicy }: Definition): readonly [number, string] {
-  if (protection) return [PROTECTION_LEVEL, 'protected services'];
-  return callPolicy
-    ? [CALL_POLICY_LEVEL, 'call policies']
-    : [DEFINITIONS_LEVEL, 'service definitions'];
-}
-
 export async function deleteDefinition(
   context: CallContext,
   input: InputOf<'DeleteDefinitionRequest'>,
@@ -144,7 +125,7 @@ export async function deleteDefinition(
     ...(input.version > 0 && { ifVersion: input.version }),
     ...(input.version > 0 && input.withCallPolicy && { withCallPolicy: true as const }),
     ...(input.version > 0 && input.withProtection && { withProtection: true as const }),
-    ...forceOf(context, input),
+    ...forceOf(input),
   } as const;
   if (!input.force) {
     const put = { definition: withoutRules(target), ifVersion: input.version, ifAbsent: false };
@@ -243,7 +224,7 @@ async function write(
     (options) => context.node.writes.execute(command, options),
   );
   const written = throwIfRejected(result, principal, context);
-  if (!written.status.incomplete || context.node.registry.level < FOLLOW_UP_LEVEL) return written;
+  if (!written.status.incomplete) return written;
   return completed(
     context,
     command.kind === 'putDefinition' ? command.definition : command,
@@ -292,13 +273,6 @@ async function completed(
   };
 }
 
-/** Below FOLLOW_UP_LEVEL one entry can rewrite every member, so the range of 0.3.0 applies. */
-function memberLimit({ node, limits: { maxDefinitionMembers: limit } }: CallContext): number {
-  return node.registry.level < FOLLOW_UP_LEVEL && limit > LEGACY_LIMIT.max
-    ? LEGACY_LIMIT.default
-    : limit;
-}
-
 function throwIfRejected(result: ApplyResult, principal: Principal, context: CallContext): Written {
   if (result.kind === 'definitionWritten') return result;
   if (result.kind !== 'definitionRejected') throw toError(result, principal);
@@ -306,20 +280,15 @@ function throwIfRejected(result: ApplyResult, principal: Principal, context: Cal
   const current =
     version === 0 ? 'there is no such definition' : `the current version is ${version}`;
   const { level } = context.node.registry;
-  const isShared = level >= PROTECTION_LEVEL;
   const others = ', less half of what other namespaces use';
   const remedy = 'narrow the definitions, or raise max_definition_members';
   const messages = {
     exists: 'name: the service already has a definition',
     version: `version: does not match: ${current}`,
-    definitions: isShared
-      ? `limit: too many service definitions in the namespace, limit ${maxDefinitions(level)}${others}`
-      : `limit: too many service definitions in the cluster, limit ${maxDefinitions(level)}`,
+    definitions: `limit: too many service definitions in the namespace, limit ${maxDefinitions(level)}${others}`,
     size: `limit: the service definitions of the namespace are too large, limit ${MAX_RULES_BYTES} bytes${others}`,
     members: `limit: the definition would copy or reweight too many instances, limit ${MAX_MEMBERS_PER_DEFINITION}`,
-    capacity: isShared
-      ? `limit: the namespace has used up its copies, including the reserve for min_healthy: ${remedy}`
-      : `limit: too many copied or reweighted instances in the cluster, limit ${memberLimit(context)}: ${remedy}`,
+    capacity: `limit: the namespace has used up its copies, including the reserve for min_healthy: ${remedy}`,
   };
   if (why === 'exists') throw new RegistryError('alreadyExists', messages[why], { field: 'name' });
   const condition = why === 'version' ? 'version_mismatch' : undefined;

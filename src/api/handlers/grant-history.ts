@@ -1,5 +1,4 @@
 // The paginated audit log of grant changes, newest first. Requires operator permission.
-import { GRANT_CHANGES_LEVEL } from '../../shared/model/command-levels.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
 import { type GrantChange, type GrantFields } from '../../core/registry/index.ts';
@@ -9,7 +8,7 @@ import type { MessageOf } from '../../shared/schema/messages.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { describeGrantChange } from './grant-difference.ts';
 import { grantMessage } from './grants.ts';
-import { DEFAULT_PAGE_SIZE, requireCommandLevel } from './history.ts';
+import { DEFAULT_PAGE_SIZE } from './history.ts';
 import { countFitting } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseGrantName } from '../validation/grant.ts';
@@ -31,7 +30,6 @@ export async function grantHistory(
     limits,
   );
   await authorizeOperator(context, caller);
-  requireCommandLevel(context, GRANT_CHANGES_LEVEL);
   const { revision, grants } = node.registry;
   const tokenScope = {
     clusterUuid: node.status().clusterUuid,

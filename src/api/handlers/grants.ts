@@ -1,7 +1,6 @@
 // Handlers that create, change and revoke grants. Tokens are generated here and appear only
 // in the response; the Raft log stores their digests.
 import { timingSafeEqual } from 'node:crypto';
-import { ADOPTION_LEVEL, GRANT_AUTHORS_LEVEL } from '../../shared/model/command-levels.ts';
 import { ruleText } from '../../shared/input/access-rules.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
@@ -119,10 +118,6 @@ async function checkAdoption(
     );
   }
   const { node } = context;
-  if (node.status().commandLevel < ADOPTION_LEVEL) {
-    const problem = `adopted_secret needs command level ${ADOPTION_LEVEL}: upgrade all nodes (rollcall status)`;
-    throw new RegistryError('unimplemented', problem, { field: 'adopted_secret' });
-  }
   const ownerName = node.registry.grants.byDigest(digest)?.name ?? name;
   if (ownerName === name) return;
   throw new RegistryError(
@@ -169,7 +164,7 @@ export async function revokeGrant(
     context,
     { command, requestId, fingerprint: fingerprintOf(command) },
     caller,
-    (options, client) => context.node.writes.execute(audited(context, command, client), options),
+    (options, client) => context.node.writes.execute(audited(command, client), options),
   );
   if (result.kind !== 'revoked') throw rejectionOf(result, principal);
   await waitForMembers(context, result.revision);
@@ -183,10 +178,8 @@ export function changeAt({ node }: CallContext, revision: Revision): GrantChange
 }
 
 /** Marks the command of a previous token for the audit log. */
-const audited = <Body>({ node }: CallContext, command: Body, { grant }: Principal): Body =>
-  grant && usesPreviousToken(grant) && node.status().commandLevel >= GRANT_AUTHORS_LEVEL
-    ? { ...command, byPreviousToken: true }
-    : command;
+const audited = <Body>(command: Body, { grant }: Principal): Body =>
+  grant && usesPreviousToken(grant) ? { ...command, byPreviousToken: true } : command;
 
 /** Request fields for a new grant. An undefined `credential` means a new token. */
 interface GrantRequest extends Omit<CreateGrantInput, 'name' | 'allow' | 'networks' | 'proof'> {
@@ -266,7 +259,7 @@ export async function submitGrant(
     context,
     { command, ...request },
     caller,
-    (options, client) => node.writes.execute(audited(context, command, client), options),
+    (options, client) => node.writes.execute(audited(command, client), options),
   );
   if (result.kind !== 'granted') throw rejectionOf(result, principal);
   const { revision } = result;

@@ -1,9 +1,7 @@
 // The paginated audit log of changes to instances and service definitions, newest first.
 import { teamOf } from '../../shared/scheduling/fair-limit.ts';
-import { JOURNAL_LEVEL } from '../../shared/model/command-levels.ts';
 import { definitionChangeText } from '../../core/explain/definition-text.ts';
 import { describeDiff } from '../../core/explain/difference.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
 import { mapInSteps } from '../../shared/scheduling/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
@@ -56,7 +54,6 @@ export async function history(
   const view = viewOf(principal);
   const { registry } = node;
   const { revision } = registry;
-  requireCommandLevel(context, JOURNAL_LEVEL);
   const query = { namespace, serviceName, instanceId, sinceMs, view };
   const tokenScope = {
     clusterUuid: node.status().clusterUuid,
@@ -129,7 +126,7 @@ const isOlder = (one: Cursor, other: Cursor): boolean =>
 const newestFirst = (one: Item, other: Item): number =>
   isOlder(cursorOf(one), cursorOf(other)) ? 1 : -1;
 
-/** An entry's cursor is its position alone, which nodes of earlier versions also accept. */
+/** An entry's cursor is its position alone. */
 const cursorText = (item: Item): string =>
   isDefinitionChange(item) ? `${item.position}/${item.sequence}` : String(item.position);
 
@@ -176,19 +173,6 @@ function entryOf(entry: PastChange & { readonly what: string }): MessageOf<'Hist
   const record = after ?? before;
   const instance = record && withValidText(record.encoded);
   return { revision, atMs, actor, from, reason, what, change: { kind, instance, reason, actor } };
-}
-
-/**
- * Throws if the cluster's command level is below `level`, at which it starts to record this
- * history. An empty result would wrongly imply that nothing changed.
- */
-export function requireCommandLevel({ node }: CallContext, level: number): void {
-  if (node.registry.level >= level) return;
-  const reasons = node.status().commandLevelAwaits.join('; ');
-  throw new RegistryError(
-    'unimplemented',
-    `history is recorded only once every node runs a version that supports it: ${reasons || 'retry shortly'}`,
-  );
 }
 
 const bytesOf = (item: Item): number =>

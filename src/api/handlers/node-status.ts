@@ -3,7 +3,6 @@
 // requires authentication, and registry-wide figures require read access to all services.
 import type { Member } from '../../core/ports/peer-protocol.ts';
 import { clusterDigest } from '../../shared/model/cluster-digest.ts';
-import { PROTECTION_LEVEL } from '../../shared/model/command-levels.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import { AccessError, missingPermission } from '../auth/access-error.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
@@ -41,10 +40,8 @@ export const memberMessage = (member: Member): MessageOf<'Member'> => ({
 export function statusFor(context: StatusContext, caller: Caller, withUuid = false): VisibleStatus {
   const principal = principalIfAny(context, caller);
   const readsAll = principal !== undefined && viewOf(principal) === undefined;
-  // Nodes of earlier releases compare the value with their own UUID.
   const showsUuid =
-    context.node.registry.level < PROTECTION_LEVEL ||
-    (readsAll && (withUuid || caller.isHttp === true || principal.grant === undefined));
+    readsAll && (withUuid || caller.isHttp === true || principal.grant === undefined);
   const { learner, role, members, ...others } = context.node.status();
   const status: VisibleStatus = {
     ...others,

@@ -1,9 +1,7 @@
 // Handlers for instance writes. Each validates the request, submits a command to the node and maps
 // the result to a response.
 import { isOutputDue } from '../../shared/model/check-output.ts';
-import { STORED_NODES_LEVEL } from '../../shared/model/command-levels.ts';
 import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
-import { PROTECTION_LEVEL } from '../../shared/model/command-levels.ts';
 import { revision } from '../../shared/lib/ids.ts';
 import { RegistryError } from '../../shared/model/registry-error.ts';
 import {
@@ -123,7 +121,7 @@ export function deregister(
 ): Promise<MessageOf<'DeregisterResponse'>> {
   const command = {
     ...parseDeregister(input, context.limits),
-    ...(input.keepLast && canProtect(context) && { isGuarded: true as const }),
+    ...(input.keepLast && { isGuarded: true as const }),
   };
   const drainMs = parseDrain(input.drain, context.limits);
   return withDrain(context, { command, drainMs }, caller, () =>
@@ -136,7 +134,7 @@ export function setStatus(
   input: SetStatusInput,
   caller: Caller,
 ): Promise<MessageOf<'SetStatusResponse'>> {
-  const command = { ...parseSetStatus(input, context.limits), ...forceOf(context, input) };
+  const command = { ...parseSetStatus(input, context.limits), ...forceOf(input) };
   const drainMs = parseDrain(input.drain, context.limits);
   if (drainMs !== undefined) checkDrainable(command);
   // The next holder of a lease would inherit maintenance mode, so the holder resigns instead.
@@ -176,7 +174,7 @@ export async function reportCheck(
 
 /** Whether a host agent's check still does not pass, with an output that is due to be stored. */
 function hasNewReason({ node: { registry }, clock }: CallContext, report: ReportCheck): boolean {
-  if (report.status === 'healthy' || registry.level < STORED_NODES_LEVEL) return false;
+  if (report.status === 'healthy') return false;
   const record = registry.get(report.namespace, report.instanceId);
   if (record === undefined || !findReportedCheck(record, LIVENESS_CHECK)) return false;
   const last = findReportedCheck(record, report.check)?.result;
@@ -201,13 +199,8 @@ function noSuchCheck({ node }: CallContext, command: ReportCheck, principal: Pri
       );
 }
 
-/** Below that level nothing is protected, so a command needs no field for protection. */
-const canProtect = ({ node }: CallContext): boolean => node.registry.level >= PROTECTION_LEVEL;
-
-export const forceOf = (
-  context: CallContext,
-  { force = false }: { readonly force?: boolean },
-): { readonly force?: true } => (force && canProtect(context) ? { force } : {});
+export const forceOf = ({ force }: { readonly force?: boolean }): { readonly force?: true } =>
+  force ? { force } : {};
 
 /** Submits the command. Resolves if the result has the expected `kind`, and otherwise rejects. */
 async function write<Kind extends ApplyResult['kind']>(

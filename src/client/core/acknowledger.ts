@@ -31,8 +31,7 @@ export class Acknowledger {
     const text = `${revision} ${ids.join(' ')}`;
     if (text === this.#previous) return undefined;
     this.#previous = text;
-    // `partial` acknowledges the revision except for the instances in use. An older node ignores
-    // that field and sees no acknowledgement, so its drains also keep waiting.
+    // `partial` acknowledges the revision except for the instances in use.
     return ids.length === 0 ? { acknowledge: revision } : { partial: { revision, in_use: ids } };
   }
 }

@@ -6,7 +6,6 @@ import {
   type ErrorReason,
   isSpecificReason,
 } from '../../shared/model/error-catalogue.ts';
-import { detailsFromText } from '../../shared/model/legacy-errors.ts';
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../shared/schema/status-details.ts';
 import {
@@ -111,6 +110,8 @@ const OUTCOMES: Readonly<Record<number, FailureOutcome>> = {
 
 /** The grpc-js message for REFUSED_STREAM: the node has just closed, or has too many streams. */
 const REFUSED_STREAM = /^Stream refused by server\b/;
+/** A TLS port's response to a plaintext call, which has no details. */
+const TLS_PORT = /^this port speaks TLS/;
 /** The grpc-js message for an unimplemented method. */
 const UNKNOWN_CALL = /^The server does not implement the method /;
 /** True for a gRPC status error from grpc-js. */
@@ -131,7 +132,7 @@ export function clientErrorFrom(
   const [trailer] = error.metadata?.get(STATUS_DETAILS_KEY) ?? [];
   const sent = trailer instanceof Uint8Array ? decodeStatusDetails(trailer) : undefined;
   const details: ErrorDetails = {
-    ...(sent?.metadata ?? detailsFromText(name.toLowerCase(), error.details)),
+    ...(sent?.metadata ?? (TLS_PORT.test(error.details) && { condition: 'tls_required' })),
     ...(sent?.reason && { reason: sent.reason as ErrorReason }),
   };
   const needsTls =

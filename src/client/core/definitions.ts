@@ -25,7 +25,7 @@ export interface UpdateResult {
   readonly outcome: 'created' | 'updated' | 'unchanged' | 'removed' | 'absent';
   readonly before: Definition__Output | undefined;
   readonly response: DefinitionResponse__Output;
-  /** Empty without a split, and from nodes before 0.6.0. */
+  /** Empty without a split. */
   readonly traffic: readonly VersionShare[];
 }
 
@@ -69,12 +69,10 @@ async function attemptUpdate(
   await check?.(before ?? {}, client);
   const definition = { ...modify(before ?? {}), namespace, name, version, status: null };
   const hadPolicy = hasSettings(before?.call_policy);
-  // Only an empty policy removes the stored one, and only a cluster that has one is sure to accept it.
+  // Only an empty policy removes the stored one.
   if (!hasSettings(definition.call_policy)) definition.call_policy = hadPolicy ? {} : null;
-  else if (!hadPolicy) await requireSupport(client, definition, 'call policies');
   const hadProtection = hasProtection(before ?? {});
   if (!hasProtection(definition)) definition.protect = hadProtection ? 'DEFAULT' : 'UNSPECIFIED';
-  else if (!hadProtection) await requireSupport(client, definition, 'protected services');
   if (!hasRules(definition) && found === undefined)
     return { outcome: 'absent', before, response: NO_DEFINITION, traffic: [] };
   const put = { definition, force, if_absent: before === undefined };
@@ -102,23 +100,6 @@ async function attemptUpdate(
     : await client.definitions.put({ ...put, request_id: newRequestId() });
   const change = response.definition?.version === version ? 'unchanged' : 'updated';
   return { outcome: before === undefined ? 'created' : change, before, response, traffic };
-}
-
-/** An older node would ignore the setting and report success. */
-async function requireSupport(
-  client: RegistryClient,
-  definition: Definition,
-  feature: 'call policies' | 'protected services',
-): Promise<void> {
-  const preview = await client.definitions
-    .put({ definition, dry_run: true, force: true })
-    .catch(rethrowAsNotApplied);
-  const stored = preview.definition ?? {};
-  if (feature === 'call policies' ? preview.definition?.call_policy : hasProtection(stored)) return;
-  throw new ClientError(`the cluster does not support ${feature}: upgrade its nodes`, {
-    fate: 'final',
-    status: 'UNIMPLEMENTED',
-  });
 }
 
 const NO_DEFINITION = { revision: '0', definition: null, healthy: 0, total: 0 };

@@ -20,7 +20,6 @@ export async function ownGrant(
   client: RegistryClient,
   context?: CallContext,
 ): Promise<Grant__Output | undefined> {
-  const { grants, caller, own } = await client.access.list({ page_size: 1 }, context);
-  // Older nodes do not set `own`, but return all grants in every response.
-  return own ?? grants.find(({ name }) => name === caller);
+  const { own } = await client.access.list({ page_size: 1 }, context);
+  return own ?? undefined;
 }

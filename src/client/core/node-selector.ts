@@ -35,9 +35,9 @@ const RECOVERY_PAUSE_MS = 500;
 /** With up to 50 % jitter, so that clients return to a restarted node gradually. */
 const REVIEW_MS = 60_000;
 
-/** Earlier versions report no age. A node without a leader is about to become stale. */
+/** A node without a leader is about to become stale. */
 const isCurrent = ({ age_ms: ageMs, current, leader_id: leader }: Status): boolean =>
-  leader !== '' && (ageMs === 0 || (current && ageMs <= STALE_AFTER_MS));
+  leader !== '' && current && ageMs <= STALE_AFTER_MS;
 
 export class NodeSelector {
   readonly #options: NodeSelectorOptions;

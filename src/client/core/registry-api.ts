@@ -10,7 +10,7 @@ export interface RegistryCalls extends Pick<RegistryClient, CallName> {
   status(endpoint: string, timeoutMs: number): Promise<NodeStatus>;
 }
 
-type NodeStatus = Pick<StatusResponse__Output, 'node_id' | 'command_level' | 'members'>;
+type NodeStatus = Pick<StatusResponse__Output, 'node_id' | 'members'>;
 
 type CallName =
   | 'endpoints'

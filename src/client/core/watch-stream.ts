@@ -34,8 +34,6 @@ const PROGRESS_MS = 2000;
 const SUSPECT_AFTER_MS = 3500;
 /** The highest age of a list that counts as live. */
 const MAX_LIVE_AGE_MS = 5000;
-/** Earlier versions report no age, and send progress at least every 5 s. */
-const LEGACY_SUSPECT_AFTER_MS = 6500;
 /** Ends the stream even if no other node is current, because its connection may be dead. */
 const IDLE_TIMEOUT_MS = 15_000;
 /** A node reports a missing quorum within 2 s, so one that takes longer than this is stuck. */
@@ -176,7 +174,6 @@ export class WatchStream {
   /** The time until the node becomes suspect; 0 or less if it is. */
   get #trustedMs(): number {
     if (this.#isStale) return 0;
-    if (this.#ageMs === 0) return LEGACY_SUSPECT_AFTER_MS - this.#idleMs;
     return Math.min(SUSPECT_AFTER_MS, MAX_LIVE_AGE_MS - (this.#ageMs ?? 0)) - this.#idleMs;
   }
 

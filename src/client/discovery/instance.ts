@@ -28,7 +28,7 @@ export interface Instance {
   readonly weight: number;
   /** While a traffic split sets `weight`, the weight that was registered; otherwise 0. */
   readonly registeredWeight: number;
-  /** The instance's subset of a traffic split. Absent without one, and with nodes up to 0.3.0. */
+  /** The instance's subset of a traffic split. Absent without one. */
   readonly subset?: string;
   /**
    * For a copy that a service definition has made, the id of the original; otherwise ''. A copy has

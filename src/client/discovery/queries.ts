@@ -71,7 +71,7 @@ export async function fetchServices(
   const { pages } = await fetchAllPages((page_token) =>
     readOnce(api, closed, options, async (read, context) => {
       const request = { namespace, read: { ...read, at_revision: at }, page_token };
-      return checkRevision(at, await api.listServices(request, context));
+      return await api.listServices(request, context);
     }),
   );
   return pages.flatMap(({ services }) => services.map(summaryFrom));
@@ -91,7 +91,7 @@ export async function fetchInstances(
   const { pages } = await fetchAllPages((page_token) =>
     readOnce(api, closed, options, async (read, context) => {
       const request = { selector, read: { ...read, at_revision: at }, page_token };
-      return checkRevision(at, await api.listInstances(request, context));
+      return await api.listInstances(request, context);
     }),
   );
   return pages.flatMap(({ instances }) => instances.map(instanceFrom));
@@ -109,13 +109,11 @@ export async function fetchInstance(
   try {
     const { instance } = await readOnce(api, closed, options, async (read, context) => {
       const request = { namespace, instance_id: id, read: { ...read, at_revision: at } };
-      return checkRevision(at, await api.getInstance(request, context));
+      return await api.getInstance(request, context);
     });
     return instance === null ? undefined : instanceFrom(instance);
   } catch (error) {
     if (!(error instanceof ClientError) || error.status !== 'NOT_FOUND') throw error;
-    // This condition describes the current state, so the node has ignored `at_revision`.
-    if (at > 0 && error.condition === 'no_such_instance') throw atRevisionUnsupported();
     return undefined;
   }
 }
@@ -125,18 +123,6 @@ const namespaceOrAll = (name: string): string => (name === '*' ? name : validNam
 /** 0 means the current revision. */
 const revisionOf = ({ atRevision }: InstanceOptions): number =>
   atRevision === undefined ? 0 : parseInteger('atRevision', atRevision, 1, Number.MAX_SAFE_INTEGER);
-
-/** An older node ignores `at_revision` and returns its current state. */
-function checkRevision<T extends { readonly revision: string }>(at: number, response: T): T {
-  if (at === 0 || Number(response.revision) === at) return response;
-  throw atRevisionUnsupported();
-}
-
-const atRevisionUnsupported = (): ClientError =>
-  new ClientError(
-    'atRevision: the node runs an older version that cannot read past revisions: upgrade it',
-    { fate: 'final', status: 'UNIMPLEMENTED' },
-  );
 
 const summaryFrom = (summary: ServiceSummary__Output): ServiceSummary => ({
   namespace: summary.namespace,

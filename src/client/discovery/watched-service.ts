@@ -323,7 +323,7 @@ function exclusionText(
   if (record.status === 'HEALTHY') return undefined;
   const failures = (details.checkResults ?? []).filter((one) => one.status === 'UNHEALTHY');
   let condition = conditionOf(record);
-  // Older nodes state no condition, so use what else they reveal.
+  // A record that was stored below level 15 states no condition.
   if (!record.condition) {
     if (condition === 'starting' && record.lifecycle === 'SERVING' && record.registered_weight > 0)
       return 'starting or at 0% of the split';

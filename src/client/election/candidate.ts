@@ -13,14 +13,14 @@ import { Registrar } from '../registration/registrar.ts';
 import { ElectionView } from './election-view.ts';
 import { type ElectionState, type Failure, Holder, type HolderOptions } from './holder.ts';
 import { isExpired, Lease, type LeaseSpec } from './lease.ts';
-import { oldClusterWarning, outsiderWarning } from './warnings.ts';
+import { outsiderWarning } from './warnings.ts';
 
 /** Each standby campaigns this long after the one before it. */
 const STAGGER_MS = 200;
 const RETRY_MS = 1000;
 /**
  * A lease with checks that looks expired is replaced after this time, in which a live holder with a
- * failing check resigns. Nodes before 0.6.0 keep a dead holder's lease as a last resort too.
+ * failing check resigns.
  */
 const LAST_RESORT_MS = 2000;
 /** The default time for the first pass of a check. It doubles each time that it was too short. */
@@ -40,7 +40,7 @@ export interface CandidateOptions extends Omit<HolderOptions, 'startupMs'> {
   readonly once?: boolean;
   /** Called after the release. `count` includes the failures that came shortly before. */
   readonly onFailure: (failure: Failure, count: number) => void;
-  readonly warn: (problem: 'outsider' | 'old-cluster', message: string) => void;
+  readonly warn: (problem: 'outsider', message: string) => void;
 }
 
 /**
@@ -90,7 +90,6 @@ class Candidate {
     void this.#watch(ended.signal);
     try {
       await this.#joinLine();
-      void this.#warnOfOldCluster();
       for (let failures = 0; ;) {
         const lease = await this.#campaign();
         if (lease === undefined) break;
@@ -154,12 +153,6 @@ class Candidate {
     const warning = outsiderWarning(this.#view);
     if (warning && warning !== this.#lastOutsider) this.#options.warn('outsider', warning);
     this.#lastOutsider = warning;
-  }
-
-  async #warnOfOldCluster(): Promise<void> {
-    if (this.#stop.signal.aborted) return;
-    const warning = await oldClusterWarning(this.#options.api, this.#stop.signal);
-    if (warning) this.#options.warn('old-cluster', warning);
   }
 
   /** Resolves once the standby is registered, or has been stopped. */

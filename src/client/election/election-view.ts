@@ -31,8 +31,7 @@ export class ElectionView {
   apply({ reset, more, changes, revision }: WatchResponse__Output): void {
     const last = changes.findLast(({ instance }) => instance?.instance_id === this.#leaseId);
     if (last !== undefined) {
-      const isVacated =
-        last.kind === 'REMOVE' && isReleased(last.reason, this.lease?.generation ?? '');
+      const isVacated = last.kind === 'REMOVE' && isReleased(last.reason);
       this.releasedAt = isVacated ? Number(revision) : Number.NEGATIVE_INFINITY;
     }
     if (reset && !this.#isPartial) this.#next = new Map();

@@ -115,7 +115,7 @@ export class Holder implements Tenure {
 
   /** Call after `run`. */
   release(): Promise<ClientError | undefined> {
-    const reason = releaseReason(this.#release, this.token, this.#view.records.values());
+    const reason = releaseReason(this.#release);
     return this.#lease.release(this.#isExclusive ? reason : '');
   }
 

@@ -53,7 +53,7 @@ function delayAfter(
     // A backup does not show the holders that followed it.
     const hasEnded =
       change.kind === 'REMOVE' && successor - Number(holder.generation) < RESTORE_GAP;
-    if (hasEnded && isReleased(reason, holder.generation)) return { delayMs, isComplete: true };
+    if (hasEnded && isReleased(reason)) return { delayMs, isComplete: true };
     delayMs ??= 0;
     if (hasEnded && reason === 'ttl_expired' && from === '') elapsedMs += holder.ttl_ms;
     else delayMs = Math.max(delayMs, Math.max(holder.ttl_ms, lease.ttlMs) - elapsedMs);

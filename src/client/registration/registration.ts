@@ -8,7 +8,6 @@ import type { Holder__Output as ReplacedInstance } from '../../shared/schema/gen
 import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { RegisterBatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/RegisterBatchResponse.ts';
 import type { RegisterResponse__Output } from '../../shared/schema/gen/rollcall/v1/RegisterResponse.ts';
-import { requireFieldSupport } from '../core/check-support.ts';
 import { ClientError } from '../core/client-error.ts';
 import { runBounded } from '../core/bounded-concurrency.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
@@ -58,28 +57,6 @@ export interface RegisterOptions extends CallContext {
   readonly selfRegistered?: boolean;
 }
 
-/** Long enough for a healthy node. */
-const STATUS_TIMEOUT_MS = 1000;
-
-/**
- * Throws if a node predates command levels. Such a node ignores `if_absent`, and would silently
- * overwrite an existing instance.
- */
-async function requireIfAbsentSupport(client: RegistryCalls): Promise<void> {
-  const results = await Promise.allSettled(
-    client.endpoints.map((endpoint) => client.status(endpoint, STATUS_TIMEOUT_MS)),
-  );
-  const outdated = results
-    .flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
-    .filter(({ command_level: level }) => level === 0)
-    .map(({ node_id: id }) => id);
-  if (outdated.length === 0) return;
-  throw new ClientError(
-    `unimplemented: if_absent: ${outdated.join(', ')} would overwrite an existing instance with this id: upgrade first`,
-    { fate: 'final', status: 'UNIMPLEMENTED' },
-  );
-}
-
 /** Registers one instance, or several atomically. Idempotent for the same `requestId`. @internal */
 export async function register(
   client: RegistryCalls,
@@ -87,11 +64,9 @@ export async function register(
   requestId: string,
   { ifAbsent = false, selfRegistered = false, ...context }: RegisterOptions = {},
 ): Promise<RegisterResult> {
-  await requireFieldSupport(client, instances, context.signal);
   const [instance] = instances;
   const common = { request_id: requestId, ...(selfRegistered && { self_registered: true }) };
   if (instance !== undefined && instances.length === 1) {
-    if (ifAbsent) await requireIfAbsentSupport(client);
     const request = { ...common, instance, if_absent: ifAbsent };
     const response = await client.register(request, context);
     const { generation, heartbeat_interval_ms: intervalMs, replaced } = response;

@@ -32,8 +32,7 @@ export function memoryApi(memory: MemoryRegistry): RegistryApi {
     endpoints: ['127.0.0.1:7400'],
     timeoutMs: 10_000,
     runtime: memory.clock,
-    status: () =>
-      Promise.resolve({ node_id: 'test', command_level: memory.registry.level, members: [] }),
+    status: () => Promise.resolve({ node_id: 'test', members: [] }),
     watch: (options) => memory.watch(options),
     close: () => undefined,
     register: call(({ instance, request_id: requestId = '', ...condition }) => {

@@ -67,7 +67,6 @@ export interface CallersPage {
 
 export interface ClusterCallers extends CallersPage {
   readonly unavailableNodes: readonly string[];
-  readonly outdatedNodes: readonly string[];
 }
 
 export interface LookupRecorder {

@@ -4,7 +4,7 @@
 // each member as a voter or a learner.
 import { createHash } from 'node:crypto';
 import { Packr } from 'msgpackr/pack';
-import { FIRST_LEVEL, QUIESCENCE_LEVEL } from '../../shared/model/command-levels.ts';
+import { FIRST_LEVEL } from '../../shared/model/command-levels.ts';
 import { assert } from '../../shared/lib/assert.ts';
 import { checkShape } from '../../shared/msgpack/msgpack-shape.ts';
 import { UnknownFormatError } from '../../shared/lib/unknown-format.ts';
@@ -249,8 +249,7 @@ export function membershipOf(
       .filter((member) => member.learner === learner)
       .map(nameOf)
       .toSorted();
-  const canQuiesce = clusterLevel(record) >= QUIESCENCE_LEVEL;
-  return { voters: names(false), learners: names(true), ...(canQuiesce && { canQuiesce }) };
+  return { voters: names(false), learners: names(true) };
 }
 
 function decodeMember(row: unknown, parts: number): Member {

@@ -93,12 +93,12 @@ function ackTicksLeft({ config }: RaftState, leader: Leader): number | undefined
 }
 
 /** Returns the number of ticks of quiescence to announce now; 0 for none. */
-function nextQuiescenceTicks({ config, latestConfiguration }: RaftState, leader: Leader): number {
+function nextQuiescenceTicks({ config }: RaftState, leader: Leader): number {
   const { fastHeartbeatTicks, idleTicks, transfer, reads } = leader;
   const isBusy = transfer !== undefined || reads.pending > 0 || isReplicating(leader);
   if (isBusy || fastHeartbeatTicks > 0 || idleTicks < config.minIdleTicks) return 0;
   const isLonger = config.quiesceTicks > 2 * config.heartbeatTicks;
-  return isLonger && latestConfiguration.membership.canQuiesce === true ? config.quiesceTicks : 0;
+  return isLonger ? config.quiesceTicks : 0;
 }
 
 /**

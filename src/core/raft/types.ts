@@ -19,8 +19,6 @@ export interface Membership {
   readonly voters: readonly NodeId[];
   /** Non-voting members that receive the log and serve reads (dissertation 4.2.1). */
   readonly learners: readonly NodeId[];
-  /** All members support quiescence (`Heartbeat.quiesceTicks`). Default false. */
-  readonly canQuiesce?: boolean;
 }
 
 /**

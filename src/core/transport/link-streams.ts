@@ -1,21 +1,21 @@
 // The two streams of a link to one peer, which open and close together. The bulk stream carries
 // large frames such as log entries, and the urgent stream the rest, on a separate connection to
-// avoid head-of-line blocking. Peers that run an older version use one stream for both.
+// avoid head-of-line blocking.
 import type { Lane } from '../ports/ports.ts';
 import type { OutboundStream } from './outbound-stream.ts';
 
 export class LinkStreams {
   readonly #urgent: OutboundStream;
-  readonly #bulk: OutboundStream | undefined;
+  readonly #bulk: OutboundStream;
 
-  constructor(urgent: OutboundStream, bulk: OutboundStream | undefined) {
+  constructor(urgent: OutboundStream, bulk: OutboundStream) {
     this.#urgent = urgent;
     this.#bulk = bulk;
   }
 
   /** Returns false and queues nothing if the lane's queue is full. */
   send(messages: readonly Buffer[], lane: Lane): boolean {
-    const stream = lane === 'bulk' ? (this.#bulk ?? this.#urgent) : this.#urgent;
+    const stream = lane === 'bulk' ? this.#bulk : this.#urgent;
     return stream.send(messages);
   }
 
@@ -31,12 +31,12 @@ export class LinkStreams {
   /** Resolves once the peer has read all queued messages or has disconnected. */
   async finish(): Promise<void> {
     // Finish the bulk stream first, because the server closes it when the urgent stream ends.
-    await this.#bulk?.finish();
+    await this.#bulk.finish();
     await this.#urgent.finish();
   }
 
   close(): void {
-    this.#bulk?.close();
+    this.#bulk.close();
     this.#urgent.close();
   }
 }

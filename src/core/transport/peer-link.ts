@@ -220,7 +220,7 @@ export class PeerLink {
         this.#onRejected(state.stream, payload.refusal, 'rejected by the peer');
         return;
       }
-      this.#onHello(state, payload.hello, payload.link === state.link);
+      this.#onHello(state, payload.hello);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       if (state.kind === 'dialling') state.stream.close();
@@ -228,7 +228,7 @@ export class PeerLink {
     }
   }
 
-  #onHello(dialling: Dialling, hello: Hello, supportsBulk: boolean): void {
+  #onHello(dialling: Dialling, hello: Hello): void {
     const { stream, sinceMs, plaintextReason } = dialling;
     const { clock, handlers, warn } = this.#context;
     const rejection = checkTarget(hello, this.#peer, this.#context.self) ?? handlers.admit(hello);
@@ -241,7 +241,7 @@ export class PeerLink {
     if (plaintextReason !== undefined) {
       warn('dialed a peer without TLS', this.#peer, { reason: plaintextReason });
     }
-    const streams = new LinkStreams(stream, supportsBulk ? this.#openBulk(dialling) : undefined);
+    const streams = new LinkStreams(stream, this.#openBulk(dialling));
     this.#state = { kind: 'connected', streams, sinceMs: clock.now() };
     handlers.onConnected(this.#peer, hello);
   }

@@ -1,5 +1,5 @@
 // The server for inbound peer streams. It admits peers and receives their frames. It sends only its
-// handshake message (the hello). A peer's link consists of an urgent stream and optionally a bulk
+// handshake message (the hello). A peer's link consists of an urgent stream and a bulk
 // stream, which ends when the urgent stream does. Each connection carries one stream and closes
 // when that stream ends.
 import { createServer, type Server, type Socket } from 'node:net';
@@ -44,7 +44,7 @@ interface Connection {
 interface Inbound {
   /** The urgent stream. */
   readonly call: Call;
-  /** The link number from the hello. Older versions send none and use a single stream. */
+  /** The link number from the hello. */
   readonly link: number | undefined;
   bulk: Call | undefined;
 }

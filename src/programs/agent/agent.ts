@@ -1,11 +1,10 @@
 // The host agent's loop. It applies each new configuration atomically, sends check results as they
 // change, and renews the services three times per TTL (ADR 0074).
-import { ClientError, type InstanceSpec, register, requireLevel } from '../../client/index.ts';
-import { CHECK_KINDS } from '../../shared/model/instance/check-fields.ts';
+import { ClientError, type InstanceSpec, register } from '../../client/index.ts';
 import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
 import { CheckRunner, describeResult, type RunCheck } from './check-runner.ts';
 import type { AgentConfig } from './config-dir.ts';
-import { isOptional, nodesToStore, staleNodeAdvice } from './host-node.ts';
+import { isOptional, nodesWithTtl, staleNodeAdvice } from './host-node.ts';
 import { configDirOf, type HostService, type LocalCheck } from './host-service.ts';
 import { hostMatcher, readMoved } from './moved-host.ts';
 import { rejectionOf } from './registry-rules.ts';
@@ -100,18 +99,15 @@ export class Agent {
   }
 
   async #apply(config: AgentConfig): Promise<void> {
-    const { client, log } = this.#options;
+    const { log } = this.#options;
     const { services, nodes, address } = config;
-    // Waits, because a new cluster raises its level after its first election.
-    await requireLevel(client, { feature: 'the agent', level: CHECK_KINDS.reported.level });
     try {
-      await this.#replaceServices([...(await nodesToStore(client, config)), ...services]);
+      await this.#replaceServices([...nodesWithTtl(config), ...services]);
     } catch (error) {
       if (!isOptional(nodes, error)) throw error;
       await this.#replaceServices(services);
       const problem = "the host's name and metadata are not stored until the next reload";
-      const denied = error.status === 'UNIMPLEMENTED' ? [] : nodes;
-      const advice = denied.map(({ instance }) => `; ${staleNodeAdvice(instance)}`).join('');
+      const advice = nodes.map(({ instance }) => `; ${staleNodeAdvice(instance)}`).join('');
       log('warn', 'node-not-stored', `${problem}: ${error.message}${advice}`);
     }
     this.#deniedNodes.clear();

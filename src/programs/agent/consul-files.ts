@@ -129,15 +129,9 @@ function readService(
     .map(([at, item], position, all) => {
       const check = readCheck(`${path}.${at}`, item);
       const id = check.id || `service:${service.id}${all.length === 1 ? '' : `:${position + 1}`}`;
-      return { at, isNumbered: !check.id, check: { ...check, id, serviceId: service.id } };
+      return { ...check, id, serviceId: service.id };
     });
-  const numbered = listed.filter(({ isNumbered }) => isNumbered);
-  const hasBothKeys = new Set(listed.map(({ at }) => at.startsWith('checks'))).size > 1;
-  if (hasBothKeys && numbered.some(({ check }) => check.target.kind === 'reported')) {
-    const ids = numbered.map(({ at, check }) => `${at} is ${check.id}`).join(', ');
-    warn(`${path}: ${ids}, but 0.4.0 numbered check first: set the id of each TTL check`);
-  }
-  return [{ ...service, checks: listed.map(({ check }) => check) }];
+  return [{ ...service, checks: listed }];
 }
 
 function readCheck(path: string, value: RawValue): FileCheck {

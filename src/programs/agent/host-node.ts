@@ -1,14 +1,8 @@
 // The host's name, metadata and own checks, as a stored node (ADR 0075). The agent keeps it
 // registered like a service.
 import { hostname } from 'node:os';
-import { NODE_EXPIRY_LEVEL, STORED_NODES_LEVEL } from '../../shared/model/command-levels.ts';
 import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
-import {
-  ClientError,
-  type InstanceSpec,
-  type RegistryClient,
-  requireLevel,
-} from '../../client/index.ts';
+import { ClientError, type InstanceSpec } from '../../client/index.ts';
 import type { Details, TextMap } from '../../shared/model/consul/details.ts';
 import { nodeRegistration } from '../../integrations/consul/format/stored-node.ts';
 import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
@@ -66,20 +60,10 @@ export const staleNodeAdvice = ({ namespace, instance_id }: InstanceSpec): strin
   `out of rotation: allow the token read,register,deregister:${namespace}/${instance_id} and ` +
   `reload, or run as an administrator: rollcall deregister ${instance_id} --namespace ${namespace}`;
 
-/** Gives the nodes a TTL, unless their expiry would fail other services. Awaits no upgrade. */
-export async function nodesToStore(
-  client: RegistryClient,
-  { nodes, services }: Record<'nodes' | 'services', readonly HostService[]>,
-): Promise<readonly HostService[]> {
-  const needs = (level: number): Promise<void> =>
-    requireLevel(client, { feature: 'a stored node', level }, AbortSignal.abort());
-  try {
-    await needs(NODE_EXPIRY_LEVEL);
-  } catch (error) {
-    if (!(error instanceof ClientError) || error.status !== 'UNIMPLEMENTED') throw error;
-    await needs(STORED_NODES_LEVEL);
-    return nodes;
-  }
+export function nodesWithTtl({
+  nodes,
+  services,
+}: Record<'nodes' | 'services', readonly HostService[]>): readonly HostService[] {
   // The cluster may not allow the agent's default TTL, if no service uses it.
   const ttl_ms = Math.min(...(services.length > 0 ? services : nodes).map(({ ttlMs }) => ttlMs));
   const withTtl = (node: HostService): HostService => {
@@ -94,5 +78,5 @@ export async function nodesToStore(
 /** Whether the services can do without the nodes that caused this error, which have no own checks. */
 export const isOptional = (nodes: readonly HostService[], error: unknown): error is ClientError =>
   error instanceof ClientError &&
-  (error.status === 'UNIMPLEMENTED' || error.resource?.endsWith(`/${NODE_SERVICE}`) === true) &&
+  error.resource?.endsWith(`/${NODE_SERVICE}`) === true &&
   nodes.every(({ instance }) => instance.checks?.length === 1);

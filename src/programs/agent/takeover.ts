@@ -78,11 +78,8 @@ export async function* eachFailedInstance(
   client: RegistryClient,
 ): AsyncGenerator<Instance__Output> {
   // In this order, so that a last resort that ends meanwhile is not missed.
-  const protection = await client.definitions.getProtection({}).catch((error: unknown) => {
-    if (error instanceof ClientError && error.status === 'UNIMPLEMENTED') return undefined;
-    throw error;
-  });
-  for (const { namespace, name } of protection?.last_resorts ?? []) {
+  const protection = await client.definitions.getProtection({});
+  for (const { namespace, name } of protection.last_resorts) {
     for await (const one of eachInstance(client, { namespace, services: [name] }))
       if (one.condition === 'last_resort' && one.copy_of === '') yield one;
   }

@@ -132,7 +132,7 @@ export class ServiceTracker {
         )
         .join();
     } catch (error) {
-      // Older nodes have no definitions, and the other loops report outages.
+      // The other loops report outages.
       if (error instanceof ClientError) return undefined;
       throw error;
     }

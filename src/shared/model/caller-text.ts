@@ -24,13 +24,7 @@ export function observationText(
 }
 
 /** '' if every member responded. */
-export function partialText({
-  unavailable_nodes: unavailable,
-  outdated_nodes: outdated,
-}: Callers): string {
-  const reasons = [
-    ...unavailable.map((id) => `${id} did not respond`),
-    ...outdated.map((id) => `${id} is too old to report its callers`),
-  ];
+export function partialText({ unavailable_nodes: unavailable }: Callers): string {
+  const reasons = unavailable.map((id) => `${id} did not respond`);
   return reasons.length === 0 ? '' : `the result is partial: ${reasons.join(', ')}`;
 }

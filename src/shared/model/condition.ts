@@ -98,7 +98,7 @@ export function serviceMaintenanceOf(
 export const withPort = (condition: Condition, port: number): Condition =>
   port === 0 && CONDITIONS[condition].category === 'healthy' ? 'no_port' : condition;
 
-/** A rollcall.v1.Instance from either API. Older nodes omit the optional fields. */
+/** A rollcall.v1.Instance from either API. */
 interface InstanceMessage {
   /** A status that this version does not know arrives as a number. */
   readonly status: string | number;

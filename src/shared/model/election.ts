@@ -3,7 +3,7 @@
 /** In the lease: a value that is new in each campaign, so that each gets its own generation. */
 export const CAMPAIGN_KEY = 'rollcall.campaign';
 export const STANDBY_KEY = 'rollcall.standby';
-/** In a standby that reads the release codes below. Those of 0.6.0 do not. */
+/** Every standby has it. A holder of 0.7.0 sends the release codes below only then. */
 export const READS_CODES_KEY = 'rollcall.release-codes';
 export const LEASE_TTL_MS = 10_000;
 /** Only an instance with an origin may have no port. */

@@ -107,20 +107,6 @@ export const activeInstanceMutants: readonly Mutant[] = [
     'code !== undefined',
   ),
   active(
-    'the release of 0.6.0 counts for any token',
-    lockDelay,
-    'client/election/release.ts',
-    'reason === legacyReason(token)',
-    "reason.startsWith('released by')",
-  ),
-  active(
-    'abandoned work is released in the form of 0.6.0',
-    candidate,
-    'client/election/release.ts',
-    'hasOldStandby && statesStop(code)',
-    'hasOldStandby',
-  ),
-  active(
     'a watched status change counts as a release',
     lockDelay,
     'client/election/election-view.ts',
@@ -131,7 +117,7 @@ export const activeInstanceMutants: readonly Mutant[] = [
     'every watched removal counts as a release',
     lockDelay,
     'client/election/election-view.ts',
-    " && isReleased(last.reason, this.lease?.generation ?? '')",
+    ' && isReleased(last.reason)',
     '',
   ),
   active(

@@ -82,8 +82,8 @@ export const leaseMutants: readonly Mutant[] = [
     'the expiry brake holds an instance forever',
     tests('unit/core/node/leases/expiry-brake.thorough.test.ts'),
     'core/node/leases/expiry-brake.ts',
-    'registry.level < SILENCE_LEVEL || isHeld(record)',
-    'registry.level < SILENCE_LEVEL',
+    '!this.#isOn || isHeld(record)',
+    '!this.#isOn',
   ),
   leases(
     'a new leader extends the hold of the expiry brake',

@@ -188,8 +188,8 @@ export const protectionMutants: readonly Mutant[] = [
     'a restarted node trusts stored container addresses',
     containers,
     CONTAINERS,
-    'isEnabled ? registry.revision : 0',
-    '0',
+    'this.#startRevision ??= registry.revision',
+    'this.#startRevision ??= 0',
   ),
   protection(
     "another engine's DNS fails a container",

@@ -195,15 +195,6 @@ test('ListDefinitions pages through the namespaces', async () => {
   );
 });
 
-test('a put needs every node to support definitions, also as a dry run', async () => {
-  await using old = await startFixture({ holdCommandLevel: true });
-  using oldClient = definitionsClient(old.address);
-  for (const dry_run of [true, false]) {
-    const response = rpc(oldClient, 'PutDefinition', { definition: FROM_PAYMENT, dry_run });
-    expect((await failure(response)).code).toBe(status.UNIMPLEMENTED);
-  }
-});
-
 describe('a copy', () => {
   const namespace = 'copies';
   const target = { namespace, instance_id: 'p1@web' };

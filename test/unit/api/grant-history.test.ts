@@ -7,7 +7,7 @@ import type { GrantHistoryResponse__Output } from '../../../src/shared/schema/ge
 import type { RegistryClient } from '../../../src/client/index.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
-import { newestLevel, startFixture } from './grpc/server-fixture.ts';
+import { newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
 
 let client: RegistryClient;
@@ -91,14 +91,4 @@ test('requires permission to see all grants', async () => {
   expect((await http.fetch('/v1/tokens/history', as(reader))).status).toBe(403);
   const { json } = await http.fetch('/v1/tokens/history?page_size=1', as(token));
   expect(json).toMatchObject({ entries: [{ actor: 'bootstrap', name: 'reader' }] });
-});
-
-test('the error explains why history is not recorded yet', async () => {
-  await using held = await startFixture({ holdCommandLevel: true });
-  const early = clientFor([held.address]);
-  await expect(early.access.history({})).rejects.toMatchObject({
-    status: 'UNIMPLEMENTED',
-    message: expect.stringContaining('hold_command_level is set'),
-  });
-  early.close();
 });

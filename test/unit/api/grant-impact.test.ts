@@ -100,20 +100,11 @@ test('a change names only what needed the permissions that it removes', async ()
   });
 });
 
-test.for(['frozen', 'older'])(
-  'a member that is %s is named, and does not stop the revocation',
-  async (state) => {
-    const { cluster, second, revoke } = await inUse();
-    if (state === 'frozen') cluster.running(second).clock.pause();
-    else {
-      await cluster.crash(second);
-      cluster.releasedNodes.add(second);
-      await cluster.startNode(second);
-      await cluster.settled();
-    }
-    expect(await cluster.finish(revoke(), 2000)).toMatchObject({
-      existed: true,
-      impact: { instances: INSTANCES, watches: [{ count: 2 }], uncheckedNodes: [second] },
-    });
-  },
-);
+test('a member that is frozen is named, and does not stop the revocation', async () => {
+  const { cluster, second, revoke } = await inUse();
+  cluster.running(second).clock.pause();
+  expect(await cluster.finish(revoke(), 2000)).toMatchObject({
+    existed: true,
+    impact: { instances: INSTANCES, watches: [{ count: 2 }], uncheckedNodes: [second] },
+  });
+});

@@ -7,6 +7,7 @@ import {
   STATUS_DETAILS_KEY,
 } from '../../../src/shared/schema/status-details.ts';
 import { TLS_REQUIRED } from '../../../src/shared/net/tls/rejection.ts';
+import { asSent } from '../../support/scripted-registry.ts';
 
 function serviceError(code: status, details: string, metadata = new Metadata()): ServiceError {
   return Object.assign(new Error(details), { code, details, metadata });
@@ -38,7 +39,7 @@ describe('a status', () => {
     [status.INTERNAL, 'internal error', 'unknown'],
     [status.UNKNOWN, '', 'unknown'],
   ] as const)('%i "%s" is %s', ([code, details, fate]) => {
-    expect(clientErrorFrom(serviceError(code, details), 'a:1').fate).toBe(fate);
+    expect(clientErrorFrom(asSent({ code, details }), 'a:1').fate).toBe(fate);
   });
 
   test('for an unimplemented method names the node', () => {

@@ -9,7 +9,7 @@ import { startSocketRelay } from '../../support/socket-relay.ts';
 
 const healthy = () =>
   ScriptedRegistry.start(
-    () => ({ kind: 'ok', message: { leader_id: 'n2', existed: true } }),
+    () => ({ kind: 'ok', message: { leader_id: 'n2', current: true, age_ms: 1, existed: true } }),
     () => ({ messages: [{ revision: 7, reset: true }] }),
   );
 

@@ -28,12 +28,10 @@ interface Context extends BlockerSources, Pick<Environment, 'slicer' | 'firstId'
   readonly outbox: PeerOutbox;
 }
 
-interface Responses<Result> extends Pick<ClusterCallers, 'unavailableNodes' | 'outdatedNodes'> {
+interface Responses<Result> extends Pick<ClusterCallers, 'unavailableNodes'> {
   readonly results: readonly Result[];
 }
 
-/** The highest type number of these frames (docs/internals/protocol.md). */
-const CALLERS_RESPONSE = 34;
 /** Shorter than a client's attempt. */
 const TIMEOUT_MS = 2500;
 
@@ -68,7 +66,7 @@ export class CallerSearch implements CallerFinder, Component {
     const history = buildHistory(target, revision, hub.recent, registry.get(namespace, instanceId));
     if (this.#isStopped || !history.isWithin(view)) return [];
     const members = this.#members().filter(({ stopped }) => stopped !== true);
-    const { results, unavailableNodes, outdatedNodes } = await this.#askAll(members, (to) =>
+    const { results, unavailableNodes } = await this.#askAll(members, (to) =>
       this.#blockers.request(to, untilMs, (id) =>
         this.#send(to, { kind: 'blockersRequest', id, namespace, instanceId, revision }),
       ),
@@ -76,7 +74,6 @@ export class CallerSearch implements CallerFinder, Component {
     return [
       ...unavailableNodes.map((id) => `node ${id} did not respond`),
       ...new Set(results.flat()),
-      ...outdatedNodes.map((id) => `node ${id} is too old to name its watchers`),
     ].slice(0, MAX_BLOCKERS);
   }
 
@@ -124,23 +121,19 @@ export class CallerSearch implements CallerFinder, Component {
     return members.length > 0 ? members : [this.#node.self];
   }
 
-  /** A member would drop its stream on a frame that it does not know, so it is not asked. */
   async #askAll<Result>(
     members: readonly Pick<Member, 'nodeId'>[],
     ask: (member: NodeId) => Promise<Result | undefined>,
   ): Promise<Responses<Result>> {
     const { peers, self } = this.#node;
     const ids = members.map(({ nodeId }) => nodeId);
-    const canAsk = (id: NodeId): boolean =>
-      id === self.nodeId || peers.supports(id, CALLERS_RESPONSE);
-    const outdatedNodes = ids.filter((id) => peers.isConnected(id) && !canAsk(id));
+    const canAsk = (id: NodeId): boolean => id === self.nodeId || peers.isConnected(id);
     const results = await Promise.all(
       ids.map(async (id) => (canAsk(id) && !this.#isStopped ? ask(id) : undefined)),
     );
     return {
       results: results.filter((result) => result !== undefined),
-      unavailableNodes: ids.filter((id, at) => !results[at] && !outdatedNodes.includes(id)),
-      outdatedNodes,
+      unavailableNodes: ids.filter((_, at) => !results[at]),
     };
   }
 

@@ -18,11 +18,6 @@ interface Context extends Pick<Environment, 'self' | 'clock'> {
   readonly membership: MembershipView;
 }
 
-/**
- * The type number of the `checkerStatus` frame (docs/internals/protocol.md). A peer that supports
- * it also supports the `checkAssignment` and `checkResults` frames.
- */
-const CHECK_REPORT_FRAME = 16;
 /** Short enough that a few reports can be lost before a lease expires. */
 export const REPORT_INTERVAL_MS = 200;
 
@@ -94,7 +89,7 @@ export class AssignmentDispatcher {
     this.#reportedCanProbe = canProbe;
     const reportedMs = Math.floor(nowMs);
     if (leader !== self.nodeId) {
-      if (!peers.supports(leader, CHECK_REPORT_FRAME)) return;
+      if (!peers.isConnected(leader)) return;
       outbox.add(leader, { kind: 'checkerStatus', canProbe, reportedMs });
       return;
     }

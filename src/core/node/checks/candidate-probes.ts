@@ -1,7 +1,6 @@
 // Tries a TCP connection to each candidate for a last resort that is assigned to this node, and
 // reports what the log does not have yet (docs/adr/0104). The probes run in rounds at a low rate,
 // apart from the schedule of checks, so that a mass failure delays no check.
-import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import { candidateOf, type CheckStatus, type InstanceRecord } from '../../registry/index.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -49,7 +48,7 @@ export class CandidateProbes {
   }
 
   get hasWork(): boolean {
-    return this.#candidates.size > 0 && this.#node.registry.level >= EVIDENCE_LEVEL;
+    return this.#candidates.size > 0;
   }
 
   get isInRound(): boolean {

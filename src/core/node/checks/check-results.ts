@@ -3,7 +3,7 @@
 // assignment. Lost results are not resent, because a check is probed at least once a second while
 // its status differs from the recorded one.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import { CONNECTION_LEVEL, EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { CheckResults } from '../../ports/peer-protocol.ts';
 import { CANDIDATE_PROBE, type CheckResultItem } from '../../registry/index.ts';
 import { recordedResult } from './check-task.ts';
@@ -91,12 +91,11 @@ export class CheckResultQueue {
   }
 
   #item({ task, status, output, body }: CheckResult): CheckResultItem {
-    const { self, clock, registry } = this.#node;
+    const { self, clock } = this.#node;
     const { namespace, instanceId, generation } = task.instance.record;
     const checkedAtMs = clock.unixNow();
     const known = recordedResult(task);
-    const isFailure =
-      known !== undefined && status === 'unhealthy' && registry.level >= EVIDENCE_LEVEL;
+    const isFailure = known !== undefined && status === 'unhealthy';
     return {
       namespace,
       instanceId,

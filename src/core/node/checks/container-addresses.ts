@@ -1,7 +1,6 @@
 // Confirms that containers still have the addresses that their engine assigned (docs/adr/0105). The
 // leader records what the engine's DNS answers. Each node also withholds the services that list an
 // address that it has not confirmed since it started, because the host may have rebooted.
-import { EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
 import { parseCopyId } from '../../../shared/model/copy-id.ts';
 import type { ContainerEvidence } from '../../ports/container-evidence.ts';
@@ -74,8 +73,8 @@ export class ContainerAddresses implements Component, ContainerEvidence {
   }
 
   withholds(namespace: string, service: string): boolean {
-    const { revision, level } = this.#node.registry;
-    if (this.#isAllConfirmed || level < EVIDENCE_LEVEL) return false;
+    const { revision } = this.#node.registry;
+    if (this.#isAllConfirmed) return false;
     if (this.#withheld?.revision !== revision)
       this.#withheld = { revision, services: this.#findWithheld() };
     return this.#withheld.services.has(`${namespace}/${service}`);
@@ -122,11 +121,8 @@ export class ContainerAddresses implements Component, ContainerEvidence {
 
   tick(): void {
     const { registry, health, clock } = this.#node;
-    const isEnabled = registry.level >= EVIDENCE_LEVEL;
-    // The end of an upgrade must not withhold what the node has been serving.
-    if (this.#startRevision === undefined && health.current)
-      this.#startRevision = isEnabled ? registry.revision : 0;
-    if (isEnabled && registry.protection.containerCount > 0)
+    if (health.current) this.#startRevision ??= registry.revision;
+    if (registry.protection.containerCount > 0)
       this.#cancelRound ??= clock.after(ROUND_MS, () => this.#runRound());
   }
 

@@ -19,8 +19,6 @@ interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId'> {
 
 export type Verdict = Pick<ProbeOutcome, 'result' | 'output'>;
 
-/** The type number of the `probeRequest` frame (docs/internals/protocol.md). */
-const PROBE_REQUEST_FRAME = 24;
 /** How much longer than its probe a member may take to respond. */
 const ROUND_TRIP_MS = 500;
 /** The concurrent probes for other members that one service may have (see `ProbeLimit`). */
@@ -44,10 +42,10 @@ export class PeerProbes {
     this.#requests = new PeerRequests(node.firstId);
   }
 
-  /** Whether the member is this node, or is connected and has a version that probes on request. */
+  /** Whether the member is this node, or is connected. */
   canAsk(member: NodeId): boolean {
     const { self, peers } = this.#node;
-    return member === self.nodeId || peers.supports(member, PROBE_REQUEST_FRAME);
+    return member === self.nodeId || peers.isConnected(member);
   }
 
   /**

@@ -17,8 +17,6 @@ interface Context extends Pick<Environment, 'self'> {
   readonly outbox: PeerOutbox;
 }
 
-/** The frame type number of the report (docs/internals/protocol.md). */
-const DISK_REPORT = 13;
 /**
  * Reports are resent in case they were lost. A report of low space is resent more often, because a
  * node without a report is assumed to have space.
@@ -37,11 +35,6 @@ export class DiskSpaceReports implements Component {
 
   constructor(node: Context) {
     this.#node = node;
-  }
-
-  /** Whether the peer's version supports disk reports. */
-  supportedBy(peer: NodeId): boolean {
-    return this.#node.peers.supports(peer, DISK_REPORT);
   }
 
   onReport(from: NodeId, isLow: boolean): void {
@@ -65,7 +58,7 @@ export class DiskSpaceReports implements Component {
     const members = membership.record?.members ?? [];
     for (const { nodeId } of members) {
       const hello = peers.helloOf(nodeId);
-      if (nodeId === self.nodeId || hello === undefined || !this.supportedBy(nodeId)) continue;
+      if (nodeId === self.nodeId || hello === undefined) continue;
       // Always report on a new stream: the peer may remember a report from before this node
       // restarted.
       if (!isDue && this.#reportedOn.get(nodeId) === hello) continue;
@@ -99,9 +92,8 @@ export class DiskSpaceReports implements Component {
     return `${RESERVE_SETTING}: no majority of the voters has this much free disk space: ${joinNames(full)} ${full.length === 1 ? 'has' : 'have'} less${others}. Nothing was written; deregistrations and heartbeats are still accepted`;
   }
 
-  /** A report no longer counts once the peer is downgraded to a version that does not report. */
   #reportsLow(peer: NodeId): boolean {
-    return this.#lowOnSpace.has(peer) && this.supportedBy(peer);
+    return this.#lowOnSpace.has(peer) && this.#node.peers.isConnected(peer);
   }
 }
 

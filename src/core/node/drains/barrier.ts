@@ -39,8 +39,6 @@ interface PendingDrain {
   resendAtMs: number;
 }
 
-/** The frame number of a drain request (docs/internals/protocol.md). */
-const DRAIN_REQUEST_FRAME = 14;
 const POLL_MS = 50;
 /**
  * Requests are resent because a request or its response may be lost, and because a restarted node
@@ -69,18 +67,10 @@ export class Barrier implements DrainBarrier, Component {
   }
 
   /**
-   * Call before the write that takes the instance out of rotation. Throws if a connected member
-   * does not support drains, or if too many drains are waiting.
+   * Call before the write that takes the instance out of rotation. Throws if too many drains are
+   * waiting.
    */
   admit(team = ''): void {
-    const { peers } = this.#node;
-    const outdated = this.#members().filter(
-      (member) => peers.isConnected(member) && !peers.supports(member, DRAIN_REQUEST_FRAME),
-    );
-    if (outdated.length > 0) {
-      const message = `drain: requires a newer version on ${outdated.join(', ')}: upgrade first, or omit drain`;
-      throw new RegistryError('unimplemented', message, { field: 'drain' });
-    }
     if (this.#limit.fits(team)) return;
     throw new RegistryError(
       'resourceExhausted',

@@ -26,7 +26,6 @@ export function mustWaitFor(drain: Drain, holder: StateHolder, holders: StateHol
   if (usesInstance(drain, holder)) return holders.isTracked(holder);
   if (!isBehind(drain, holder) || !holders.isTracked(holder)) return false;
   // A cache, or a watcher whose connection broke, reports no requests.
-  const mayReport =
-    holders.isConnected(holder) && (!drain.isReportOverdue || holder.delaysAcks === true);
+  const mayReport = holders.isConnected(holder) && !drain.isReportOverdue;
   return mayReport || drain.subject?.isLastFor(holder.selector.services) !== true;
 }

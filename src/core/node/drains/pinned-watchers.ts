@@ -31,8 +31,6 @@ interface Remote {
   readonly holder: StateHolder;
 }
 
-/** The frame type number of the report (docs/internals/protocol.md). */
-const PINNED_REPORT = 30;
 /** A node ends its streams before it exits, which must not look as if their clients had left. */
 const LINGER_MS = 10_000;
 /** In case a report was lost. */
@@ -108,7 +106,7 @@ export class PinnedWatchers implements Component {
     const count = this.#count;
     for (const { nodeId } of membership.record?.members ?? []) {
       const [hello, sent] = [peers.helloOf(nodeId), this.#sent.get(nodeId)];
-      if (!peers.supports(nodeId, PINNED_REPORT)) continue;
+      if (!peers.isConnected(nodeId)) continue;
       if (sent?.count === count && sent.hello === hello) continue;
       this.#sent.set(nodeId, { count, hello });
       outbox.add(nodeId, { kind: 'pinnedReport', count });

@@ -4,7 +4,6 @@
 // "silent"): they stay registered as unhealthy for a while, and their next heartbeat makes them
 // healthy again. Each removal time is stored in the instance's record, so a new leader continues
 // the schedule. Each namespace has its own limits and schedule, so that none delays another.
-import { SILENCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { HeldInstances } from '../../ports/registry-node.ts';
 import {
   type Change,
@@ -74,8 +73,8 @@ export class ExpiryBrake {
    * to remove it now. An immediate removal counts towards the limits.
    */
   holdUntil(record: InstanceRecord): number | undefined {
-    const { registry, registryTime } = this.#node;
-    if (!this.#isOn || registry.level < SILENCE_LEVEL || isHeld(record)) return undefined;
+    const { registryTime } = this.#node;
+    if (!this.#isOn || isHeld(record)) return undefined;
     const { namespace } = record;
     const held = this.#namespaces.get(namespace) ?? { count: 0, lastDueMs: 0 };
     if (held.count === 0 && !this.#exceedsLimit(record)) {

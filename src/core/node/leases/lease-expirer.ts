@@ -2,7 +2,7 @@
 // rule 2). An overdue check fails. An overdue instance is removed, or kept as unhealthy for a
 // protected service or by the expiry brake, in which case its next heartbeat restores it.
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { CONNECTION_LEVEL, EVIDENCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import {
   type CheckResultItem,
@@ -291,7 +291,6 @@ export class LeaseExpirer {
 
   #evidenceOf(slot: number): Pick<FailureRef, 'aliveAtMs' | 'connection'> {
     const { level } = this.#node.registry;
-    if (level < EVIDENCE_LEVEL) return {};
     const connection =
       level >= CONNECTION_LEVEL && this.#leadership.connections.stateOf(this.#slots.record(slot));
     const aliveAtMs = Math.floor(this.#slots.lastHeartbeat(slot));

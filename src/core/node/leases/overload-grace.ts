@@ -16,8 +16,6 @@ interface Context extends Pick<Environment, 'clock' | 'log' | 'self' | 'slicer'>
   readonly outbox: PeerOutbox;
 }
 
-/** The type number of the `overloadReport` frame (docs/internals/protocol.md). */
-const OVERLOAD_REPORT_FRAME = 35;
 const REPORT_INTERVAL_MS = 200;
 /** A shorter wait is left to the margin of the TTL. */
 const MIN_WAIT_MS = 1000;
@@ -88,7 +86,7 @@ export class OverloadGrace implements Component {
     const { self, peers, outbox } = this.#node;
     this.onReport(self.nodeId, waitMs);
     for (const { nodeId, learner } of peers.members()) {
-      if (!learner && nodeId !== self.nodeId && peers.supports(nodeId, OVERLOAD_REPORT_FRAME))
+      if (!learner && nodeId !== self.nodeId && peers.isConnected(nodeId))
         outbox.add(nodeId, { kind: 'overloadReport', waitMs });
     }
   }

@@ -36,8 +36,6 @@ interface Context
 }
 
 const REJECTION = { kind: 'failed', code: 'shuttingDown', message: STOPPING } as const;
-/** The type number of the `shutdownNotice` frame (docs/internals/protocol.md). */
-const SHUTDOWN_NOTICE_FRAME = 23;
 const POLL_INTERVAL_MS = 5;
 /** Retry interval for a leadership transfer that did not succeed. */
 const TRANSFER_RETRY_MS = 50;
@@ -74,8 +72,7 @@ export async function shutDown(
 /** Lets drains stop waiting for this node once its watchers have moved (docs/adr/0021). */
 function announceShutdown({ peers, transport }: Context): void {
   for (const peer of peers.connectedPeers) {
-    if (peers.supports(peer, SHUTDOWN_NOTICE_FRAME))
-      transport.send(peer, [{ kind: 'shutdownNotice' }]);
+    transport.send(peer, [{ kind: 'shutdownNotice' }]);
   }
 }
 
@@ -129,7 +126,7 @@ function hasSuccessor({ core, applier }: Context): boolean {
 function pickSuccessor({ core, peers }: Context): NodeId | undefined {
   const candidates = core
     .peers()
-    .filter((one) => !one.learner && one.active && peers.supportsTransfer(one.peer));
+    .filter((one) => !one.learner && one.active && peers.isConnected(one.peer));
   return candidates.toSorted((a, b) => b.matchIndex - a.matchIndex)[0]?.peer;
 }
 

@@ -86,9 +86,6 @@ interface Context
   readonly rounds: QuorumRounds;
 }
 
-/** Frame type numbers, used to check that a peer's version supports the frame. */
-const AUTH_REQUEST = 19;
-const DRAIN_REQUEST = 14;
 /**
  * Separates the request ids of `awaitApplied` from those of drains, which use the same frame type.
  * Drain ids start at `firstId` and stay far below this offset.
@@ -149,15 +146,15 @@ export class PeerDispatcher implements Component {
     deadlineMs: number,
   ): Promise<Authentication | undefined> {
     const { peers, outbox } = this.#node;
-    if (!peers.supports(leader, AUTH_REQUEST)) return undefined;
+    if (!peers.isConnected(leader)) return undefined;
     return this.#authRequests.request(leader, this.#deadline(deadlineMs), (id) =>
       outbox.add(leader, { kind: 'authRequest', id, credentials }),
     );
   }
 
-  /** Whether the peer is connected and its version supports `awaitApplied`. */
+  /** Whether the peer is connected. */
   canAwaitApplied(peer: NodeId): boolean {
-    return this.#node.peers.supports(peer, DRAIN_REQUEST);
+    return this.#node.peers.isConnected(peer);
   }
 
   /** Resolves with true once the peer has applied the revision; with false after a timeout. */
@@ -340,12 +337,9 @@ export class PeerDispatcher implements Component {
   }
 
   #serveWrite(from: NodeId, request: WriteRequest): void {
-    const { writes, diskReports, limits, peers, health } = this.#node;
+    const { writes, limits, peers, health } = this.#node;
     const reply = this.#reply(from);
-    const done = (outcome: WriteOutcome): void => {
-      const response = diskReports.supportedBy(from) ? outcome : withoutDiskHint(outcome);
-      reply({ kind: 'writeResponse', id, outcome: response });
-    };
+    const done = (outcome: WriteOutcome): void => reply({ kind: 'writeResponse', id, outcome });
     const { kind: _, id, ...write } = request;
     if (health.stopping) {
       done({ kind: 'failed', code: 'shuttingDown', message: 'the leader is stopping' });
@@ -397,11 +391,4 @@ export class PeerDispatcher implements Component {
       respond(confirmed ? resolveGrant(registry.grants, credentials, clock.unixNow()) : undefined),
     );
   }
-}
-
-/** Removes the `exhausted` field, for a peer whose version does not support disk reports. */
-function withoutDiskHint(outcome: WriteOutcome): WriteOutcome {
-  if (outcome.kind === 'applied') return outcome;
-  const { kind, code, message } = outcome;
-  return { kind, code, message };
 }

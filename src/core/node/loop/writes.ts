@@ -2,7 +2,6 @@
 // proposing. request-tracker.ts handles retries and timeouts.
 import { ThresholdLimit } from '../../../shared/scheduling/dynamic-threshold.ts';
 import { LIVENESS_CHECK } from '../../../shared/model/condition.ts';
-import { JOURNAL_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type NodeId, type Revision, revision } from '../../../shared/lib/ids.ts';
 import {
   type ApplyResult,
@@ -76,7 +75,7 @@ export class Writes implements Writer, Component {
   /** Submits a write for a client of this node. */
   async execute(body: CommandBody, options: WriteOptions): Promise<ApplyResult> {
     throwIfStopping(this.#node);
-    const { counters, registry, proposals } = this.#node;
+    const { counters, proposals } = this.#node;
     const { team = '' } = options;
     const bytes = writeBytes(body);
     const excess = this.#exceededLimit(team, bytes);
@@ -85,12 +84,9 @@ export class Writes implements Writer, Component {
       counters.countWrite(code);
       throw requestError({ code, message: excess });
     }
-    const { signal, requestId, actor, grant } = options;
+    const { signal, requestId, actor, from, grant } = options;
     // The fingerprint is only compared for writes with a request_id.
     const { fingerprint = requestId === '' ? '' : fingerprintOf(body) } = options;
-    // `from` is the client's address. Every member can decode it once this node is at
-    // `JOURNAL_LEVEL`.
-    const from = registry.level < JOURNAL_LEVEL ? '' : options.from;
     return new Promise((resolve, reject) => {
       this.#pending.adjust(team, 1);
       this.#pendingBytes.adjust(team, bytes);

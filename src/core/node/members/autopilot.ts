@@ -97,7 +97,6 @@ export class Autopilot implements Component {
         expectsJoin: nowMs - JOIN_MS < this.#joinRequestedAtMs,
       },
     );
-    if (step === undefined && membership.mayIncludePreview) return;
     if (intendedVoters !== record.intendedVoters) return this.#recordSize(record, intendedVoters);
     this.#step = step;
     if (step !== undefined && step.kind !== 'wait') this.#propose(record, step);

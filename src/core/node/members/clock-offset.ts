@@ -15,8 +15,6 @@ interface Context extends Pick<Environment, 'self' | 'clock'> {
   readonly outbox: PeerOutbox;
 }
 
-/** The type number of the `clockResponse` frame (docs/internals/protocol.md). */
-const CLOCK_RESPONSE = 27;
 const INTERVAL_MS = 5000;
 /** A slower exchange is discarded, because a sample is exact only to half of its round trip. */
 const MAX_ROUND_TRIP_MS = 2000;
@@ -39,7 +37,7 @@ export class ClockOffset implements Component {
     this.#requestedMs = nowMs;
     const { clock, peers, outbox } = this.#node;
     for (const voter of this.#voters()) {
-      if (peers.supports(voter, CLOCK_RESPONSE))
+      if (peers.isConnected(voter))
         outbox.add(voter, { kind: 'clockRequest', sentMs: Math.floor(clock.now()) });
     }
   }

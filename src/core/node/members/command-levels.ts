@@ -2,7 +2,7 @@
 // reports the members that hold it back. The level is part of the membership record, so level and
 // membership changes are serialized: no member can join while the level is being raised, and the
 // entry that adds a member records the level that the member must support (docs/adr/0020).
-import { NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
+import { MIN_LEVEL, NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { type CommandBody, requiredLevel } from '../../registry/index.ts';
 import {
@@ -43,20 +43,21 @@ export class CommandLevels implements Component {
 
   /**
    * Whether the operator has pinned the level (`--hold-command-level`) to keep a downgrade
-   * possible.
+   * possible. That has no effect below MIN_LEVEL.
    */
   get #isPinned(): boolean {
     return this.#node.options.holdCommandLevel === true;
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#nextMs || this.#isPinned || !this.#node.core.isReadyLeader) return;
+    if (nowMs < this.#nextMs || !this.#node.core.isReadyLeader) return;
     this.#nextMs = nowMs + INTERVAL_MS;
     const record = this.#node.membership.record;
     const raftStatus = this.#node.core.raftStatus;
     if (record === undefined || raftStatus === undefined) return;
     if (raftStatus.configurationIndex > raftStatus.commitIndex) return;
-    const level = this.#commonLevel(record);
+    // MIN_LEVEL needs no member's consent, because no node that lacks it is admitted.
+    const level = Math.max(MIN_LEVEL, this.#isPinned ? 0 : this.#commonLevel(record));
     if (level > clusterLevel(record)) this.#raise(withLevel(record, level), nowMs);
   }
 
@@ -66,7 +67,7 @@ export class CommandLevels implements Component {
    */
   blockers(level = NEWEST_LEVEL): readonly string[] {
     const record = this.#node.membership.record;
-    if (record === undefined || clusterLevel(record) >= level) return [];
+    if (record === undefined || Math.max(MIN_LEVEL, clusterLevel(record)) >= level) return [];
     const reasons = otherMembers(record, this.#node.self).flatMap((member) => {
       const { nodeId } = member;
       const supported = this.#levelOf(member);
@@ -81,7 +82,7 @@ export class CommandLevels implements Component {
    * about to be enabled, so the caller should retry, and undefined if nothing blocks the command.
    */
   whyBlocked(body: CommandBody, leader: NodeId): string | undefined {
-    const level = requiredLevel(body);
+    const level = Math.max(MIN_LEVEL, requiredLevel(body));
     const { self, registry, peers } = this.#node;
     if (level <= registry.level) return undefined;
     if (leader === self.nodeId) return rejection(level, this.blockers(level));

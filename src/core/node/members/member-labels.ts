@@ -43,7 +43,7 @@ export class MemberLabels implements Component {
     this.stops.prune(record.members, nowMs);
     const returned = record.members.filter((one) => one.stopped === true && !this.isStopped(one));
     this.#returned = new Set(returned.map(({ nodeId }) => nodeId));
-    if (!core.isReadyLeader || membership.mayIncludePreview) return;
+    if (!core.isReadyLeader) return;
     if (raftStatus.configurationIndex > raftStatus.commitIndex) return;
     const members = record.members.map((member) =>
       this.#withStopped(this.#withReplica(member), nowMs),

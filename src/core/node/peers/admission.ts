@@ -1,6 +1,7 @@
 // Peer admission: accepts or rejects a peer's handshake (`Hello`), on both inbound and outbound
 // streams. Each rejection message says how to fix the problem.
 import type { LogIndex, NodeId, Term } from '../../../shared/lib/ids.ts';
+import { MIN_LEVEL } from '../../../shared/model/command-levels.ts';
 import { peerLevel, clusterLevel, isAbsentReplica } from '../../ports/cluster-record.ts';
 import {
   type ClusterRecord,
@@ -57,6 +58,7 @@ export function checkAdmission(hello: Hello, rules: AdmissionRules): Rejection |
       message: `this is ${self.nodeId}, and ${hello.nodeId} tried to reach ${hello.target}: check the addresses in --initial-members`,
     };
   }
+  if (peerLevel(hello) < MIN_LEVEL) return rejectBeforeFloor(hello);
   const level = Math.max(...records.map(clusterLevel));
   if (peerLevel(hello) < level) return rejectOutdated(hello, level, rules);
   const [record] = records;
@@ -72,13 +74,20 @@ export function checkAdmission(hello: Hello, rules: AdmissionRules): Rejection |
   };
 }
 
+function rejectBeforeFloor({ nodeId, softwareVersion }: Hello): Rejection {
+  return {
+    // The oldest releases know no other reason that fits.
+    reason: 'protocolVersion',
+    message: `${nodeId} runs a version of rollcall (${softwareVersion}) before 0.7.0, which cannot share a cluster with later ones: stop all such nodes, and start them with the new version; their data directories stay as they are`,
+  };
+}
+
 /**
  * Rejects a peer whose version cannot read the commands that the log holds or may hold from now on.
  */
 function rejectOutdated(hello: Hello, level: number, { clusterId }: AdmissionRules): Rejection {
   const { nodeId, softwareVersion } = hello;
   return {
-    // Use `protocolVersion`, because versions without command levels understand that reason too.
     reason: 'protocolVersion',
     message: `${nodeId} runs a version of rollcall (${softwareVersion}) that reads commands up to level ${peerLevel(hello)}, and cluster "${clusterId}" is at level ${level}: start ${nodeId} with the version that the other nodes run; its data directory stays as it is`,
   };
@@ -129,8 +138,7 @@ export function copiedDataDirRejection(
   if (running.peerAddress === hello.peerAddress) return undefined;
   const { nodeId, peerAddress } = hello;
   return {
-    // Versions too old to report a command level do not know the reason `copy`.
-    reason: hello.commandLevel === undefined ? 'notAMember' : 'copy',
+    reason: 'copy',
     message: `the data directory of the node at ${peerAddress} is a copy of ${nodeId}'s, which runs at ${running.peerAddress}: keep one of the two; another node starts with an empty data directory, a different name and --join`,
   };
 }

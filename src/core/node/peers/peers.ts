@@ -163,15 +163,6 @@ export class Peers {
     return [...this.#connected.keys()];
   }
 
-  /**
-   * Whether the peer is connected and supports leadership transfer. An older version, which reports
-   * no configuration index in its handshake, cannot parse the request.
-   */
-  supportsTransfer(peer: NodeId): boolean {
-    const hello = this.#connected.get(peer);
-    return hello !== undefined && (hello.clusterUuid === '' || hello.configurationIndex > 0);
-  }
-
   /** The hello of the peer that is currently connected under this id. */
   helloOf(peer: NodeId): Hello | undefined {
     return this.#connected.get(peer);

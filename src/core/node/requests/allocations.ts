@@ -7,7 +7,7 @@ import {
   rangeText,
 } from '../../../shared/net/address/ipv4.ts';
 import { plural } from '../../../shared/text/plural.ts';
-import { requiredLevel } from '../../registry/index.ts';
+import { MIN_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Proposals } from './proposals.ts';
@@ -58,7 +58,7 @@ export class AddressAllocator implements Component {
     this.#nextMs = nowMs + INTERVAL_MS;
     this.#warnIfFull();
     const body = { kind: 'allocateVirtualAddresses', range: this.#range } as const;
-    if (registry.level < requiredLevel(body)) return;
+    if (registry.level < MIN_LEVEL) return;
     if (!registry.virtualIps.needsAllocationCommand(body.range, registryTime.now())) return;
     this.#nextMs = nowMs + PROPOSAL_TIMEOUT_MS;
     proposals.propose(body, () => {

@@ -1,6 +1,6 @@
 // Proposes the follow-up entries that finish the work on service definitions, last resorts or
 // stored nodes, one at a time, so that other writes go between them.
-import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { MIN_LEVEL } from '../../../shared/model/command-levels.ts';
 import { singleStep, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { CommandBody } from '../../registry/index.ts';
 import type { Component } from '../runtime/component.ts';
@@ -36,7 +36,7 @@ export const storedNodeWork = ({ registry }: Context): Work => ({
 
 /** Records that this cluster replaces a lost one. */
 export const restoreWork = ({ registry }: Context): Work => ({
-  isPending: () => registry.protection.awaitsRestore && registry.level >= PROTECTION_LEVEL,
+  isPending: () => registry.protection.awaitsRestore,
   prepare: () => singleStep(() => ({ kind: 'startProtection', turnsOn: false, origin: 'empty' })),
 });
 
@@ -52,7 +52,8 @@ export class FollowUps implements Component {
   }
 
   get busy(): boolean {
-    return this.#node.core.isReadyLeader && this.#work.isPending();
+    const { core, registry } = this.#node;
+    return core.isReadyLeader && registry.level >= MIN_LEVEL && this.#work.isPending();
   }
 
   tick(): void {

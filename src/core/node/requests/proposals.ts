@@ -3,6 +3,7 @@
 // evidence that the proposal will never be applied.
 import { assert } from '../../../shared/lib/assert.ts';
 import type { LogIndex, Term } from '../../../shared/lib/ids.ts';
+import { MIN_LEVEL } from '../../../shared/model/command-levels.ts';
 import type { Appended, Proposal, Rejection, RejectReason, Token } from '../../raft/index.ts';
 import {
   type ApplyResult,
@@ -70,8 +71,8 @@ export class Proposals {
 
   /** Like `proposeWrite`, for an internal proposal. `done` is also called at most once. */
   propose(body: CommandBody, done: (outcome: ProposalOutcome) => void): void {
-    const { core, self } = this.#node;
-    if (!core.running) return done(NOT_RUNNING);
+    const { core, self, registry } = this.#node;
+    if (!core.running || registry.level < MIN_LEVEL) return done(NOT_RUNNING);
     const actor = `node ${self.nodeId}`;
     const call = { body, requestId: '', fingerprint: '', actor, from: '' };
     this.#addToBatch(this.#submit(undefined, done), call);
@@ -175,7 +176,7 @@ export class Proposals {
     };
     this.#batch.push({
       token,
-      payload: encodeCommand({ header, fingerprint, body }, registry.level),
+      payload: encodeCommand({ header, fingerprint, body }),
     });
     // A running iteration takes the batch, or schedules the next one.
     core.wakeToSend();
@@ -205,5 +206,5 @@ export class Proposals {
   }
 }
 
-/** The outcome of a proposal that is made before the log is replayed. */
+/** The outcome of a proposal that is made before the log is replayed, or below MIN_LEVEL. */
 const NOT_RUNNING = { kind: 'rejected', reason: 'noLeader' } as const;

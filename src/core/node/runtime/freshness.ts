@@ -34,8 +34,6 @@ interface Exchange {
   seen?: { readonly term: Term; readonly atMs: number };
 }
 
-/** The frame type number of the report (docs/internals/protocol.md). */
-const FRESHNESS_REPORT = 22;
 const CARRIERS: ReadonlySet<Message['kind']> = new Set([
   'heartbeat',
   'heartbeatResponse',
@@ -152,10 +150,10 @@ export class Freshness implements Component {
     return Math.min(UNKNOWN_AGE_MS, Math.max(1, Math.ceil(ageMs)));
   }
 
-  /** Undefined unless the peer is connected and its version supports reports. */
+  /** Undefined unless the peer is connected. */
   #exchangeWith(peer: NodeId): Exchange | undefined {
     const hello = this.#node.peers.helloOf(peer);
-    if (hello === undefined || (hello.newestFrame ?? 0) < FRESHNESS_REPORT) return undefined;
+    if (hello === undefined) return undefined;
     return this.#exchanges.getOrInsertComputed(hello, () => ({
       sentAtMs: Number.NEGATIVE_INFINITY,
     }));

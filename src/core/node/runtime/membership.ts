@@ -41,14 +41,6 @@ export class MembershipView {
     return this.#latestIndex;
   }
 
-  /**
-   * Whether the cluster still has its bootstrap record at the first command level. Its members may
-   * then run the preview, or be rolled back to it, which cannot read a membership entry.
-   */
-  get mayIncludePreview(): boolean {
-    return this.#latestIndex <= 1 && this.#latest?.level === undefined;
-  }
-
   /** The bootstrap record, if this node still has it. */
   get first(): ClusterRecord | undefined {
     return this.#first;

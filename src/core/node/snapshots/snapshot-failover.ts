@@ -22,8 +22,6 @@ export function switchTimeoutMs(transferredForMs: number, hasSwitched: boolean):
   return Math.min(Math.max(MIN_SWITCH_MS, WAIT_FACTOR * transferredForMs), MAX_SWITCH_MS);
 }
 
-/** The type number of the `logHold` frame, which earlier versions do not support. */
-const LOG_HOLD = 21;
 const RENEW_MS = 500;
 
 interface Context {
@@ -48,8 +46,7 @@ export class LogHolds {
     this.#dueMs = nowMs + RENEW_MS;
     const { peers, outbox } = this.#node;
     for (const peer of peers.connectedPeers) {
-      if (peer !== source && peers.supports(peer, LOG_HOLD))
-        outbox.add(peer, { kind: 'logHold', index });
+      if (peer !== source) outbox.add(peer, { kind: 'logHold', index });
     }
   }
 }

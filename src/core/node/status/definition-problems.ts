@@ -1,8 +1,7 @@
 // Warns of service definitions that have reached a limit, or are close to one.
-import { FOLLOW_UP_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Registry, WARNING_FRACTION } from '../../registry/index.ts';
 
-type Subject = Pick<Registry, 'definitions' | 'level'>;
+type Subject = Pick<Registry, 'definitions'>;
 
 /** The maximum number of services or namespaces that one message lists. */
 const MAX_NAMED = 5;
@@ -17,26 +16,21 @@ export const definitionProblems = (registry: Subject): readonly (string | undefi
   usageProblem(registry, 'size', 'bytes'),
 ];
 
-function copiesProblem({ definitions, level }: Subject): string | undefined {
+function copiesProblem({ definitions }: Subject): string | undefined {
   const { used, limit } = definitions;
   const names = definitions.incomplete();
-  const isNear = level >= FOLLOW_UP_LEVEL && limit > 0 && used >= WARNING_FRACTION * limit;
-  const remedy =
-    level < FOLLOW_UP_LEVEL
-      ? 'finish the upgrade of all nodes'
-      : 'narrow the service definitions or raise max_definition_members';
+  const isNear = limit > 0 && used >= WARNING_FRACTION * limit;
+  const remedy = 'narrow the service definitions or raise max_definition_members';
   if (names.length === 0)
     return isNear ? `service definitions use ${used} of ${limit} copies: ${remedy}` : undefined;
-  const isFanOut = level >= PROTECTION_LEVEL && !isNear;
-  return `a limit has left instances of ${named(names)} without a copy or weight: ${isFanOut ? 'too many services copy the same instance, so narrow their definitions' : remedy}`;
+  return `a limit has left instances of ${named(names)} without a copy or weight: ${isNear ? remedy : 'too many services copy the same instance, so narrow their definitions'}`;
 }
 
 function usageProblem(
-  { definitions, level }: Subject,
+  { definitions }: Subject,
   kind: 'definitions' | 'size',
   unit: string,
 ): string | undefined {
-  if (level < PROTECTION_LEVEL) return undefined;
   const near = definitions
     .usage()
     .map((one) => ({ namespace: one.namespace, ...one[kind] }))

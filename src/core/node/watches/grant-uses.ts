@@ -27,8 +27,6 @@ interface Context extends Pick<Environment, 'self' | 'clock' | 'registry' | 'sli
   readonly hub: NodeWatchHub;
 }
 
-/** The type number of the `grantUseRequest` frame (docs/internals/protocol.md). */
-const GRANT_USE_REQUEST = 28;
 /** Short, because the change waits for the responses and may be urgent. */
 const TIMEOUT_MS = 500;
 const MAX_SERVICES = 200;
@@ -81,7 +79,7 @@ export class GrantUseSearch implements Component {
   async #ask(member: NodeId, narrowing: GrantNarrowing): Promise<GrantUses | undefined> {
     const { self, slicer, peers, clock, outbox } = this.#node;
     if (member === self.nodeId) return slicer.run(this.#search(narrowing));
-    if (!peers.supports(member, GRANT_USE_REQUEST)) return undefined;
+    if (!peers.isConnected(member)) return undefined;
     return this.#requests.request(member, clock.now() + TIMEOUT_MS, (id) =>
       outbox.add(member, { kind: 'grantUseRequest', id, ...narrowing }),
     );

@@ -19,8 +19,6 @@ export interface StateHolder {
    * revision.
    */
   readonly inUse?: ReadonlySet<string> | undefined;
-  /** It may delay an acknowledgement for its requests in flight, instead of listing them. */
-  readonly delaysAcks?: boolean;
   /** Its client, or a description of the clients that it stands for. */
   readonly user?: WatchUser | string | undefined;
   /** When the oldest unacknowledged change was sent, in monotonic time. */

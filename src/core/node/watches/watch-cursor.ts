@@ -181,11 +181,6 @@ export class Watcher implements WatchCursor, StateHolder {
     this.#source.hub.schedule(this);
   }
 
-  /** The SDK of 0.2.0 does. Every client that sets a progress interval knows `partial`. */
-  get delaysAcks(): boolean {
-    return this.progressMs === undefined;
-  }
-
   acknowledge(acknowledged: Revision, inUse: readonly string[] = []): void {
     const { holders } = this.#source.node;
     const before = this.inUse;

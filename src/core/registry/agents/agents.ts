@@ -3,7 +3,7 @@
 // including instances that register later.
 import { reservesShares } from '../model/shares.ts';
 import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
-import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
+import { STORED_NODES_LEVEL } from '../../../shared/model/replay-levels.ts';
 import { AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
 import { findFlag, storeFlag } from './agent-flags.ts';
 import { instancesOfAgent } from '../catalog/catalog.ts';

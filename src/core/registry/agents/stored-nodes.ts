@@ -1,6 +1,6 @@
 // Keeps the check NODE_CHECK of each instance in step with its agent's stored node. The check names
 // the node's revision, so any change of a node is also a change of the services on it.
-import { NODE_EXPIRY_LEVEL, STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
+import { NODE_EXPIRY_LEVEL, STORED_NODES_LEVEL } from '../../../shared/model/replay-levels.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { AGENT_MAINTENANCE, LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import {

@@ -1,12 +1,7 @@
 // Encodes commands as positional arrays for the Raft log and the peer protocol. Each array starts
 // with the required command level (command-level.ts), because a state machine cannot skip a command
 // that it does not understand.
-import {
-  SHARES_LEVEL,
-  EXACT_TEXT_LEVEL,
-  JOURNAL_LEVEL,
-  NEWEST_LEVEL,
-} from '../../../shared/model/command-levels.ts';
+import { SHARES_LEVEL, JOURNAL_LEVEL } from '../../../shared/model/replay-levels.ts';
 import { assert, InvariantError } from '../../../shared/lib/assert.ts';
 import type { ArrayCodec } from '../../../shared/msgpack/codec.ts';
 import { revision } from '../../../shared/lib/ids.ts';
@@ -35,18 +30,14 @@ const unescapeMark = (text: string): string => text.slice(1);
 const escapeMark = (text: string): string =>
   (isMarked(text) ? `\ufeff${text}` : text).toWellFormed();
 
-/** Those releases cannot load a record with such a string, so they must not be given one. */
-const dropMarks = (text: string): string =>
-  (isMarked(text) ? text.replace(/^\ufeff+/, '') || '\ufeff' : text).toWellFormed();
-
 /** No grant has this id, because revisions start at 1. */
 const NO_GRANT = 0;
 
 /**
- * Encodes the payload of a log entry for a cluster at `level`. Throws InvariantError if a header
- * time is not a whole number of milliseconds.
+ * Encodes the payload of a log entry. Throws InvariantError if a header time is
+ * not a whole number of milliseconds.
  */
-export function encodeCommand(command: Command, level = NEWEST_LEVEL): Uint8Array {
+export function encodeCommand(command: Command): Uint8Array {
   const { registryTimeMs, unixTimeMs, actor, from, grant, requestId, limits } = command.header;
   assert(Number.isSafeInteger(registryTimeMs), 'registry time is not a whole number');
   assert(Number.isSafeInteger(unixTimeMs), 'unix time is not a whole number');
@@ -66,7 +57,7 @@ export function encodeCommand(command: Command, level = NEWEST_LEVEL): Uint8Arra
   if (limits.reserveShares) fields.push(from, grant ?? NO_GRANT, 1);
   else if (grant !== undefined) fields.push(from, grant);
   else if (from !== '') fields.push(from);
-  return pack(fields, level < EXACT_TEXT_LEVEL ? dropMarks : escapeMark);
+  return pack(fields, escapeMark);
 }
 
 /**

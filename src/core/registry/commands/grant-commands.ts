@@ -10,7 +10,7 @@ import {
   NODE_RULE_LEVEL,
   REPORTED_CHECKS_LEVEL,
   ROTATION_LEVEL,
-} from '../../../shared/model/command-levels.ts';
+} from '../../../shared/model/replay-levels.ts';
 import { NODE_ID_PREFIX } from '../../../shared/model/stored-node.ts';
 import {
   type Codec,

@@ -1,17 +1,17 @@
 // The commands that change the health of instances: check results, missed TTLs, and the maintenance
 // flag and stored node of an agent.
+import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import {
   AGENT_EXPIRY_LEVEL,
   CHECK_REFUSAL_LEVEL,
   CHECK_RESULTS_LEVEL,
-  CONNECTION_LEVEL,
   EVIDENCE_LEVEL,
   FAILURE_BODY_LEVEL,
   PROTECTION_LEVEL,
   REPORTED_CHECKS_LEVEL,
   SILENCE_LEVEL,
   STORED_NODES_LEVEL,
-} from '../../../shared/model/command-levels.ts';
+} from '../../../shared/model/replay-levels.ts';
 import { ADDRESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {

@@ -1,12 +1,11 @@
 // The commands that remove registered instances or set their status.
+import { FIRST_LEVEL, SEPARATE_MAINTENANCE_LEVEL } from '../../../shared/model/command-levels.ts';
 import {
-  FIRST_LEVEL,
   PERSISTENT_OVERRIDES_LEVEL,
   PROTECTION_LEVEL,
-  SEPARATE_MAINTENANCE_LEVEL,
   SILENCE_LEVEL,
   SPARED_EXPIRY_LEVEL,
-} from '../../../shared/model/command-levels.ts';
+} from '../../../shared/model/replay-levels.ts';
 import {
   hasCode,
   HOST_REASON,

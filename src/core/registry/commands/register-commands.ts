@@ -3,14 +3,13 @@ import { hasAddress } from '../state/virtual-addresses.ts';
 import { reservesShares } from '../model/shares.ts';
 import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
 import {
   CHECK_OPTIONS_LEVEL,
   CHECK_RESULTS_LEVEL,
-  FIRST_LEVEL,
-  NEWEST_LEVEL,
   REPORTED_CHECKS_LEVEL,
   REPORT_REPLACED_LEVEL,
-} from '../../../shared/model/command-levels.ts';
+} from '../../../shared/model/replay-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
   type Codec,

@@ -4,7 +4,7 @@ import {
   EVIDENCE_LEVEL,
   PROTECTION_LEVEL,
   REPORTED_CHECKS_LEVEL,
-} from '../../../shared/model/command-levels.ts';
+} from '../../../shared/model/replay-levels.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import { effectiveGrant } from '../access/authorize.ts';
 import { isOperator } from '../model/grant.ts';

@@ -4,7 +4,7 @@ import {
   EVIDENCE_LEVEL,
   FOLLOW_UP_LEVEL,
   UNIQUE_VERSIONS_LEVEL,
-} from '../../../shared/model/command-levels.ts';
+} from '../../../shared/model/replay-levels.ts';
 import { NO_POLICY } from '../../../shared/model/call-policy.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { coversName } from '../../../shared/model/name-pattern.ts';

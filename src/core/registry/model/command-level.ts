@@ -2,12 +2,8 @@
 // skip a command that it does not understand. A log entry raises the cluster's level once every
 // member supports the new level. The level never decreases. The levels are listed in
 // shared/model/command-levels.ts.
-import {
-  FIRST_LEVEL,
-  NEWEST_LEVEL,
-  REPORTED_CHECKS_LEVEL,
-  STORED_NODES_LEVEL,
-} from '../../../shared/model/command-levels.ts';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
+import { REPORTED_CHECKS_LEVEL, STORED_NODES_LEVEL } from '../../../shared/model/replay-levels.ts';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
 import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
 import type { RegisterItem } from './command.ts';

@@ -2,7 +2,6 @@
 // other services, and the id of a mirror's lease (docs/adr/0063).
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { REPORTED_CHECKS_LEVEL } from '../../../shared/model/command-levels.ts';
 import { identityOf } from '../../../shared/model/consul/details.ts';
 import { nodeOf } from '../format/entries.ts';
 import type { ConsulNode } from '../format/entry-types.ts';
@@ -38,9 +37,9 @@ interface NodeView {
   readonly isCopy: boolean;
 }
 
-/** Only an item of that level can have an origin. */
+/** Only an item with a level can have an origin. */
 const mayUseSharedName = (item: RegisterItem): boolean =>
-  (item.level ?? 0) >= REPORTED_CHECKS_LEVEL ||
+  item.level !== undefined ||
   isLeaseId(item) ||
   isNodeId(item) ||
   item.serviceName === NODE_SERVICE;

@@ -1,7 +1,6 @@
 // Stores Consul's nodes in Rollcall, and binds the node of each agent to its address. Unlike copies,
 // the nodes outlive the mirror. They get no checks, because stopping a host's Consul agent must not
 // take the applications that have moved out of rotation.
-import { STORED_NODES_LEVEL } from '../../../shared/model/command-levels.ts';
 import { ClientError, type RegistryClient, isConflict } from '../../../client/index.ts';
 import { instanceMessage } from '../format/instance-message.ts';
 import {
@@ -43,10 +42,8 @@ export interface NodeWrite {
 /** A host leaves Consul before its applications register here. Consul keeps a failed node as long. */
 const BOUND_RETENTION_MS = 72 * 3_600_000;
 const RETRY_MS = 10_000;
-const STATUS_TIMEOUT_MS = 2000;
 const WRITES_PER_ROUND = 256;
 const CONCURRENT_WRITES = 32;
-export const NEEDS_LEVEL = `moved applications lose their node's name and metadata: upgrade the cluster to command level ${STORED_NODES_LEVEL}`;
 
 const agentOf = ({ instance }: LocalInstance): string => instance.origin?.agent ?? '';
 const nameOf = (node: LocalInstance): string =>
@@ -62,34 +59,17 @@ export class NodeImporter {
   readonly #absentSinceMs = new WeakMap<LocalInstance, number>();
   /** The last attempt at each write that is still needed. */
   #attempts = new Map<string, { readonly atMs: number; problem?: string }>();
-  #level = { isReached: false, checkedMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: Options) {
     this.#options = options;
   }
 
-  /** Older versions would list stored nodes as a service. */
-  async isSupported(): Promise<boolean> {
-    const { client } = this.#options;
-    const nowMs = client.runtime.now();
-    if (!this.#level.isReached && nowMs - this.#level.checkedMs >= RETRY_MS) {
-      const statuses = await Promise.all(
-        client.endpoints.map((one) => client.status(one, STATUS_TIMEOUT_MS).catch(() => undefined)),
-      );
-      const isReached = statuses.some((one) => (one?.command_level ?? 0) >= STORED_NODES_LEVEL);
-      this.#level = { isReached, checkedMs: nowMs };
-    }
-    return this.#level.isReached;
-  }
-
   /** Makes one round of writes. */
   async write(catalog: Catalog): Promise<void> {
     const { client, local, skipped } = this.#options;
-    const isSupported = await this.isSupported();
-    skipped.replace('node level', isSupported ? [] : [`nodes: ${NEEDS_LEVEL}`]);
     if (!local.isComplete) return;
     const nowMs = client.runtime.now();
-    const planned = isSupported ? this.plan(catalog) : [];
+    const planned = this.plan(catalog);
     const writes = new Map(planned.map((one) => [JSON.stringify(one), one]));
     this.#attempts = new Map([...this.#attempts].filter(([key]) => writes.has(key)));
     const lastMs = (key: string): number =>

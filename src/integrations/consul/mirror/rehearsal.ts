@@ -5,7 +5,7 @@ import type { Validate } from '../../mirror/dry-run.ts';
 import type { Catalog } from './catalog.ts';
 import type { Finding } from './findings.ts';
 import { CONCURRENT_REQUESTS } from './http-client.ts';
-import { NEEDS_LEVEL, type NodeImporter, type NodeWrite } from './node-importer.ts';
+import { type NodeImporter, type NodeWrite } from './node-importer.ts';
 
 /** No instance has this generation, so the cluster validates the request and then rejects it. */
 const IMPOSSIBLE_GENERATION = 2 ** 52;
@@ -41,10 +41,6 @@ export class Rehearsal {
 
   /** Returns the writes of nodes that would succeed. */
   async planNodes(nodes: NodeImporter, catalog: Catalog): Promise<readonly NodeWrite[]> {
-    if (!(await nodes.isSupported())) {
-      this.findings.push({ kind: 'node', subject: 'all nodes', problem: NEEDS_LEVEL });
-      return [];
-    }
     const assigned = [...nodes.assign(catalog)];
     const bound = new Set(
       assigned.flatMap(([agent, { name }]) => (isClientAgent(agent) ? name : [])),

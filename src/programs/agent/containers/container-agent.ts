@@ -1,6 +1,6 @@
 // The loop of `rollcall agent --docker`. Unlike the files, containers change one at a time, and an
 // invalid one affects no other (ADR 0093).
-import { ClientError, requireLevel } from '../../../client/index.ts';
+import { ClientError } from '../../../client/index.ts';
 import { shortId } from '../../../integrations/docker/container.ts';
 import {
   ContainerWatch,
@@ -10,7 +10,6 @@ import type { EngineInfo } from '../../../integrations/docker/engine.ts';
 import { SocketMount } from '../../../integrations/docker/socket-mount.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
-import { CHECK_KINDS } from '../../../shared/model/instance/check-fields.ts';
 import { configDirOf } from '../host-service.ts';
 import { deregister } from '../service-sync.ts';
 import { forEach, SyncLoop } from '../sync-loop.ts';
@@ -45,7 +44,6 @@ export class ContainerAgent {
   #watching: Promise<void> | undefined;
   #engineState: 'connecting' | 'available' | 'unavailable' = 'connecting';
   #loggedDeletedSocket = false;
-  #hasLevel = false;
   #hasSwept = false;
   #needsSweep = true;
 
@@ -78,7 +76,7 @@ export class ContainerAgent {
   async run(stop: AbortSignal): Promise<void> {
     try {
       await this.#loop.run(
-        [() => this.#followAddress(), () => this.#sync(stop)],
+        [() => this.#followAddress(), () => this.#sync()],
         AbortSignal.any([stop, this.#restart.signal]),
         ({ status }) => status === 'UNAUTHENTICATED' && !this.#hasSwept,
       );
@@ -172,12 +170,9 @@ export class ContainerAgent {
     this.#watching ??= this.#watch.run(this.#context.ttlMs / 3);
   }
 
-  async #sync(stop: AbortSignal): Promise<void> {
-    const { client, ttlMs } = this.#context;
+  async #sync(): Promise<void> {
+    const { ttlMs } = this.#context;
     const scope = this.#loop.nextScope(this.#settings ? ttlMs : STARTING_TTL_MS);
-    if (!this.#hasLevel)
-      await requireLevel(client, { feature: 'the agent', level: CHECK_KINDS.reported.level }, stop);
-    this.#hasLevel = true;
     // A restore may have brought back the records of removed containers.
     this.#needsSweep ||= this.#loop.hasFailed;
     if (this.#engineState === 'connecting') return;

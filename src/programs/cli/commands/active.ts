@@ -5,13 +5,7 @@ import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { conditionLabel } from '../../../shared/model/condition.ts';
-import {
-  isActiveLease,
-  isOutsider,
-  isStandby,
-  successors,
-} from '../../../shared/model/election.ts';
-import { outsiderProblem } from '../../../shared/model/election-problems.ts';
+import { isActiveLease, isStandby, successors } from '../../../shared/model/election.ts';
 import type { ElectionProblem__Output as Problem } from '../../../shared/schema/gen/rollcall/v1/ElectionProblem.ts';
 import type { Instance__Output as Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { bestEffort } from '../best-effort.ts';
@@ -53,8 +47,7 @@ export function addActive(program: Command, context: CliContext): void {
       const { namespace = '' } = flags;
       const all = await listAllInstances(client, { namespace, services: [name] });
       const lease = all.find(isActiveLease);
-      if (!flags.resign)
-        show(all, await findProblems(client, namespace, name, all), flags, context);
+      if (!flags.resign) show(all, await findProblems(client, namespace, name), flags, context);
       if (lease === undefined) {
         const hint = all.length > 0 ? '' : await similarServiceHint(client, namespace, name);
         const remedy = all.some(isStandby)
@@ -88,17 +81,9 @@ async function findProblems(
   client: RegistryClient,
   namespace: string,
   name: string,
-  all: readonly Instance[],
 ): Promise<readonly Problem[]> {
   const explanation = await bestEffort(() => client.explain({ namespace, service_name: name }));
-  if (explanation?.election_problems.length) return explanation.election_problems;
-  // Nodes of 0.6.0 report none.
-  const outsiders = all.some(isActiveLease) ? all.filter(isOutsider) : [];
-  return outsiders
-    .slice(0, 1)
-    .map((one) =>
-      outsiderProblem({ namespace: one.namespace, name }, outsiders.length, one.instance_id),
-    );
+  return explanation?.election_problems ?? [];
 }
 
 function show(

@@ -67,7 +67,6 @@ async function fetchAll(client: RegistryClient, request: ListCallersRequest): Pr
     observed_since_ms: String(Math.max(...pages.map((page) => Number(page.observed_since_ms)))),
     evicted: pages.some((page) => page.evicted),
     unavailable_nodes: [...new Set(pages.flatMap((page) => page.unavailable_nodes))],
-    outdated_nodes: [...new Set(pages.flatMap((page) => page.outdated_nodes))],
   };
 }
 

@@ -33,7 +33,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { explainNotFound, warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { checkRevision, revisionOption } from '../options/revision-option.ts';
+import { revisionOption } from '../options/revision-option.ts';
 import { formatColumns } from '../output/table.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { TEXT_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
@@ -72,7 +72,6 @@ export function addServices(program: Command, context: CliContext): void {
           page_token,
         }),
       );
-      checkRevision(flags.atRevision, result.last.revision);
       const services = result.pages.flatMap((page) => page.services);
       const empty = await fetchEmptyServices(client, flags.namespace, readOptions(flags));
       // A service may have lost its last instance between the two calls.
@@ -210,7 +209,6 @@ export function addInstances(program: Command, context: CliContext): void {
         const result = await fetchAllPages((page_token) =>
           client.listInstances({ selector, read: readOptions(flags), page_token }),
         );
-        checkRevision(flags.atRevision, result.last.revision);
         const instances = result.pages.flatMap((page) => page.instances);
         if (instances.length === 0 && !result.last.all_unhealthy) {
           const { namespace, tags, zone } = selector;
@@ -258,7 +256,6 @@ export function addGet(program: Command, context: CliContext): void {
         target,
         client.getInstance({ ...target, read: readOptions(flags) }),
       );
-      checkRevision(flags.atRevision, result.revision);
       if (result.instance === null) throw new CommandFailed(`${id}: no such instance`, EXIT.failed);
       context.print(
         flags.json === true ? jsonLine(result) : instanceDetails(result.instance, result.checks),

@@ -23,9 +23,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { mirrorProblems, type MirrorSummary } from '../output/mirror-report.ts';
-import { nodeGrantReport } from '../output/node-grant-report.ts';
 import { protectionReport } from '../output/protection-report.ts';
-import { PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { warnOfAnonymousAdmins } from '../admin-grants.ts';
 import { bestEffort } from '../best-effort.ts';
 import {
@@ -156,7 +154,6 @@ async function warnOfGrants(
   for (const { sentence } of expiringSoon(others, context.runtime.unixNow()))
     context.warn(printable(sentence));
   warnOfAnonymousAdmins(list.grants, context);
-  for (const line of await nodeGrantReport(client, list.grants)) context.warn(printable(line));
 }
 
 /** Uses only nodes that have responded and know a leader, so that an outage causes no more delay. */
@@ -171,7 +168,6 @@ async function findProblems(
   const usable = responses.filter(({ status }) => status?.leader_id);
   if (usable.length === 0) return {};
   const nodes = usable.flatMap(({ status }) => status ?? []);
-  const canProtect = nodes.some(({ command_level: level }) => level >= PROTECTION_LEVEL);
   const endpoints = usable.map(({ endpoint }) => endpoint).join(',');
   // The command's first client already warns of expiring credentials.
   const [mirrors, protection] = await withClient(
@@ -181,14 +177,12 @@ async function findProblems(
     (client) =>
       Promise.all([
         nodes.every(isRedacted) ? undefined : bestEffort(() => mirrorProblems(client)),
-        canProtect
-          ? bestEffort(() =>
-              client.definitions.getProtection(
-                { diagnose: true },
-                { timeoutMs: Math.min(flags.timeoutMs, DIAGNOSIS_TIMEOUT_MS) },
-              ),
-            )
-          : undefined,
+        bestEffort(() =>
+          client.definitions.getProtection(
+            { diagnose: true },
+            { timeoutMs: Math.min(flags.timeoutMs, DIAGNOSIS_TIMEOUT_MS) },
+          ),
+        ),
       ]),
     () => undefined,
   );

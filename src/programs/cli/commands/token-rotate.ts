@@ -1,10 +1,8 @@
 // `rollcall token rotate`: replaces the token of a grant.
 import { type Command, InvalidArgumentError } from 'commander';
-import { requireLevel } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { unquote } from '../../../shared/text/unquote.ts';
 import { parseDuration } from '../../../shared/model/values/duration.ts';
-import { GRANT_AUTHORS_LEVEL, ROTATION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { type Timestamp, unixTimeOf } from '../../../shared/input/timestamp.ts';
 import type { GrantResponse__Output } from '../../../shared/schema/gen/rollcall/v1/GrantResponse.ts';
 import { futureTimeMessage, timestampArgument } from '../history-pages.ts';
@@ -77,11 +75,6 @@ async function rotate(name: string, flags: RotateFlags, context: CliContext): Pr
     ...retryFields(context),
   };
   await createAndPrint(flags, context, async (client) => {
-    const option = leakedSinceMs > 0 ? '--leaked-since' : dryRun ? '--dry-run' : undefined;
-    await requireLevel(client, {
-      feature: option ?? 'token rotate',
-      level: option ? GRANT_AUTHORS_LEVEL : ROTATION_LEVEL,
-    });
     const result = await client.access.rotate(request).catch(suggestName(client, name));
     const notes = derivedNotes(name, result, flags, context);
     if (dryRun) return { result, notes, message: `dry run: the token of ${name} is unchanged` };

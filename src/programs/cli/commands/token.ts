@@ -1,13 +1,7 @@
 // `rollcall token …`: manages access tokens and other grants.
 import type { Command } from 'commander';
-import { ADOPTION_LEVEL } from '../../../shared/model/command-levels.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import {
-  allGrants,
-  ClientError,
-  type RegistryClient,
-  requireLevel,
-} from '../../../client/index.ts';
+import { allGrants, ClientError, type RegistryClient } from '../../../client/index.ts';
 import { withSecretFile } from '../../../core/storage/data-dir/access-proof.ts';
 import { parseAddressRange } from '../../../shared/net/address/address-range.ts';
 import { unquote } from '../../../shared/text/unquote.ts';
@@ -229,8 +223,6 @@ async function createGrant(flags: CreateFlags, context: CliContext): Promise<voi
   const expiry = expiryFields(flags, context);
   const adopted = adoptionFields(flags.adopt, context);
   await createAndPrint(flags, context, async (client) => {
-    if (adopted !== undefined)
-      await requireLevel(client, { feature: '--adopt', level: ADOPTION_LEVEL });
     const allow = like === undefined ? [...(flags.allow ?? [])] : await fetchRules(client, like);
     const networks = network
       .flatMap((text) => unquote(text).split(','))

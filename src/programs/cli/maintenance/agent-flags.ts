@@ -1,5 +1,5 @@
 // Lists and ends the maintenance mode of agents, which clients of the Consul API start.
-import { ClientError, type RegistryClient } from '../../../client/index.ts';
+import { type RegistryClient } from '../../../client/index.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import type { AgentMaintenance__Output } from '../../../shared/schema/gen/rollcall/v1/AgentMaintenance.ts';
 import { changeAll, type Outcome, outcomeOf } from '../batch.ts';
@@ -39,12 +39,7 @@ export async function printAgentFlags(flags: ClientFlags, context: CliContext): 
 /** Ends the maintenance of the machine's agents with `force`. `instance_id` holds the agent. */
 export async function endAgentFlags(job: HostJob, force: boolean): Promise<readonly Outcome[]> {
   const { client, machine } = job;
-  const flags = await listFlags(client, job.namespace).catch((error: unknown) => {
-    if (!(error instanceof ClientError && error.status === 'UNIMPLEMENTED')) throw error;
-    const warning = 'this node is too old to end the maintenance mode of agents: upgrade it';
-    if (force) job.context.warn(`rollcall: warning: ${warning}`);
-    return [];
-  });
+  const flags = await listFlags(client, job.namespace);
   const all = flags.map(({ namespace, agent }) => ({
     namespace,
     instance_id: agent,

@@ -88,12 +88,9 @@ export async function maintainHost(
 }
 
 async function requireVisibility(client: RegistryClient, namespace: string): Promise<void> {
-  const { closed, own, grants, caller } = await client.access.list({ page_size: 1 });
-  if (!closed) return;
-  // An older node does not send `own`, and lists other grants only to an operator of all services.
-  const grant = own ?? grants.find(({ name }) => name === caller);
-  if (grant === undefined) return;
-  if (parseRules('allow', grant.allow).some((rule) => seesAllIn(rule, namespace))) return;
+  const { closed, own, caller } = await client.access.list({ page_size: 1 });
+  if (!closed || own === null) return;
+  if (parseRules('allow', own.allow).some((rule) => seesAllIn(rule, namespace))) return;
   const remedy =
     namespace === '*' ? 'read:*, or limit the command with --namespace' : `read:${namespace}/*`;
   throw new CommandFailed(

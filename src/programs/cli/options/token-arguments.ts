@@ -1,6 +1,5 @@
 // Keeps tokens out of command lines, where they would be sent as names, printed in errors or used
-// as file names. The CLI repeats the server's check, because nodes of earlier releases lack it and
-// would store the token.
+// as file names.
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { hasToken, TOKEN_AS_NAME_ERROR } from '../../../shared/model/token-text.ts';
 

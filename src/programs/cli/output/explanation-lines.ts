@@ -33,11 +33,8 @@ export async function serviceLines(
   explanation: Explanation,
 ): Promise<readonly string[]> {
   const { state, cause, remedy, summary, reasons } = explanation;
-  // Nodes of earlier versions diagnose only an outage.
-  const headline =
-    state || !explanation.outage_cause ? [state, cause] : ['down', explanation.outage_cause];
   const lead = [
-    headline[0] ? `${name} is ${headline.filter(Boolean).join(': ')}` : '',
+    state ? `${name} is ${[state, cause].filter(Boolean).join(': ')}` : '',
     ...(await responseLines(
       client,
       scope,

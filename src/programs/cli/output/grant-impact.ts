@@ -27,9 +27,7 @@ export function impactLines(name: string, impact: GrantImpact__Output | null): r
     ),
     ...(unchecked.length === 0
       ? []
-      : [
-          `  not checked for heartbeats and watches: ${joinNames(unchecked)} (unreachable, or an older version)`,
-        ]),
+      : [`  not checked for heartbeats and watches: ${joinNames(unchecked)} (unreachable)`]),
   ].map(printable);
 }
 

@@ -25,7 +25,6 @@ function limited(lines: readonly string[], omitted: number, what: string): reado
 function outageLines(protection: Protection, command: string): readonly string[] {
   const lastResorts = new Map(protection.last_resorts.map((one) => [qualifiedName(one), one]));
   const down = new Set(protection.outages.map(qualifiedName));
-  // Nodes of earlier versions report only the last resorts.
   const others = protection.last_resorts
     .filter((one) => !down.has(qualifiedName(one)))
     .map((one) => ({ ...one, cause: '', total: one.instances, last_resorts: one.instances }));

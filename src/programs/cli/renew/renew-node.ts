@@ -44,7 +44,7 @@ export async function renewNode(target: Target, renewal: Renewal): Promise<Outco
       return { ...(await verify(target, wanted, renewal)), isRenewed: false };
     await renewal.client.renewCertificate(endpoint, wanted.toString());
   } catch (cause) {
-    const reason = isTooOld(cause) ? 'its version cannot install certificates' : messageOf(cause);
+    const reason = messageOf(cause);
     const status = cause instanceof ClientError ? cause.status : '';
     if (status === 'UNAUTHENTICATED' || status === 'PERMISSION_DENIED') throw cause;
     const path = certificatePaths(directory, id).certificate;
@@ -62,9 +62,6 @@ export async function renewNode(target: Target, renewal: Renewal): Promise<Outco
   }
   return { ...(await verifySoon(target, wanted, renewal)), isRenewed: true };
 }
-
-const isTooOld = (error: unknown): boolean =>
-  error instanceof ClientError && error.status === 'UNIMPLEMENTED';
 
 type Served = Omit<Outcome, 'isRenewed'>;
 
@@ -97,13 +94,8 @@ async function verify(target: Target, wanted: X509Certificate, renewal: Renewal)
   };
   const expiresAtMs = await clientPortExpiry(target, wanted, renewal);
   check('client', expiresAtMs);
-  try {
-    check('peer', await renewal.client.renewCertificate(target.endpoint, wanted.toString()));
-    return { expiresAtMs, ports: ['client', 'peer'] };
-  } catch (error) {
-    if (isTooOld(error)) return { expiresAtMs, ports: ['client'] };
-    throw error;
-  }
+  check('peer', await renewal.client.renewCertificate(target.endpoint, wanted.toString()));
+  return { expiresAtMs, ports: ['client', 'peer'] };
 }
 
 function clientPortExpiry(

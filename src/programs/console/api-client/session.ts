@@ -154,7 +154,7 @@ export class Session {
     this.#notify();
   }
 
-  /** Keeps the last list if the request fails, as it does on a node of an earlier version. */
+  /** Keeps the last list if the request fails. */
   async #pollEmptyServices(): Promise<void> {
     const { catalogue } = this;
     const found = await this.get<{ readonly services: readonly ServiceName[] }>(
@@ -181,12 +181,10 @@ export class Session {
     this.#notify();
   }
 
-  /** A node without the tokens API has no access control. */
   async #readRules(): Promise<AccessRules> {
     try {
       return rulesOf(await this.get<Grants>('tokens'));
-    } catch (error) {
-      if (error instanceof ApiError && [404, 501].includes(error.status)) return undefined;
+    } catch {
       return [];
     }
   }

@@ -23,7 +23,7 @@ interface Found {
   readonly definition: Definition;
 }
 
-/** Omits false flags, which an older node may not know. */
+/** Omits false flags. */
 function pathOf(
   root: string,
   { namespace, name }: Service,
@@ -100,7 +100,6 @@ function splitEffect(definition: Definition): Omit<Preview, 'apply'> {
     warnings: [
       ...(healthy === 0 ? [`no instance will be left for ${definition.name}`] : []),
       ...(failover.length > 0 ? [`traffic fails over to ${failover.join(', ')}`] : []),
-      // Nodes before 0.6.0 omit the versions.
       ...returnWarnings(versions ?? []),
       ...overloadWarnings(definition),
     ],

@@ -7,7 +7,7 @@ import type { ListCallersResponse__Output as Page } from '../../../shared/schema
 import type { Session } from '../api-client/session.ts';
 import { can } from '../model/permissions.ts';
 import { Link, Namespace, toService } from './link.tsx';
-import { isUnsupported, useResponse } from './use-response.ts';
+import { useResponse } from './use-response.ts';
 
 const PAGE_SIZE = 50;
 const HEADINGS = ['State', 'From', 'Via', 'Count'];
@@ -73,7 +73,6 @@ function Table({
 }: TableProps): VNode | undefined {
   const path = `callers?${new URLSearchParams({ ...query, page_size: String(PAGE_SIZE) })}`;
   const { value, problem } = useResponse<Page>(session, path, session.pollCount);
-  if (isUnsupported(problem)) return undefined;
   const warning = problem?.message ?? (value && partialText(value));
   return (
     <section>

@@ -11,7 +11,7 @@ import { pluralize } from '../model/format.ts';
 import type { Definition } from '../model/messages.ts';
 import { Badge } from './badges.tsx';
 import { Link, toService } from './link.tsx';
-import { isUnsupported, useResponse } from './use-response.ts';
+import { useResponse } from './use-response.ts';
 import { policyFrom } from '../../../shared/model/call-policy.ts';
 
 /** Returns undefined for a service without a definition. */
@@ -28,7 +28,7 @@ export function useDefinition(
     path,
     `${changedAtMs} ${session.pollCount}`,
   );
-  return isUnsupported(problem) ? undefined : value?.definition;
+  return problem?.status === 404 ? undefined : value?.definition;
 }
 
 export function DefinitionFacts({ definition }: { readonly definition: Definition }): VNode {

@@ -4,9 +4,9 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
-import { feedOf, findChanges, itemOfEvent, itemsOfHistory } from '../model/changes.ts';
+import { feedOf, findChanges, itemsOfHistory } from '../model/changes.ts';
 import { ChangeList } from './events.tsx';
-import { isUnsupported, useResponse } from './use-response.ts';
+import { useResponse } from './use-response.ts';
 
 interface HistoryProps {
   readonly session: Session;
@@ -58,20 +58,6 @@ export function HistoryList({ session, scope, text = '' }: HistoryProps): VNode 
       ),
     [found, count],
   );
-  if (isUnsupported(problem)) {
-    return (
-      <>
-        <p class="muted">
-          The cluster does not record history yet. Changes since this page was opened:
-        </p>
-        <ChangeList
-          items={findChanges(events.map(itemOfEvent), text)}
-          emptyText="No changes."
-          hideName={hideName}
-        />
-      </>
-    );
-  }
   if (value === undefined || found === undefined) {
     return (
       <p class="muted" role="status">

@@ -15,7 +15,6 @@ interface OutageProps {
 
 export function Outage({ session, service, explanation }: OutageProps): VNode {
   const state = serviceState(countsOf(service));
-  // Nodes of earlier versions diagnose only an outage.
   const cause = explanation.outage_cause || explanation.cause;
   const id = explanation.outage_example_id || (explanation.example_id ?? '');
   const path = `instances/${encodeURIComponent(id)}?namespace=${service.namespace}&consistency=stale`;

@@ -38,7 +38,3 @@ export function useResponse<T>(session: Session, path: string, refreshKey: unkno
   }, [session, path, url, refreshKey]);
   return state.path === path ? state : EMPTY;
 }
-
-/** True if the node does not implement the endpoint. */
-export const isUnsupported = (problem: ApiError | undefined): boolean =>
-  problem !== undefined && [404, 501].includes(problem.status);

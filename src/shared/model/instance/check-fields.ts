@@ -4,7 +4,7 @@ import {
   CHECK_OPTIONS_LEVEL,
   FAILURE_BODY_LEVEL,
   REPORTED_CHECKS_LEVEL,
-} from '../command-levels.ts';
+} from '../replay-levels.ts';
 import type { Protos } from '../../schema/messages.ts';
 import { camelCase } from '../../text/camel-case.ts';
 
@@ -47,7 +47,7 @@ export type CheckFieldType = keyof typeof EMPTY_VALUES;
 
 interface Description {
   readonly type: CheckFieldType;
-  /** The command level that introduced the field. An older node would skip it. */
+  /** The command level that introduced the field. A stored command states it. */
   readonly level?: number;
   /** The field applies only to checks that a node runs, or only to those that use TLS. */
   readonly needs?: 'probe' | 'tls';

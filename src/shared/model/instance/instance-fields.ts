@@ -1,6 +1,6 @@
 // Every field of an instance, described once for encodings, files, flags, copies, mirrors and
 // command levels. registry.proto documents what the fields mean.
-import { REPORTED_CHECKS_LEVEL } from '../command-levels.ts';
+import { REPORTED_CHECKS_LEVEL } from '../replay-levels.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { type CamelCase, camelCase } from '../../text/camel-case.ts';
 import type { RecordLimits } from './record-limits.ts';
@@ -9,7 +9,7 @@ interface Field {
   /** As in registry.proto. */
   readonly number: number;
   readonly flag?: string;
-  /** The command level that introduced the field. An older node would skip it. */
+  /** The command level that introduced the field. A stored command states it. */
   readonly level?: number;
 }
 

@@ -34,6 +34,7 @@ const splitRecords = (members: readonly Member[]) =>
     const instance = instanceMessage({
       instance_id: String(index),
       version,
+      subset: version,
       zone,
       port: 8000 + index,
       revision: String(members.length),

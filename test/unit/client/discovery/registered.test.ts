@@ -1,17 +1,12 @@
 // Current and historical reads return the same results from a real node and the test registry.
-import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { fixed, rollcall, type Rollcall } from '../../../../src/client/sdk.ts';
-import { type Reply, ScriptedRegistry } from '../../../support/scripted-registry.ts';
+import { fixed, type Rollcall } from '../../../../src/client/sdk.ts';
 import { BACKENDS } from './backends.ts';
 
 const server = { port: 1, close: () => undefined };
 
 const register = (client: Rollcall, service: string, id: string, tags: readonly string[] = []) =>
   client.register(service, server, { id, host: '10.0.0.1', tags, signals: false });
-
-const NO_PAST_READS =
-  'atRevision: the node runs an older version that cannot read past revisions: upgrade it';
 
 describe.for(Object.entries(BACKENDS))('%s', ([, open]) => {
   test('lists the current state, and the state at the revision of a change', async () => {
@@ -70,20 +65,6 @@ describe.for(Object.entries(BACKENDS))('%s', ([, open]) => {
       'did you mean atRevision?',
     );
   });
-});
-
-test('a node that ignores atRevision is detected', async () => {
-  const absent = { kind: 'error', code: status.NOT_FOUND } as const;
-  const reply: Reply = { kind: 'ok', message: { revision: 7 } };
-  await using old = await ScriptedRegistry.start(({ method }) =>
-    method === 'GetInstance' ? { ...absent, details: 'not_found: no such instance' } : reply,
-  );
-  await using client = rollcall({ endpoints: old.endpoint });
-  const at = { atRevision: 3 };
-  await expect(client.instances('pay', at)).rejects.toThrow(NO_PAST_READS);
-  await expect(client.services(at)).rejects.toThrow(NO_PAST_READS);
-  await expect(client.instance('pay-1', at)).rejects.toThrow(NO_PAST_READS);
-  expect(await client.instance('pay-1')).toBeUndefined();
 });
 
 test('fixed addresses are unchanged since the first revision', async () => {

@@ -14,8 +14,6 @@ const INSTANCE = { service_name: 'billing', host: '127.0.0.1', port: 1, ttl_ms: 
 const CHECKS = [{ name: 'http', http: { path: '/healthz' }, interval_ms: 1000 }];
 const never = (): Promise<never> => new Promise(() => undefined);
 
-const oldStatus = () => Promise.resolve({ node_id: 'n1', command_level: 20, members: [] });
-
 interface Setup extends Partial<Omit<CandidateOptions, 'api'>> {
   readonly api?: Partial<RegistryApi>;
 }
@@ -171,8 +169,8 @@ test('a holder that is paused during its lock delay starts no work', async () =>
   expect([await after(0), tenures]).toEqual([[], []]);
 });
 
-test('a release has a code, or the reason of 0.6.0 while a standby of 0.6.0 waits', async () => {
-  const { api, tenures, start, after, removals } = election();
+test('a release has a code', async () => {
+  const { start, after, removals } = election();
   (await start('a')).abort();
   await after(0);
   const failing = await start('b', { work: () => Promise.resolve('it ended') });
@@ -183,10 +181,6 @@ test('a release has a code, or the reason of 0.6.0 while a standby of 0.6.0 wait
     stopTimeoutMs: 100,
     work: ({ overdue }) => once(overdue, 'abort').then(() => Promise.reject(new Error('hung'))),
   });
-  const metadata = { 'rollcall.standby': 'old' };
-  await api.register({
-    instance: { ...INSTANCE, instance_id: 'old', metadata, lifecycle: 'STARTING' },
-  });
   await after(0);
   last.abort();
   expect(await after(0)).toEqual(['d']);
@@ -194,7 +188,7 @@ test('a release has a code, or the reason of 0.6.0 while a standby of 0.6.0 wait
   await after(100);
   expect(await removals()).toEqual([
     'lease_abandoned: the work did not stop',
-    `released by the holder of token ${tenures[2]?.token}`,
+    'lease_released: the process is stopping',
     'lease_failed: it ended',
     'lease_released: the process is stopping',
   ]);
@@ -254,22 +248,21 @@ test('failures in quick succession are counted', async () => {
   expect(warnings).toEqual(['1: exited', '2: exited', '1: exited', '2: exited']);
 });
 
-test('on nodes of 0.5.0, a candidate warns, and replaces a last resort with checks', async () => {
-  const { api, warnings, start, after } = election();
+test('a candidate replaces a last resort with checks', async () => {
+  const { api, start, after } = election();
   await api.register({ instance: { ...INSTANCE, ...LEASE, checks: CHECKS, ttl_ms: 10_000 } });
-  let isOld = true;
-  const watch = asLastResort(api, () => isOld);
-  await start('a', { api: { status: oldStatus, watch } });
+  let isDead = true;
+  const watch = asLastResort(api, () => isDead);
+  await start('a', { api: { watch } });
   const generation = async () => (await api.getInstance(LEASE)).instance?.generation;
   const dead = await generation();
   await after(1999);
   expect(await generation()).toBe(dead);
-  isOld = false;
+  isDead = false;
   expect([await after(10_000), await after(1)]).toEqual([[], ['a']]);
-  expect(warnings).toEqual([expect.stringContaining('older than 0.6.0')]);
 });
 
-/** Reports the lease as nodes of 0.5.0 report that of a dead holder in a protected service. */
+/** Reports the lease as a last resort. */
 function asLastResort(api: Pick<RegistryApi, 'watch'>, applies = () => true): RegistryApi['watch'] {
   return async function* (options) {
     for await (const message of api.watch(options)) {

@@ -60,7 +60,6 @@ test.each<[string, Case]>([
   ['the first holder', {}],
   ['a planned release', { before: tenure(1, RELEASED, OPERATOR) }],
   ['a release after a failure', { before: tenure(1, 'lease_failed: any wording', OPERATOR) }],
-  ['a release by 0.6.0', { before: tenure(1, 'released by the holder of token 1', OPERATOR) }],
   ['an expiry', { before: tenure(1, 'ttl_expired') }],
   ['a release that covers a removal', { before: [...tenure(1, ''), ...tenure(5, RELEASED)] }],
   [
@@ -82,7 +81,6 @@ test.each<[string, Case]>([
   ['a replacement', { before: [entry('PUT', 1)] }],
   ['abandoned work', { before: tenure(1, 'lease_abandoned: the work did not stop') }],
   ['a reason that only mentions a code', { before: tenure(1, 'not lease_released: yet') }],
-  ["0.6.0's release of another token", { before: tenure(7, 'released by the holder of token 1') }],
   ['a deregistration that claims an expiry', { before: tenure(1, 'ttl_expired', OPERATOR) }],
   ['a status change that claims a release', { before: [entry('PUT', 1, RELEASED, OPERATOR)] }],
   ['a shorter lease', { before: tenure(1, 'deregistered', OPERATOR, 2000) }],

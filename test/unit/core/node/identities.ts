@@ -1,4 +1,5 @@
 // Members of test clusters, and their hellos.
+import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { logIndex, nodeId, term } from '../../../../src/shared/lib/ids.ts';
 import {
   type Hello,
@@ -28,6 +29,7 @@ export const helloOf = (from: MemberIdentity, more: Partial<Hello> = {}): Hello 
   target: nodeId('n1'),
   configurationIndex: logIndex(0),
   lastTerm: term(0),
+  commandLevel: NEWEST_LEVEL,
   ...more,
 });
 

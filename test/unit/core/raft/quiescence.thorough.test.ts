@@ -5,18 +5,17 @@ import { nodeId } from '../../../../src/shared/lib/ids.ts';
 import { raftDefaults } from '../../../../src/core/raft/index.ts';
 import { nodes } from '../../../support/raft/entries.ts';
 import { Cluster } from './cluster.ts';
-import { membershipOf, n1, n2, n3 } from './single-node.ts';
+import { n1, n2, n3 } from './single-node.ts';
 
 const { electionTicks, heartbeatTicks, quiesceTicks } = raftDefaults;
 const IDLE_TICKS = 25 * electionTicks;
 
-function start(seed: number, canQuiesce = true, voters = 'n1 n2 n3'): Cluster {
+function start(seed: number, voters = 'n1 n2 n3'): Cluster {
   const cluster = new Cluster(
     { voters: nodes(voters), learners: [] },
     {
       seed,
       quiesceTicks,
-      decodeMembership: (payload) => ({ ...membershipOf(payload), canQuiesce }),
     },
   );
   cluster.elect(n1);
@@ -32,14 +31,6 @@ describe('the leader of an idle cluster', () => {
     expect(cluster.heartbeatsTo(n2, 100 * quiesceTicks)).toBe(100);
     expect(cluster.leader()).toBe(n1);
     expect(cluster.view(n1).term).toBe(term);
-  });
-
-  test('quiesces only if all members support it', () => {
-    const cluster = start(2, false);
-    cluster.run(IDLE_TICKS);
-    expect(cluster.heartbeatsTo(n2, 10 * quiesceTicks)).toBe(
-      (10 * quiesceTicks) / heartbeatTicks / 2,
-    );
   });
 
   test('resumes normal heartbeats on local activity', () => {
@@ -88,7 +79,7 @@ test('overload does not extend the quiescence of a follower', () => {
 });
 
 test('quiesces for the same interval as a sole voter', () => {
-  const cluster = start(14, true, 'n1');
+  const cluster = start(14, 'n1');
   cluster.run(IDLE_TICKS);
   const sleeps: number[] = [];
   for (let tick = 0; tick < quiesceTicks; tick++) {
@@ -108,7 +99,7 @@ test.each([
 ])(
   'in cluster %s, %s evicts all entries during quiescence and can still serve a later member',
   (voters, leader) => {
-    const cluster = start(13, true, voters);
+    const cluster = start(13, voters);
     cluster.run(IDLE_TICKS);
     if (leader !== n1) cluster.elect(leader);
     expect(cluster.fetches).not.toContain(leader);

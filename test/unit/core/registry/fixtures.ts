@@ -118,6 +118,7 @@ export function setStatus(
   fields: {
     readonly lifecycle?: Lifecycle;
     readonly maintenance?: boolean;
+    readonly force?: true;
     readonly generation?: number;
     readonly reason?: string;
   } = {},
@@ -130,6 +131,7 @@ export function setStatus(
     lifecycle: fields.lifecycle,
     maintenance: fields.maintenance,
     reason: fields.reason ?? '',
+    ...(fields.force && { force: true }),
   };
 }
 

@@ -1,10 +1,9 @@
 // Outbound links over real sockets: failure detection, false positives and misbehaving servers.
 import { Server, type ServerDuplexStream } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { nodeId } from '../../../../src/shared/lib/ids.ts';
 import { bindGrpc } from '../../../support/bind-grpc.ts';
 import { peerService } from './exchange.ts';
-import { decodeMessage, encodeFrames, encodeHello } from '../../../../src/core/transport/wire.ts';
+import { encodeFrames, encodeHello } from '../../../../src/core/transport/wire.ts';
 import { sampleHello } from '../../../support/peer-frames.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { numbered, startEndpoint, until } from './transport-endpoint.ts';
@@ -72,7 +71,7 @@ describe('an outbound stream', () => {
     const calls: Call[] = [];
     using slow = await startFakeListener((call) => void calls.push(call));
     n1.dial({ n2: slow.address });
-    await until('the peer to be gone', () => n1.count('gone n2') === 1);
+    await until('the peer to be gone', () => n1.count('gone n2') === 1 && calls.length > 0);
     for (const call of calls) call.write(encodeHello(sampleHello('n2', 'n1')));
     await until('the stream', () => n1.count('connected n2') === 1);
     expect(n1.events).toEqual(['gone n2', 'connected n2']);
@@ -117,25 +116,6 @@ describe('an outbound stream', () => {
     back.dial({ n1: n1.transport.address });
     await until('the stream', () => n1.count('connected n2') === 1);
     expect(n1.events).toEqual(['gone n2', 'connected n2']);
-  });
-
-  test('carries both lanes if the server does not support a bulk stream', async () => {
-    await using n1 = await startEndpoint('n1');
-    const kinds: string[] = [];
-    using legacy = await startFakeListener((call) => {
-      call.on('data', (message: Buffer) => {
-        for (const payload of decodeMessage(message)) {
-          if (payload.kind === 'hello') call.write(encodeHello(sampleHello('n2', 'n1')));
-          kinds.push(payload.kind);
-        }
-      });
-    });
-    await n1.connect('n2', legacy.address);
-    n1.transport.send(nodeId('n2'), [numbered(1)], 'bulk');
-    n1.transport.send(nodeId('n2'), [numbered(2)], 'urgent');
-    await until('both frames', () => kinds.length === 3);
-    expect(kinds).toEqual(['hello', 'frames', 'frames']);
-    expect(n1.events).toEqual(['connected n2']);
   });
 
   test('drops a server that sends frames, and logs that once', async () => {

@@ -185,7 +185,7 @@ describe('only healthy instances are listed', () => {
     await write(setStatus('l1', { lifecycle: 'draining' }));
     await until(1, 'the draining instance to be left out');
     expect(await dns.query(targets[0] ?? '', 'A')).toMatchObject({ rcode: 'NOERROR', answers: [] });
-    await write(setStatus('l2', { maintenance: true }));
+    await write(setStatus('l2', { maintenance: true, force: true }));
     await until(0, 'the one in maintenance to be left out');
     expect((await dns.query(name, 'A')).rcode).toBe('NOERROR');
     await write(deregister('l1'));

@@ -116,6 +116,7 @@ describe('register --keep', () => {
       kind: 'error',
       code: status.ALREADY_EXISTS,
       details: 'already_exists: instance_id: i is held by s at other:1, generation 7',
+      field: 'instance_id',
     };
     const rejected = await keep([conflict], [renewed], ' --if-absent');
     expect(rejected).toMatchObject({
@@ -134,14 +135,6 @@ describe('register --keep', () => {
     );
     expect(exitCode).toBe(0);
     expect(err).toEqual(['i was taken over by another client; this registration has ended']);
-  });
-
-  test('does not send --if-absent to a node that would ignore it, and names the node', async () => {
-    const { exitCode, err, out } = await keep([], [renewed], ' --if-absent', { node_id: 'n2' });
-    expect({ exitCode, out }).toEqual({ exitCode: 1, out: [] });
-    expect(err.join()).toMatch(
-      /n2 would overwrite an existing instance with this id: upgrade first$/,
-    );
   });
 
   test('exits with 0 when another client takes over its only id, and names the id', async () => {

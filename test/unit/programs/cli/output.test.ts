@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import { describeMessage } from '../../../../src/programs/cli/commands/watch.ts';
 import { toApiJson, jsonLine } from '../../../../src/programs/cli/output/json-output.ts';
-import { checkRevision } from '../../../../src/programs/cli/options/revision-option.ts';
 import { formatTable } from '../../../../src/programs/cli/output/table.ts';
 import { printable } from '../../../../src/shared/text/printable.ts';
 import { instanceMessage } from '../../../support/instance-message.ts';
@@ -128,10 +127,4 @@ describe('a watch message', () => {
       '7  put     payment/p1  10.0.0.1:8080  unhealthy (crashed)',
     ]);
   });
-});
-
-test('the current state from an older node is not mistaken for a historical read', () => {
-  expect(() => checkRevision(undefined, '9')).not.toThrow();
-  expect(() => checkRevision('007', '7')).not.toThrow();
-  expect(() => checkRevision('7', '9')).toThrow(/too old/);
 });

@@ -80,7 +80,12 @@ test.for<[readonly string[], string]>([
 test('an error about a future revision names its flag', async () => {
   const details =
     'failed_precondition: at_revision: 9 is a future revision, the newest revision is 1';
-  const reject = (): Reply => ({ kind: 'error', code: status.FAILED_PRECONDITION, details });
+  const reject = (): Reply => ({
+    kind: 'error',
+    code: status.FAILED_PRECONDITION,
+    details,
+    field: 'at_revision',
+  });
   expect(await runScripted('services --at-revision 9', reject)).toMatchObject({
     exitCode: 1,
     err: 'rollcall: --at-revision: 9 is a future revision, the newest revision is 1',

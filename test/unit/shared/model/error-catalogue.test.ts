@@ -43,22 +43,8 @@ test.for([
   expect(receive(code, 'Reworded', metadata)).toMatchObject(expected);
 });
 
-test.for([
-  ['resource_exhausted: instances of the cluster, limit 5', 8, { condition: 'instance_limit' }],
-  ['resource_exhausted: too many instances in the cluster', 8, { condition: 'instance_limit' }],
-  ['permission_denied: ci has no right to read shop/*', 7, denial],
-  ['permission_denied: ci has no permission to read shop/*', 7, denial],
-  ['not_found: no such instance', 5, { condition: 'no_such_instance' }],
-  ['not_found: no such instance at revision 4', 5, { condition: undefined }],
-  ['not_found: no such check: the instance has no check', 5, { condition: 'no_such_check' }],
-  ['generation: is not the current one', 9, { reason: 'generation', field: 'generation' }],
-  ['failed_precondition: version: does not match', 9, { condition: 'version_mismatch' }],
-  ['failed_precondition: at_revision: 9 is a future revision', 9, { field: 'at_revision' }],
-  ['already_exists: instance_id: a is held by pay', 6, { field: 'instance_id' }],
-  ['instance.checks[0].name: is empty', 3, { field: 'instance.checks[0].name' }],
-  ['Connection dropped', 14, { reason: undefined, fate: 'unknown' }],
-] as const)('the SDK recognizes the released text "%s"', ([text, code, expected]) => {
-  expect(receive(code, text)).toMatchObject(expected);
+test('an error without details has no reason, whatever its text', () => {
+  expect(receive(14, 'no_quorum: no leader')).toMatchObject({ reason: undefined, fate: 'unknown' });
 });
 
 test('every reason has the standard gRPC code, and a row in the reference', () => {

@@ -1,8 +1,5 @@
 // The conditional writes that Consul's routes consist of, each a call of a shared handler.
-import {
-  DEFAULT_CHECK_LEVEL,
-  STORED_NODES_LEVEL,
-} from '../../../../shared/model/command-levels.ts';
+import { DEFAULT_CHECK_LEVEL } from '../../../../shared/model/command-levels.ts';
 import { consulFieldError } from '../../format/field-errors.ts';
 import { withDefaultCheck } from '../../format/merge.ts';
 import { instanceOf, type Registration } from '../../format/registration.ts';
@@ -96,10 +93,7 @@ export function reportStatus(
   const { namespace, instanceId, generation } = before;
   const result = findReportedCheck(before, check)?.result;
   const isSameStatus = result?.status === report.status;
-  const updatesOutput =
-    isSameStatus &&
-    context.node.registry.level >= STORED_NODES_LEVEL &&
-    isDueForCatalog(result, output, context.clock.unixNow());
+  const updatesOutput = isSameStatus && isDueForCatalog(result, output, context.clock.unixNow());
   const input = { namespace, instanceId, generation, check, status, output };
   const holdsFor = (record: InstanceRecord | undefined): boolean =>
     record !== undefined && findReportedCheck(record, check)?.result?.status === report.status;

@@ -51,16 +51,9 @@ test.for([
   ['three nodes', undefined, ''],
   ['a single node', ['n1'], ''],
   ['a node down', undefined, 'down'],
-  ['two nodes of 0.3.0', undefined, 'released'],
 ] as const)('with %s, dead instances are detected in time', async ([, nodes, change]) => {
   const checks = await checkCluster(nodes === undefined ? {} : { ids: nodes });
   const { cluster, targets } = checks;
-  for (const id of change === 'released' ? cluster.followers() : []) {
-    await cluster.crash(id);
-    cluster.releasedNodes.add(id);
-    await cluster.startNode(id);
-    await cluster.settled();
-  }
   if (change === 'down') await cluster.crash(cluster.followers()[0] ?? '');
   const dying = (await addHealthy(checks)).slice(0, 6);
   for (const id of dying) targets.set(addressOf(id), 'dead');
@@ -80,19 +73,4 @@ test('G26: an instance recovers although the node that checks it gets only 403',
   expect(checks.status(id)).toMatch(/^unhealthy/);
   targets.set(addressOf(id), 200);
   await checks.until(id, 'healthy', 4 * CHECK.intervalMs);
-});
-
-test('members of 0.3.0, which cannot confirm, do not block a removal', async () => {
-  const checks = await checkCluster();
-  const { cluster, targets } = checks;
-  for (const id of cluster.followers()) {
-    await cluster.crash(id);
-    cluster.releasedNodes.add(id);
-    await cluster.startNode(id);
-    await cluster.settled();
-  }
-  const ids = await addHealthy(checks);
-  targets.fault = () => 'gone';
-  await cluster.clock.advance(8000);
-  expect(ids.filter((id) => checks.status(id) !== 'gone')).toEqual([]);
 });

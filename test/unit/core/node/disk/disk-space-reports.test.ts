@@ -24,7 +24,6 @@ function harness(names: readonly string[]) {
     members: names.map(memberOf),
     own: false,
     down: new Set<string>(),
-    old: new Set<string>(),
     sent: [] as [string, PeerFrame][],
     hellos: new Map<string, Hello>(names.map((name) => [name, hello(memberOf(name))])),
   };
@@ -44,7 +43,6 @@ function harness(names: readonly string[]) {
       },
       peers: {
         isConnected: (peer) => !state.down.has(peer),
-        supports: (peer) => !state.old.has(peer),
         helloOf: (peer) => state.hellos.get(peer),
       },
       outbox: { add: (to, frame) => void state.sent.push([to, frame]) },
@@ -119,18 +117,10 @@ describe('a shortage', () => {
   });
 });
 
-test('ends when the reporting node is downgraded to a version without reports', () => {
-  const { state, reports, full } = harness(['n1', 'n2', 'n3']);
-  full('n2', 'n3');
-  expect(reports.shortage()).toContain('n2 and n3 have less');
-  state.old.add('n2');
-  expect(reports.shortage()).toBeUndefined();
-});
-
 describe('reports', () => {
-  test('go to every member that supports them, on change and periodically, more often in a shortage', () => {
+  test('go to every connected member, on change and periodically, more often in a shortage', () => {
     const { state, reports } = harness(['n1', 'n2', 'n3', 'n4l']);
-    state.old.add('n3');
+    state.hellos.delete('n3');
     for (let now = 0; now < 12_000; now += 10) reports.tick(now);
     expect(state.sent).toHaveLength(4);
     expect(state.sent.slice(0, 2)).toEqual([
@@ -147,11 +137,9 @@ describe('reports', () => {
   test('go to a member as soon as it connects, because it may remember a report from before a restart', () => {
     const { state, reports } = harness(['n1', 'n2']);
     const hellos = new Map(state.hellos);
-    state.old.add('n2');
     state.hellos.clear();
     reports.tick(0);
     expect(state.sent).toEqual([]);
-    state.old.clear();
     state.hellos = hellos;
     reports.tick(100);
     reports.tick(200);

@@ -226,9 +226,9 @@ describe('a state store that is out of space', () => {
     expect(cluster.fatals).toEqual([]);
   });
 
-  test('a member of the previous version gets the same rejection, without the fields that it cannot read', async () => {
+  test('a follower is told that disk space is the cause of a rejection', async () => {
     const { free, options } = setUp();
-    const { cluster, leader, follower: old, other } = await electedCluster(options);
+    const { cluster, leader, follower, other } = await electedCluster(options);
     await fill(cluster, free, leader, other);
     const { transport } = cluster.running(leader);
     const responses: unknown[] = [];
@@ -238,21 +238,7 @@ describe('a state store that is out of space', () => {
       return send(to, frames);
     };
     const rejected = { kind: 'failed', code: 'resourceExhausted' } as const;
-    await cluster.outcome(cluster.write(old, registration('a')));
+    await cluster.outcome(cluster.write(follower, registration('a')));
     expect(responses).toMatchObject([{ outcome: { ...rejected, exhausted: 'diskSpace' } }]);
-    const { transport: listener } = cluster.running(old);
-    const accept = listener.accept.bind(listener);
-    listener.accept = (hello) => {
-      const reply = accept(hello);
-      if (reply === undefined || 'reason' in reply) return reply;
-      const { newestFrame: _, ...known } = reply;
-      return known;
-    };
-    transport.breakStreams(() => true);
-    await cluster.clock.advance(200);
-    const outcome = await cluster.outcome(cluster.write(old, registration('b')));
-    expect('error' in outcome && outcome.error.retryAfterMs).toBe(100);
-    expect(responses.at(-1)).toMatchObject({ outcome: rejected });
-    expect(responses.at(-1)).not.toHaveProperty('outcome.exhausted');
   });
 });

@@ -238,16 +238,4 @@ describe('a member', () => {
     await advance(100);
     expect(drained.pending).toBe(0);
   });
-
-  test('whose version does not support drains is named in the error, and nothing is written', async () => {
-    cluster = await MemoryCluster.start({ started: ['n1', 'n2'] });
-    cluster.legacyNodes.add('n3');
-    await cluster.startNode('n3');
-    await cluster.settled();
-    await cluster.register('n1', 'pay-1');
-    await expect(drain('n1')).rejects.toThrow(
-      'drain: requires a newer version on n3: upgrade first, or omit drain',
-    );
-    expect(cluster.node('n1').registry.get('default', 'pay-1')).toBeDefined();
-  });
 });

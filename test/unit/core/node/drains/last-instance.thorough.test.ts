@@ -131,11 +131,6 @@ test('gives a frozen watcher 2 s', async () => {
   expect(tookMs).toBeLessThan(2600);
 });
 
-test('waits for an SDK of 0.2.0, which acknowledges after its requests', async () => {
-  await watch(undefined);
-  expect(await drainMs()).toBe(Infinity);
-});
-
 test('does not wait for a watcher that has died', async () => {
   (await watch(PROGRESS_MS)).vanish();
   expect(await drainMs()).toBeLessThan(100);

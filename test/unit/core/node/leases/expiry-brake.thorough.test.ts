@@ -29,7 +29,7 @@ class Fleet {
 
   static async start(options: MemoryClusterOptions = {}): Promise<Fleet> {
     const cluster = await MemoryCluster.elected(options);
-    if (!options.holdCommandLevel) await unprotect(cluster);
+    await unprotect(cluster);
     await cluster.clock.advance(1000);
     return new Fleet(cluster);
   }
@@ -233,17 +233,17 @@ describe('no instance is held', () => {
     expect(fleet.count(ids, undefined)).toBe(silent);
   });
 
-  test.for([
-    ['with --expiry-brake off', { expiryBrake: false }],
-    ['below the required command level', { holdCommandLevel: true }],
-  ] as const)('%s', async ([, options]) => {
-    const fleet = await Fleet.start(options);
-    const ids = await fleet.add('a', 40);
-    await fleet.advance(BEAT_MS);
-    fleet.silence(ids);
-    await fleet.advance(NOTICED_MS);
-    expect(fleet.count(ids, undefined)).toBe(40);
-  });
+  test.for([['with --expiry-brake off', { expiryBrake: false }]] as const)(
+    '%s',
+    async ([, options]) => {
+      const fleet = await Fleet.start(options);
+      const ids = await fleet.add('a', 40);
+      await fleet.advance(BEAT_MS);
+      fleet.silence(ids);
+      await fleet.advance(NOTICED_MS);
+      expect(fleet.count(ids, undefined)).toBe(40);
+    },
+  );
 });
 
 async function shopFails(): Promise<Fleet> {
@@ -340,7 +340,7 @@ describe('a heartbeat of a silent instance', () => {
 
 /** Four instances miss their heartbeats, and the brake holds the `silent` ones. */
 function halfHeld() {
-  const env = new LeaseFixture();
+  const env = new LeaseFixture(undefined, true);
   env.catalogue.registry.raiseLevel(3);
   const ids = ['a', 'b', 'c', 'd'];
   env.catalogue.register(...ids.map((id) => ({ id, ttlMs: 3000 })));

@@ -5,7 +5,7 @@ import { LeaseFixture } from './lease-host.ts';
 const COUNT = 30_000;
 
 function newLeader(): LeaseFixture {
-  const env = new LeaseFixture(undefined, false);
+  const env = new LeaseFixture();
   const ids = Array.from({ length: COUNT }, (_, index) => `i${index}`);
   env.catalogue.register(...ids.map((id) => ({ id, ttlMs: 3000 })));
   env.lead();

@@ -35,7 +35,7 @@ export class LeaseFixture {
   roundCount = 0;
   isListening = true;
 
-  constructor(limits?: LeaseLimits, expiryBrake = true) {
+  constructor(limits?: LeaseLimits, expiryBrake = false) {
     const node = nodeOf({
       clock: this.clock,
       registry: this.catalogue.registry,

@@ -37,10 +37,9 @@ test('responses that wait while a node is paused do not count as an offset', asy
     expect(Math.abs(cluster.node(id).metrics().clockOffsetMs)).toBeLessThanOrEqual(1000);
 });
 
-test('an older node is not asked, and two clocks that differ are no majority', async () => {
-  const cluster = await MemoryCluster.start({ started: ['n1', 'n2'] });
-  cluster.releasedNodes.add('n3');
-  await cluster.startNode('n3');
+test('two clocks that differ are no majority', async () => {
+  const cluster = await MemoryCluster.elected();
+  await cluster.crash('n3');
   await cluster.settled();
   cluster.running('n2').clock.wallOffsetMs = HOUR_MS;
   await cluster.clock.advance(6000);

@@ -86,8 +86,6 @@ describe('a node that returns under the id of its previous incarnation', () => {
       new Promise((resolve) => clock.after?.(20, () => resolve()));
     const cluster = await MemoryCluster.elected({
       ids: ['n1'],
-      // Only membership changes should create membership entries.
-      holdCommandLevel: true,
       raftLimits: { maxAppendBytes: 200, maxInflightMessages: 1 },
       log: (id) => (id === 'n1' && clock.after !== undefined ? { beforeDurable: slowly } : {}),
     });
@@ -102,7 +100,8 @@ describe('a node that returns under the id of its previous incarnation', () => {
     const back = await cluster.startNode('n1', { join: true });
     const { log } = cluster.disk('n1');
     await cluster.clock.until(() => log.entries.length > 5, 'part of the log');
-    expect(log.entries.some(({ kind }) => kind === 'membership')).toBe(false);
+    // The one that raised the level.
+    expect(log.entries.filter(({ kind }) => kind === 'membership')).toHaveLength(1);
     // In that configuration it was the only voter.
     await cluster.crash('n2');
     await cluster.clock.advance(5000);

@@ -7,7 +7,6 @@ import {
   encodeClusterRecord,
   encodeMembership,
   membershipOf,
-  withLevel,
   withMembers,
 } from '../../../../../src/core/ports/cluster-record.ts';
 import { type MemberPlan, planChange } from '../../../../../src/core/node/members/member-plan.ts';
@@ -127,13 +126,6 @@ describe('the record of a membership entry', () => {
       voters: ['n1', 'n2'],
       learners: [],
     });
-  });
-
-  test('states from level 7 on that all members support quiescence', () => {
-    const self = { nodeId: nodeId('n9'), incarnation: '' };
-    const canQuiesce = (level: number) =>
-      membershipOf(encodeMembership(withLevel(record, level)), self).canQuiesce;
-    expect([canQuiesce(6), canQuiesce(7)]).toEqual([undefined, true]);
   });
 
   test('does not treat another incarnation as this node, and keeps the voter count (G14)', () => {

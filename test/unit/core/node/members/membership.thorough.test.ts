@@ -87,8 +87,6 @@ describe('a node that joins', () => {
     const slowly = (): Promise<void> =>
       new Promise((resolve) => clock.after?.(20, () => resolve()));
     const cluster = await MemoryCluster.elected({
-      // Only membership changes should create membership entries.
-      holdCommandLevel: true,
       raftLimits: { maxAppendBytes: 200, maxInflightMessages: 1 },
       log: (id) => (id === 'n3' && clock.after !== undefined ? { beforeDurable: slowly } : {}),
     });
@@ -102,7 +100,8 @@ describe('a node that joins', () => {
     await cluster.startNode('n3', { join: true });
     const { log } = cluster.disk('n3');
     await cluster.clock.until(() => log.entries.length > 5, 'part of the log');
-    expect(log.entries.some(({ kind }) => kind === 'membership')).toBe(false);
+    // The one that raised the level.
+    expect(log.entries.filter(({ kind }) => kind === 'membership')).toHaveLength(1);
     expect(cluster.disk('n3').formed).toBeUndefined();
     await cluster.crash('n3');
     await cluster.startNode('n3', { join: true });

@@ -300,20 +300,6 @@ describe('trust (G14)', () => {
     expect(peers.isFromMember(n3.nodeId)).toBe(false);
   });
 
-  test('excludes the previous version from leadership transfer, which it does not support', () => {
-    const { peers } = setUp();
-    expect(peers.supportsTransfer(n2.nodeId)).toBe(false);
-    peers.connected(helloOf(n2, { clusterUuid: record.clusterUuid }));
-    expect(peers.supportsTransfer(n2.nodeId)).toBe(false);
-    peers.connected(
-      helloOf(n2, { clusterUuid: record.clusterUuid, configurationIndex: logIndex(1) }),
-    );
-    expect(peers.supportsTransfer(n2.nodeId)).toBe(true);
-    // The peer had not formed when the stream opened.
-    peers.connected(helloOf(n2));
-    expect(peers.supportsTransfer(n2.nodeId)).toBe(true);
-  });
-
   test('forgets a rejection that is not repeated', async () => {
     const { peers } = setUp();
     peers.rejected(n3.nodeId, {

@@ -9,8 +9,7 @@ import { freshPeers } from './fresh-peers.ts';
 const NAMES = ['n1', 'n2', 'n3'] as const;
 
 function hello(name: string, peerAddress = `${name}:7401`): Hello {
-  const versions = { newestFrame: 13, commandLevel: 1 };
-  return helloOf(identityOf(name, name), { peerAddress, target: nodeId('n2'), ...versions });
+  return helloOf(identityOf(name, name), { peerAddress, target: nodeId('n2') });
 }
 const original = hello('n1');
 const copy = hello('n1', 'elsewhere:7401');
@@ -30,9 +29,6 @@ test('a copy is rejected with both addresses while the original is connected, an
   expect(rejection?.reason).toBe('copy');
   expect(rejection?.message).toMatch(/at elsewhere:7401 is a copy of n1's, which runs at n1:7401/);
   expect(peers.dialTargets(undefined)).toEqual(before);
-  // An older version does not know this reason.
-  const { commandLevel: _, ...older } = copy;
-  expect(peers.admit(older)?.reason).toBe('notAMember');
 });
 
 test('a node at a new address is admitted once its old streams close, and a redial at any time', () => {

@@ -39,17 +39,6 @@ test('a distant node stays current', async () => {
   expect(await highestAge(cluster, cluster.ids, 15_000)).toBeLessThan(1500);
 });
 
-test('nodes stay current beside a version that sends no reports', async () => {
-  const { cluster, follower, other } = await electedCluster({ holdCommandLevel: true });
-  for (const id of [follower, other]) {
-    await cluster.crash(id);
-    cluster.legacyNodes.add(id);
-    await cluster.startNode(id);
-    await cluster.settled();
-  }
-  expect(await highestAge(cluster, cluster.ids, 10_000)).toBeLessThan(STALE_AFTER_MS);
-});
-
 test.for([0, 130, 260, 390])('G24: an election leaves the others current (%i ms)', async (ms) => {
   const { cluster, leader, follower, other } = await electedCluster({ seed: 1 + ms });
   await cluster.clock.advance(10_000 + ms);

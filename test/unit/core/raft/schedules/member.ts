@@ -2,7 +2,6 @@
 import { type NodeId, nodeId } from '../../../../../src/shared/lib/ids.ts';
 import type { Input, LogEntry, RaftView } from '../../../../../src/core/raft/index.ts';
 import type { DiskContent } from '../../../../support/raft/disk.ts';
-import { membershipOf } from '../../../../support/raft/entries.ts';
 import type { Network } from '../../../../support/raft/network.ts';
 import { RaftNode } from '../../../../support/raft/node.ts';
 import type { Schedule } from './action.ts';
@@ -92,7 +91,6 @@ export class Member extends RaftNode {
     this.witness = new Witness(this);
     this.start({
       ...limits,
-      decodeMembership: (payload) => ({ ...membershipOf(payload), canQuiesce: true }),
       heartbeatTicks: HEARTBEAT_TICKS,
       electionTicks: ELECTION_TICKS,
       // Short, so that entering and leaving quiescence is exercised.

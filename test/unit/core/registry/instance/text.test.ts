@@ -6,10 +6,9 @@ import {
   decodeInstance,
   EMPTY_HTTP_TARGET,
   encodeBody,
-  encodeCommand,
 } from '../../../../../src/core/registry/index.ts';
 import { MARKED_TEXT, withSurrogates } from '../../../../support/unusual-text.ts';
-import { bodyOf, checkOf, commandOf, deregister } from '../fixtures.ts';
+import { bodyOf, checkOf } from '../fixtures.ts';
 
 const oldEntry = (reason: string): Uint8Array =>
   pack([1, 0, 0, '', '', '', [3, 'default', 'a', 0, reason], 1, 1, 1]);
@@ -23,11 +22,6 @@ test.for([0, 61, 62, 300, 70_000])('a mark before %i letters is kept', (length) 
 test('an entry of 0.3.0 loses one mark of a long string, as it does in that release', () => {
   expect(decodeCommand(oldEntry(MARKED_TEXT)).body).toMatchObject({ reason: MARKED_TEXT.slice(1) });
   expect(decodeCommand(oldEntry('\ufeffx')).body).toMatchObject({ reason: '\ufeffx' });
-});
-
-test('below level 14, an entry has no text that 0.3.0 could not reload', () => {
-  const entry = encodeCommand(commandOf(deregister('a', 0, MARKED_TEXT)), 13);
-  expect(decodeCommand(entry).body).toMatchObject({ reason: 'x'.repeat(70) });
 });
 
 test('stored surrogates are read as U+FFFD, and numbers that resemble one are not', () => {

@@ -4,7 +4,7 @@ import { explainService } from '../../../../../src/core/explain/explanation.ts';
 import { shortReason } from '../../../../../src/core/explain/instance-sentence.ts';
 import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import type { CheckStatus } from '../../../../../src/core/registry/index.ts';
-import { PROTECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { PROTECTION_LEVEL } from '../../../../../src/shared/model/replay-levels.ts';
 import {
   ADDRESS_CHECK,
   LIVENESS_CHECK,

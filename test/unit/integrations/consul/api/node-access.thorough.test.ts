@@ -221,21 +221,6 @@ test("a stated node's ID under a new name removes the services that the client m
   expect([await names(), ledgers()]).toEqual([['db-1'], []]);
 });
 
-test('status lists a name without an author until it is bound again, and the prefix grants', async () => {
-  const environment = { ROLLCALL_TOKEN: tokens.get('admin') ?? '' };
-  const notes = () =>
-    expect.poll(async () => (await runAt(api.env.address, 'status', { environment })).err, {
-      timeout: 30_000,
-    });
-  const request = { Node: 'web-1', SkipNodeUpdate: true, Service };
-  await native('admin', 'POST', 'register', nodeInstance(WEB, WEB, { node: { name: 'web-1' } }));
-  expect(await put('ledger', 'catalog/register', request)).toMatch(/^400 .*\?bind/);
-  await notes().toMatch(/\(apphosts, hosts, team\).* web-1 at 127.0.0.12\..*\n.*: prefix$/im);
-  await put('admin', 'catalog/register?bind', { Node: 'web-1', Address: WEB });
-  expect(await put('ledger', 'catalog/register', request)).toBe('200 true');
-  await notes().toMatch(/^(?![^]*web-1)[^]*: prefix/);
-});
-
 test('a grant for one node takes neither the name nor the ID of a server', async () => {
   const [{ Node, ID }] = JSON.parse((await get('admin', 'catalog/service/consul')).text);
   for (const node of [{ Node: Node.toUpperCase() }, { Node: 'web-1', ID }])
