@@ -17,7 +17,7 @@ jobs:
       fail-fast: false
       matrix:
         stage: [
-          seeds, definitions, tests, chaos, damage, traffic, election, upgrade, upgrade-releases, upgrade-early,
+          seeds, definitions, tests, chaos, damage, traffic, election, upgrade, upgrade-releases,
           mutants-raft, mutants-storage, mutants-reads, mutants-state, mutants-api,
           deploy, matrix, operations, consul, clients, spring, eureka, proxies, containers, package, bench,
           soak, overload]

@@ -5,20 +5,19 @@ import { Resolver } from 'node:dns/promises';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import type { ListCallersResponse__Output as Callers } from '../../../../src/shared/schema/gen/rollcall/v1/ListCallersResponse.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { print } from '../../../support/print.ts';
-import { ProcessCluster, ProcessNode, serverCommand } from '../../../support/process-cluster.ts';
+import { ProcessCluster, ProcessNode } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { bodyOf, SpawnedProgram } from '../../../support/spawned-program.ts';
-import { Builds } from '../../operations/upgrade/builds.ts';
 import { Driver } from '../clients/driver.ts';
 import { install } from '../clients/installation.ts';
 import { installConsulTemplate } from '../consul/clients/consul-template.ts';
-import { eventually, TIMEOUT_MS } from '../eventually.ts';
+import { eventually } from '../eventually.ts';
 import { Prometheus } from '../prometheus/server.ts';
 import { envoy } from '../xds/installation.ts';
 
@@ -27,9 +26,6 @@ const NODE_DRIVER = [
   join(repositoryRoot(), 'build/test/e2e/interop/clients/programs/driver.js'),
 ];
 const LISTENERS = ['http', 'dns', 'consul'] as const;
-
-const builds = new Builds();
-afterAll(() => builds.remove());
 
 function keep<T extends Disposable>(resource: T): T {
   onTestFinished(() => resource[Symbol.dispose]());
@@ -45,13 +41,13 @@ const send = (port: number, path: string): Promise<void> =>
   });
 
 /** A cluster with the instance pay-1. Nodes are numbered from 0. */
-async function start(options: { readonly main?: string } = {}) {
+async function start() {
   const ports = await freePorts(9);
   const port = (at: number, api: (typeof LISTENERS)[number]): number =>
     ports[3 * at + LISTENERS.indexOf(api)] ?? 0;
   const ownFlags = (id: string): string[] =>
     LISTENERS.map((api) => `--listen-${api}=127.0.0.1:${port(Number(id[1]) - 1, api)}`);
-  const cluster = await ProcessCluster.start({ nodeFlags: [], ownFlags, ...options });
+  const cluster = await ProcessCluster.start({ nodeFlags: [], ownFlags });
   onTestFinished(() => cluster.stop('SIGKILL'));
   const node = (at: number): ProcessNode => defined(cluster.nodes[at % 3], 'there are three nodes');
   const env = (at: number): NodeJS.ProcessEnv => ({ ROLLCALL_ENDPOINTS: node(at).clientAddress });
@@ -198,31 +194,4 @@ test('a million random names leave memory flat, and keep the real rows', async (
   expect(await rows(1)).toEqual(['consul', 'consul-dns', 'dns', 'list']);
   const result = JSON.parse((await rollcall(1, 'callers --json')).out) as Callers;
   expect([result.callers.length, result.evicted]).toEqual([5004, true]);
-});
-
-test('members of release 0.4.0 are named as too old, and keep their connections', async () => {
-  const { addPeer, cluster, node, rollcall, watcher } = await start({
-    main: builds.mainOf('c66c229'),
-  });
-  await node(0).kill('SIGTERM');
-  cluster.adopt(new ProcessNode(node(0), { command: serverCommand(node(0), undefined, []) }));
-  node(0).start();
-  await cluster.waitForEqualHashes(cluster.nodes, TIMEOUT_MS);
-  const frozen = [await watcher(0, 'new'), await watcher(1, 'old')];
-  const logged = readFileSync(node(1).logFile, 'utf8').length;
-  const listed = await rollcall(0, 'callers pay');
-  expect(listed).toMatchObject({ status: 1, out: expect.stringContaining('new') });
-  expect(listed.err).toContain('n2 is too old to report its callers, n3 is too old');
-  expect(await rollcall(1, 'callers pay')).toMatchObject({
-    status: 1,
-    err: expect.stringMatching(/earlier version/),
-  });
-  await addPeer('pay');
-  for (const { program } of frozen) program.kill('SIGSTOP');
-  expect((await rollcall(0, 'deregister pay-1 --drain 2s')).out).toMatch(
-    /"new".*node n2 is too old/,
-  );
-  expect(readFileSync(node(1).logFile, 'utf8').slice(logged)).not.toMatch(
-    /"event":"peer_(?:broken|refused)/,
-  );
 });

@@ -160,10 +160,10 @@ export class Federation {
     return { lists, shows };
   }
 
-  /** Starts two clients in east that call `payment`. `sdk` is the URL of their SDK. */
-  startLoad(sdk?: string): void {
+  /** Starts two clients in east that call `payment`. */
+  startLoad(): void {
     const { deployment, cluster } = this.east;
-    const load = { callsPerSecond: 50, timeoutMs: 10_000, proxy: undefined, sdk };
+    const load = { callsPerSecond: 50, timeoutMs: 10_000, proxy: undefined };
     for (let n = 0; n < 2; n++) {
       deployment.addCaller({ route: 'balanced', endpoints: cluster.endpoints, ...load });
     }

@@ -2,6 +2,9 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { repositoryRoot } from '../../../support/repository-root.ts';
 import { rollcall } from '../../../../src/client/sdk.ts';
 import { assert } from '../../../../src/shared/lib/assert.ts';
 import type { SpawnedProgram } from '../../../support/spawned-program.ts';
@@ -13,7 +16,7 @@ async function drain(...programs: readonly SpawnedProgram[]): Promise<void> {
 }
 
 /** Traffic moves to west and back, and instances in west are replaced meanwhile. */
-export async function failOverAndBack(federation: Federation, sdk: string): Promise<string> {
+export async function failOverAndBack(federation: Federation): Promise<string> {
   const { east, west } = federation;
   const [one, two, three, four] = await Promise.all([
     east.serve('payment-1'),
@@ -27,7 +30,7 @@ export async function failOverAndBack(federation: Federation, sdk: string): Prom
   const payment = federation.observe('payment');
   await payment.shows('payment-1 payment-2');
   const from = payment.lists.length;
-  federation.startLoad(sdk);
+  federation.startLoad();
   await federation.untilServedBy('payment-1', 'payment-2');
 
   await drain(one, two);
@@ -52,23 +55,21 @@ async function pendingAfter({ client }: Site, id: string, timeoutMs: number): Pr
   return (await client.deregister(request, limits)).watchers_pending;
 }
 
+const SDK = pathToFileURL(join(repositoryRoot(), 'dist/client/sdk.js')).href;
 const WATCHING_CLIENT = `
   const { rollcall } = await import(process.argv[1]);
   await rollcall().service('payment').ready();
   console.log('ready');
   process.stdin.resume();`;
 
-/**
- * A drain in west waits until a paused client in east has applied the removal. That is all that an
- * SDK without partial acknowledgements reports.
- */
-export async function drainWaitsForClient(federation: Federation, sdk: string): Promise<string> {
+/** A drain in west waits until a paused client in east has applied the removal. */
+export async function drainWaitsForClient(federation: Federation): Promise<string> {
   const { east, west } = federation;
   // The drain of a last instance would not wait that long.
   for (const id of ['payment-1', 'payment-2']) await west.put('payment', id);
   await federation.startMirror('synced');
   await east.cli('failover payment payment-west');
-  const command = [process.execPath, '--input-type=module', '--eval', WATCHING_CLIENT, sdk];
+  const command = [process.execPath, '--input-type=module', '--eval', WATCHING_CLIENT, SDK];
   const client = east.deployment.spawn(command);
   await client.prints('ready');
   client.kill('SIGSTOP');

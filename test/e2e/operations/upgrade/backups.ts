@@ -1,12 +1,15 @@
-// `snapshot save` of an earlier build against this one: backup jobs are often upgraded last.
-import { spawnSync } from 'node:child_process';
+// Backups across releases.
+import { execFileSync, spawnSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { expect } from 'vitest';
+import { callNode } from '../../../support/grpc-client.ts';
 import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
-import type { Build } from './roll.ts';
+import { type Build, startAs, startCluster, untilNewestLevel } from './roll.ts';
 
-/** Throws unless this build restores the file and the earlier build rejects it. */
+/** Backup jobs are often upgraded last. This build restores the file, and the earlier one rejects it. */
 export async function saveWithEarlier(earlier: Build, current: Build): Promise<string> {
   await using cluster = await ProcessCluster.start({ nodes: 1, main: current.main });
   const node = await cluster.waitForLeader();
@@ -33,4 +36,30 @@ export async function saveWithEarlier(earlier: Build, current: Build): Promise<s
   };
   run(current, true, restore('restored'));
   return `saved and restored; its own restore fails: ${run(earlier, false, restore('refused')).trim()}`;
+}
+
+/** The backup is restored at its level, which the single voter then raises. */
+export async function restoreEarlierBackup(earlier: Build, current: Build): Promise<string> {
+  await using cluster = await startCluster(earlier, 1);
+  const node = await cluster.waitForLeader();
+  const { clientAddress, peerAddress, dataDir } = node;
+  const register = (id: string, port: number): Promise<unknown> =>
+    callNode(clientAddress, 60_000, 'register', {
+      instance: { service_name: 'a', instance_id: id, host: '127.0.0.1', port, ttl_ms: 3_600_000 },
+    });
+  const snapshot = ({ main }: Build, ...args: readonly string[]): unknown =>
+    execFileSync(process.execPath, [main, 'snapshot', ...args], { stdio: 'pipe' });
+  await register('saved', 1);
+  const file = join(cluster.directory, 'backup');
+  snapshot(earlier, 'save', file, '--endpoints', clientAddress);
+  await node.kill('SIGTERM');
+  rmSync(dataDir, { recursive: true });
+  const addresses = ['--listen-client', clientAddress, '--listen-peer', peerAddress];
+  snapshot(current, 'restore', file, '--node-id', node.id, '--data-dir', dataDir, ...addresses);
+  startAs(cluster, node, current);
+  await untilNewestLevel(cluster);
+  await register('later', 2);
+  const { instances } = await callNode(clientAddress, 60_000, 'listInstances', {});
+  expect(instances.map(({ instance_id: id }) => id)).toEqual(['later', 'saved']);
+  return `restored, and raised to level ${NEWEST_LEVEL}`;
 }

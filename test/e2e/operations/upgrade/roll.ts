@@ -2,37 +2,58 @@
 // with the same data.
 import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
 import { Load } from '../../../support/harness/load.ts';
-import type { Certificates } from '../../../support/certificates.ts';
 import { monotonicMs } from '../../../support/monotonic-clock.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster, ProcessNode, serverCommand } from '../../../support/process-cluster.ts';
 
 /** Allows for a very busy machine. */
-export const timeoutMs = 240_000;
+const timeoutMs = 240_000;
 
-/** The same node, with its name, addresses and data, running another build. */
-function asBuild(cluster: ProcessCluster, node: ProcessNode, build: Build): ProcessNode {
-  const { main, execPath, held, flagsOf } = build;
-  const members = cluster.nodes.map(({ id, peerAddress }) => `${id}=${peerAddress}`).join(',');
-  const flags = ['--initial-members', members, ...(flagsOf?.(node.id) ?? [])];
-  return new ProcessNode(node, {
-    command: [...serverCommand(node, main, undefined, execPath), ...flags],
-    // Builds that lack this setting log a warning.
-    environment: held === true ? { ROLLCALL_HOLD_COMMAND_LEVEL: 'true' } : {},
-  });
+const environmentOf = ({ held }: Build): Readonly<Record<string, string>> =>
+  held === true ? { ROLLCALL_HOLD_COMMAND_LEVEL: 'true' } : {};
+
+export function startCluster(build: Build, nodes = 3): Promise<ProcessCluster> {
+  const { main, execPath } = build;
+  const environment = environmentOf(build);
+  return ProcessCluster.start({ nodes, main, execPath, environment, startWithinMs: timeoutMs });
 }
 
-/** Starts a stopped node on the other build. */
+/** Starts a stopped node, with its name, addresses and data, on another build. */
+export function startAs(cluster: ProcessCluster, node: ProcessNode, build: Build): ProcessNode {
+  const members = cluster.nodes.map(({ id, peerAddress }) => `${id}=${peerAddress}`).join(',');
+  const server = serverCommand(node, build.main, undefined, build.execPath);
+  const command = [...server, '--initial-members', members];
+  const next = new ProcessNode(node, { command, environment: environmentOf(build) });
+  cluster.adopt(next);
+  next.start();
+  return next;
+}
+
+export const until = (
+  cluster: ProcessCluster,
+  what: string,
+  condition: () => Promise<boolean> | boolean,
+): Promise<void> => pollUntil(condition, { what, timeoutMs, explain: () => cluster.logTails() });
+
+const levelsOf = (cluster: ProcessCluster): Promise<readonly number[]> =>
+  Promise.all(
+    cluster.nodes.map(
+      async (node) => (await node.status(2000).catch(() => undefined))?.command_level ?? 0,
+    ),
+  );
+
+export const untilNewestLevel = (cluster: ProcessCluster): Promise<void> =>
+  until(cluster, 'the newest level on all nodes', async () =>
+    (await levelsOf(cluster)).every((level) => level === NEWEST_LEVEL),
+  );
+
 async function replaceBy(cluster: ProcessCluster, id: string, build: Build): Promise<ProcessNode> {
   const old = cluster.nodes.find((node) => node.id === id);
   if (old === undefined) throw new Error(`${id} is not a node`);
   await old.kill('SIGTERM');
   if (old.exitCode !== 0)
     throw new Error(`${id} exited with ${old.exitCode}\n${cluster.logTails()}`);
-  const next = asBuild(cluster, old, build);
-  cluster.adopt(next);
-  next.start();
-  return next;
+  return startAs(cluster, old, build);
 }
 
 export async function switchNode(cluster: ProcessCluster, id: string, build: Build): Promise<void> {
@@ -59,8 +80,6 @@ export interface Build {
   readonly execPath?: string | undefined;
   /** Whether the nodes hold the command level. */
   readonly held?: boolean;
-  /** Further flags of a node. */
-  readonly flagsOf?: (id: string) => readonly string[];
 }
 
 export interface UpgradePlan {
@@ -70,19 +89,12 @@ export interface UpgradePlan {
   /** The order in which the nodes are switched to each build. */
   readonly order: readonly string[];
   readonly seed: number;
-  /** Enables TLS for clients and nodes. */
-  readonly certificates?: Certificates;
 }
 
 /** Throws if anything was lost, reordered or permanently rejected; resolves with a summary. */
 export async function rollUpgrade(plan: UpgradePlan): Promise<string> {
-  const { from, builds, order, seed, certificates } = plan;
-  await using cluster = await ProcessCluster.start({
-    main: from.main,
-    execPath: from.execPath,
-    startWithinMs: timeoutMs,
-    ...(certificates && { certificates }),
-  });
+  const { from, builds, order, seed } = plan;
+  await using cluster = await startCluster(from);
   await using load = await Load.begin(cluster, { seed });
   const phases: { readonly to: string; readonly fromMs: number; readonly toMs: number }[] = [];
   for (const target of builds) {
@@ -93,6 +105,7 @@ export async function rollUpgrade(plan: UpgradePlan): Promise<string> {
     }
     phases.push({ to: target.name, fromMs, toMs: monotonicMs() });
   }
+  if (builds.at(-1) !== from) await untilNewestLevel(cluster);
   const summary = await load.verify();
   const gaps = phases.map(
     (phase) =>
@@ -101,42 +114,26 @@ export async function rollUpgrade(plan: UpgradePlan): Promise<string> {
   return [summary, ...gaps].join('; ');
 }
 
-export async function levelOf(node: ProcessNode): Promise<number> {
-  return (await node.status(2000).catch(() => undefined))?.command_level ?? 0;
-}
-
 /**
  * The command level rises only after the last node is upgraded. An earlier build then rejects the
  * newer data without harming it, while the other nodes keep serving. The later build can use the
  * same data again.
  */
 export async function raiseLevel(from: Build, to: Build): Promise<string> {
-  await using cluster = await ProcessCluster.start({
-    main: from.main,
-    execPath: from.execPath,
-    startWithinMs: timeoutMs,
-  });
+  await using cluster = await startCluster(from);
   const ids = cluster.nodes.map(({ id }) => id);
   const last = ids.at(-1) ?? '';
-  const isAt = async (level: number): Promise<boolean> => {
-    const levels = await Promise.all(cluster.nodes.map(levelOf));
-    return levels.every((one) => one === level);
-  };
-  const until = (condition: () => Promise<boolean> | boolean, what: string): Promise<void> =>
-    pollUntil(condition, { what, timeoutMs, explain: () => cluster.logTails() });
   for (const id of ids) {
-    const levels = await Promise.all(cluster.nodes.map(levelOf));
+    const levels = await levelsOf(cluster);
     if (levels.some((level) => level >= NEWEST_LEVEL))
       throw new Error(`the level rose before ${id} was upgraded: ${levels.join()}`);
     await switchNode(cluster, id, to);
   }
-  await until(() => isAt(NEWEST_LEVEL), 'the newest level on all nodes');
+  await untilNewestLevel(cluster);
   const old = await replaceBy(cluster, last, from);
-  await until(() => !old.running, `${last} to exit on ${from.name}`);
+  await until(cluster, `${last} to exit on ${from.name}`, () => !old.running);
   if (old.exitCode !== 14) throw new Error(`it exited with ${old.exitCode}\n${cluster.logTails()}`);
-  const again = asBuild(cluster, old, to);
-  cluster.adopt(again);
-  again.start();
-  await until(() => isAt(NEWEST_LEVEL), 'all nodes to recover');
+  startAs(cluster, old, to);
+  await untilNewestLevel(cluster);
   return `rose to ${NEWEST_LEVEL} after ${last}, and ${from.name} exited with 14`;
 }
