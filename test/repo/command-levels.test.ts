@@ -1,11 +1,13 @@
-// The table of command levels agrees with docs/reference/compatibility.md.
+// The table of command levels agrees with docs/internals/formats.md.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import * as levels from '../../src/shared/model/command-levels.ts';
+import * as running from '../../src/shared/model/command-levels.ts';
+import * as replayed from '../../src/shared/model/replay-levels.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
-const page = readFileSync(join(repositoryRoot(), 'docs/reference/compatibility.md'), 'utf8');
+const levels = { ...running, ...replayed };
+const page = readFileSync(join(repositoryRoot(), 'docs/internals/formats.md'), 'utf8');
 const rows = [...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \| (\w+) \| (\w+) \|/gm)].map(
   ([, level, release, first, final]) => ({ level: Number(level), release, first, final }),
 );
