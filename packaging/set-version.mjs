@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 const FILES = {
   '-dev': [
     'cluster/helm/rollcall/Chart.yaml',
-    'src/client/core/client-name.ts',
+    'src/client/core/options/client-name.ts',
     'clients/go/client_name.go',
     'clients/python/src/rollcall_client/_client_name.py',
     'clients/java/client/src/main/java/local/rollcall/ClientName.java',

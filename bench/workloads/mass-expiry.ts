@@ -6,7 +6,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { defined } from '../../src/shared/lib/assert.ts';
-import { NEWEST_LEVEL } from '../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../src/shared/model/levels/command-levels.ts';
 import {
   clusterClient,
   definitionsClient,

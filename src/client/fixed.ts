@@ -7,12 +7,12 @@ import type { Instance__Output } from '../shared/schema/gen/rollcall/v1/Instance
 import type { ReadOptions } from '../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { Selector } from '../shared/schema/gen/rollcall/v1/Selector.ts';
 import type { ServiceSummary__Output } from '../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
-import { trafficSummary } from '../shared/model/no-traffic-reason.ts';
+import { trafficSummary } from '../shared/model/health/no-traffic-reason.ts';
 import { futureRevisionError } from './discovery/queries.ts';
-import { parseEndpoints } from './core/names.ts';
+import { parseEndpoints } from './core/options/names.ts';
 import type { RegistryApi } from './core/registry-api.ts';
-import { checkOptions } from './core/option-names.ts';
-import { parseWeight } from './core/number-field.ts';
+import { checkOptions } from './core/options/option-names.ts';
+import { parseWeight } from './core/options/number-field.ts';
 import { processRuntime } from './core/process.ts';
 import { Rollcall } from './rollcall.ts';
 import { DEFAULT_WEIGHT } from '../shared/model/instance/defaults.ts';

@@ -29,16 +29,16 @@ import { UsedServices } from './discovery/used-services.ts';
 import { WatchStreams } from './discovery/watch-streams.ts';
 import { type Logger, createEventEmitter } from './core/events.ts';
 import type { RegistryApi } from './core/registry-api.ts';
-import { isServiceName, validNamespace, validService } from './core/names.ts';
-import { checkOptions } from './core/option-names.ts';
+import { isServiceName, validNamespace, validService } from './core/options/names.ts';
+import { checkOptions } from './core/options/option-names.ts';
 import { Outage } from './core/outage.ts';
 import type { OwnInstance } from './registration/own-instance.ts';
 import type { ActiveOptions, ActiveWork, RegisterOptions } from './registration/options.ts';
 import { Provider } from './registration/provider.ts';
 import type { OtherServer } from './registration/server-address.ts';
-import { ClientError } from './core/client-error.ts';
-import { POLICY_LIMITS } from '../shared/model/call-policy.ts';
-import { noteRegistration } from './core/client-name.ts';
+import { ClientError } from './core/errors/client-error.ts';
+import { POLICY_LIMITS } from '../shared/model/routing/call-policy.ts';
+import { noteRegistration } from './core/options/client-name.ts';
 
 export interface ExplainOptions extends AskOptions {
   /** Default: the client's namespace. */

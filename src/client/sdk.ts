@@ -1,15 +1,19 @@
 // The SDK's entry point: the default client `rollcall`, and all public types.
 import { CacheFile } from './cache/cache-file.ts';
-import { type EndpointOrder, parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
-import { parseEndpoints } from './core/names.ts';
+import {
+  type EndpointOrder,
+  parseEndpointOrder,
+  randomSpread,
+} from './core/connection/endpoint-list.ts';
+import { parseEndpoints } from './core/options/names.ts';
 import { readEnv, processRuntime } from './core/process.ts';
 import { type Logger, type EmitEvent, createEventEmitter } from './core/events.ts';
 import { watchGrantExpiry } from './core/grant-expiry.ts';
 import { createRegistryApi } from './core/registry-api.ts';
-import { checkOptions } from './core/option-names.ts';
+import { checkOptions } from './core/options/option-names.ts';
 import { RegistryClient } from './core/registry-client.ts';
 import { Rollcall } from './rollcall.ts';
-import { TokenSource } from './core/token-source.ts';
+import { TokenSource } from './core/connection/token-source.ts';
 import { clientEvents } from '../shared/net/tls/client-events.ts';
 import { TlsFiles } from '../shared/net/tls/tls-files.ts';
 import { tlsPaths } from '../shared/net/tls/tls-paths.ts';
@@ -25,7 +29,7 @@ export type {
   ServicesOptions,
   ServiceSummary,
 } from './discovery/queries.ts';
-import { sdkHeader } from './core/client-name.ts';
+import { sdkHeader } from './core/options/client-name.ts';
 export type { PickOptions, Service, ServiceOptions } from './discovery/service.ts';
 export type { Freshness, ReadyOptions } from './discovery/service-view.ts';
 export type { ClientEvent, Logger } from './core/events.ts';
@@ -42,9 +46,9 @@ export type { CallEvent } from './adapters/instrumentation.ts';
 export type { Affinity } from './balancer/affinity.ts';
 export type { Picked } from './balancer/picked.ts';
 export type { PolicyName } from './balancer/policies.ts';
-export type { ErrorCondition, ErrorReason } from '../shared/model/error-catalogue.ts';
-export { ClientError } from './core/client-error.ts';
-export { NoInstanceError } from './core/no-instance-error.ts';
+export type { ErrorCondition, ErrorReason } from '../shared/model/protocol/error-catalogue.ts';
+export { ClientError } from './core/errors/client-error.ts';
+export { NoInstanceError } from './core/errors/no-instance-error.ts';
 
 /** A string, or the Buffer that readFileSync returns. */
 type TextOrBytes = string | Uint8Array;

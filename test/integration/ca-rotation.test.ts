@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RegistryClient } from '../../src/client/index.ts';
-import { watch } from '../../src/client/core/watch.ts';
+import { watch } from '../../src/client/core/watch/watch.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { TlsFiles } from '../../src/shared/net/tls/tls-files.ts';
 import { clientFor } from '../support/client-for.ts';

@@ -7,7 +7,7 @@ import { Catalogue, type ServiceName } from '../../src/programs/console/model/ca
 import { countsOf } from '../../src/programs/console/model/group.ts';
 import { itemOfEvent } from '../../src/programs/console/model/changes.ts';
 import type { Instance } from '../../src/programs/console/model/messages.ts';
-import { serviceState } from '../../src/shared/model/service-state.ts';
+import { serviceState } from '../../src/shared/model/health/service-state.ts';
 import { messageOf, put } from '../unit/programs/console/instance-of.ts';
 import { FakeContext } from '../support/cli-context.ts';
 import { run } from '../support/cli-run.ts';

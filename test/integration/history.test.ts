@@ -2,7 +2,7 @@
 // after a full restart, and after restoring a backup.
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { GRANT_CHANGES_LEVEL } from '../../src/shared/model/replay-levels.ts';
+import { GRANT_CHANGES_LEVEL } from '../../src/shared/model/levels/replay-levels.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { commandsOf, runCommands } from '../support/harness/runbook.ts';
 import { pollUntil } from '../support/poll.ts';

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { watch } from '../../src/client/index.ts';
 import { rollcall } from '../../src/client/sdk.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
-import { NEWEST_LEVEL } from '../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../src/shared/model/levels/command-levels.ts';
 import { emptyInstance } from '../../src/shared/model/instance/empty-instance.ts';
 import { INSTANCE_FIELDS, TEXT_FIELDS } from '../../src/shared/model/instance/instance-fields.ts';
 import type { Instance__Output as Instance } from '../../src/shared/schema/gen/rollcall/v1/Instance.ts';

@@ -2,13 +2,13 @@
 // type declarations, with unusual Unicode in every string.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/shared/model/command-levels.ts';
-import { DEFAULT_LAST_RESORT_MS } from '../../src/shared/model/protection.ts';
+import { NEWEST_LEVEL } from '../../src/shared/model/levels/command-levels.ts';
+import { DEFAULT_LAST_RESORT_MS } from '../../src/shared/model/health/protection.ts';
 import { assert } from '../../src/shared/lib/assert.ts';
 import { logIndex } from '../../src/shared/lib/ids.ts';
 import { DEFAULT_VIRTUAL_RANGE } from '../../src/shared/net/address/ipv4.ts';
 import { type Random, seededRandom } from '../../src/shared/lib/random.ts';
-import { NODE_SERVICE, nodeRecordId } from '../../src/shared/model/stored-node.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../src/shared/model/consul/stored-node.ts';
 import { decodeChunk, encodeChunk } from '../../src/core/ports/snapshot-stream.ts';
 import { PERMISSIONS } from '../../src/core/registry/model/access-rule.ts';
 import type { FollowNode } from '../../src/core/registry/model/command.ts';

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { watch } from '../../src/client/index.ts';
 import { rollcall } from '../../src/client/sdk.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
-import { STALE_AFTER_MS } from '../../src/shared/model/freshness.ts';
+import { STALE_AFTER_MS } from '../../src/shared/model/protocol/freshness.ts';
 import { AdsClient } from '../support/ads-client.ts';
 import { clientFor } from '../support/client-for.ts';
 import { queryOf, queryOverUdp } from '../support/dns-client.ts';

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import * as running from '../../src/shared/model/command-levels.ts';
-import * as replayed from '../../src/shared/model/replay-levels.ts';
+import * as running from '../../src/shared/model/levels/command-levels.ts';
+import * as replayed from '../../src/shared/model/levels/replay-levels.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
 const levels = { ...running, ...replayed };

@@ -122,7 +122,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   zod: ['config', 'api', 'consul/api'],
 };
 
-const REPLAY_LEVELS = 'src/shared/model/replay-levels.ts';
+const REPLAY_LEVELS = 'src/shared/model/levels/replay-levels.ts';
 /** The tables of fields state the level that a stored command gets, and compare nothing. */
 const REPLAYING = /^src\/(?:core\/(?:registry|storage)\/|shared\/model\/instance\/\w+-fields\.ts$)/;
 

@@ -84,7 +84,7 @@ const badImports: readonly (readonly [path: string, statement: string, problem: 
   ],
   [
     'src/core/node/a.ts',
-    "import '../../shared/model/replay-levels.ts';",
+    "import '../../shared/model/levels/replay-levels.ts';",
     'only replay and stored formats depend on a level up to MIN_LEVEL',
   ],
   ['src/core/ports/a.ts', "import '../node/core.ts';", 'ports may not import node'],

@@ -15,7 +15,7 @@ test('the lock file, the chart and the clients have the version of the server', 
   const pep440 = version.replace('-dev', '.dev0');
   expect(read('clients/python/pyproject.toml')).toContain(`\nversion = "${pep440}"\n`);
   const declarations = [
-    'src/client/core/client-name.ts',
+    'src/client/core/options/client-name.ts',
     'clients/go/client_name.go',
     'clients/python/src/rollcall_client/_client_name.py',
     'clients/java/client/src/main/java/local/rollcall/ClientName.java',

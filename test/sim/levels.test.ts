@@ -1,13 +1,13 @@
 // Fails if a command level is added without simulated clients that use it.
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../src/shared/model/levels/command-levels.ts';
 import {
   CHECK_REFUSAL_LEVEL,
   CONDITION_LEVEL,
   GRANT_CHANGES_LEVEL,
   PORT_SHARES_LEVEL,
   QUIESCENCE_LEVEL,
-} from '../../src/shared/model/replay-levels.ts';
+} from '../../src/shared/model/levels/replay-levels.ts';
 import { drawCampaignPlan } from './plan/campaign-plan.ts';
 import { withAgents } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';

@@ -3,7 +3,7 @@
 import { pino } from 'pino';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { type NodeId, nodeId, revision } from '../../src/shared/lib/ids.ts';
-import { RegistryError } from '../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../src/shared/model/protocol/registry-error.ts';
 import { autopilotWith } from '../../src/core/node/members/autopilot.ts';
 import { createNode } from '../../src/core/node/node.ts';
 import { planLogLoss } from '../../src/core/ports/lost-log.ts';

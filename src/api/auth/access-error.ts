@@ -1,7 +1,7 @@
 // Authentication and authorization errors. They are not RegistryErrors, because the request failed
 // the access check and had no effect on the registry.
 
-import type { ErrorDetails } from '../../shared/model/error-catalogue.ts';
+import type { ErrorDetails } from '../../shared/model/protocol/error-catalogue.ts';
 import type { ApplyResult } from '../../core/registry/index.ts';
 
 /** `unauthenticated`: the client's identity is unknown. */

@@ -10,8 +10,8 @@ import {
 } from '../../core/ports/callers.ts';
 import type { ServiceScope } from '../../core/ports/watch-hub.ts';
 import { printable } from '../../shared/text/printable.ts';
-import { MAX_CLIENT_NAME_BYTES } from '../../shared/model/client-header.ts';
-import { maskTokens } from '../../shared/model/token-text.ts';
+import { MAX_CLIENT_NAME_BYTES } from '../../shared/model/callers/client-header.ts';
+import { maskTokens } from '../../shared/model/access/token-text.ts';
 import type { CallContext, Caller } from './caller.ts';
 
 export type Declaration = Pick<ClientIdentity, 'name' | 'software'>;

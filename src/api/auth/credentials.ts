@@ -1,7 +1,7 @@
 // Access tokens and the `authorization` header. The header is parsed lazily and cached, because
 // streams are re-authorized on every grant change.
 import { createHmac, hash } from 'node:crypto';
-import { adoptedTokenIn, tokensIn } from '../../shared/model/token-text.ts';
+import { adoptedTokenIn, tokensIn } from '../../shared/model/access/token-text.ts';
 
 export type PresentedToken =
   | { readonly kind: 'none' }

@@ -1,7 +1,7 @@
 // Authentication and read authorization, shared by all APIs. A Principal is valid only in the event
 // loop iteration that produced it, since grants may change afterwards. Writes are authorized by the
 // state machine (`authorize` in registry/commands).
-import { TOKEN_REMEDY } from '../../shared/model/error-catalogue.ts';
+import { TOKEN_REMEDY } from '../../shared/model/protocol/error-catalogue.ts';
 import type { ReadOptions, WriteOptions } from '../../core/ports/registry-node.ts';
 import { anonymousOwner, type Owner, teamOf } from '../../shared/scheduling/fair-limit.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';

@@ -2,8 +2,8 @@
 // list, but keeps its instances after an error. The denial follows from the grant alone, so it does
 // not reveal whether the service exists.
 import { canSee, type Grant, type Selector, type View } from '../../core/registry/index.ts';
-import { coversName } from '../../shared/model/name-pattern.ts';
-import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
+import { coversName } from '../../shared/model/access/name-pattern.ts';
+import { NODE_SERVICE } from '../../shared/model/consul/stored-node.ts';
 import { type AccessError, missingPermission } from './access-error.ts';
 
 const covers = (view: View, namespace: string, service: string): boolean =>

@@ -1,6 +1,6 @@
 // Queues gRPC calls while the node is busy, and rejects those that it can no longer serve in time.
 import type { Slicer } from '../../shared/scheduling/time-slicing.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { Call, Method } from '../../shared/net/grpc/call.ts';
 import { constantFailure } from '../../shared/net/grpc/response-headers.ts';
 import { type Priority, RequestQueue } from '../listener/request-queue.ts';

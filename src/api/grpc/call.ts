@@ -3,7 +3,7 @@
 import type { Logger } from 'pino';
 import type { Call, Method } from '../../shared/net/grpc/call.ts';
 import { type Status, status, statusName } from '../../shared/net/grpc/status.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { Credentials } from '../auth/credentials.ts';
@@ -12,7 +12,7 @@ import { clientOriginOf } from '../auth/origin.ts';
 import { toCallFailure } from './status.ts';
 import { SMALL_RESPONSE_BYTES } from '../listener/unread-responses.ts';
 import { ownerOf } from '../auth/principal.ts';
-import { CLIENT_HEADER } from '../../shared/model/client-header.ts';
+import { CLIENT_HEADER } from '../../shared/model/callers/client-header.ts';
 
 /** Handler dependencies; one per server. */
 export interface HandlerContext extends CallContext {

@@ -1,5 +1,5 @@
 // The per-connection watch limit. A connection is identified by its remote address and port.
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 
 export class ConnectionWatches {
   readonly #limit: number;

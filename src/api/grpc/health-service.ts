@@ -3,7 +3,7 @@
 // if a leader is also known.
 import type { Call, Method } from '../../shared/net/grpc/call.ts';
 import { FairLimit } from '../../shared/scheduling/fair-limit.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { serviceNames } from '../../shared/schema/service-names.ts';
 import { ownerOf } from '../auth/principal.ts';
 import { isReady } from '../handlers/health.ts';

@@ -2,7 +2,7 @@
 // are validated and copied in place, in a fifth of the time needed to decode, validate and
 // re-encode them. Unusual or invalid input falls back to request-decoder.ts and normal validation.
 // Without this path, batches register a fifth fewer instances per second (`bench bulk`).
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
 import type { RegisterItem } from '../../core/registry/index.ts';
 import { allocateTransient } from '../../core/registry/instance/record-memory.ts';
 import { hostProblem } from '../../shared/model/values/host.ts';

@@ -3,7 +3,7 @@
 // Wins"), skips fields with the wrong wire type, and discards repeated elements far beyond their
 // limit.
 import protobuf from 'protobufjs/minimal.js';
-import { RegistryError, invalidArgument } from '../../shared/model/registry-error.ts';
+import { RegistryError, invalidArgument } from '../../shared/model/protocol/registry-error.ts';
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Protos } from '../../shared/schema/messages.ts';
 import type { ApiLimits } from '../listener/limits.ts';

@@ -1,6 +1,6 @@
 // Maps failures to gRPC statuses (see the top of registry.proto). The message starts with the
 // ErrorInfo reason, so that users and programs see the same identifier.
-import { problemOf, STATUS_CODES, statusOf } from '../../shared/model/error-catalogue.ts';
+import { problemOf, STATUS_CODES, statusOf } from '../../shared/model/protocol/error-catalogue.ts';
 import type { CallFailure } from '../../shared/net/grpc/response-headers.ts';
 import { STATUS_DETAILS_KEY, encodeStatusDetails } from '../../shared/schema/status-details.ts';
 import { type Failure, failure, toFailure } from '../handlers/failure.ts';

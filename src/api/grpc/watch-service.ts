@@ -5,7 +5,7 @@
 // waiting --first message--> opening --read permitted--> open --client, hub or error--> closed
 import type { CallFailure } from '../../shared/net/grpc/response-headers.ts';
 import type { Call, Method } from '../../shared/net/grpc/call.ts';
-import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
 import type { WatchCursor } from '../../core/ports/watch-hub.ts';
 import type { WatchInput } from '../validation/request-types.ts';
 import { openWatch, parseAcknowledgement } from '../handlers/watches.ts';

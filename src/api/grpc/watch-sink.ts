@@ -2,7 +2,7 @@
 // without limit, so the sink tracks unsent data and pauses the cursor before the buffer grows
 // large.
 import type { Call } from '../../shared/net/grpc/call.ts';
-import type { RegistryError } from '../../shared/model/registry-error.ts';
+import type { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { WatchSink } from '../../core/ports/watch-hub.ts';
 
 /**

@@ -1,5 +1,5 @@
 // Handlers for the maintenance flags of agents.
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';
 import { AGENT_BATCH, canSeeAllIn, type SetAgentMaintenance } from '../../core/registry/index.ts';

@@ -10,8 +10,8 @@ import {
 } from '../../core/registry/index.ts';
 import { mapInSteps } from '../../shared/scheduling/time-slicing.ts';
 import { durationText } from '../../shared/text/time-text.ts';
-import { MAX_CLIENT_NAME_BYTES } from '../../shared/model/client-header.ts';
-import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { MAX_CLIENT_NAME_BYTES } from '../../shared/model/callers/client-header.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
 import { checkLabel, checkText } from '../../shared/model/values/text.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import { missingPermission } from '../auth/access-error.ts';

@@ -1,5 +1,5 @@
 // Installs a renewed node certificate, for `rollcall certs renew`.
-import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { checkOperator } from '../auth/cluster-access.ts';

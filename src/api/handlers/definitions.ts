@@ -1,5 +1,5 @@
 // Handlers for service definitions.
-import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../core/ports/page-token.ts';
 import { digestOf } from '../../core/ports/watch-token.ts';

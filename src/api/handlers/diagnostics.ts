@@ -1,5 +1,5 @@
 // The node's settings and metrics, for `rollcall debug`.
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import { checkOperator } from '../auth/cluster-access.ts';
 import { principalOf } from '../auth/principal.ts';

@@ -1,7 +1,7 @@
 // Graceful drain: the change is applied at once, and the response waits until no watcher routes to
 // the instance.
 import { teamOf } from '../../shared/scheduling/fair-limit.ts';
-import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import type { Deregister, SetStatus } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';

@@ -9,12 +9,12 @@ import {
   type View,
 } from '../../core/registry/index.ts';
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
-import { activeId } from '../../shared/model/election.ts';
+import { activeId } from '../../shared/model/election/election.ts';
 import {
   crashLoopProblem,
   type ElectionProblem,
   outsiderProblem,
-} from '../../shared/model/election-problems.ts';
+} from '../../shared/model/election/election-problems.ts';
 import { MAX_LISTED } from './outages.ts';
 
 type Node = Pick<RegistryNode, 'registry' | 'crashLoops'>;

@@ -1,6 +1,6 @@
 // Handlers for services without instances, which the alert reports as down and lists omit.
 import { canSee } from '../../core/registry/index.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { checkLabel, checkText, parseNamespace } from '../../shared/model/values/text.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';

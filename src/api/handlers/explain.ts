@@ -1,9 +1,9 @@
 // The Explain handler: authorizes the client and gathers evidence of why an instance is or is not
 // listed.
 import { teamOf } from '../../shared/scheduling/fair-limit.ts';
-import { isCopyId } from '../../shared/model/copy-id.ts';
-import { MAX_LABEL_BYTES } from '../../shared/model/label.ts';
-import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { isCopyId } from '../../shared/model/routing/copy-id.ts';
+import { MAX_LABEL_BYTES } from '../../shared/model/values/label.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import {
   type ExplainSources,
   explainInstance,

@@ -1,8 +1,8 @@
 // The single mapping from errors to API failures: a machine-readable reason and details, and a
 // human-readable message. Each API encodes the failure for its protocol.
-import type { ErrorDetails, ErrorReason } from '../../shared/model/error-catalogue.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
-import { maskTokens } from '../../shared/model/token-text.ts';
+import type { ErrorDetails, ErrorReason } from '../../shared/model/protocol/error-catalogue.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
+import { maskTokens } from '../../shared/model/access/token-text.ts';
 import { AccessError } from '../auth/access-error.ts';
 
 export interface Failure extends ErrorDetails {

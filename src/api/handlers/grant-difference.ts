@@ -1,5 +1,5 @@
 // A short, human-readable summary of a change to a grant.
-import { utcMinute } from '../../shared/model/grant-expiry.ts';
+import { utcMinute } from '../../shared/model/access/grant-expiry.ts';
 import { type GrantChange, type GrantFields, overlapEndMs } from '../../core/registry/index.ts';
 import { ruleText } from '../../shared/input/access-rules.ts';
 

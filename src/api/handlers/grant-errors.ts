@@ -1,5 +1,5 @@
 // The errors for grant commands that the state machine has rejected.
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import {
   type ApplyResult,
   type GrantRejection,

@@ -1,6 +1,6 @@
 // The handler that replaces the token of a grant, routinely or after a leak.
 import { derivedGrants, fingerprintOf, usesPreviousToken } from '../../core/registry/index.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { AccessError } from '../auth/access-error.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { digestOfToken } from '../auth/credentials.ts';

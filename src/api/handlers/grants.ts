@@ -3,7 +3,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import { ruleText } from '../../shared/input/access-rules.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import {
   type ChangeGrant,
   fingerprintOf,

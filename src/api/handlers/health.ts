@@ -1,5 +1,5 @@
 // Node readiness, shared by all APIs.
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { NodeStatus } from '../../core/ports/registry-node.ts';
 
 /**

@@ -2,7 +2,7 @@
 // reported in the response; only a failure of the whole batch is an error.
 import type { Revision } from '../../shared/lib/ids.ts';
 import { runSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
-import { maskTokens } from '../../shared/model/token-text.ts';
+import { maskTokens } from '../../shared/model/access/token-text.ts';
 import type { Beat, BeatFailure } from '../../core/ports/peer-protocol.ts';
 import type { HeartbeatResult } from '../../core/ports/registry-node.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';

@@ -1,6 +1,6 @@
 // Fails the reads of services whose instances this node does not know well enough to serve.
 import { canSee, type Selector, type View } from '../../core/registry/index.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { CallContext } from '../auth/caller.ts';
 
 /**

@@ -25,7 +25,7 @@ import {
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead } from '../auth/principal.ts';
 import { readDenial } from '../auth/read-denial.ts';
-import { MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
+import { MIRROR_SERVICE } from '../../shared/model/mirror/mirror-status.ts';
 import { pinRevision } from './pin-revision.ts';
 import { requireConfirmedAddresses } from './known-services.ts';
 import { defaultSelector, type InputOf, type ReadInput } from '../validation/request-types.ts';

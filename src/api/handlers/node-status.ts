@@ -2,7 +2,7 @@
 // balancers send no token and must keep working once access control is enabled. The member list
 // requires authentication, and registry-wide figures require read access to all services.
 import type { Member } from '../../core/ports/peer-protocol.ts';
-import { clusterDigest } from '../../shared/model/cluster-digest.ts';
+import { clusterDigest } from '../../shared/model/access/cluster-digest.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 import { AccessError, missingPermission } from '../auth/access-error.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';

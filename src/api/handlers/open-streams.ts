@@ -1,5 +1,5 @@
 // Tracks a server's open streams, so that graceful shutdown can end each with an error status.
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 
 /** Ends a stream with this error. Must not throw, and must be a no-op if the stream has ended. */
 export type EndStream = (error: RegistryError) => void;

@@ -2,8 +2,8 @@
 import { diagnose } from '../../core/explain/diagnosis.ts';
 import { canSee, type ServiceCount, type Registry, type View } from '../../core/registry/index.ts';
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
-import { lastInstanceText } from '../../shared/model/outage.ts';
-import { emptyServiceState } from '../../shared/model/service-state.ts';
+import { lastInstanceText } from '../../shared/model/health/outage.ts';
+import { emptyServiceState } from '../../shared/model/health/service-state.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';
 
 /** Only an empty service has a last instance. */

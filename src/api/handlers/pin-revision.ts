@@ -2,7 +2,7 @@
 // the in-memory ring buffer if the revision is recent enough, and otherwise from the journal.
 import { teamOf } from '../../shared/scheduling/fair-limit.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { ReadOptions } from '../../core/ports/registry-node.ts';
 import type { PinnedRevision, PinScope } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';

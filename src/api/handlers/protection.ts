@@ -1,5 +1,5 @@
 // Handlers for protected services.
-import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
 import { checkCount, checkLabel, parseNamespace } from '../../shared/model/values/text.ts';
 import { canSee, type CommandBody, visibleRegistry } from '../../core/registry/index.ts';
 import type { MessageOf } from '../../shared/schema/messages.ts';

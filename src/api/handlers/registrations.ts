@@ -1,9 +1,9 @@
 // Handlers for instance writes. Each validates the request, submits a command to the node and maps
 // the result to a response.
-import { isOutputDue } from '../../shared/model/check-output.ts';
-import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
+import { isOutputDue } from '../../shared/model/health/check-output.ts';
+import { LIVENESS_CHECK } from '../../shared/model/health/condition.ts';
 import { revision } from '../../shared/lib/ids.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import {
   rejectionError,
   noSuchInstance,

@@ -1,6 +1,6 @@
 // Runs a read whose cost depends on the size of the registry, for as long as its client waits.
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 
 export type Requester = Pick<Caller, 'hasGivenUp'>;

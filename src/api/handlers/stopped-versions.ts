@@ -1,5 +1,5 @@
 // Rejects the writes of definitions that would end a running version's share of 0% by omission.
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { decodeInstance, type PutDefinition } from '../../core/registry/index.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, resolvePrincipal } from '../auth/principal.ts';

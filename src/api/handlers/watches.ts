@@ -1,5 +1,5 @@
 // The protocol-independent Watch handler. Each API supplies the message format and the sink.
-import { ALL_IN_USE, MAX_IN_USE } from '../../shared/model/instances-in-use.ts';
+import { ALL_IN_USE, MAX_IN_USE } from '../../shared/model/protocol/instances-in-use.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import type { WatchCursor, WatchFormat, WatchOpenOptions } from '../../core/ports/watch-hub.ts';
 import { secretScope } from '../../core/registry/index.ts';

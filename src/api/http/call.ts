@@ -18,7 +18,7 @@ import { InputError } from '../../shared/model/values/input-error.ts';
 import type { RawValue } from '../../shared/input/raw-value.ts';
 import type { Schema } from './schema.ts';
 import { HttpError, type HttpFailure } from './status.ts';
-import { CLIENT_HEADER } from '../../shared/model/client-header.ts';
+import { CLIENT_HEADER } from '../../shared/model/callers/client-header.ts';
 
 /** The dependencies of handlers; one per server. */
 export interface HandlerContext extends CallContext {

@@ -2,7 +2,7 @@
 // Policy allows only the console's own scripts, and connections only to cluster members.
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { jsonText } from '../../shared/text/json-text.ts';
 import { type RouteResponse, type HandlerContext, headerOf, type Route, route } from './call.ts';
 import {

@@ -1,5 +1,5 @@
 // Liveness and readiness probes for supervisors and load balancers.
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { isServing, notCurrent } from '../handlers/health.ts';
 import type { Priority } from '../listener/request-queue.ts';
 import { type HandlerContext, type Route, route } from './call.ts';

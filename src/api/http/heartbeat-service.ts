@@ -1,5 +1,5 @@
 // The heartbeat route for one instance, optionally with its full record.
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { runSteps } from '../../shared/scheduling/time-slicing.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import { readName } from '../../shared/model/values/fields.ts';

@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { isFromBrowser } from '../../shared/model/browser-request.ts';
+import { isFromBrowser } from '../../shared/model/access/browser-request.ts';
 import type { OriginRules } from './origins.ts';
 import { HttpError } from './status.ts';
 

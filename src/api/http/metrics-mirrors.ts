@@ -2,12 +2,12 @@
 // registers, so every node can report them.
 import { Gauge, type Registry } from 'prom-client';
 import { mirrorStatusOf } from '../../core/explain/mirror-note.ts';
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
 import {
   MIRROR_SERVICE,
   MIRROR_STATES,
   type MirrorStatus,
-} from '../../shared/model/mirror-status.ts';
+} from '../../shared/model/mirror/mirror-status.ts';
 import { selectAll } from '../../core/registry/index.ts';
 import type { HandlerContext } from './call.ts';
 

@@ -2,7 +2,7 @@
 // rendered in time slices and without prom-client, which would render all series in one step.
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { type ServiceCount, type ServiceCounts, STATUSES } from '../../core/registry/index.ts';
-import type { ElectionProblem } from '../../shared/model/election-problems.ts';
+import type { ElectionProblem } from '../../shared/model/election/election-problems.ts';
 import { findElectionProblems } from '../handlers/elections.ts';
 import { isServing } from '../handlers/health.ts';
 import type { HandlerContext } from './call.ts';

@@ -1,8 +1,8 @@
 // The node's Prometheus metrics: names, units and help texts. Values are read from the node on each
 // scrape.
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
-import { expiresSoon } from '../../shared/model/grant-expiry.ts';
-import { type ErrorCode, REASON_BY_CODE } from '../../shared/model/registry-error.ts';
+import { expiresSoon } from '../../shared/model/access/grant-expiry.ts';
+import { type ErrorCode, REASON_BY_CODE } from '../../shared/model/protocol/registry-error.ts';
 import type { DurationRow, Labelled, MetricRow } from '../handlers/integration-metrics.ts';
 import type { RequestMetrics } from '../listener/request-metrics.ts';
 import { isReady } from '../handlers/health.ts';

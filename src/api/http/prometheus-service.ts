@@ -2,9 +2,9 @@
 // instances of any status in one response. On an error, Prometheus keeps its current targets.
 import { Readable } from 'node:stream';
 import { formatAddress } from '../../shared/net/address/address.ts';
-import { STANDBY_KEY } from '../../shared/model/election.ts';
-import { conditionOf } from '../../shared/model/condition.ts';
-import { isCopyId } from '../../shared/model/copy-id.ts';
+import { STANDBY_KEY } from '../../shared/model/election/election.ts';
+import { conditionOf } from '../../shared/model/health/condition.ts';
+import { isCopyId } from '../../shared/model/routing/copy-id.ts';
 import { jsonText } from '../../shared/text/json-text.ts';
 import { mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import { decodeInstance, type InstanceRecord } from '../../core/registry/index.ts';

@@ -1,6 +1,10 @@
 // Maps errors to an HTTP status and the body {"error": {"code", "reason", "message", …}}.
 // Fields are reported under their HTTP names.
-import { type FailureStatus, STATUS_CODES, statusOf } from '../../shared/model/error-catalogue.ts';
+import {
+  type FailureStatus,
+  STATUS_CODES,
+  statusOf,
+} from '../../shared/model/protocol/error-catalogue.ts';
 import { ACCESS_CONTROL_OFF } from '../../shared/net/tls/rejection.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';
 import { type Failure, toFailure } from '../handlers/failure.ts';

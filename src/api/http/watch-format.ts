@@ -4,7 +4,7 @@
 import type { ProjectedChange, WatchFormat, WatchMessage } from '../../core/ports/watch-hub.ts';
 import { jsonText } from '../../shared/text/json-text.ts';
 import { encodeIdentity, encodeInstance } from './encode.ts';
-import { policyFields } from '../../shared/model/call-policy.ts';
+import { policyFields } from '../../shared/model/routing/call-policy.ts';
 
 function encodeChange(change: ProjectedChange): string {
   const instance =

@@ -1,6 +1,6 @@
 // The watch route, which streams changes as server-sent events.
-import { problemOf } from '../../shared/model/error-catalogue.ts';
-import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { problemOf } from '../../shared/model/protocol/error-catalogue.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { readMilliseconds } from '../../shared/model/values/duration.ts';
 import { readText } from '../../shared/model/values/fields.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';

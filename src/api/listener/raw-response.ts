@@ -1,7 +1,7 @@
 // HTTP/1.1 error responses that a listener writes to a socket without an HTTP server.
 import { jsonText } from '../../shared/text/json-text.ts';
-import type { ErrorDetails, FailureStatus } from '../../shared/model/error-catalogue.ts';
-import { maskTokens } from '../../shared/model/token-text.ts';
+import type { ErrorDetails, FailureStatus } from '../../shared/model/protocol/error-catalogue.ts';
+import { maskTokens } from '../../shared/model/access/token-text.ts';
 
 export const errorBody = (
   code: string,

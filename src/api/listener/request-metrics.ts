@@ -1,7 +1,7 @@
 // Counts and times the requests of all listeners, and logs rejected registrations, which a client
 // that ignores responses would never notice.
 import { Histogram } from '../../shared/lib/histogram.ts';
-import { maskTokens } from '../../shared/model/token-text.ts';
+import { maskTokens } from '../../shared/model/access/token-text.ts';
 import type { ThrottledLog } from '../../shared/telemetry/throttled-log.ts';
 
 export type ApiName = 'grpc' | 'http' | 'consul';

@@ -1,7 +1,7 @@
 // A fair limit on the memory of large responses that clients have not read yet. No response waits
 // for capacity: at the limit, the connections of stalled responses are closed.
 import { type Claim, FairLimit } from '../../shared/scheduling/fair-limit.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 
 /** Responses up to this size are not counted. */

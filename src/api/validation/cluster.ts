@@ -2,7 +2,7 @@
 import { addressProblem, parseAddress } from '../../shared/config/address.ts';
 import { formatAddress, isWildcard } from '../../shared/net/address/address.ts';
 import { type NodeId, nodeId } from '../../shared/lib/ids.ts';
-import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
 import type { Member } from '../../core/ports/peer-protocol.ts';
 import type { MemberInput } from './request-types.ts';
 import { checkLabel, checkPort, checkText } from '../../shared/model/values/text.ts';

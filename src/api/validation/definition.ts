@@ -1,5 +1,5 @@
 // Validation of service definitions (routing.proto, Definition).
-import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
 import {
   type Definition,
   encodeDefinition,
@@ -8,7 +8,7 @@ import {
   type Selector,
   type Subset,
 } from '../../core/registry/index.ts';
-import { LAST_RESORT_LIMITS } from '../../shared/model/protection.ts';
+import { LAST_RESORT_LIMITS } from '../../shared/model/health/protection.ts';
 import type { ApiLimits } from '../listener/limits.ts';
 import { parseSelector } from './request.ts';
 import type { InputOf, SelectorInput } from './request-types.ts';
@@ -23,7 +23,7 @@ import {
   POLICY_LIMITS,
   policyFields,
   PROTOCOLS,
-} from '../../shared/model/call-policy.ts';
+} from '../../shared/model/routing/call-policy.ts';
 
 export const MAX_PORT_MAPS = 64;
 export const MAX_SUBSETS = 8;

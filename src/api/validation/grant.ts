@@ -1,9 +1,13 @@
 // Validation of grants: names, permissions, expiry and authentication method.
-import { problemOf } from '../../shared/model/error-catalogue.ts';
+import { problemOf } from '../../shared/model/protocol/error-catalogue.ts';
 import { parseAddressRange } from '../../shared/net/address/address-range.ts';
-import { utcMinute } from '../../shared/model/grant-expiry.ts';
-import { invalidArgument } from '../../shared/model/registry-error.ts';
-import { adoptedTokenIn, hasToken, TOKEN_AS_NAME_ERROR } from '../../shared/model/token-text.ts';
+import { utcMinute } from '../../shared/model/access/grant-expiry.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
+import {
+  adoptedTokenIn,
+  hasToken,
+  TOKEN_AS_NAME_ERROR,
+} from '../../shared/model/access/token-text.ts';
 import {
   isDnsRule,
   type ChangeGrant,

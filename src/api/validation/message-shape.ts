@@ -2,7 +2,7 @@
 // a new field needs no decoding code.
 import protobuf from 'protobufjs';
 import { defined } from '../../shared/lib/assert.ts';
-import { MAX_IN_USE } from '../../shared/model/instances-in-use.ts';
+import { MAX_IN_USE } from '../../shared/model/protocol/instances-in-use.ts';
 import type { Protos } from '../../shared/schema/messages.ts';
 import { publicSchema } from '../../shared/schema/protos.ts';
 import { MAX_FAILOVER, MAX_PORT_MAPS, MAX_SUBSETS } from './definition.ts';

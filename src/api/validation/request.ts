@@ -1,7 +1,7 @@
 // Validation of commands, heartbeats, selectors, read options and page sizes.
 import { type Revision, revision } from '../../shared/lib/ids.ts';
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
-import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Consistency } from '../../core/ports/registry-node.ts';
 import {

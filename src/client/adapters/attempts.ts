@@ -2,7 +2,7 @@
 import type { Picked } from '../balancer/picked.ts';
 import type { Picker } from '../balancer/picker.ts';
 import type { RetryBudget } from './retry-budget.ts';
-import { IDEMPOTENT_METHODS } from '../../shared/model/call-policy.ts';
+import { IDEMPOTENT_METHODS } from '../../shared/model/routing/call-policy.ts';
 
 export interface AttemptsParts {
   readonly picker: Picker;

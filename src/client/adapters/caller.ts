@@ -5,7 +5,7 @@ import type { Picked } from '../balancer/picked.ts';
 import type { PolicyName } from '../balancer/policies.ts';
 import type { Reason } from '../discovery/explanation.ts';
 import type { ReadyOptions, ServiceView } from '../discovery/service-view.ts';
-import { NoInstanceError } from '../core/no-instance-error.ts';
+import { NoInstanceError } from '../core/errors/no-instance-error.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { exclusionReason } from './exclusions.ts';
 import { RetryBudget } from './retry-budget.ts';

@@ -3,7 +3,7 @@
 import { errorMonitor } from 'node:events';
 import { Agent, type AgentOptions, ClientRequest, type IncomingMessage } from 'node:http';
 import { isIP, type Socket } from 'node:net';
-import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
+import { restartTimeoutOf } from '../../shared/model/lifecycle/restart-timeout.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { ServiceCaller } from './caller.ts';
 import { afterConnectLimit } from './connect-limit.ts';

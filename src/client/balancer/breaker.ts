@@ -1,7 +1,7 @@
 // A per-instance circuit breaker. The registry may take seconds to detect a failure, and cannot
 // detect one that affects only some clients.
 import { OutcomeWindow } from './outcome-window.ts';
-import { DEFAULT_EJECTION_MS } from '../../shared/model/call-policy.ts';
+import { DEFAULT_EJECTION_MS } from '../../shared/model/routing/call-policy.ts';
 
 const MAX_FAILURES_IN_A_ROW = 3;
 const MIN_SUCCESS_RATE = 0.8;

@@ -1,7 +1,7 @@
 // Divides a subset's endpoints into those of the client's zone and those that take its excess.
 import type { Endpoint } from './endpoint.ts';
 import { type WeightedEndpoint, WeightTable } from './weight-table.ts';
-import { zoneShares } from '../../shared/model/zone-shares.ts';
+import { zoneShares } from '../../shared/model/routing/zone-shares.ts';
 
 export interface ZoneTables {
   readonly local: WeightTable;

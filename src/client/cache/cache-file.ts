@@ -2,7 +2,7 @@
 // written in the background, merged with what other processes have written, and never throws.
 import { resolve } from 'node:path';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';
-import type { ClientError } from '../core/client-error.ts';
+import type { ClientError } from '../core/errors/client-error.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import {
   type CacheEntries,

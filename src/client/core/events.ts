@@ -2,7 +2,7 @@
 import { channel } from 'node:diagnostics_channel';
 import { printable } from '../../shared/text/printable.ts';
 import type { GrantExpiry } from './grant-expiry.ts';
-import { blockersText } from '../../shared/model/blockers-text.ts';
+import { blockersText } from '../../shared/model/callers/blockers-text.ts';
 
 /** Any logger with `info` and `warn`, such as pino or console. */
 export interface Logger {

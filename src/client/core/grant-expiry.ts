@@ -4,10 +4,10 @@ import {
   expiryText,
   warnAtMs,
   type Validity,
-} from '../../shared/model/grant-expiry.ts';
+} from '../../shared/model/access/grant-expiry.ts';
 import type { Grant__Output } from '../../shared/schema/gen/rollcall/v1/Grant.ts';
-import { ClientError } from './client-error.ts';
-import { ownGrant } from './grants.ts';
+import { ClientError } from './errors/client-error.ts';
+import { ownGrant } from './calls/grants.ts';
 import type { RegistryClient } from './registry-client.ts';
 
 export interface GrantExpiry {

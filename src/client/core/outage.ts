@@ -1,6 +1,6 @@
 // Tracks registry outages across all SDK components, and reports the start and end once each. A
 // certificate error during an outage is also reported, because waiting will not fix it.
-import type { ClientError } from './client-error.ts';
+import type { ClientError } from './errors/client-error.ts';
 
 export type OutageCause = Pick<ClientError, 'message' | 'isCertificateError'>;
 

@@ -3,7 +3,7 @@ import type { Change__Output } from '../../shared/schema/gen/rollcall/v1/Change.
 import type { StatusResponse__Output } from '../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { RegistryClient } from './registry-client.ts';
-import { watch, type WatchOptions } from './watch.ts';
+import { watch, type WatchOptions } from './watch/watch.ts';
 
 /** Calls reject with ClientError. */
 export interface RegistryCalls extends Pick<RegistryClient, CallName> {

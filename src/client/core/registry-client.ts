@@ -16,13 +16,13 @@ import type {
 } from '../../shared/schema/gen/rollcall/v1/Registry.ts';
 import type { StatusResponse__Output } from '../../shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import type { TlsFiles } from '../../shared/net/tls/tls-files.ts';
-import { ANONYMOUS, type ChannelSettings, Channels } from './channels.ts';
-import { ClientError, clientErrorFrom } from './client-error.ts';
-import type { HoldConnection } from './connection-holds.ts';
-import type { TokenSource } from './token-source.ts';
-import { type Attempt, changeCluster } from './cluster-change.ts';
-import { NodeSelector, PROBE_TIMEOUT_MS } from './node-selector.ts';
-import { ATTEMPT_TIMEOUT_MS, withFailover } from './retry.ts';
+import { ANONYMOUS, type ChannelSettings, Channels } from './connection/channels.ts';
+import { ClientError, clientErrorFrom } from './errors/client-error.ts';
+import type { HoldConnection } from './connection/connection-holds.ts';
+import type { TokenSource } from './connection/token-source.ts';
+import { type Attempt, changeCluster } from './calls/cluster-change.ts';
+import { NodeSelector, PROBE_TIMEOUT_MS } from './connection/node-selector.ts';
+import { ATTEMPT_TIMEOUT_MS, withFailover } from './calls/retry.ts';
 import type { ClientRuntime } from './runtime.ts';
 
 export interface RegistryClientOptions extends ChannelSettings {

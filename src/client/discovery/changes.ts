@@ -1,5 +1,5 @@
 // The ordered, resumable change stream of a service, on a dedicated watch.
-import { SnapshotBuffer } from '../../shared/model/watch-reducer.ts';
+import { SnapshotBuffer } from '../../shared/model/protocol/watch-reducer.ts';
 import type { Change__Output } from '../../shared/schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { RegistryApi } from '../core/registry-api.ts';

@@ -1,6 +1,6 @@
 // The instances that are out of rotation but still in use by this process. A hold on an instance
 // keeps its drain pending.
-import type { InstancesInUse } from '../core/acknowledger.ts';
+import type { InstancesInUse } from '../core/watch/acknowledger.ts';
 
 /** The holds on the instances of one service. */
 export class DrainHolds implements InstancesInUse {

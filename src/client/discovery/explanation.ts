@@ -1,7 +1,7 @@
 // The registry's explanation of why instances do or do not receive traffic.
 import type { ExplainRequest } from '../../shared/schema/gen/rollcall/v1/ExplainRequest.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
-import { checkOptions } from '../core/option-names.ts';
+import { checkOptions } from '../core/options/option-names.ts';
 import { readOnce, READ_OPTIONS, type AskOptions } from './read-once.ts';
 import { STATUSES, type Status } from './instance.ts';
 

@@ -1,15 +1,15 @@
 // A view of a service filtered by tags and port. Lists the healthy instances, and those that the
 // registry has lost (`probation`).
-import { portOf } from '../../shared/model/endpoint.ts';
-import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
-import { countEach, trafficSummary } from '../../shared/model/no-traffic-reason.ts';
+import { portOf } from '../../shared/model/routing/endpoint.ts';
+import { restartTimeoutOf } from '../../shared/model/lifecycle/restart-timeout.ts';
+import { countEach, trafficSummary } from '../../shared/model/health/no-traffic-reason.ts';
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import type { WatchedService } from './watched-service.ts';
 import type { Instance } from './instance.ts';
 import { RestartWait } from './restart-wait.ts';
 import type { ListListener, Freshness, ReadyOptions, ServiceView } from './service-view.ts';
-import type { CallPolicy } from '../../shared/model/call-policy.ts';
+import type { CallPolicy } from '../../shared/model/routing/call-policy.ts';
 
 export interface Filter {
   /** An instance must have all of these. */

@@ -1,8 +1,8 @@
 // Reads the registry's journal, the audit log of instance changes.
 import type { HistoryEntry__Output } from '../../shared/schema/gen/rollcall/v1/HistoryEntry.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
-import { validNamespace, validService } from '../core/names.ts';
-import { checkOptions } from '../core/option-names.ts';
+import { validNamespace, validService } from '../core/options/names.ts';
+import { checkOptions } from '../core/options/option-names.ts';
 import { readOnce, READ_OPTIONS, type AskOptions } from './read-once.ts';
 import { type Instance, instanceFrom } from './instance.ts';
 

@@ -1,11 +1,11 @@
 // One-shot reads of services and instances, at the current or a past revision.
 import type { ServiceSummary__Output } from '../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
-import { ClientError } from '../core/client-error.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
-import { validNamespace, validService } from '../core/names.ts';
-import { parseInteger } from '../core/number-field.ts';
-import { checkOptions } from '../core/option-names.ts';
-import { fetchAllPages } from '../core/pagination.ts';
+import { validNamespace, validService } from '../core/options/names.ts';
+import { parseInteger } from '../core/options/number-field.ts';
+import { checkOptions } from '../core/options/option-names.ts';
+import { fetchAllPages } from '../core/calls/pagination.ts';
 import { readOnce, READ_OPTIONS, type AskOptions } from './read-once.ts';
 import { type Instance, instanceFrom } from './instance.ts';
 

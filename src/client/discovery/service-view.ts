@@ -3,7 +3,7 @@
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { Instance } from './instance.ts';
 import type { RestartWait } from './restart-wait.ts';
-import type { CallPolicy } from '../../shared/model/call-policy.ts';
+import type { CallPolicy } from '../../shared/model/routing/call-policy.ts';
 
 export interface Freshness {
   /** True while the watch is connected to a node that is current. If false, the list is the last known state. */

@@ -4,7 +4,7 @@ import type { Affinity } from '../balancer/affinity.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { PolicyName } from '../balancer/policies.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
-import { checkOptions } from '../core/option-names.ts';
+import { checkOptions } from '../core/options/option-names.ts';
 import { streamChanges, type ChangesOptions, type ServiceChange } from './changes.ts';
 import type { AskOptions } from './read-once.ts';
 import { type Explanation, fetchExplanation } from './explanation.ts';

@@ -1,18 +1,18 @@
 // Multiplexes services onto watch streams. Services requested in the same tick share a stream, up
 // to 64 each. A later service gets its own stream at once, which is soon merged with others; the
 // merged stream takes over after its first snapshot.
-import { SnapshotBuffer } from '../../shared/model/watch-reducer.ts';
-import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../shared/model/freshness.ts';
+import { SnapshotBuffer } from '../../shared/model/protocol/watch-reducer.ts';
+import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../shared/model/protocol/freshness.ts';
 import type { Change__Output } from '../../shared/schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
-import type { InstancesInUse } from '../core/acknowledger.ts';
-import { ClientError } from '../core/client-error.ts';
+import type { InstancesInUse } from '../core/watch/acknowledger.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { Outage, OutageCause } from '../core/outage.ts';
 import { combineHolds } from './drain-holds.ts';
 import { type FetchChecks, type WatchStatus, WatchedService } from './watched-service.ts';
-import { policyFrom } from '../../shared/model/call-policy.ts';
+import { policyFrom } from '../../shared/model/routing/call-policy.ts';
 
 interface Stream extends WatchStatus {
   live: boolean;

@@ -1,17 +1,17 @@
 // The local cache of one watched service: all its records, and the instances on probation (lost by
 // the registry, and used until they have registered again).
-import { AGENT_MAINTENANCE, categoryOf, conditionOf } from '../../shared/model/condition.ts';
-import { noTrafficReason } from '../../shared/model/no-traffic-reason.ts';
-import { hasCrashCode } from '../../shared/model/outage.ts';
-import { clusterOfToken } from '../../shared/model/token-cluster.ts';
+import { AGENT_MAINTENANCE, categoryOf, conditionOf } from '../../shared/model/health/condition.ts';
+import { noTrafficReason } from '../../shared/model/health/no-traffic-reason.ts';
+import { hasCrashCode } from '../../shared/model/health/outage.ts';
+import { clusterOfToken } from '../../shared/model/protocol/token-cluster.ts';
 import type { Change__Output } from '../../shared/schema/gen/rollcall/v1/Change.ts';
 import type { CheckResult__Output } from '../../shared/schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
-import { ClientError } from '../core/client-error.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { DrainHolds } from './drain-holds.ts';
 import { type Instance, instanceFrom } from './instance.ts';
-import { NO_POLICY } from '../../shared/model/call-policy.ts';
+import { NO_POLICY } from '../../shared/model/routing/call-policy.ts';
 
 /** The watch that supplies the records. Several services may share it. */
 export interface WatchStatus {

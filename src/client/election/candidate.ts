@@ -7,8 +7,8 @@ import {
   READS_CODES_KEY,
   STANDBY_KEY,
   successors,
-} from '../../shared/model/election.ts';
-import { ClientError } from '../core/client-error.ts';
+} from '../../shared/model/election/election.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import { Registrar } from '../registration/registrar.ts';
 import { ElectionView } from './election-view.ts';
 import { type ElectionState, type Failure, Holder, type HolderOptions } from './holder.ts';

@@ -1,5 +1,5 @@
 // The lease and the standbys of one service, as a watch reports them.
-import { activeId } from '../../shared/model/election.ts';
+import { activeId } from '../../shared/model/election/election.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { ClientRuntime } from '../core/runtime.ts';

@@ -1,8 +1,8 @@
 // One tenure of the lease: renews it, runs the work, and stops that before the lease can expire.
-import { conditionOf } from '../../shared/model/condition.ts';
+import { conditionOf } from '../../shared/model/health/condition.ts';
 import type { SetStatusRequest } from '../../shared/schema/gen/rollcall/v1/SetStatusRequest.ts';
-import { ClientError } from '../core/client-error.ts';
-import { drainOrSkip } from '../core/drain.ts';
+import { ClientError } from '../core/errors/client-error.ts';
+import { drainOrSkip } from '../core/calls/drain.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { ElectionView } from './election-view.ts';
 import { isConflict, type Lease } from './lease.ts';

@@ -1,8 +1,8 @@
 // A lease: an instance whose id has one holder at a time, and whose generation is a fencing token.
-import { conditionOf } from '../../shared/model/condition.ts';
+import { conditionOf } from '../../shared/model/health/condition.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
-import { ClientError } from '../core/client-error.ts';
-import { HeartbeatConnection } from '../core/heartbeat-connection.ts';
+import { ClientError } from '../core/errors/client-error.ts';
+import { HeartbeatConnection } from '../core/connection/heartbeat-connection.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 import type { CallContext } from '../core/registry-client.ts';
 import type { InstanceSpec } from '../registration/registration.ts';

@@ -1,7 +1,7 @@
 // The lock delay: how long a new holder waits, because an earlier one may not know that it has lost
 // the lease. The audit log decides, since a watch can miss changes (docs/adr/0110).
 import type { HistoryEntry__Output } from '../../shared/schema/gen/rollcall/v1/HistoryEntry.ts';
-import { ClientError } from '../core/client-error.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 import type { ElectionView } from './election-view.ts';
 import type { Lease } from './lease.ts';

@@ -1,5 +1,5 @@
 // What a holder states when it deregisters its lease, and how a successor reads that.
-import { type ReleaseCode, releaseCodeOf } from '../../shared/model/election.ts';
+import { type ReleaseCode, releaseCodeOf } from '../../shared/model/election/election.ts';
 
 export interface Release {
   readonly code: ReleaseCode;

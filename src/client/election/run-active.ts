@@ -1,9 +1,9 @@
 // `Rollcall.runActive`: a candidate whose work is a function of the application.
 import type { Server } from 'node:net';
-import { LEASE_TTL_MS, WORKER } from '../../shared/model/election.ts';
+import { LEASE_TTL_MS, WORKER } from '../../shared/model/election/election.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
-import { validNamespace } from '../core/names.ts';
+import { validNamespace } from '../core/options/names.ts';
 import { randomHex } from '../core/process.ts';
 import { buildInstance, withoutWildcardHost } from '../registration/definition.ts';
 import { type OtherServer, untilListening } from '../registration/server-address.ts';

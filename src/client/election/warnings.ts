@@ -1,5 +1,5 @@
 // What a candidate warns of, although the election continues.
-import { isActiveLease, isOutsider } from '../../shared/model/election.ts';
+import { isActiveLease, isOutsider } from '../../shared/model/election/election.ts';
 import type { ElectionView } from './election-view.ts';
 
 /** A warning if an instance runs beside the holder. It stays the same while that instance does. */

@@ -1,6 +1,6 @@
 // The client's registrations, which share one batched heartbeat call but have independent
 // lifecycles.
-import { ClientError } from '../core/client-error.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { Outage } from '../core/outage.ts';
@@ -9,7 +9,7 @@ import type { CheckReports, GenerationSource, ReportOptions } from './check-repo
 import { Registrar, type RegistrarEvent } from './registrar.ts';
 import { keyOf, type InstanceSpec } from './registration.ts';
 import type { WorkerGroup } from './worker-group.ts';
-import { blockersOf } from '../../shared/model/blockers-text.ts';
+import { blockersOf } from '../../shared/model/callers/blockers-text.ts';
 
 /** An active registration. */
 export interface ActiveInstance {

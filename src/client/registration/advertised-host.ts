@@ -4,7 +4,7 @@ import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { isWildcard, splitAddress } from '../../shared/net/address/address.ts';
 import { isLoopback } from '../../shared/net/address/address-range.ts';
-import { ClientError } from '../core/client-error.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 
 const STATUS_TIMEOUT_MS = 1000;

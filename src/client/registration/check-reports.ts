@@ -1,7 +1,7 @@
 // Sends the statuses of one instance's reported checks. Reports of a check are sent in order, and
 // only the latest is retried, so an outage neither queues reports nor restores an older status.
 import type { ReportCheckRequest } from '../../shared/schema/gen/rollcall/v1/ReportCheckRequest.ts';
-import { ClientError } from '../core/client-error.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 import { type CheckStatus, toStatusProto } from './check.ts';
 import type { InstanceSpec } from './registration.ts';

@@ -1,7 +1,7 @@
 // Health checks as an application defines them, converted to rollcall.v1.HealthCheck.
 import type { HealthCheck } from '../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
-import { parseInteger } from '../core/number-field.ts';
-import { checkOptions } from '../core/option-names.ts';
+import { parseInteger } from '../core/options/number-field.ts';
+import { checkOptions } from '../core/options/option-names.ts';
 import {
   appliesTo,
   CHECK_FIELDS,

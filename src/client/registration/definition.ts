@@ -1,10 +1,13 @@
 // Converts the application's registration options to an instance record.
 import { Server as TlsServer } from 'node:tls';
 import { isWildcard } from '../../shared/net/address/address.ts';
-import { MAX_RESTART_TIMEOUT_MS, withRestartTimeout } from '../../shared/model/restart-timeout.ts';
-import { validService } from '../core/names.ts';
+import {
+  MAX_RESTART_TIMEOUT_MS,
+  withRestartTimeout,
+} from '../../shared/model/lifecycle/restart-timeout.ts';
+import { validService } from '../core/options/names.ts';
 import type { InstanceSpec } from './registration.ts';
-import { parseInteger, parsePort, parseWeight } from '../core/number-field.ts';
+import { parseInteger, parsePort, parseWeight } from '../core/options/number-field.ts';
 import { type Check, toCheckProto } from './check.ts';
 import type { BoundAddress } from './server-address.ts';
 import { DEFAULT_TTL_MS, defaultInstanceId } from '../../shared/model/instance/defaults.ts';

@@ -1,6 +1,6 @@
 // The application's handle on one of its registrations.
-import { type Condition, conditionOf } from '../../shared/model/condition.ts';
-import { checkOptions } from '../core/option-names.ts';
+import { type Condition, conditionOf } from '../../shared/model/health/condition.ts';
+import { checkOptions } from '../core/options/option-names.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { ActiveInstance, ActiveInstances } from './active-instances.ts';
 import type { CheckStatus } from './check.ts';

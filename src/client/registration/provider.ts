@@ -1,12 +1,12 @@
 // The registration half of a client: registers the application's servers and keeps them registered.
 import type { Server } from 'node:net';
-import { restartTimeoutOf } from '../../shared/model/restart-timeout.ts';
+import { restartTimeoutOf } from '../../shared/model/lifecycle/restart-timeout.ts';
 import { TEXT_FIELDS } from '../../shared/model/instance/instance-fields.ts';
-import { ClientError } from '../core/client-error.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
-import { validNamespace, validService } from '../core/names.ts';
-import { checkOptions } from '../core/option-names.ts';
+import { validNamespace, validService } from '../core/options/names.ts';
+import { checkOptions } from '../core/options/option-names.ts';
 import type { Outage } from '../core/outage.ts';
 import { finishesWithin, randomHex } from '../core/process.ts';
 import type { ActiveOptions, ActiveWork, RegisterOptions } from './options.ts';

@@ -1,7 +1,7 @@
 // Registers instances, renews them with one batched heartbeat, and deregisters them. Retries
 // through outages of any length, and re-registers lost instances in their last known state.
-import { ClientError } from '../core/client-error.ts';
-import { type Deregistration, childSignal, pendingWatchers } from '../core/drain.ts';
+import { ClientError } from '../core/errors/client-error.ts';
+import { type Deregistration, childSignal, pendingWatchers } from '../core/calls/drain.ts';
 import {
   fetchRecord,
   isOwnRecord,
@@ -14,11 +14,11 @@ import {
   withLifecycle,
 } from './registration.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
-import { runBounded } from '../core/bounded-concurrency.ts';
-import { HeartbeatConnection } from '../core/heartbeat-connection.ts';
+import { runBounded } from '../core/calls/bounded-concurrency.ts';
+import { HeartbeatConnection } from '../core/connection/heartbeat-connection.ts';
 import { actionableProblem } from '../core/outage.ts';
 import type { CallContext } from '../core/registry-client.ts';
-import { blockersOf } from '../../shared/model/blockers-text.ts';
+import { blockersOf } from '../../shared/model/callers/blockers-text.ts';
 
 export type RegistrarEvent =
   /**

@@ -8,8 +8,8 @@ import type { Holder__Output as ReplacedInstance } from '../../shared/schema/gen
 import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { RegisterBatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/RegisterBatchResponse.ts';
 import type { RegisterResponse__Output } from '../../shared/schema/gen/rollcall/v1/RegisterResponse.ts';
-import { ClientError } from '../core/client-error.ts';
-import { runBounded } from '../core/bounded-concurrency.ts';
+import { ClientError } from '../core/errors/client-error.ts';
+import { runBounded } from '../core/calls/bounded-concurrency.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
 import type { CallContext } from '../core/registry-client.ts';
 

@@ -1,7 +1,7 @@
 // The servers that can be registered, and the address that they listen on.
 import type { Server } from 'node:net';
 import { isThisHost } from '../../shared/net/address/this-host.ts';
-import { parsePort } from '../core/number-field.ts';
+import { parsePort } from '../core/options/number-field.ts';
 
 /** Describes a server that is not a Node `net.Server`, such as a gRPC server. */
 export interface OtherServer {

@@ -3,7 +3,7 @@ import cluster from 'node:cluster';
 import type { Server } from 'node:net';
 import { messageOf } from '../../shared/lib/errors.ts';
 import type { ClientEvent, EmitEvent } from '../core/events.ts';
-import { checkOptions } from '../core/option-names.ts';
+import { checkOptions } from '../core/options/option-names.ts';
 import { finishesWithin, processRuntime } from '../core/process.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { untilAcceptQueueIsEmpty } from './accept-queue.ts';

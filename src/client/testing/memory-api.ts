@@ -4,7 +4,7 @@ import type { BeatFailure__Output } from '../../shared/schema/gen/rollcall/v1/Be
 import type { HeartbeatRequest } from '../../shared/schema/gen/rollcall/v1/HeartbeatRequest.ts';
 import type { RegisterRequest } from '../../shared/schema/gen/rollcall/v1/RegisterRequest.ts';
 import type { ReportCheckRequest } from '../../shared/schema/gen/rollcall/v1/ReportCheckRequest.ts';
-import { ClientError } from '../core/client-error.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 import { expectResult, generationFrom, type MemoryRegistry } from './memory-registry.ts';

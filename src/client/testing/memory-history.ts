@@ -1,5 +1,5 @@
 // Explain and History for the in-memory registry, with the same text as the cluster.
-import { invalidArgument } from '../../shared/model/registry-error.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
 import { runSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import { describeDiff } from '../../core/explain/difference.ts';
 import { explainInstance, explainService } from '../../core/explain/explanation.ts';

@@ -1,6 +1,6 @@
 // An in-memory registry: the cluster's state machine plus leases, watches and drains, on a manual
 // clock. It has no log, quorum or disk.
-import { NEWEST_LEVEL } from '../../shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../shared/model/levels/command-levels.ts';
 import {
   rejectionError,
   type ApplyResult,
@@ -15,7 +15,7 @@ import {
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import type { Change__Output } from '../../shared/schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
-import type { WatchOptions } from '../core/watch.ts';
+import type { WatchOptions } from '../core/watch/watch.ts';
 import { MemoryJournal } from './memory-history.ts';
 import { toClientError, toProto, toSelector } from './record-conversion.ts';
 import type { ManualClock } from './manual-clock.ts';

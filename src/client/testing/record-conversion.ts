@@ -1,6 +1,6 @@
 // Converts instance records between protobuf messages and the state machine's types.
-import { statusOf } from '../../shared/model/error-catalogue.ts';
-import { invalidArgument, type RegistryError } from '../../shared/model/registry-error.ts';
+import { statusOf } from '../../shared/model/protocol/error-catalogue.ts';
+import { invalidArgument, type RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import protobuf from 'protobufjs/minimal.js';
 import {
   summarizeBody,
@@ -16,7 +16,7 @@ import type { CheckResult__Output } from '../../shared/schema/gen/rollcall/v1/Ch
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { Selector as ProtoSelector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
 import { instanceBytes } from '../../shared/schema/instance-bytes.ts';
-import { ClientError } from '../core/client-error.ts';
+import { ClientError } from '../core/errors/client-error.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 import { messageOf } from '../../shared/lib/errors.ts';
 import { fillCheckDefaults, withDefaults } from '../../shared/model/instance/defaults.ts';

@@ -1,7 +1,7 @@
 // Describes journal entries: the actor, time, source address and reason of a status change or
 // removal.
-import { checkTitle } from '../../shared/model/condition.ts';
-import { isCopyId } from '../../shared/model/copy-id.ts';
+import { checkTitle } from '../../shared/model/health/condition.ts';
+import { isCopyId } from '../../shared/model/routing/copy-id.ts';
 import { printable } from '../../shared/text/printable.ts';
 import type { InstanceRecord, PastChange } from '../registry/index.ts';
 import { durationText, timeAgo } from '../../shared/text/time-text.ts';

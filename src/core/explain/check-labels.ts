@@ -6,7 +6,7 @@ import {
   type InstanceRecord,
   type RecordedResult,
 } from '../registry/index.ts';
-import { redactPath } from '../../shared/model/redact-secrets.ts';
+import { redactPath } from '../../shared/model/access/redact-secrets.ts';
 
 /**
  * Returns the path for an HTTP check, which is more informative than its name. The path is redacted

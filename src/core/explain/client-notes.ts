@@ -1,5 +1,5 @@
 // The sentences that name the healthy instances that xDS or DNS clients do not receive.
-import { MAX_XDS_INSTANCES, canonicalIp } from '../../shared/model/endpoint.ts';
+import { MAX_XDS_INSTANCES, canonicalIp } from '../../shared/model/routing/endpoint.ts';
 import { decodeEndpoint, type InstanceRecord } from '../registry/index.ts';
 
 const MAX_NAMED = 5;

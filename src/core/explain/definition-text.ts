@@ -1,5 +1,5 @@
 // Describes what a service definition does to a service or to one of its instances.
-import { parseCopyId } from '../../shared/model/copy-id.ts';
+import { parseCopyId } from '../../shared/model/routing/copy-id.ts';
 import { printable } from '../../shared/text/printable.ts';
 import {
   splitSentence,
@@ -8,8 +8,8 @@ import {
   portText,
   type SelectorFields,
   selectorText,
-} from '../../shared/model/rule-text.ts';
-import { protectionText } from '../../shared/model/protection.ts';
+} from '../../shared/model/routing/rule-text.ts';
+import { protectionText } from '../../shared/model/health/protection.ts';
 import { durationText, timeAgo } from '../../shared/text/time-text.ts';
 import {
   decodeInstance,

@@ -1,9 +1,13 @@
 // The state of a service, and the cause that its instances share. A last resort is listed as healthy
 // only so that callers use it, and counts as failed here.
-import { CONDITIONS } from '../../shared/model/condition.ts';
-import { parseCopyId } from '../../shared/model/copy-id.ts';
-import { countEach, noTrafficReason } from '../../shared/model/no-traffic-reason.ts';
-import { electionText, type ServiceState, serviceState } from '../../shared/model/service-state.ts';
+import { CONDITIONS } from '../../shared/model/health/condition.ts';
+import { parseCopyId } from '../../shared/model/routing/copy-id.ts';
+import { countEach, noTrafficReason } from '../../shared/model/health/no-traffic-reason.ts';
+import {
+  electionText,
+  type ServiceState,
+  serviceState,
+} from '../../shared/model/health/service-state.ts';
 import {
   type InstanceRecord,
   isFailingAtSource,

@@ -1,7 +1,7 @@
 // Summarizes the difference between two versions of an instance record in readable text.
 import { instanceAddress } from '../../shared/net/address/address.ts';
-import { AGENT_MAINTENANCE, checkTitle } from '../../shared/model/condition.ts';
-import { isCopyId } from '../../shared/model/copy-id.ts';
+import { AGENT_MAINTENANCE, checkTitle } from '../../shared/model/health/condition.ts';
+import { isCopyId } from '../../shared/model/routing/copy-id.ts';
 import { INSTANCE_FIELDS } from '../../shared/model/instance/instance-fields.ts';
 import {
   decodeInstance,

@@ -1,8 +1,8 @@
 // Explains why an instance is or is not returned by discovery. All APIs and the in-memory test
 // registry share this text.
-import { portOf } from '../../shared/model/endpoint.ts';
-import { countEach, trafficSummary } from '../../shared/model/no-traffic-reason.ts';
-import { isCopyId, parseCopyId } from '../../shared/model/copy-id.ts';
+import { portOf } from '../../shared/model/routing/endpoint.ts';
+import { countEach, trafficSummary } from '../../shared/model/health/no-traffic-reason.ts';
+import { isCopyId, parseCopyId } from '../../shared/model/routing/copy-id.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import {
@@ -19,7 +19,7 @@ import {
   type Status,
   type View,
 } from '../registry/index.ts';
-import { emptyServiceState, type ServiceState } from '../../shared/model/service-state.ts';
+import { emptyServiceState, type ServiceState } from '../../shared/model/health/service-state.ts';
 import { diagnose } from './diagnosis.ts';
 import {
   describeInstance,

@@ -9,11 +9,11 @@ import {
   withPort,
   LIVENESS_CHECK,
   TTL_EXPIRED,
-} from '../../shared/model/condition.ts';
-import { noTrafficReason } from '../../shared/model/no-traffic-reason.ts';
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+} from '../../shared/model/health/condition.ts';
+import { noTrafficReason } from '../../shared/model/health/no-traffic-reason.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
 import { shellWord, printable } from '../../shared/text/printable.ts';
-import { NODE_CHECK } from '../../shared/model/stored-node.ts';
+import { NODE_CHECK } from '../../shared/model/consul/stored-node.ts';
 import {
   decodeEndpoint,
   isElectionLease,

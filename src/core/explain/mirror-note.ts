@@ -1,5 +1,5 @@
 // Reads the status of mirrors from their leases, and names the mirrors of instances and services.
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
 import {
   leaseId,
   MIRROR_KEY,
@@ -8,7 +8,7 @@ import {
   mirrorStateText,
   type MirrorStatus,
   parseStatus,
-} from '../../shared/model/mirror-status.ts';
+} from '../../shared/model/mirror/mirror-status.ts';
 import { printable } from '../../shared/text/printable.ts';
 import {
   canSee,

@@ -1,6 +1,6 @@
 // Describes an instance's state: why it is still registered, and the evidence for or against its use
 // as a last resort.
-import { EXTENDED_CANDIDATE, FINDINGS } from '../../shared/model/explanation-text.ts';
+import { EXTENDED_CANDIDATE, FINDINGS } from '../../shared/model/health/explanation-text.ts';
 import {
   candidateOf,
   type Failure,

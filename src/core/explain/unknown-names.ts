@@ -1,5 +1,5 @@
 // Hints for an unknown instance ID or service name: another namespace, or a similar name.
-import { suggestLabel } from '../../shared/model/label.ts';
+import { suggestLabel } from '../../shared/model/values/label.ts';
 import { nearestWordInSteps } from '../../shared/text/nearest-word.ts';
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Names, VisibleRegistry } from '../registry/index.ts';

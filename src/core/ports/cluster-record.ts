@@ -4,7 +4,7 @@
 // each member as a voter or a learner.
 import { createHash } from 'node:crypto';
 import { Packr } from 'msgpackr/pack';
-import { FIRST_LEVEL } from '../../shared/model/command-levels.ts';
+import { FIRST_LEVEL } from '../../shared/model/levels/command-levels.ts';
 import { assert } from '../../shared/lib/assert.ts';
 import { checkShape } from '../../shared/msgpack/msgpack-shape.ts';
 import { UnknownFormatError } from '../../shared/lib/unknown-format.ts';

@@ -1,5 +1,5 @@
 // Node metrics for monitoring. Components keep plain counters, which are collected on request.
-import type { ErrorCode } from '../../shared/model/registry-error.ts';
+import type { ErrorCode } from '../../shared/model/protocol/registry-error.ts';
 import type { CheckTarget, VirtualAddressTable } from '../registry/index.ts';
 
 interface FailoverState {

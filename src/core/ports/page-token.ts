@@ -3,8 +3,8 @@
 // revision, the position and a checksum.
 import { crc32 } from 'node:zlib';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
-import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
-import { CLUSTER_BYTES } from '../../shared/model/token-cluster.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/protocol/registry-error.ts';
+import { CLUSTER_BYTES } from '../../shared/model/protocol/token-cluster.ts';
 import { DIGEST_BYTES, versionError } from './watch-token.ts';
 
 /**

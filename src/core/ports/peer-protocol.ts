@@ -1,7 +1,7 @@
 // Frame types of the peer protocol. core/transport/wire.ts encodes each frame as a positional
 // array.
 import type { LogIndex, NodeId, Revision, Term } from '../../shared/lib/ids.ts';
-import type { ErrorCode } from '../../shared/model/registry-error.ts';
+import type { ErrorCode } from '../../shared/model/protocol/registry-error.ts';
 import type { Message } from '../raft/index.ts';
 import type {
   ApplyResult,

@@ -1,5 +1,5 @@
 // The node interface used by the API servers. Implemented by core/node/node.ts.
-import type { Validity } from '../../shared/model/grant-expiry.ts';
+import type { Validity } from '../../shared/model/access/grant-expiry.ts';
 import type { BackupState, NodeMetrics, HourStats } from './node-metrics.ts';
 import type { Logger } from 'pino';
 import type { NodeId, Revision } from '../../shared/lib/ids.ts';

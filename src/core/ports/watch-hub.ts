@@ -3,7 +3,7 @@
 // state of each changed instance.
 import type { Owner } from '../../shared/scheduling/fair-limit.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
-import type { RegistryError } from '../../shared/model/registry-error.ts';
+import type { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type {
   Change as InstanceChange,
   InstanceRecord,
@@ -14,7 +14,7 @@ import type {
   Selector,
   View,
 } from '../registry/index.ts';
-import type { CallPolicy } from '../../shared/model/call-policy.ts';
+import type { CallPolicy } from '../../shared/model/routing/call-policy.ts';
 import type { KeyedClient } from './callers.ts';
 
 /** A change as a watcher with one selector sees it: an instance that stops matching is removed. */

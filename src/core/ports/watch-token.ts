@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
-import { invalidArgument } from '../../shared/model/registry-error.ts';
-import { CLUSTER_AT, CLUSTER_BYTES } from '../../shared/model/token-cluster.ts';
+import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
+import { CLUSTER_AT, CLUSTER_BYTES } from '../../shared/model/protocol/token-cluster.ts';
 import { canonicalSelector, type Selector } from '../registry/index.ts';
 
 /** A decoded token. `more` is set if it was issued partway through a full state transfer. */

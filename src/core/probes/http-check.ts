@@ -6,7 +6,7 @@ import { Duplex, type Readable } from 'node:stream';
 import { formatAddress } from '../../shared/net/address/address.ts';
 import { isExpectedStatus } from '../../shared/text/status-ranges.ts';
 import { printable } from '../../shared/text/printable.ts';
-import { redactSecrets } from '../../shared/model/redact-secrets.ts';
+import { redactSecrets } from '../../shared/model/access/redact-secrets.ts';
 import type { HttpTarget } from '../registry/index.ts';
 import { wholeCharacters } from './body-rules.ts';
 import type { Connection, Connector, Destination } from './connection.ts';

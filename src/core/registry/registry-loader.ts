@@ -1,7 +1,7 @@
 // Builds the registry state from stored records incrementally, so that loading a million records
 // does not block the event loop. Used both at startup and to install a snapshot.
-import { FIRST_LEVEL } from '../../shared/model/command-levels.ts';
-import { FOLLOW_UP_LEVEL } from '../../shared/model/replay-levels.ts';
+import { FIRST_LEVEL } from '../../shared/model/levels/command-levels.ts';
+import { FOLLOW_UP_LEVEL } from '../../shared/model/levels/replay-levels.ts';
 import { linkMembers } from './definitions/legacy/members.ts';
 import { assert, InvariantError } from '../../shared/lib/assert.ts';
 import { revision } from '../../shared/lib/ids.ts';

@@ -3,7 +3,7 @@
 import { assert } from '../../shared/lib/assert.ts';
 import type { Revision } from '../../shared/lib/ids.ts';
 import { runSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
-import { isCopyId } from '../../shared/model/copy-id.ts';
+import { isCopyId } from '../../shared/model/routing/copy-id.ts';
 import { grantTable } from './state/grants.ts';
 import type { View } from './model/view.ts';
 import { type AgentTable, agentTable } from './agents/agents.ts';

@@ -1,6 +1,6 @@
 // Wire encoding of a failed peer request: [outcome kind, code, message].
 import { enumeration, text } from '../../shared/msgpack/codec.ts';
-import type { ErrorCode } from '../../shared/model/registry-error.ts';
+import type { ErrorCode } from '../../shared/model/protocol/registry-error.ts';
 
 const errorCodes = enumeration<ErrorCode>({
   invalidArgument: 0,

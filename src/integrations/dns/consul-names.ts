@@ -1,7 +1,7 @@
 // Parses a QNAME in the `consul.` zone. As in Consul, the labels below the apex are an optional
 // datacenter, a keyword, and the subject of the query.
 import { serviceLabel } from '../../shared/model/consul/names.ts';
-import { canonicalIp } from '../../shared/model/endpoint.ts';
+import { canonicalIp } from '../../shared/model/routing/endpoint.ts';
 import { wireLabels } from './wire.ts';
 import { labelsBelow, labelsOf, SERVER } from './zone.ts';
 

@@ -4,9 +4,9 @@ import { identityOf } from '../../shared/model/consul/details.ts';
 import { nodeOf, nodeRank } from '../consul/format/entries.ts';
 import type { ConsulNode } from '../consul/format/entry-types.ts';
 import { agentOfNode } from '../../shared/model/consul/names.ts';
-import { canonicalIp } from '../../shared/model/endpoint.ts';
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
-import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
+import { canonicalIp } from '../../shared/model/routing/endpoint.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
+import { NODE_SERVICE } from '../../shared/model/consul/stored-node.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import {

@@ -1,7 +1,7 @@
 // The endpoints and the resource records of the `consul.` zone.
 import { identityOf } from '../../shared/model/consul/details.ts';
 import { hasSplitWeight, serviceOf } from '../consul/format/entries.ts';
-import { MAX_LABEL_BYTES } from '../../shared/model/label.ts';
+import { MAX_LABEL_BYTES } from '../../shared/model/values/label.ts';
 import { decodeEndpoint, decodeInstance } from '../../core/registry/index.ts';
 import { addressName, type ConsulZone } from './consul-names.ts';
 import { type Endpoint, wireAddress } from './endpoint.ts';

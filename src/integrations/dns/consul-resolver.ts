@@ -1,5 +1,5 @@
 // Resolves queries in the `consul.` zone, which presents the default namespace as Consul would.
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
 import { canSee, canSeeAllIn, canSeeAnyIn, type View } from '../../core/registry/index.ts';
 import { MEMBER_SERVICE } from '../consul/api/members.ts';
 import {

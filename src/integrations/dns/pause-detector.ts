@@ -1,7 +1,7 @@
 // Detects that the DNS thread has not run for a while, as when the process was frozen. The queries
 // that have queued up arrive before the node can know that it is outdated (docs/adr/0057).
 import type { Clock } from '../../core/ports/ports.ts';
-import { STALE_AFTER_MS } from '../../shared/model/freshness.ts';
+import { STALE_AFTER_MS } from '../../shared/model/protocol/freshness.ts';
 
 /** Without a timer, a pause would look like a time without queries. */
 const POLL_MS = 1000;

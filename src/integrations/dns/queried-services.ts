@@ -2,7 +2,7 @@
 import { keyedClient, type LookupRecorder } from '../../core/ports/callers.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
-import { canonicalIp } from '../../shared/model/endpoint.ts';
+import { canonicalIp } from '../../shared/model/routing/endpoint.ts';
 import type { Lookup, QueryReport } from './thread-messages.ts';
 
 interface Queries {

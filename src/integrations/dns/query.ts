@@ -1,5 +1,5 @@
 // Parses a DNS query from an untrusted client in one pass. Compression pointers are not followed.
-import { MAX_LABEL_BYTES } from '../../shared/model/label.ts';
+import { MAX_LABEL_BYTES } from '../../shared/model/values/label.ts';
 import { HEADER_BYTES, MAX_NAME_BYTES, RR_TYPE } from './wire.ts';
 
 /** The client's OPT record (RFC 6891). */

@@ -1,6 +1,6 @@
 // Encodes the resource records that follow the question section. The records are built once and
 // reused until the service changes, and without a split only up to the maximum message size.
-import { portOf } from '../../shared/model/endpoint.ts';
+import { portOf } from '../../shared/model/routing/endpoint.ts';
 import type { Endpoint } from './endpoint.ts';
 import { SplitSample, type SrvData } from './split-sample.ts';
 import { CLASS_IN, MAX_POINTER_OFFSET, HEADER_BYTES, compressionPointer, RR_TYPE } from './wire.ts';

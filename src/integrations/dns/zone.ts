@@ -1,6 +1,6 @@
 // Parses a QNAME. The kind of a name follows from its number of labels and the label directly below
 // the zone apex, so no service name can make it ambiguous.
-import { LABEL } from '../../shared/model/label.ts';
+import { LABEL } from '../../shared/model/values/label.ts';
 import { wireLabels } from './wire.ts';
 
 /** The label that selects a virtual address, as in `SERVICE.virtual.NAMESPACE.svc.<zone>`. */

@@ -2,9 +2,12 @@
 // command or names another host.
 import { readCheckText } from '../../shared/input/check-definition.ts';
 import { MAX_WEIGHT } from '../../shared/model/instance/defaults.ts';
-import { MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
-import { MAX_RESTART_TIMEOUT_MS, RESTART_TIMEOUT_KEY } from '../../shared/model/restart-timeout.ts';
-import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
+import { MIRROR_SERVICE } from '../../shared/model/mirror/mirror-status.ts';
+import {
+  MAX_RESTART_TIMEOUT_MS,
+  RESTART_TIMEOUT_KEY,
+} from '../../shared/model/lifecycle/restart-timeout.ts';
+import { NODE_SERVICE } from '../../shared/model/consul/stored-node.ts';
 import { readMilliseconds } from '../../shared/model/values/duration.ts';
 import { integerReader, quoted, readBoolean, readName } from '../../shared/model/values/fields.ts';
 import { InputError } from '../../shared/model/values/input-error.ts';

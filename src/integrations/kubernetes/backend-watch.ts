@@ -1,6 +1,6 @@
 // Follows the instances of the imported services. It uses one watch for all of them, because a node
 // limits the watches of a connection, and replaces it without a gap when the services change.
-import { WatchReducer } from '../../shared/model/watch-reducer.ts';
+import { WatchReducer } from '../../shared/model/protocol/watch-reducer.ts';
 import { ClientError, type RegistryClient } from '../../client/index.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { FreshnessCheckedWatch, readRevision } from '../mirror/freshness-checked-watch.ts';

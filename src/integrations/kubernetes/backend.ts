@@ -1,7 +1,7 @@
 // A Rollcall instance as a candidate for an endpoint of a Kubernetes Service.
-import { canonicalIp } from '../../shared/model/endpoint.ts';
+import { canonicalIp } from '../../shared/model/routing/endpoint.ts';
 import { parseCidrs, rangeMatcher } from '../../shared/net/address/address-range.ts';
-import { MIRROR_KEY } from '../../shared/model/mirror-status.ts';
+import { MIRROR_KEY } from '../../shared/model/mirror/mirror-status.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { Endpoint } from './objects.ts';
 

@@ -1,7 +1,7 @@
 // Makes drains wait for Kubernetes. An instance that left rotation counts as in use until its
 // EndpointSlice is written and the settle time has passed, because kube-proxy confirms nothing.
 import type { ClientRuntime, InstancesInUse } from '../../client/index.ts';
-import { ALL_IN_USE, MAX_IN_USE } from '../../shared/model/instances-in-use.ts';
+import { ALL_IN_USE, MAX_IN_USE } from '../../shared/model/protocol/instances-in-use.ts';
 
 /** Leaves most of MAX_IN_USE to the other services. */
 const MAX_NARROWED = 32;

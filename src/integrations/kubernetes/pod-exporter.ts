@@ -1,6 +1,6 @@
 // Export to Rollcall: merges the EndpointSlices of each Service into one record for each pod.
 import type { ClientRuntime } from '../../client/index.ts';
-import { DATACENTER_KEY, SUBSET_KEY } from '../../shared/model/mirror-status.ts';
+import { DATACENTER_KEY, SUBSET_KEY } from '../../shared/model/mirror/mirror-status.ts';
 import { isSelected, type ServicePattern } from '../mirror/service-pattern.ts';
 import type { SkippedItems } from '../mirror/skipped-items.ts';
 import type { SourceRecord, SourceSink } from '../mirror/source.ts';

@@ -2,7 +2,7 @@
 // in Rollcall. It writes nothing for a Service until it has the complete state of both sides.
 import { ClientError, type RegistryClient } from '../../client/index.ts';
 import { defined } from '../../shared/lib/assert.ts';
-import { ALL_IN_USE } from '../../shared/model/instances-in-use.ts';
+import { ALL_IN_USE } from '../../shared/model/protocol/instances-in-use.ts';
 import type { MirrorOptions } from '../mirror/options.ts';
 import { REMOVAL_HOLD_MS } from '../mirror/removal-guard.ts';
 import type { SkippedItems } from '../mirror/skipped-items.ts';

@@ -1,7 +1,7 @@
 // A mirror while it holds the lease: follows the source and the local cluster, writes their
 // differences, renews the records and publishes its status.
 import { ClientError, type ClientRuntime } from '../../client/index.ts';
-import type { MirrorState, MirrorStatus } from '../../shared/model/mirror-status.ts';
+import type { MirrorState, MirrorStatus } from '../../shared/model/mirror/mirror-status.ts';
 import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import { Drains } from './drains.ts';
 import type { MirrorLease } from './lease.ts';

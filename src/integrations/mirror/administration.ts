@@ -7,7 +7,11 @@ import {
   isConflict,
 } from '../../client/index.ts';
 import { MIRROR_SOURCE } from '../../shared/model/consul/names.ts';
-import { MIRROR_KEY, MIRROR_SERVICE, type MirrorStatus } from '../../shared/model/mirror-status.ts';
+import {
+  MIRROR_KEY,
+  MIRROR_SERVICE,
+  type MirrorStatus,
+} from '../../shared/model/mirror/mirror-status.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { ListInstancesRequest } from '../../shared/schema/gen/rollcall/v1/ListInstancesRequest.ts';
 import { activeStatus, readLease } from './lease.ts';

@@ -7,7 +7,7 @@ import {
   type InstancesInUse,
   type RegistryClient,
 } from '../../client/index.ts';
-import { ALL_IN_USE, MAX_IN_USE } from '../../shared/model/instances-in-use.ts';
+import { ALL_IN_USE, MAX_IN_USE } from '../../shared/model/protocol/instances-in-use.ts';
 import type { Drain } from '../../shared/schema/gen/rollcall/v1/Drain.ts';
 import type { Entry } from './record-table.ts';
 

@@ -1,13 +1,13 @@
 // A watch that is checked against linearizable reads. A node that is cut off from its cluster keeps
 // sending progress notifications, so only such a read shows that the watch is current.
-import { reachesRevision, startsSnapshot } from '../../shared/model/watch-reducer.ts';
+import { reachesRevision, startsSnapshot } from '../../shared/model/protocol/watch-reducer.ts';
 import {
   ClientError,
   type InstancesInUse,
   type RegistryClient,
   watch,
 } from '../../client/index.ts';
-import { MIRROR_SERVICE } from '../../shared/model/mirror-status.ts';
+import { MIRROR_SERVICE } from '../../shared/model/mirror/mirror-status.ts';
 import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 

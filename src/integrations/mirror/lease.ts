@@ -6,14 +6,14 @@ import {
   Lease,
   type RegistryClient,
 } from '../../client/index.ts';
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
 import {
   leaseId,
   MIRROR_SERVICE,
   type MirrorStatus,
   parseStatus,
   statusMetadata,
-} from '../../shared/model/mirror-status.ts';
+} from '../../shared/model/mirror/mirror-status.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 

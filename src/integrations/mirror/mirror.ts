@@ -1,6 +1,10 @@
 // Runs a mirror process: a standby until it gets the lease, then the active mirror.
 import { ClientError, isExpired } from '../../client/index.ts';
-import { leaseId, MIRROR_SERVICE, statusMetadata } from '../../shared/model/mirror-status.ts';
+import {
+  leaseId,
+  MIRROR_SERVICE,
+  statusMetadata,
+} from '../../shared/model/mirror/mirror-status.ts';
 import { ActiveMirror } from './active-mirror.ts';
 import { activeStatus, MirrorLease, readLease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';

@@ -1,7 +1,7 @@
 // The body of a mirrored record: its service name, a space, and its other fields in the protobuf
 // encoding of Instance, with one byte in each character. Such a string is equal for equal records,
 // is far smaller than an object, and needs no further encoding in a batch.
-import { MIRROR_KEY } from '../../shared/model/mirror-status.ts';
+import { MIRROR_KEY } from '../../shared/model/mirror/mirror-status.ts';
 import { clientConstructors } from '../../shared/schema/clients.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import {

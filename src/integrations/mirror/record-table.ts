@@ -1,6 +1,6 @@
 // The desired and the actual state of each mirrored record, and the write that removes their
 // difference. No I/O.
-import { WatchReducer } from '../../shared/model/watch-reducer.ts';
+import { WatchReducer } from '../../shared/model/protocol/watch-reducer.ts';
 import type { WatchResponse__Output } from '../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { isLocalId, isOwnedBy, localId } from './record.ts';
 import { encodeBody, registeredBody, serviceOf } from './record-body.ts';

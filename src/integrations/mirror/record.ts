@@ -1,7 +1,7 @@
 // The ids and ownership of mirrored records.
 import { createHash } from 'node:crypto';
-import { isCopyId } from '../../shared/model/copy-id.ts';
-import { MIRROR_KEY } from '../../shared/model/mirror-status.ts';
+import { isCopyId } from '../../shared/model/routing/copy-id.ts';
+import { MIRROR_KEY } from '../../shared/model/mirror/mirror-status.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 
 const MAX_ID_LENGTH = 128;

@@ -1,18 +1,21 @@
 // Another Rollcall cluster as the source of a mirror.
-import { TOKEN_REMEDY } from '../../shared/model/error-catalogue.ts';
-import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
-import { WatchReducer } from '../../shared/model/watch-reducer.ts';
+import { TOKEN_REMEDY } from '../../shared/model/protocol/error-catalogue.ts';
+import { NODE_SERVICE } from '../../shared/model/consul/stored-node.ts';
+import { WatchReducer } from '../../shared/model/protocol/watch-reducer.ts';
 import { ClientError, type InstancesInUse, type RegistryClient } from '../../client/index.ts';
-import { isRestartTimeout, RESTART_TIMEOUT_KEY } from '../../shared/model/restart-timeout.ts';
+import {
+  isRestartTimeout,
+  RESTART_TIMEOUT_KEY,
+} from '../../shared/model/lifecycle/restart-timeout.ts';
 import { recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
 import {
   DATACENTER_KEY,
   LAST_RESORT_KEY,
   MIRROR_KEY,
   MIRROR_SERVICE,
   SUBSET_KEY,
-} from '../../shared/model/mirror-status.ts';
+} from '../../shared/model/mirror/mirror-status.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { FreshnessCheckedWatch, readRevision } from './freshness-checked-watch.ts';
 import { isSelected, selectorFor, type ServicePattern } from './service-pattern.ts';

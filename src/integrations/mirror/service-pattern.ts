@@ -1,5 +1,5 @@
 // The patterns of `--only`, which select the services to mirror.
-import { coversName } from '../../shared/model/name-pattern.ts';
+import { coversName } from '../../shared/model/access/name-pattern.ts';
 import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
 
 /** A namespace and service name. A trailing `*` matches any suffix. */

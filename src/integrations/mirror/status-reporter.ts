@@ -1,5 +1,5 @@
 // Decides when a mirror logs and publishes its status. Each publication is a write to the log.
-import type { MirrorStatus } from '../../shared/model/mirror-status.ts';
+import type { MirrorStatus } from '../../shared/model/mirror/mirror-status.ts';
 import { plural } from '../../shared/text/plural.ts';
 import { durationText } from '../../shared/text/time-text.ts';
 import type { MirrorLease } from './lease.ts';

@@ -1,6 +1,6 @@
 // Waits for services that have no instances, with one subscription for all of them.
 import { SetMap } from '../../shared/lib/set-map.ts';
-import type { XdsTarget } from '../../shared/model/xds-name.ts';
+import type { XdsTarget } from '../../shared/model/xds/xds-name.ts';
 import type { Subscription, WatchHub } from '../../core/ports/watch-hub.ts';
 
 interface Waiter {

@@ -3,8 +3,8 @@
 import { formatAddress } from '../../shared/net/address/address.ts';
 import { FairLimit } from '../../shared/scheduling/fair-limit.ts';
 import { revision } from '../../shared/lib/ids.ts';
-import { type ErrorCode, RegistryError } from '../../shared/model/registry-error.ts';
-import { maskTokens } from '../../shared/model/token-text.ts';
+import { type ErrorCode, RegistryError } from '../../shared/model/protocol/registry-error.ts';
+import { maskTokens } from '../../shared/model/access/token-text.ts';
 import type { Call } from '../../shared/net/grpc/call.ts';
 import { createThrottledLog, type ThrottledLog } from '../../shared/telemetry/throttled-log.ts';
 import { AccessError } from '../../api/auth/access-error.ts';
@@ -30,7 +30,7 @@ import { MAX_NAMES_PER_NODE, type ResourceType } from './resource-types.ts';
 import { type XdsServices, XdsSession } from './session.ts';
 import { parseVersion } from './version.ts';
 import { type Declaration, declaredText } from '../../api/auth/client-identity.ts';
-import { UNNAMED_XDS_CLUSTER } from '../../shared/model/client-header.ts';
+import { UNNAMED_XDS_CLUSTER } from '../../shared/model/callers/client-header.ts';
 
 /** The largest first request that is searched for a token. Envoy's `node` alone has about 60 KB. */
 const MAX_ANONYMOUS_BYTES = 256 * 1024;

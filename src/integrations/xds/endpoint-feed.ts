@@ -2,9 +2,9 @@
 // however many streams subscribe to it.
 import type { FairQueue } from '../../shared/scheduling/fair-queue.ts';
 import { type Claim, FairLimit } from '../../shared/scheduling/fair-limit.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { SetMap } from '../../shared/lib/set-map.ts';
-import type { XdsTarget } from '../../shared/model/xds-name.ts';
+import type { XdsTarget } from '../../shared/model/xds/xds-name.ts';
 import type { Subscription } from '../../core/ports/watch-hub.ts';
 import { type ListPosition, selectAll } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';

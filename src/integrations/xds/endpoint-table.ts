@@ -1,8 +1,8 @@
 // The encoded endpoints of one service and port, updated one instance at a time.
-import { MAX_XDS_INSTANCES, canonicalIp, portOf } from '../../shared/model/endpoint.ts';
+import { MAX_XDS_INSTANCES, canonicalIp, portOf } from '../../shared/model/routing/endpoint.ts';
 import { decodeEndpoint, decodeInstance, type InstanceRecord } from '../../core/registry/index.ts';
 import { encodeAddress, type EncodedAddress, encodeEndpoint } from './encode.ts';
-import { zoneShares } from '../../shared/model/zone-shares.ts';
+import { zoneShares } from '../../shared/model/routing/zone-shares.ts';
 
 /** What the endpoints of a service depend on, apart from the port. */
 export interface ClientTraits {

@@ -1,6 +1,6 @@
 // Resolves the resource names of one stream to services, ports and call policies.
-import { type CallPolicy, NO_POLICY } from '../../shared/model/call-policy.ts';
-import { parseXdsDnsName, parseXdsName, type XdsTarget } from '../../shared/model/xds-name.ts';
+import { type CallPolicy, NO_POLICY } from '../../shared/model/routing/call-policy.ts';
+import { parseXdsDnsName, parseXdsName, type XdsTarget } from '../../shared/model/xds/xds-name.ts';
 import type { Subscription } from '../../core/ports/watch-hub.ts';
 import { canSee, type Definition, type Grant, type View } from '../../core/registry/index.ts';
 import type { CallContext } from '../../api/auth/caller.ts';

@@ -4,12 +4,12 @@ import {
   DEFAULT_EJECTION_MS,
   IDEMPOTENT_METHODS,
   NO_POLICY,
-} from '../../shared/model/call-policy.ts';
+} from '../../shared/model/routing/call-policy.ts';
 import {
   circuitBreakers,
   retryElsewhere,
   UNSENT_RETRY,
-} from '../../shared/model/envoy-defaults.ts';
+} from '../../shared/model/xds/envoy-defaults.ts';
 import { encode, type Resource, resourceOf } from './encode.ts';
 import { TYPE_PREFIX } from './resource-types.ts';
 

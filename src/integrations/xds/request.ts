@@ -1,6 +1,6 @@
 // Decodes a DiscoveryRequest with bounded work. Unknown fields, most of Envoy's `node`, are skipped.
 import protobuf from 'protobufjs/minimal.js';
-import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import {
   bytesTag,
   endOfValue,
@@ -9,7 +9,7 @@ import {
   readText,
 } from '../../api/validation/wire-reader.ts';
 import { MAX_NAMES, RESOURCE_TYPES, type ResourceType, TYPE_URLS } from './resource-types.ts';
-import { CLUSTERS_KEY } from '../../shared/model/envoy-defaults.ts';
+import { CLUSTERS_KEY } from '../../shared/model/xds/envoy-defaults.ts';
 
 export interface DiscoveryRequest {
   /** Undefined for a type that the node does not serve. */

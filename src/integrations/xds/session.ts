@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FairQueue } from '../../shared/scheduling/fair-queue.ts';
 import type { Claim, FairLimit, Owner } from '../../shared/scheduling/fair-limit.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import type { Call } from '../../shared/net/grpc/call.ts';
 import type { Grant, View } from '../../core/registry/index.ts';
@@ -30,7 +30,7 @@ import { formatVersion, parseVersion } from './version.ts';
 import type { ClientTraits } from './endpoint-table.ts';
 import { NameResolver } from './name-resolver.ts';
 import { type ClientKind, POLICY_RESOURCES } from './policy-resources.ts';
-import type { CallPolicy } from '../../shared/model/call-policy.ts';
+import type { CallPolicy } from '../../shared/model/routing/call-policy.ts';
 import type { WatchedScope } from '../../core/ports/watch-hub.ts';
 
 /** What all streams of a listener share. */

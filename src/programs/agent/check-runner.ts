@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ClientRuntime } from '../../client/index.ts';
 import type { ProbeOutcome } from '../../core/ports/prober.ts';
 import type { CheckStatus } from '../../core/registry/index.ts';
-import { isOutputDue, type PublishedOutput } from '../../shared/model/check-output.ts';
+import { isOutputDue, type PublishedOutput } from '../../shared/model/health/check-output.ts';
 import { recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
 import type { LocalCheck } from './host-service.ts';
 import { OutputExcerpt } from './output-excerpt.ts';

@@ -1,11 +1,11 @@
 // The host's name, metadata and own checks, as a stored node (ADR 0075). The agent keeps it
 // registered like a service.
 import { hostname } from 'node:os';
-import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
+import { LIVENESS_CHECK } from '../../shared/model/health/condition.ts';
 import { ClientError, type InstanceSpec } from '../../client/index.ts';
 import type { Details, TextMap } from '../../shared/model/consul/details.ts';
 import { nodeRegistration } from '../../integrations/consul/format/stored-node.ts';
-import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../shared/model/consul/stored-node.ts';
 import { type ConsulFile, withChecks } from './consul-files.ts';
 import type { DefinedService, HostService } from './host-service.ts';
 

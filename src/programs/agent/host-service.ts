@@ -3,7 +3,7 @@
 import type { InstanceSpec } from '../../client/index.ts';
 import { parseDetails } from '../../shared/model/consul/details.ts';
 import { SERF_CHECK } from '../../integrations/consul/format/entry-checks.ts';
-import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
+import { LIVENESS_CHECK } from '../../shared/model/health/condition.ts';
 import { parseBody } from '../../shared/model/instance/instance-rules.ts';
 import { type RecordLimits, recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
 import {
@@ -11,8 +11,8 @@ import {
   type HealthCheck,
   NO_PROBES,
 } from '../../shared/model/instance/stored-check.ts';
-import { HOUR } from '../../shared/model/limit-spec.ts';
-import { NODE_SERVICE } from '../../shared/model/stored-node.ts';
+import { HOUR } from '../../shared/model/protocol/limit-spec.ts';
+import { NODE_SERVICE } from '../../shared/model/consul/stored-node.ts';
 import { decodeInstance } from '../../core/registry/index.ts';
 import { instanceBytes } from '../../shared/schema/instance-bytes.ts';
 

@@ -3,8 +3,8 @@
 import type { RegistryClient } from '../../client/index.ts';
 import { parseDetails } from '../../shared/model/consul/details.ts';
 import { instanceIdOf } from '../../shared/model/consul/names.ts';
-import { NODE_SERVICE, nodeRecordId } from '../../shared/model/stored-node.ts';
-import { AGENT_MAINTENANCE, LIVENESS_CHECK } from '../../shared/model/condition.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../shared/model/consul/stored-node.ts';
+import { AGENT_MAINTENANCE, LIVENESS_CHECK } from '../../shared/model/health/condition.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { AgentConfig } from './config-dir.ts';
 import type { HostService } from './host-service.ts';

@@ -3,7 +3,7 @@ import { decodeInstance, parseInstance } from '../../core/registry/index.ts';
 import { ConfigError } from '../../shared/config/config-error.ts';
 import { limitNames, type Limits, limitSpecs } from '../../shared/config/limits.ts';
 import { LIFECYCLE_NAMES, STATUS_NAMES } from '../../shared/input/instance-definition.ts';
-import { RegistryError } from '../../shared/model/registry-error.ts';
+import { RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { checkCount } from '../../shared/model/values/text.ts';
 import { instanceBytes } from '../../shared/schema/instance-bytes.ts';
 import type { HostService } from './host-service.ts';

@@ -7,7 +7,7 @@ import {
   type RegistryClient,
 } from '../../client/index.ts';
 import { shortText } from '../../integrations/consul/format/registration.ts';
-import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
+import { LIVENESS_CHECK } from '../../shared/model/health/condition.ts';
 import { recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
 import type { CheckStatus } from '../../core/registry/index.ts';
 import type { CheckResult, CheckRunner } from './check-runner.ts';

@@ -10,12 +10,12 @@ import {
   NODE_MAINTENANCE_ID,
   SERVICE_MAINTENANCE_PREFIX,
 } from '../../shared/model/consul/names.ts';
-import { LIVENESS_CHECK } from '../../shared/model/condition.ts';
+import { LIVENESS_CHECK } from '../../shared/model/health/condition.ts';
 import {
   CHECK_STATUS_BY_NUMBER,
   CHECK_STATUS_NAMES,
 } from '../../shared/model/instance/stored-check.ts';
-import { MIRROR_KEY } from '../../shared/model/mirror-status.ts';
+import { MIRROR_KEY } from '../../shared/model/mirror/mirror-status.ts';
 import type { CheckStatus, Origin } from '../../core/registry/index.ts';
 import type { Instance, Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';

@@ -4,7 +4,7 @@ import { instanceAddress } from '../../shared/net/address/address.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
 import { printable } from '../../shared/text/printable.ts';
 import { durationText } from '../../shared/text/time-text.ts';
-import { conditionOf } from '../../shared/model/condition.ts';
+import { conditionOf } from '../../shared/model/health/condition.ts';
 import type { Instance__Output } from '../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { ReadOptions } from '../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';

@@ -13,7 +13,7 @@ import type { Drain } from '../../shared/schema/gen/rollcall/v1/Drain.ts';
 import { bestEffort } from './best-effort.ts';
 import { CommandFailed } from './context.ts';
 import { withFlagName } from './output/field-names.ts';
-import { blockersOf } from '../../shared/model/blockers-text.ts';
+import { blockersOf } from '../../shared/model/callers/blockers-text.ts';
 
 /** Below the lowest possible `streams_per_connection` setting. */
 const CONCURRENCY = 64;

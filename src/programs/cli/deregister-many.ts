@@ -8,9 +8,9 @@ import {
   type InstanceReference,
   readInstanceReferences,
 } from '../../shared/input/instance-references.ts';
-import { parseCopyId } from '../../shared/model/copy-id.ts';
+import { parseCopyId } from '../../shared/model/routing/copy-id.ts';
 import { inputName } from './options/input-name.ts';
-import { DEFAULT_NAMESPACE } from '../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
 import { plural } from '../../shared/text/plural.ts';
 import { printable } from '../../shared/text/printable.ts';
 import type { DeregisterRequest } from '../../shared/schema/gen/rollcall/v1/DeregisterRequest.ts';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { createReadStream, fstatSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { maskTokens } from '../../shared/model/token-text.ts';
+import { maskTokens } from '../../shared/model/access/token-text.ts';
 import { readTextFile } from '../../shared/input/text-file.ts';
 import { cleanPath } from '../../shared/text/unquote.ts';
 import type { CliContext } from './context.ts';

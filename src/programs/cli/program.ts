@@ -13,7 +13,7 @@ import { separateProgramArguments } from './run/program-arguments.ts';
 import { rejectTokenArguments } from './options/token-arguments.ts';
 import { nearestWord } from '../../shared/text/nearest-word.ts';
 import { printable } from '../../shared/text/printable.ts';
-import { maskTokens } from '../../shared/model/token-text.ts';
+import { maskTokens } from '../../shared/model/access/token-text.ts';
 import { useLocalNode } from './options/local-node.ts';
 import { rejectOnWindows } from './windows.ts';
 

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Socket } from 'node:net';
 import type { ServiceCaller } from '../../client/index.ts';
-import { type Fields, isToken } from './http-fields.ts';
+import { type Fields, isToken } from './http/fields.ts';
 
 export type Affinity =
   | { readonly kind: 'source' }

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { ServiceCaller, Picked } from '../../client/index.ts';
 import { systemEngineDns } from '../../shared/net/sockets/engine-dns.ts';
 import { errorCode, toError } from '../../shared/lib/errors.ts';
-import { ADDRESS_OWNER_KEY, parseAddressOwner } from '../../shared/model/address-owner.ts';
+import { ADDRESS_OWNER_KEY, parseAddressOwner } from '../../shared/model/health/address-owner.ts';
 import type { ListenAddress } from './events.ts';
 import type { Hold } from './hold.ts';
 import { loopError } from './own-addresses.ts';

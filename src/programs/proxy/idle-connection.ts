@@ -2,7 +2,7 @@
 // client has no other instance to move to, so waiting would only lengthen the restart.
 import type { Socket } from 'node:net';
 import type { Picked, ServiceCaller } from '../../client/index.ts';
-import type { Message } from './http-parser.ts';
+import type { Message } from './http/parser.ts';
 
 /** A connection is idle once the instance has sent the last bytes, this long ago. */
 const QUIET_MS = 500;

@@ -2,7 +2,7 @@
 // connection.
 import { Server } from 'node:net';
 import type { Route } from './route.ts';
-import { TCP_OPTIONS } from './tcp-server.ts';
+import { TCP_OPTIONS } from './tcp/server.ts';
 
 export class PolicyServer extends Server {
   /** Never listens. Created for its first connection. */

@@ -5,15 +5,15 @@ import { type Affinity, affinityOption } from './affinity.ts';
 import { Connections } from './connections.ts';
 import type { ListenAddress, RouteName, EmitEvent } from './events.ts';
 import { MAX_HELD_BYTES, MAX_TOTAL_READ_BYTES } from './hold.ts';
-import { HostRouter } from './host-router.ts';
-import type { AttemptsParts } from './http-attempts.ts';
-import { Pool } from './http-pool.ts';
-import { fixedRouter } from './http-router.ts';
-import { HttpServer } from './http-server.ts';
+import { HostRouter } from './discovery/host-router.ts';
+import type { AttemptsParts } from './http/attempts.ts';
+import { Pool } from './http/pool.ts';
+import { fixedRouter } from './http/router.ts';
+import { HttpServer } from './http/server.ts';
 import { Listener } from './listener.ts';
 import { MAX_WATCHED, type Resources, Route, type RouteStatus } from './route.ts';
 import { Shares } from './shares.ts';
-import { type ServerParts, tcpServer } from './tcp-server.ts';
+import { type ServerParts, tcpServer } from './tcp/server.ts';
 import { PolicyServer } from './policy-server.ts';
 
 export interface ProxyOptions extends Pick<ServerParts, 'inactivityMs'> {

@@ -5,7 +5,7 @@ import { type Address, isWildcard } from '../../shared/net/address/address.ts';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';
 import { certificatesIn, isInlinePem } from '../../shared/text/pem.ts';
 import { cleanPath } from '../../shared/text/unquote.ts';
-import { invalidArgument, RegistryError } from '../../shared/model/registry-error.ts';
+import { invalidArgument, RegistryError } from '../../shared/model/protocol/registry-error.ts';
 import { connectSecurely } from '../../shared/net/tls/dial.ts';
 import {
   expiryOf,

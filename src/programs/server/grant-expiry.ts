@@ -1,6 +1,6 @@
 // Logs warnings about tokens and other grants that expire soon, because their users may not notice
 // before requests are rejected.
-import { expiresSoon, utcMinute } from '../../shared/model/grant-expiry.ts';
+import { expiresSoon, utcMinute } from '../../shared/model/access/grant-expiry.ts';
 import type { Clock } from '../../core/ports/ports.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
 import type { Logger } from '../../shared/telemetry/logger.ts';

@@ -1,6 +1,6 @@
 // Finds out whether another member is current while this node is not. The peer port cannot show
 // that, because a node that is cut off from its peers sees the same as the last node of a cluster.
-import { isSameCluster } from '../../shared/model/cluster-digest.ts';
+import { isSameCluster } from '../../shared/model/access/cluster-digest.ts';
 import type { RegistryClient } from '../../client/index.ts';
 import type { NodeTls } from '../../shared/net/tls/acceptor.ts';
 import type { NodeStatus, RegistryNode } from '../../core/ports/registry-node.ts';

@@ -1,7 +1,7 @@
 // Schemas for list-valued settings: initial members, join addresses, IP ranges, CORS origins and
 // host names.
 import { isIP } from 'node:net';
-import { LABEL } from '../model/label.ts';
+import { LABEL } from '../model/values/label.ts';
 import { z } from 'zod';
 import { type AddressRange, parseAddressRange } from '../net/address/address-range.ts';
 import { formatAddress, isWildcard } from '../net/address/address.ts';

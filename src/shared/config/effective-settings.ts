@@ -1,5 +1,5 @@
 // The settings under their public names, for comparing and reporting configurations.
-import { REDACTED, redactSecrets } from '../model/redact-secrets.ts';
+import { REDACTED, redactSecrets } from '../model/access/redact-secrets.ts';
 import { isInlinePem } from '../text/pem.ts';
 import { fields } from './fields.ts';
 import { type ParsedConfig } from './schema.ts';

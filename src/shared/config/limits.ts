@@ -1,6 +1,6 @@
 // All client-visible limits. This table defines the `--limit-…` flags, the file keys under
 // `limits:` and the ROLLCALL_LIMIT_… variables, whose names are derived from the camelCase keys.
-import { HOUR, KIB, type LimitSpec, MIB, SECOND } from '../model/limit-spec.ts';
+import { HOUR, KIB, type LimitSpec, MIB, SECOND } from '../model/protocol/limit-spec.ts';
 import { MAX_FAILURE_BODY_BYTES } from '../model/instance/defaults.ts';
 import { recordLimitSpecs } from '../model/instance/record-limits.ts';
 

@@ -1,6 +1,6 @@
 // Errors that name a setting as the user wrote it, and show its value without secrets.
 import type { z } from 'zod';
-import { REDACTED, redactSecrets } from '../model/redact-secrets.ts';
+import { REDACTED, redactSecrets } from '../model/access/redact-secrets.ts';
 import { ConfigError } from './config-error.ts';
 import { fields } from './fields.ts';
 

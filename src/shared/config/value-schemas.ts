@@ -1,5 +1,5 @@
 // Schemas of the values that settings take: numbers, names, addresses and switches.
-import { LABEL } from '../model/label.ts';
+import { LABEL } from '../model/values/label.ts';
 import { z } from 'zod';
 import type { parseDuration } from '../model/values/duration.ts';
 import { invalidCharacter } from '../model/values/invalid-character.ts';

@@ -1,8 +1,8 @@
 // Parses access rules, such as `register,deregister:payments/* read:*`.
 import { InputError } from '../model/values/input-error.ts';
-import { DEFAULT_NAMESPACE } from '../model/label.ts';
-import { canonicalIp } from '../model/endpoint.ts';
-import { NODE_ID_PREFIX } from '../model/stored-node.ts';
+import { DEFAULT_NAMESPACE } from '../model/values/label.ts';
+import { canonicalIp } from '../model/routing/endpoint.ts';
+import { NODE_ID_PREFIX } from '../model/consul/stored-node.ts';
 import { nearestWord } from '../text/nearest-word.ts';
 import { invalidCharacter } from '../model/values/invalid-character.ts';
 

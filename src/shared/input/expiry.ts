@@ -1,6 +1,6 @@
 // Parses an expiry, given as a lifetime (90d) or a time (2027-06-30, tomorrow 18:00).
 import { unquote } from '../text/unquote.ts';
-import { utcMinute } from '../model/grant-expiry.ts';
+import { utcMinute } from '../model/access/grant-expiry.ts';
 import { parseDuration } from '../model/values/duration.ts';
 import { dateProblem, parseTimestamp, unixTimeOf } from './timestamp.ts';
 

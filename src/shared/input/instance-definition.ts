@@ -5,7 +5,7 @@ import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../schema/gen/rollcall/v1/Instance.ts';
 import { readCheck, READERS } from './check-definition.ts';
 import type { CheckedAddress } from '../model/instance/check-text.ts';
-import { MAX_RESTART_TIMEOUT_MS, withRestartTimeout } from '../model/restart-timeout.ts';
+import { MAX_RESTART_TIMEOUT_MS, withRestartTimeout } from '../model/lifecycle/restart-timeout.ts';
 import { readMilliseconds } from '../model/values/duration.ts';
 import { InputError } from '../model/values/input-error.ts';
 import {
@@ -32,7 +32,7 @@ import {
 } from './named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-value.ts';
 import { MAX_WEIGHT } from '../model/instance/defaults.ts';
-import { ZERO_WEIGHT_PROBLEM } from '../model/zero-weight.ts';
+import { ZERO_WEIGHT_PROBLEM } from '../model/routing/zero-weight.ts';
 import { parseWholeNumber } from '../model/values/whole-number.ts';
 import { recordLimitSpecs } from '../model/instance/record-limits.ts';
 import { INSTANCE_FIELDS } from '../model/instance/instance-fields.ts';

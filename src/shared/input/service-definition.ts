@@ -21,7 +21,7 @@ import { type MappingSpec, matchFields, readFields } from './named-fields.ts';
 import { isRawMap, type RawValue } from './raw-value.ts';
 import { parseWholeNumber } from '../model/values/whole-number.ts';
 import type { CallPolicy } from '../schema/gen/rollcall/v1/CallPolicy.ts';
-import { POLICY_LIMITS } from '../model/call-policy.ts';
+import { POLICY_LIMITS } from '../model/routing/call-policy.ts';
 import { readMilliseconds } from '../model/values/duration.ts';
 
 export const pathTo = (path: string, key: string): string => (path === '' ? key : `${path}.${key}`);

@@ -13,7 +13,7 @@ import * as requests from '../../../src/integrations/consul/format/requests.ts';
 import { readAgentService } from '../../../src/integrations/consul/format/service-definition.ts';
 import { InputError } from '../../../src/shared/model/values/input-error.ts';
 import { parseRawJson, type RawValue } from '../../../src/shared/input/raw-value.ts';
-import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../src/shared/model/protocol/registry-error.ts';
 import { defaultLimits as limits } from '../../support/default-limits.ts';
 import { mutated } from './mutation.ts';
 import { type Target, target, unlessRejected } from './target.ts';

@@ -1,6 +1,6 @@
 // Fuzz targets for the cost of validating access rules and health checks.
 import { parseChecks } from '../../../src/shared/model/instance/check-rules.ts';
-import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../src/shared/model/protocol/registry-error.ts';
 import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../../src/core/registry/index.ts';
 import { normalizePem } from '../../../src/shared/text/pem.ts';
 import { parseRules } from '../../../src/shared/input/access-rules.ts';

@@ -19,7 +19,7 @@ import { defaultSelector } from '../../../src/api/validation/request-types.ts';
 import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import { InvariantError } from '../../../src/shared/lib/assert.ts';
 import { nodeId } from '../../../src/shared/lib/ids.ts';
-import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../src/shared/model/protocol/registry-error.ts';
 import { UnknownFormatError } from '../../../src/shared/lib/unknown-format.ts';
 import { membershipOf } from '../../../src/core/ports/cluster-record.ts';
 import { decodePageToken } from '../../../src/core/ports/page-token.ts';

@@ -1,5 +1,5 @@
 // Puts and deletes service definitions. The outcomes are checked by replaying the committed log.
-import { NO_POLICY } from '../../../src/shared/model/call-policy.ts';
+import { NO_POLICY } from '../../../src/shared/model/routing/call-policy.ts';
 import type { Random } from '../../../src/shared/lib/random.ts';
 import { runSteps } from '../../../src/shared/scheduling/time-slicing.ts';
 import type { CommandBody, Definition, Selector } from '../../../src/core/registry/index.ts';

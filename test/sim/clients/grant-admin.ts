@@ -10,7 +10,7 @@ import {
   revokeGrant,
 } from '../../../src/api/handlers/grants.ts';
 import type { Random } from '../../../src/shared/lib/random.ts';
-import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../src/shared/model/protocol/registry-error.ts';
 import type { PermissionRecord } from '../../support/checkers/access-checker.ts';
 import {
   type AccessAction,

@@ -10,7 +10,7 @@ import { heartbeat } from '../../../src/api/handlers/heartbeats.ts';
 import { openWatch } from '../../../src/api/handlers/watches.ts';
 import { revision } from '../../../src/shared/lib/ids.ts';
 import type { Random } from '../../../src/shared/lib/random.ts';
-import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../src/shared/model/protocol/registry-error.ts';
 import type { Beat } from '../../../src/core/ports/peer-protocol.ts';
 import type {
   Consistency,

@@ -1,7 +1,7 @@
 // The self-registered instances of a run. Records their kills for the lease checker, and checks that
 // a stable cluster detects one in time (G30).
 import { failureOf, type InstanceRecord } from '../../../src/core/registry/index.ts';
-import { CONNECTION_LEVEL } from '../../../src/shared/model/command-levels.ts';
+import { CONNECTION_LEVEL } from '../../../src/shared/model/levels/command-levels.ts';
 import type { KillRecord, Violation } from '../../support/checkers/history.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { LifeAction } from '../plan/crash-plan.ts';

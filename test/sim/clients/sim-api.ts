@@ -1,7 +1,7 @@
 // Simulated RPC between a client and a node. Calls have latency, the node may be down or crash
 // before responding, and the client may time out.
 import type { Random } from '../../../src/shared/lib/random.ts';
-import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../src/shared/model/protocol/registry-error.ts';
 import type { RegistryNode } from '../../../src/core/ports/registry-node.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { Process, Timeline } from '../timeline.ts';

@@ -2,8 +2,11 @@
 // watchers received. The reference model in test/unit/core/registry runs alongside, to catch bugs
 // that affect all nodes equally (G2, G4, G10, G22).
 import { isDeepStrictEqual } from 'node:util';
-import { FIRST_LEVEL } from '../../../src/shared/model/command-levels.ts';
-import { JOURNAL_LEVEL, SPARED_EXPIRY_LEVEL } from '../../../src/shared/model/replay-levels.ts';
+import { FIRST_LEVEL } from '../../../src/shared/model/levels/command-levels.ts';
+import {
+  JOURNAL_LEVEL,
+  SPARED_EXPIRY_LEVEL,
+} from '../../../src/shared/model/levels/replay-levels.ts';
 import { entryCommand, entryLevel } from '../../../src/core/ports/entry-content.ts';
 import type { LogEntry } from '../../../src/core/raft/index.ts';
 import {

@@ -1,6 +1,6 @@
 // Backups and restores. The state is prepared as by `snapshot restore`, and written to the simulated
 // disks as core/storage/offline/epoch.ts does. Its revision stays, because the checkers count from 1.
-import { FIRST_LEVEL } from '../../../src/shared/model/command-levels.ts';
+import { FIRST_LEVEL } from '../../../src/shared/model/levels/command-levels.ts';
 import { logIndex, term } from '../../../src/shared/lib/ids.ts';
 import {
   bootstrapRecord,

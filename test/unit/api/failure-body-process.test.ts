@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { pollUntil } from '../../support/poll.ts';
 import { ProcessCluster } from '../../support/process-cluster.ts';
 import { fetchStatus } from '../../support/grpc-client.ts';
-import { NEWEST_LEVEL } from '../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../src/shared/model/levels/command-levels.ts';
 import { runAt } from '../programs/cli/live-cli.ts';
 
 test('a tenant reads bodies only from its own and from allowed addresses, up to the limit', async () => {

@@ -10,7 +10,7 @@ import { openWatch } from '../../../src/api/handlers/watches.ts';
 import { protobufWatchFormat } from '../../../src/api/grpc/watch-format.ts';
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';
 import { revision } from '../../../src/shared/lib/ids.ts';
-import { NEWEST_LEVEL } from '../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../src/shared/model/levels/command-levels.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { MemoryCluster } from '../../support/memory-cluster.ts';
 import { register } from '../core/registry/fixtures.ts';

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TokenSource } from '../../../src/client/index.ts';
-import { ServiceTracker } from '../../../src/programs/proxy/service-tracker.ts';
+import { ServiceTracker } from '../../../src/programs/proxy/discovery/service-tracker.ts';
 import { systemRuntime } from '../../../src/programs/server/system-clock.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { tempDirForEach } from '../../support/hooks.ts';

@@ -1,7 +1,7 @@
 // Which principals see the credentials of checks. secrets-process.test.ts searches every API.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RegistryClient, TokenSource } from '../../../src/client/index.ts';
-import { watch } from '../../../src/client/core/watch.ts';
+import { watch } from '../../../src/client/core/watch/watch.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { runAt } from '../programs/cli/live-cli.ts';

@@ -11,7 +11,7 @@ import { deregister } from '../../../src/api/handlers/registrations.ts';
 import { createGrpcServer, loadGrpcStack } from '../../../src/api/grpc/server.ts';
 import { createHttpServer } from '../../../src/api/http/server.ts';
 import { revision } from '../../../src/shared/lib/ids.ts';
-import { RegistryError } from '../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../src/shared/model/protocol/registry-error.ts';
 import { clientConstructors } from '../../../src/shared/schema/clients.ts';
 import { listenAtHost } from '../../../src/core/transport/host-listener.ts';
 import { callerWith } from '../../support/caller-with.ts';

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { Client, credentials } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../src/shared/model/levels/command-levels.ts';
 import { runAt } from '../programs/cli/live-cli.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { pollUntil } from '../../support/poll.ts';

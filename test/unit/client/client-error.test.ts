@@ -1,7 +1,7 @@
 // Classification of gRPC errors: whether the call may have been applied, and whether to retry.
 import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { clientErrorFrom } from '../../../src/client/core/client-error.ts';
+import { clientErrorFrom } from '../../../src/client/core/errors/client-error.ts';
 import {
   encodeStatusDetails,
   STATUS_DETAILS_KEY,

@@ -1,7 +1,7 @@
 // Membership changes: node selection, and when a change is not retried.
 import { describe, expect, test } from 'vitest';
-import { ClientError, type FailureOutcome } from '../../../src/client/core/client-error.ts';
-import { changeCluster } from '../../../src/client/core/cluster-change.ts';
+import { ClientError, type FailureOutcome } from '../../../src/client/core/errors/client-error.ts';
+import { changeCluster } from '../../../src/client/core/calls/cluster-change.ts';
 import type { StatusResponse__Output } from '../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import { FakeRuntime } from '../../support/cli-context.ts';
 

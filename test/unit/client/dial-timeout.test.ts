@@ -1,7 +1,7 @@
 // When a channel that is connecting is replaced.
 import { expect, test } from 'vitest';
-import type { DialResult } from '../../../src/client/core/addresses.ts';
-import { isDialStuck } from '../../../src/client/core/dial-timeout.ts';
+import type { DialResult } from '../../../src/client/core/connection/addresses.ts';
+import { isDialStuck } from '../../../src/client/core/connection/dial-timeout.ts';
 import { FakeRuntime } from '../../support/cli-context.ts';
 
 /** The last result repeats. The channel connects after the last dial if `connects` is set. */

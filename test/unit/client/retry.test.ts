@@ -1,7 +1,7 @@
 // Failover: which endpoint is retried, for how long, and the final error.
 import { describe, expect, test } from 'vitest';
-import { ClientError, type FailureOutcome } from '../../../src/client/core/client-error.ts';
-import { backoffMs, withFailover } from '../../../src/client/core/retry.ts';
+import { ClientError, type FailureOutcome } from '../../../src/client/core/errors/client-error.ts';
+import { backoffMs, withFailover } from '../../../src/client/core/calls/retry.ts';
 import { FakeRuntime } from '../../support/cli-context.ts';
 
 const endpoints = ['a:1', 'b:1', 'c:1'];

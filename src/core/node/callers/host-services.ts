@@ -1,8 +1,8 @@
 // Finds the only visible service at each address, to guess the name of a client without one.
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { isCopyId } from '../../../shared/model/copy-id.ts';
-import { canonicalIp } from '../../../shared/model/endpoint.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
+import { canonicalIp } from '../../../shared/model/routing/endpoint.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import {
   decodeEndpoint,
   type ListPosition,

@@ -1,6 +1,6 @@
 // Reads one page of this node's callers from its open streams and its recorded lookups.
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { ALL_IN_USE } from '../../../shared/model/instances-in-use.ts';
+import { ALL_IN_USE } from '../../../shared/model/protocol/instances-in-use.ts';
 import {
   type CallerRow,
   type CallersPage,

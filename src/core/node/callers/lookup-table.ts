@@ -2,7 +2,7 @@
 import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { type Claim, FairLimit, type Owner } from '../../../shared/scheduling/fair-limit.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { MAX_LABEL_BYTES } from '../../../shared/model/label.ts';
+import { MAX_LABEL_BYTES } from '../../../shared/model/values/label.ts';
 import type { KeyedClient, LookupRecorder } from '../../ports/callers.ts';
 import { isKnownService, mayLookUp, type RuleScope, type View } from '../../registry/index.ts';
 import type { Component } from '../runtime/component.ts';

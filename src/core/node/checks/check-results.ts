@@ -3,7 +3,7 @@
 // assignment. Lost results are not resent, because a check is probed at least once a second while
 // its status differs from the recorded one.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import type { CheckResults } from '../../ports/peer-protocol.ts';
 import { CANDIDATE_PROBE, type CheckResultItem } from '../../registry/index.ts';
 import { recordedResult } from './check-task.ts';

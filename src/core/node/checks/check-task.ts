@@ -1,7 +1,10 @@
 // The state of one check of one instance, with its consecutive probe results. This is the only
 // place where thresholds are applied.
-import { isOutputDue } from '../../../shared/model/check-output.ts';
-import { expectsRestart, restartTimeoutOf } from '../../../shared/model/restart-timeout.ts';
+import { isOutputDue } from '../../../shared/model/health/check-output.ts';
+import {
+  expectsRestart,
+  restartTimeoutOf,
+} from '../../../shared/model/lifecycle/restart-timeout.ts';
 import { isDefaultTcpLabel } from '../../../shared/model/consul/names.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import {

@@ -5,7 +5,7 @@ import { plural } from '../../../shared/text/plural.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { seededRandom } from '../../../shared/lib/random.ts';
 import { durationText } from '../../../shared/text/time-text.ts';
-import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
+import { ADDRESS_CHECK } from '../../../shared/model/health/condition.ts';
 import type {
   CheckResults,
   CheckerStatus,

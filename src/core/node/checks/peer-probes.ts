@@ -1,7 +1,7 @@
 // Runs a check on other members, and runs checks for them. A request names a registered instance and
 // no address, so a member probes only what a client could have asked it to check.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
+import { ADDRESS_CHECK } from '../../../shared/model/health/condition.ts';
 import type { PeerFrame, ProbeRequest, ProbeResponse } from '../../ports/peer-protocol.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import type { InstanceRecord } from '../../registry/index.ts';

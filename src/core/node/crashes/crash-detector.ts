@@ -1,7 +1,7 @@
 // On the leader, probes the self-registered instances whose connection has closed or whose heartbeat
 // is overdue. A close and a confirmed refusal are a crash (docs/reference/protection.md, "Crashes").
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import type { ConnectionReport } from '../../ports/peer-protocol.ts';
 import {
   afterConnectionChange,

@@ -3,7 +3,7 @@
 // log, and a leader change does not affect a drain.
 import { ThresholdLimit } from '../../../shared/scheduling/dynamic-threshold.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { DrainResponse, Member } from '../../ports/peer-protocol.ts';
 import type { DrainTarget, DrainBarrier } from '../../ports/registry-node.ts';
 import { RECONNECT_TIMEOUT_MS, REPORT_TIMEOUT_MS } from './drain-rule.ts';

@@ -1,7 +1,7 @@
 // What a drain waits for: an instance, and the copies that service definitions have made of it.
-import { parseCopyId } from '../../../shared/model/copy-id.ts';
+import { parseCopyId } from '../../../shared/model/routing/copy-id.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { ALL_IN_USE } from '../../../shared/model/instances-in-use.ts';
+import { ALL_IN_USE } from '../../../shared/model/protocol/instances-in-use.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';
 import { canSeeAnyIn, type Registry, type Selector } from '../../registry/index.ts';
 import { buildHistory, type InstanceHistory, type InstanceName } from './instance-history.ts';

@@ -1,8 +1,8 @@
 // Detects crash loops of active programs. Every node applies the same removals of leases, so a new
 // leader knows them too. They are kept in memory, so a restarted node counts again.
-import { activeId } from '../../../shared/model/election.ts';
-import { CRASH_LOOP_WINDOW_MS } from '../../../shared/model/election-problems.ts';
-import { failureOfRemoval } from '../../../shared/model/outage.ts';
+import { activeId } from '../../../shared/model/election/election.ts';
+import { CRASH_LOOP_WINDOW_MS } from '../../../shared/model/election/election-problems.ts';
+import { failureOfRemoval } from '../../../shared/model/health/outage.ts';
 import type { CrashLoop, CrashLoops } from '../../ports/crash-loops.ts';
 import { type Change, isElectionLease, type Registry } from '../../registry/index.ts';
 

@@ -3,7 +3,7 @@
 // instance's next entry, or from the registry if there is none.
 import { ThresholdLimit } from '../../../shared/scheduling/dynamic-threshold.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { mapInSteps, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import {

@@ -4,7 +4,7 @@
 // acknowledged only after the leader's quorum round, and resending a heartbeat is harmless. Calls
 // therefore wait through an election and are resent if their response can no longer arrive.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import type { ErrorCode } from '../../../shared/model/registry-error.ts';
+import type { ErrorCode } from '../../../shared/model/protocol/registry-error.ts';
 import { heartbeatInterval } from '../../registry/index.ts';
 import type {
   Beat,

@@ -2,8 +2,8 @@
 // rule 2). An overdue check fails. An overdue instance is removed, or kept as unhealthy for a
 // protected service or by the expiry brake, in which case its next heartbeat restores it.
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import { TTL_EXPIRED } from '../../../shared/model/condition.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import { TTL_EXPIRED } from '../../../shared/model/health/condition.ts';
 import {
   type CheckResultItem,
   type CommandBody,

@@ -2,7 +2,7 @@
 // leader's memory (ARCHITECTURE.md, "Life of a heartbeat"). The log records only the expiries.
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { isCopyId } from '../../../shared/model/copy-id.ts';
+import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
 import { type Change, type InstanceRecord, removalTimeOf } from '../../registry/index.ts';
 import { ConnectionTable } from './connection-table.ts';
 import { ExpiryBrake } from './expiry-brake.ts';

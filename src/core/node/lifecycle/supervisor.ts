@@ -1,7 +1,7 @@
 // Takes a node through its phases (forming or joining, replaying, running) and halts it.
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { logIndex } from '../../../shared/lib/ids.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { Configuration } from '../../raft/index.ts';
 import { buildRaftConfig } from '../loop/raft-config.ts';
 import { readFailureCode } from '../runtime/read-failure.ts';

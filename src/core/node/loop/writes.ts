@@ -1,7 +1,7 @@
 // The write path: waiting for the outcome, forwarding to the leader, and the leader's checks before
 // proposing. request-tracker.ts handles retries and timeouts.
 import { ThresholdLimit } from '../../../shared/scheduling/dynamic-threshold.ts';
-import { LIVENESS_CHECK } from '../../../shared/model/condition.ts';
+import { LIVENESS_CHECK } from '../../../shared/model/health/condition.ts';
 import { type NodeId, type Revision, revision } from '../../../shared/lib/ids.ts';
 import {
   type ApplyResult,

@@ -1,6 +1,6 @@
 // Pure functions that plan a membership change against the current cluster record. The result is a
 // no-op, a new record to propose, or a rejection with its reason.
-import type { ErrorCode } from '../../../shared/model/registry-error.ts';
+import type { ErrorCode } from '../../../shared/model/protocol/registry-error.ts';
 import {
   isAbsentReplica,
   withAbsentReplicas,

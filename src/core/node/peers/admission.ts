@@ -1,7 +1,7 @@
 // Peer admission: accepts or rejects a peer's handshake (`Hello`), on both inbound and outbound
 // streams. Each rejection message says how to fix the problem.
 import type { LogIndex, NodeId, Term } from '../../../shared/lib/ids.ts';
-import { MIN_LEVEL } from '../../../shared/model/command-levels.ts';
+import { MIN_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { peerLevel, clusterLevel, isAbsentReplica } from '../../ports/cluster-record.ts';
 import {
   type ClusterRecord,

@@ -1,6 +1,6 @@
 // This node's view of its peers: which are admitted, which are trusted for Raft messages, their
 // addresses, and recent rejections.
-import { NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { peerLevel, clusterLevel } from '../../ports/cluster-record.ts';
 import {

@@ -7,7 +7,7 @@ import {
   rangeText,
 } from '../../../shared/net/address/ipv4.ts';
 import { plural } from '../../../shared/text/plural.ts';
-import { MIN_LEVEL } from '../../../shared/model/command-levels.ts';
+import { MIN_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Proposals } from './proposals.ts';

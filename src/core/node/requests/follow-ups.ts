@@ -1,6 +1,6 @@
 // Proposes the follow-up entries that finish the work on service definitions, last resorts or
 // stored nodes, one at a time, so that other writes go between them.
-import { MIN_LEVEL } from '../../../shared/model/command-levels.ts';
+import { MIN_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { singleStep, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { CommandBody } from '../../registry/index.ts';
 import type { Component } from '../runtime/component.ts';

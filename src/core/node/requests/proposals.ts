@@ -3,7 +3,7 @@
 // evidence that the proposal will never be applied.
 import { assert } from '../../../shared/lib/assert.ts';
 import type { LogIndex, Term } from '../../../shared/lib/ids.ts';
-import { MIN_LEVEL } from '../../../shared/model/command-levels.ts';
+import { MIN_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import type { Appended, Proposal, Rejection, RejectReason, Token } from '../../raft/index.ts';
 import {
   type ApplyResult,

@@ -3,7 +3,7 @@
 // nothing was written, and eventually times out. Guarantee G3: it is reported as failed only if it
 // definitely was never appended or definitely was overwritten.
 import type { NodeId } from '../../../shared/lib/ids.ts';
-import type { ErrorCode } from '../../../shared/model/registry-error.ts';
+import type { ErrorCode } from '../../../shared/model/protocol/registry-error.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { QuorumDiagnosis } from '../runtime/request-error.ts';

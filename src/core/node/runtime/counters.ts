@@ -1,7 +1,7 @@
 // Cheap counters and histograms of this node's activity since the process started.
-import { isCopyId } from '../../../shared/model/copy-id.ts';
+import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
 import { Histogram } from '../../../shared/lib/histogram.ts';
-import type { ErrorCode } from '../../../shared/model/registry-error.ts';
+import type { ErrorCode } from '../../../shared/model/protocol/registry-error.ts';
 import type { RemovalReason } from '../../ports/node-metrics.ts';
 import type { Change } from '../../registry/index.ts';
 

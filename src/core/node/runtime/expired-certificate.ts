@@ -1,5 +1,5 @@
 // Detects that this node's certificate, or its CA, has expired, so that every handshake fails.
-import { utcMinute } from '../../../shared/model/grant-expiry.ts';
+import { utcMinute } from '../../../shared/model/access/grant-expiry.ts';
 import type { Environment } from './environment.ts';
 
 /** Returns a message for clients, or undefined. */

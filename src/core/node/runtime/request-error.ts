@@ -1,5 +1,5 @@
 // Errors for requests that this node cannot serve, with retry delays.
-import { type ErrorCode, RegistryError } from '../../../shared/model/registry-error.ts';
+import { type ErrorCode, RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 
 const RETRY_AFTER_MS = 100;
 /** Free disk space is checked once a second. */

@@ -4,7 +4,7 @@
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { revision } from '../../../shared/lib/ids.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import { stateHasher } from '../../registry/index.ts';
 import { BackupEncoder } from '../../ports/backup-stream.ts';
 import type { StateSnapshot } from '../../ports/ports.ts';

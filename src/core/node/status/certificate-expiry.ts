@@ -1,5 +1,5 @@
 // Reports the expiry of this node's TLS certificates, in the problems of Status and in metrics.
-import { utcMinute, warnAtMs } from '../../../shared/model/grant-expiry.ts';
+import { utcMinute, warnAtMs } from '../../../shared/model/access/grant-expiry.ts';
 import type { CertificateExpiry } from '../../ports/node-metrics.ts';
 import type { Environment } from '../runtime/environment.ts';
 

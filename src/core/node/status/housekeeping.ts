@@ -1,6 +1,6 @@
 // Periodic work that spans several components.
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Writes } from '../loop/writes.ts';

@@ -3,7 +3,7 @@
 // built once per revision and scope, extended from the ring buffer of recent changes, and shared by
 // all pages and queries.
 import { nextRevision, type Revision } from '../../../shared/lib/ids.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import {
   isInScope,

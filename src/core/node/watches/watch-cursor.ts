@@ -2,7 +2,7 @@
 // accepts (backpressure). A lagging watcher gets merged messages, and one that has fallen out of
 // the ring gets a new full state (guarantees G5, G17).
 import { nextRevision, type Revision, revision } from '../../../shared/lib/ids.ts';
-import type { RegistryError } from '../../../shared/model/registry-error.ts';
+import type { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type {
   RevisionChanges,

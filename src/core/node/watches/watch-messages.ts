@@ -1,7 +1,7 @@
 // Caches the encoded messages of recently sent change groups. A change is encoded once per format, and
 // a message once per format and watcher group. The caches are bounded in change groups and bytes;
 // evicted entries are rebuilt on demand.
-import { UNKNOWN_AGE_MS } from '../../../shared/model/freshness.ts';
+import { UNKNOWN_AGE_MS } from '../../../shared/model/protocol/freshness.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import {
   canSee,

@@ -4,9 +4,9 @@
 import { SetMap } from '../../../shared/lib/set-map.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import { anonymousOwner, FairLimit, type Owner } from '../../../shared/scheduling/fair-limit.ts';
-import { STALE_AFTER_MS } from '../../../shared/model/freshness.ts';
+import { STALE_AFTER_MS } from '../../../shared/model/protocol/freshness.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { SlicedTask } from '../../../shared/scheduling/time-slicing.ts';
 import { WORK_CLASSES } from '../../../shared/scheduling/work-classes.ts';
 import {

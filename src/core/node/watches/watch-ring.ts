@@ -2,7 +2,7 @@
 // before and after each change, so any state in its range can be rebuilt. The oldest groups are
 // evicted by change count and by bytes.
 import { assert } from '../../../shared/lib/assert.ts';
-import { parseCopyId } from '../../../shared/model/copy-id.ts';
+import { parseCopyId } from '../../../shared/model/routing/copy-id.ts';
 import { type Revision, nextRevision, revision } from '../../../shared/lib/ids.ts';
 import { SetMap } from '../../../shared/lib/set-map.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';

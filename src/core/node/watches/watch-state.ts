@@ -1,7 +1,7 @@
 // The full state that a watch starts or resets with, read and encoded one part at a time.
 import { defined } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import { mapInSteps, type Slicer, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { WatchFormat, WatchHub } from '../../ports/watch-hub.ts';
 import {

@@ -1,9 +1,9 @@
 // Shared rules for authorizing a command against the grants as of its log entry. Instances that the
 // principal cannot see are treated as nonexistent. An action that is permitted nowhere in a
 // namespace is denied regardless of what the namespace contains.
-import { NODE_RULE_LEVEL } from '../../../shared/model/replay-levels.ts';
-import { coversName } from '../../../shared/model/name-pattern.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { NODE_RULE_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
+import { coversName } from '../../../shared/model/access/name-pattern.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { type Permission, resourceOf } from '../model/access-rule.ts';
 import type { ApplyResult } from '../model/command.ts';

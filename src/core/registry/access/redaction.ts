@@ -1,13 +1,13 @@
 // The header values, query string and body of a check often carry credentials. They are visible
 // only to principals that may register the service, and could therefore replace them anyway.
-import { isCopyId } from '../../../shared/model/copy-id.ts';
-import { coversName } from '../../../shared/model/name-pattern.ts';
+import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
+import { coversName } from '../../../shared/model/access/name-pattern.ts';
 import { decodeInstance, encodeBody } from '../instance/instance-codec.ts';
 import type { Selector } from '../model/selector.ts';
 import type { HealthCheck, InstanceRecord } from '../instance/types.ts';
 import { allows, type Grant } from '../model/grant.ts';
 import { canSeeInstance, type View, viewOf } from '../model/view.ts';
-import { REDACTED, redactPath } from '../../../shared/model/redact-secrets.ts';
+import { REDACTED, redactPath } from '../../../shared/model/access/redact-secrets.ts';
 
 /**
  * Returns the services whose check credentials a principal may read, or undefined for all services

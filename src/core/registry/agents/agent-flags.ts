@@ -1,7 +1,7 @@
 // The stored maintenance flags of agents. From command level 14, the flag of an agent without
 // instances expires, so that it does not affect the next machine that gets the agent's address.
 import { addCount } from '../../../shared/scheduling/owner-counts.ts';
-import { AGENT_EXPIRY_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { AGENT_EXPIRY_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { agentOf } from '../instance/origin-codec.ts';
 import {
   agentKey,

@@ -3,8 +3,8 @@
 // including instances that register later.
 import { reservesShares } from '../model/shares.ts';
 import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
-import { STORED_NODES_LEVEL } from '../../../shared/model/replay-levels.ts';
-import { AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
+import { STORED_NODES_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
+import { AGENT_MAINTENANCE } from '../../../shared/model/health/condition.ts';
 import { findFlag, storeFlag } from './agent-flags.ts';
 import { instancesOfAgent } from '../catalog/catalog.ts';
 import { agentOf } from '../instance/origin-codec.ts';

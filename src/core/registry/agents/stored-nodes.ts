@@ -1,14 +1,21 @@
 // Keeps the check NODE_CHECK of each instance in step with its agent's stored node. The check names
 // the node's revision, so any change of a node is also a change of the services on it.
-import { NODE_EXPIRY_LEVEL, STORED_NODES_LEVEL } from '../../../shared/model/replay-levels.ts';
+import {
+  NODE_EXPIRY_LEVEL,
+  STORED_NODES_LEVEL,
+} from '../../../shared/model/levels/replay-levels.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { AGENT_MAINTENANCE, LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
+import {
+  AGENT_MAINTENANCE,
+  LIVENESS_CHECK,
+  TTL_EXPIRED,
+} from '../../../shared/model/health/condition.ts';
 import {
   AGENT_EXPIRED,
   NODE_CHECK,
   NODE_SERVICE,
   nodeRecordId,
-} from '../../../shared/model/stored-node.ts';
+} from '../../../shared/model/consul/stored-node.ts';
 import { findInstance, instancesOfAgent } from '../catalog/catalog.ts';
 import { agentOf } from '../instance/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';

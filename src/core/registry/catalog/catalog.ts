@@ -1,7 +1,7 @@
 // The in-memory catalogue. Instances are indexed by (namespace, id). Each service has one sorted
 // list per status, so a lookup by service and status reads only matching instances.
 import { defined } from '../../../shared/lib/assert.ts';
-import { isCopyId, parseCopyId } from '../../../shared/model/copy-id.ts';
+import { isCopyId, parseCopyId } from '../../../shared/model/routing/copy-id.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import { type AddressIndex, indexAddress } from './address-index.ts';
 import { addressOwnerOf } from '../instance/address-owner.ts';

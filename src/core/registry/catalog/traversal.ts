@@ -1,12 +1,12 @@
 // Sorted iteration over services and their instances, at the current or an older revision.
-import { prefixOf, coversName } from '../../../shared/model/name-pattern.ts';
+import { prefixOf, coversName } from '../../../shared/model/access/name-pattern.ts';
 import type { NamePattern } from '../model/access-rule.ts';
 import type { UndoOverlay, OverlayService } from './pinned-revision.ts';
 import { type Catalog, findService, type InstanceEntry, type ServiceEntry } from './catalog.ts';
 import type { ServicePosition } from './contract.ts';
 import { type Cursor, cursorFrom, type SortedList } from './sorted-list.ts';
 import type { InstanceRecord, Status } from '../instance/types.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import { visibleNamespaces, canSee, visibleServices, type View } from '../model/view.ts';
 
 /** A service's current state, its state at the older revision, or both. */

@@ -1,7 +1,7 @@
 // Applies commands to the state, with the semantics documented in registry.proto. Rejections and
 // no-ops are decided first, without writing. A command that changes instances increments the
 // revision, and its changes form one atomic group.
-import { FOLLOW_UP_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { FOLLOW_UP_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { queueAll } from '../state/defined-services.ts';
 import { nextRevision } from '../../../shared/lib/ids.ts';
 import { sweepFlags } from '../agents/agent-flags.ts';

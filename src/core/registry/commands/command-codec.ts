@@ -1,7 +1,7 @@
 // Encodes commands as positional arrays for the Raft log and the peer protocol. Each array starts
 // with the required command level (command-level.ts), because a state machine cannot skip a command
 // that it does not understand.
-import { SHARES_LEVEL, JOURNAL_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { SHARES_LEVEL, JOURNAL_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { assert, InvariantError } from '../../../shared/lib/assert.ts';
 import type { ArrayCodec } from '../../../shared/msgpack/codec.ts';
 import { revision } from '../../../shared/lib/ids.ts';

@@ -3,7 +3,7 @@ import {
   EVIDENCE_LEVEL,
   FOLLOW_UP_LEVEL,
   JOURNAL_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import type { Variant } from '../../../shared/msgpack/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';

@@ -1,6 +1,10 @@
 // All replicated commands by kind. Each module exports only definitions, named after their kind.
-import { FIRST_LEVEL } from '../../../shared/model/command-levels.ts';
-import { SHARES_LEVEL, GRANTS_LEVEL, JOURNAL_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { FIRST_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import {
+  SHARES_LEVEL,
+  GRANTS_LEVEL,
+  JOURNAL_LEVEL,
+} from '../../../shared/model/levels/replay-levels.ts';
 import { union } from '../../../shared/msgpack/codec.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { effectiveGrant } from '../access/authorize.ts';

@@ -10,8 +10,8 @@ import {
   NODE_RULE_LEVEL,
   REPORTED_CHECKS_LEVEL,
   ROTATION_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
-import { NODE_ID_PREFIX } from '../../../shared/model/stored-node.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
+import { NODE_ID_PREFIX } from '../../../shared/model/consul/stored-node.ts';
 import {
   type Codec,
   convert,

@@ -1,6 +1,6 @@
 // The commands that change the health of instances: check results, missed TTLs, and the maintenance
 // flag and stored node of an agent.
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import {
   AGENT_EXPIRY_LEVEL,
   CHECK_REFUSAL_LEVEL,
@@ -11,8 +11,8 @@ import {
   REPORTED_CHECKS_LEVEL,
   SILENCE_LEVEL,
   STORED_NODES_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
-import { ADDRESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
+import { ADDRESS_CHECK, TTL_EXPIRED } from '../../../shared/model/health/condition.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
   type Codec,

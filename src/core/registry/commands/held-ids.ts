@@ -1,6 +1,6 @@
 // Decides whether an instance holds its id against a registration.
-import { SERVICE_ID_LEVEL } from '../../../shared/model/command-levels.ts';
-import { EVIDENCE_LEVEL, HELD_ID_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { SERVICE_ID_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import { EVIDENCE_LEVEL, HELD_ID_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { removalTimeOf, stateOf } from '../instance/instance-state.ts';
 import { agentOf } from '../instance/origin-codec.ts';
 import type { InstanceRecord } from '../instance/types.ts';

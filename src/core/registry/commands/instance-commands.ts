@@ -1,17 +1,20 @@
 // The commands that remove registered instances or set their status.
-import { FIRST_LEVEL, SEPARATE_MAINTENANCE_LEVEL } from '../../../shared/model/command-levels.ts';
+import {
+  FIRST_LEVEL,
+  SEPARATE_MAINTENANCE_LEVEL,
+} from '../../../shared/model/levels/command-levels.ts';
 import {
   PERSISTENT_OVERRIDES_LEVEL,
   PROTECTION_LEVEL,
   SILENCE_LEVEL,
   SPARED_EXPIRY_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
 import {
   hasCode,
   HOST_REASON,
   SEPARATE_REASON,
   withCode,
-} from '../../../shared/model/maintenance-reason.ts';
+} from '../../../shared/model/lifecycle/maintenance-reason.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
   indexed,

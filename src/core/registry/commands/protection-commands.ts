@@ -1,5 +1,5 @@
 // The commands that change the protection of all services, or end the last resort of one.
-import { PROTECTION_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { flag, indexed, maybe, text, uint } from '../../../shared/msgpack/codec.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { denyDefinition, deniedResult } from '../access/authorize.ts';

@@ -3,13 +3,13 @@ import { hasAddress } from '../state/virtual-addresses.ts';
 import { reservesShares } from '../model/shares.ts';
 import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
-import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import {
   CHECK_OPTIONS_LEVEL,
   CHECK_RESULTS_LEVEL,
   REPORTED_CHECKS_LEVEL,
   REPORT_REPLACED_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
   type Codec,
@@ -27,7 +27,7 @@ import {
   asUint,
   MalformedArrayError,
 } from '../../../shared/msgpack/positional.ts';
-import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/stored-node.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/consul/stored-node.ts';
 import { resourceOf } from '../model/access-rule.ts';
 import { deniedResult, firstDefined } from '../access/authorize.ts';
 import { allows, type Grant } from '../model/grant.ts';

@@ -8,7 +8,7 @@ import {
 import type { InstanceBody } from '../../../shared/model/instance/instance-body.ts';
 import { type InstanceInput, parseBody } from '../../../shared/model/instance/instance-rules.ts';
 import type { RecordLimits } from '../../../shared/model/instance/record-limits.ts';
-import { invalidArgument } from '../../../shared/model/registry-error.ts';
+import { invalidArgument } from '../../../shared/model/protocol/registry-error.ts';
 import { checkCount } from '../../../shared/model/values/text.ts';
 import { encodeBody } from '../instance/instance-codec.ts';
 import { summarizeBody } from '../model/command-level.ts';

@@ -4,8 +4,8 @@ import {
   EVIDENCE_LEVEL,
   PROTECTION_LEVEL,
   REPORTED_CHECKS_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import { effectiveGrant } from '../access/authorize.ts';
 import { isOperator } from '../model/grant.ts';
 import { agentMaintenanceCheck } from '../agents/agents.ts';

@@ -6,7 +6,7 @@ import {
   EARLIER_RESULT_LEVEL,
   SHARES_LEVEL,
   FINGERPRINT_KEY_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { canSee, type View } from '../model/view.ts';
 import {

@@ -6,7 +6,7 @@ import {
   PROTECTION_LEVEL,
   RETIREMENT_LEVEL,
   VIRTUAL_IP_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
 import {
   flag,
   independent,

@@ -1,13 +1,13 @@
 // Applies, previews and rejects the commands that put and delete service definitions.
-import type { VersionShare } from '../../../shared/model/split-traffic.ts';
+import type { VersionShare } from '../../../shared/model/routing/split-traffic.ts';
 import {
   EVIDENCE_LEVEL,
   FOLLOW_UP_LEVEL,
   UNIQUE_VERSIONS_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
-import { NO_POLICY } from '../../../shared/model/call-policy.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
+import { NO_POLICY } from '../../../shared/model/routing/call-policy.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { coversName } from '../../../shared/model/name-pattern.ts';
+import { coversName } from '../../../shared/model/access/name-pattern.ts';
 import { effectiveGrant } from '../access/authorize.ts';
 import { sameBytes } from '../instance/body-scan.ts';
 import { encodeDefinition, type StoredDefinition } from '../codec/definition-codec.ts';

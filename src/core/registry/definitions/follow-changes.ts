@@ -1,7 +1,7 @@
 // Updates the defined services after a command has changed registered instances. The records of the
 // changed instances come first, at a constant cost each. The resolver then does what the budget allows.
-import { STANDBY_SEARCH_LEVEL } from '../../../shared/model/command-levels.ts';
-import { PROTECTION_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { STANDBY_SEARCH_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import { PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import {
   copiesOf,

@@ -1,5 +1,5 @@
 // Follow-up entries, with which the leader continues the work that earlier entries have deferred.
-import { FOLLOW_UP_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { FOLLOW_UP_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { ResolveDefinitions } from '../model/command.ts';
 import { dueMs } from '../protection/last-resort.ts';

@@ -1,6 +1,6 @@
 // Searches a namespace within `apply`, because a service that lacks copies is about to become
 // empty. That is rare, and a short stall does less harm than an empty service.
-import { PROTECTION_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { revision } from '../../../shared/lib/ids.ts';
 import { entriesOf, type InstanceEntry } from '../catalog/catalog.ts';
 import { failureOf } from '../instance/instance-state.ts';

@@ -1,6 +1,6 @@
 // Finds the registrations that have taken the address of a failed instance. Read-only. Changing a
 // rule or a constant here requires a new command level.
-import { EVIDENCE_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { EVIDENCE_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { resourceOf } from '../model/access-rule.ts';
 import { allows } from '../model/grant.ts';
 import { entriesAt, entriesAtAnyPort } from '../catalog/address-index.ts';

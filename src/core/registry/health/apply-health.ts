@@ -1,6 +1,6 @@
 // Writes the changes to an instance's health: check results, reports and missed TTLs.
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { EVIDENCE_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { EVIDENCE_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { findInstance } from '../catalog/catalog.ts';
 import type { CommandHeader, ConnectionState } from '../model/command.ts';
 import { hasLostAddress, withAddressCheck } from '../instance/address-check.ts';

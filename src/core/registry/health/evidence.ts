@@ -1,6 +1,6 @@
 // What a TCP probe of a candidate proves, and what its own connection to a node does (docs/adr/0104).
 // Read-only. Changing a rule here requires a new command level.
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { entriesOf, findService, type ServiceEntry } from '../catalog/catalog.ts';
 import type { CheckResultItem, ConnectionState } from '../model/command.ts';
 import { candidateOf, failureOf, hasMissedTtl } from '../instance/instance-state.ts';

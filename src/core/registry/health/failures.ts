@@ -1,10 +1,10 @@
 // Records when a member of a protected service leaves rotation involuntarily, which makes it a
 // candidate for a last resort. These functions do not modify the state. Changing a rule or a
 // constant here requires a new command level.
-import { LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/condition.ts';
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import { EVIDENCE_LEVEL, ROLE_CHECK_LEVEL } from '../../../shared/model/replay-levels.ts';
-import { LAST_RESORT_KEY } from '../../../shared/model/mirror-status.ts';
+import { LIVENESS_CHECK, TTL_EXPIRED } from '../../../shared/model/health/condition.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import { EVIDENCE_LEVEL, ROLE_CHECK_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
+import { LAST_RESORT_KEY } from '../../../shared/model/mirror/mirror-status.ts';
 import { hasMetadataKey } from '../instance/body-scan.ts';
 import { decodeChecks } from '../instance/instance-codec.ts';
 import type { FailureRef, RegisterItem } from '../model/command.ts';

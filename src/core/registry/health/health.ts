@@ -1,7 +1,7 @@
 // Computes an instance's health after a check result or a missed TTL. These functions do not
 // modify the state.
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import { ADDRESS_CHECK } from '../../../shared/model/condition.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import { ADDRESS_CHECK } from '../../../shared/model/health/condition.ts';
 import { findInstance } from '../catalog/catalog.ts';
 import type {
   RegistrationRef,

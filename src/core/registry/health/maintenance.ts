@@ -1,7 +1,7 @@
 // For an instance with a generated id, maintenance mode is tracked by address, because a restart
 // gives the program a new id. The address is the `maintenanceKey`: namespace, service, host and
 // port. Instances with a fixed id are tracked by id alone (overrides.ts).
-import { BY_ADDRESS_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { BY_ADDRESS_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { compareBytewise } from '../instance/byte-order.ts';
 import { findInstance } from '../catalog/catalog.ts';
 import type { RegisterItem, SetStatus } from '../model/command.ts';

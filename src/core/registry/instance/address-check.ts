@@ -5,7 +5,7 @@ import {
   ADDRESS_CHECK,
   AGENT_MAINTENANCE,
   LIVENESS_CHECK,
-} from '../../../shared/model/condition.ts';
+} from '../../../shared/model/health/condition.ts';
 import { addressOwnerOf } from './address-owner.ts';
 import type { Health, InstanceRecord, RecordedResult } from './types.ts';
 import { withChecks } from './check-list.ts';

@@ -1,6 +1,9 @@
 // Recognizes the records of `rollcall agent --docker` whose address the engine has assigned.
-import { ADDRESS_OWNER_KEY, parseAddressOwner } from '../../../shared/model/address-owner.ts';
-import { LIVENESS_CHECK } from '../../../shared/model/condition.ts';
+import {
+  ADDRESS_OWNER_KEY,
+  parseAddressOwner,
+} from '../../../shared/model/health/address-owner.ts';
+import { LIVENESS_CHECK } from '../../../shared/model/health/condition.ts';
 import type { InstanceRecord } from './types.ts';
 import { metadataValueOf } from './body-scan.ts';
 

@@ -2,10 +2,10 @@
 // summaries use this, so the catalogue can keep each record only in encoded form.
 import protobuf from 'protobufjs/minimal.js';
 import { assert } from '../../../shared/lib/assert.ts';
-import { isCopyId } from '../../../shared/model/copy-id.ts';
-import { activeId, CAMPAIGN_KEY, STANDBY_KEY } from '../../../shared/model/election.ts';
-import { RESTART_TIMEOUT_KEY } from '../../../shared/model/restart-timeout.ts';
-import { SUBSET_KEY } from '../../../shared/model/mirror-status.ts';
+import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
+import { activeId, CAMPAIGN_KEY, STANDBY_KEY } from '../../../shared/model/election/election.ts';
+import { RESTART_TIMEOUT_KEY } from '../../../shared/model/lifecycle/restart-timeout.ts';
+import { SUBSET_KEY } from '../../../shared/model/mirror/mirror-status.ts';
 import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { readMapEntry } from './protobuf-fields.ts';
 import type { InstanceRecord } from './types.ts';

@@ -1,7 +1,7 @@
 // Derives an instance's status from four independent inputs: lifecycle, maintenance override, lease
 // liveness and health check results. Only a traffic split (routing/plan.ts) and a last resort
 // (protection/last-resort.ts) override it.
-import { type Condition, deriveCondition } from '../../../shared/model/condition.ts';
+import { type Condition, deriveCondition } from '../../../shared/model/health/condition.ts';
 import { decodeOrigin } from './instance-codec.ts';
 import type { Health, InstanceRecord, Lifecycle, Status } from './types.ts';
 

@@ -1,7 +1,7 @@
 // Access rules. A rule gives permissions on services, selected by namespace and service name, each
 // either exact or a prefix.
-import { coversName, prefixOf } from '../../../shared/model/name-pattern.ts';
-import { NODE_ID_PREFIX, NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { coversName, prefixOf } from '../../../shared/model/access/name-pattern.ts';
+import { NODE_ID_PREFIX, NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 
 /** Stored rules encode a permission by its index in this list: append only. */
 export const PERMISSIONS = [

@@ -1,11 +1,14 @@
 // Command levels version the set of commands and their semantics, because a state machine cannot
 // skip a command that it does not understand. A log entry raises the cluster's level once every
 // member supports the new level. The level never decreases. The levels are listed in
-// shared/model/command-levels.ts.
-import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
-import { REPORTED_CHECKS_LEVEL, STORED_NODES_LEVEL } from '../../../shared/model/replay-levels.ts';
+// shared/model/levels/command-levels.ts.
+import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import {
+  REPORTED_CHECKS_LEVEL,
+  STORED_NODES_LEVEL,
+} from '../../../shared/model/levels/replay-levels.ts';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import type { RegisterItem } from './command.ts';
 import type { InstanceBody } from '../instance/types.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';

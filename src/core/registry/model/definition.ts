@@ -1,12 +1,12 @@
 // A service definition (docs/adr/0044): which instances are members of a service, how its traffic
 // is split, and where it fails over. The functions here depend only on a definition and one record.
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { isCopyId } from '../../../shared/model/copy-id.ts';
-import { DATACENTER_KEY } from '../../../shared/model/mirror-status.ts';
+import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
+import { DATACENTER_KEY } from '../../../shared/model/mirror/mirror-status.ts';
 import { hasMetadataKey, portsOf } from '../instance/body-scan.ts';
 import { matchesAttributes, type Selector } from './selector.ts';
 import type { InstanceRecord } from '../instance/types.ts';
-import { type CallPolicy, hasSettings } from '../../../shared/model/call-policy.ts';
+import { type CallPolicy, hasSettings } from '../../../shared/model/routing/call-policy.ts';
 
 export interface PortMap {
   /** May be '' for the first port. */

@@ -1,5 +1,5 @@
 // A grant: a named principal, its credential and its permissions.
-import { coversName } from '../../../shared/model/name-pattern.ts';
+import { coversName } from '../../../shared/model/access/name-pattern.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import {
   ALL_SERVICES,

@@ -1,7 +1,7 @@
 // Extracts the service and address of an instance, to report which registration holds an id
 // (`Holder`) in conflicts and replacements, and to track maintenance mode by address.
 import protobuf from 'protobufjs/minimal.js';
-import { isCopyId } from '../../../shared/model/copy-id.ts';
+import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
 import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import type { Holder } from './command.ts';
 import type { Change, InstanceRecord } from '../instance/types.ts';

@@ -1,7 +1,7 @@
 // The errors for rejected instance writes, which nodes and the test registry both return.
 import { formatAddress } from '../../../shared/net/address/address.ts';
-import { invalidArgument, RegistryError } from '../../../shared/model/registry-error.ts';
-import { emptiedText } from '../../../shared/model/protection.ts';
+import { invalidArgument, RegistryError } from '../../../shared/model/protocol/registry-error.ts';
+import { emptiedText } from '../../../shared/model/health/protection.ts';
 import { canSee, type View } from './view.ts';
 import type { ApplyResult, EmptiedService } from './command.ts';
 

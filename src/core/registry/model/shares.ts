@@ -1,5 +1,5 @@
 // Reserved shares (docs/adr/0061): no namespace takes more of a cluster-wide limit than stays free.
-import { SHARES_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { SHARES_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import type { RegistryLimits } from './command.ts';
 
 export const reservesShares = (

@@ -1,7 +1,7 @@
 // A view is a principal's visible scope: the services that it may read. It is part of the selector,
 // so lists, watches and cached responses are all filtered in one place. Anything outside the scope
 // appears not to exist.
-import { coversName } from '../../../shared/model/name-pattern.ts';
+import { coversName } from '../../../shared/model/access/name-pattern.ts';
 import {
   covers,
   coversScope,

@@ -1,6 +1,6 @@
 // The effects of a command's changes on the last resorts of protected services.
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { EVIDENCE_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { EVIDENCE_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { countByStatus, findService } from '../catalog/catalog.ts';
 import type { DefinedService } from '../state/defined-services.ts';
 import { updateRecord } from '../health/apply-health.ts';

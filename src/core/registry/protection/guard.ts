@@ -1,7 +1,7 @@
 // Finds the services that an operator's command would leave without traffic. Read-only. A command
 // that would do so to a protected service is rejected unless it is forced.
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import { PROTECTION_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import { PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import {
   copiesOf,
   countByStatus,

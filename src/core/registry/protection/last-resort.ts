@@ -1,7 +1,7 @@
 // Starts and ends the last resort of a protected service: while no member is healthy, those that
 // failed in the same incident are listed as healthy. The resolver calls this for every service.
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import { EVIDENCE_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import { EVIDENCE_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { isLastResort } from '../catalog/catalog.ts';
 import type { StoredLastResort } from '../codec/protection-codec.ts';
 import type { DefinedService } from '../state/defined-services.ts';

@@ -1,5 +1,5 @@
 // Decides which failed instances a protected service still needs.
-import { CONNECTION_LEVEL } from '../../../shared/model/command-levels.ts';
+import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { copiesOf, findService, isLastResort } from '../catalog/catalog.ts';
 import {
   candidateOf,

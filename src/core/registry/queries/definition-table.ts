@@ -1,6 +1,6 @@
 // Read access to the service definitions, for the node and the APIs.
-import type { VersionShare } from '../../../shared/model/split-traffic.ts';
-import { FOLLOW_UP_LEVEL } from '../../../shared/model/replay-levels.ts';
+import type { VersionShare } from '../../../shared/model/routing/split-traffic.ts';
+import { FOLLOW_UP_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { mayDefine } from '../access/authorize.ts';

@@ -1,6 +1,6 @@
 // The limits on definitions and their copies (docs/adr/0084). All nodes must apply the same limits,
 // so changing any requires a new command level.
-import { FOLLOW_UP_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { FOLLOW_UP_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { copiesOf, recordCost } from '../catalog/catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../state/registry-state.ts';

@@ -1,7 +1,7 @@
 // Builds the body of a copy from the canonical bytes of its original, without decoding metadata and
 // tags. The result equals what encodeBody would write.
 import protobuf from 'protobufjs/minimal.js';
-import { copyId } from '../../../shared/model/copy-id.ts';
+import { copyId } from '../../../shared/model/routing/copy-id.ts';
 import {
   INSTANCE_FIELD as FIELD,
   INSTANCE_FIELDS,

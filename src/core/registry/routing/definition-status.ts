@@ -1,5 +1,5 @@
 // Summarizes the result of a service definition: as it is now, or as a put would leave it.
-import { FOLLOW_UP_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { FOLLOW_UP_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { countByStatus, findService } from '../catalog/catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import { hasRouting } from '../instance/routing-fields.ts';

@@ -1,6 +1,6 @@
 // The instances that services can fail over to, collected once per command.
 import { roundRobin } from '../state/round-robin.ts';
-import { isCopyId } from '../../../shared/model/copy-id.ts';
+import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
 import { entriesOf, findService, type InstanceEntry } from '../catalog/catalog.ts';
 import { instanceHash } from '../codec/journal-codec.ts';
 import { ownStatus } from '../instance/status.ts';

@@ -1,7 +1,7 @@
 // The members of a defined service: its own instances and its copies. A member is computed from
 // replicated state alone, so whether it was cached cannot change the result of a command.
 import { defined } from '../../../shared/lib/assert.ts';
-import { parseCopyId } from '../../../shared/model/copy-id.ts';
+import { parseCopyId } from '../../../shared/model/routing/copy-id.ts';
 import {
   type Catalog,
   findInstance,

@@ -1,5 +1,5 @@
 // Decides which instances are members of a service, within the limits on new copies. Read-only.
-import { PROTECTION_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { type InstanceEntry, recordCost } from '../catalog/catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../state/registry-state.ts';

@@ -3,7 +3,7 @@ import {
   PORT_SHARES_LEVEL,
   PROTECTION_LEVEL,
   STABLE_WEIGHTS_LEVEL,
-} from '../../../shared/model/replay-levels.ts';
+} from '../../../shared/model/levels/replay-levels.ts';
 import { recordCost } from '../catalog/catalog.ts';
 import { type FailoverSources, type Source, subsetIn } from './failover-sources.ts';
 import {

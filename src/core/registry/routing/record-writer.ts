@@ -2,7 +2,7 @@
 // Each instance appears at most once in the result, even if the command itself also changed it.
 import { defined } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
-import { copyId, parseCopyId } from '../../../shared/model/copy-id.ts';
+import { copyId, parseCopyId } from '../../../shared/model/routing/copy-id.ts';
 import { findInstance } from '../catalog/catalog.ts';
 import { putRecord, type RegistryState, removeRecord } from '../state/registry-state.ts';
 import type { Change, InstanceRecord } from '../instance/types.ts';

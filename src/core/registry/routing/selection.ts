@@ -2,7 +2,7 @@
 // it proposes a command, so that `apply` examines only the result and the records written since.
 import { roundRobin } from '../state/round-robin.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { copyId } from '../../../shared/model/copy-id.ts';
+import { copyId } from '../../../shared/model/routing/copy-id.ts';
 import {
   type Catalog,
   entriesOf,

@@ -1,5 +1,5 @@
 // The share of a service's traffic that each version gets, now and under another definition.
-import type { VersionShare } from '../../../shared/model/split-traffic.ts';
+import type { VersionShare } from '../../../shared/model/routing/split-traffic.ts';
 import { versionOf } from '../instance/body-scan.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../state/registry-state.ts';

@@ -2,7 +2,7 @@
 // because writing a definition may change no instance.
 import { defined } from '../../../shared/lib/assert.ts';
 import { addCount } from '../../../shared/scheduling/owner-counts.ts';
-import { SHARES_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { SHARES_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import {
   type DefinitionChange,
   definitionChangeKey,

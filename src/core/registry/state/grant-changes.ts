@@ -1,7 +1,7 @@
 // Audit log of grants: the most recent changes in log order, each with its actor, time and source
 // address. Entries are replicated records, so all nodes keep the same ones. Requires command level
 // 8.
-import { GRANT_AUTHORS_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { GRANT_AUTHORS_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import type { GrantChangeQuery } from '../catalog/contract.ts';
 import {
   type GrantChange,

@@ -3,7 +3,7 @@
 // record each. A node keeps in memory only the block that is being filled (the open block) and an
 // index of the others. The journal is written while commands are applied, so it is identical on all
 // nodes. Requires command level 5.
-import { SHARES_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { SHARES_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import type { CommandHeader } from '../model/command.ts';

@@ -4,7 +4,7 @@
 // size limit. Eviction runs while commands are applied, so it is identical on all nodes. Requires
 // command level 2.
 import { largestGroup } from '../../../shared/scheduling/owner-counts.ts';
-import { SHARES_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { SHARES_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import {
   instanceKey,
   loadOverride,

@@ -1,10 +1,10 @@
 // The replicated state of protected services (docs/adr/0078): the cluster's default, and a record
 // for each service that has a last resort.
-import { DEFAULT_PROTECTION_LEVEL } from '../../../shared/model/command-levels.ts';
-import { MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
-import { coversName } from '../../../shared/model/name-pattern.ts';
-import { DEFAULT_LAST_RESORT_MS } from '../../../shared/model/protection.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { DEFAULT_PROTECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import { MIRROR_SERVICE } from '../../../shared/model/mirror/mirror-status.ts';
+import { coversName } from '../../../shared/model/access/name-pattern.ts';
+import { DEFAULT_LAST_RESORT_MS } from '../../../shared/model/health/protection.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import { type Catalog, copiesOf } from '../catalog/catalog.ts';
 import {
   lastResortKey,

@@ -1,6 +1,6 @@
 // The state machine's data, and the writes that keep the catalogue, records and hash consistent.
-import { FIRST_LEVEL } from '../../../shared/model/command-levels.ts';
-import { CONDITION_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { FIRST_LEVEL } from '../../../shared/model/levels/command-levels.ts';
+import { CONDITION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import {

@@ -1,7 +1,7 @@
 // Finds the definitions whose selectors may match a record, without evaluating every selector. Each
 // is filed under its rarest condition. The order of the results depends only on the definitions and
 // the record, because it decides which definition gets the last free capacity.
-import { DATACENTER_KEY } from '../../../shared/model/mirror-status.ts';
+import { DATACENTER_KEY } from '../../../shared/model/mirror/mirror-status.ts';
 import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { hasMetadataKey, scanBody, utf8 } from '../instance/body-scan.ts';
 import { compileSelector } from '../model/selector.ts';

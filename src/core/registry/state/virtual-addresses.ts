@@ -3,7 +3,7 @@
 // while commands are applied, so it is identical on all nodes. Requires command level 4.
 import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
 import { addCount } from '../../../shared/scheduling/owner-counts.ts';
-import { RETIREMENT_LEVEL, VIRTUAL_IP_LEVEL } from '../../../shared/model/replay-levels.ts';
+import { RETIREMENT_LEVEL, VIRTUAL_IP_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 import { type Ipv4Range, isWithin } from '../../../shared/net/address/ipv4.ts';
 import { hasNamedPorts, type Ports, portsOf } from '../instance/body-scan.ts';

@@ -1,5 +1,5 @@
 // Verifies a backup and counts what it contains, for `rollcall snapshot inspect`.
-import { isCopyId } from '../../../shared/model/copy-id.ts';
+import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
 import { ACCESS_CONTROL_ENABLED_KEY, grantKey } from '../../registry/index.ts';
 import { type BackupSummary, verifyStream } from './backup-file.ts';
 

@@ -4,7 +4,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { regularFilePath } from '../../../shared/lib/regular-file.ts';

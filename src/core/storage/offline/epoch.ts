@@ -4,7 +4,7 @@
 // it is an ordinary single-node cluster with a compacted log.
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { FIRST_LEVEL } from '../../../shared/model/command-levels.ts';
+import { FIRST_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { logIndex, nodeId, type Revision, term } from '../../../shared/lib/ids.ts';
 import { SnapshotMismatch } from '../../../shared/lib/errors.ts';

@@ -13,7 +13,7 @@ import {
   serviceLabel,
 } from '../../../shared/model/consul/names.ts';
 import { singleStep, type Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import {
   canSee,
   canSeeAnyIn,

@@ -2,7 +2,7 @@
 import { recordEntry } from '../format/entries.ts';
 import type { ConsulNode } from '../format/entry-types.ts';
 import { nodeName, nodeUuid } from '../../../shared/model/consul/names.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
 import { canSee, canSeeAnyIn } from '../../../core/registry/index.ts';
 import { AccessError } from '../../../api/auth/access-error.ts';
 import { MEMBER_SERVICE, memberEntry } from './members.ts';

@@ -4,7 +4,7 @@ import type { HealthEntry } from '../format/entry-types.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { singleStep, type Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import type { Member } from '../../../core/ports/peer-protocol.ts';
 import type { ServiceScope } from '../../../core/ports/watch-hub.ts';
 import {

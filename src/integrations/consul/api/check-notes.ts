@@ -1,7 +1,7 @@
 // The notes of TTL updates that leave the status unchanged. As a Consul agent does, this member shows
 // them at once in the agent routes, and writes them to the catalog only now and then.
 import type { HealthEntry } from '../format/entry-types.ts';
-import { MAX_OUTPUT_INTERVAL_MS } from '../../../shared/model/check-output.ts';
+import { MAX_OUTPUT_INTERVAL_MS } from '../../../shared/model/health/check-output.ts';
 import { checkLabel } from '../../../shared/model/consul/names.ts';
 import {
   findReportedCheck,

@@ -1,5 +1,5 @@
 // Identifies the client of a Consul request: its token, and the address that is its agent.
-import { canonicalIp } from '../../../shared/model/endpoint.ts';
+import { canonicalIp } from '../../../shared/model/routing/endpoint.ts';
 import type { IncomingMessage } from 'node:http';
 import type { ConsulSettings } from '../../../shared/config/consul-settings.ts';
 import { rangeMatcher } from '../../../shared/net/address/address-range.ts';

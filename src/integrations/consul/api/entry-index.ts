@@ -7,7 +7,7 @@ import { defined } from '../../../shared/lib/assert.ts';
 import { SetMap } from '../../../shared/lib/set-map.ts';
 import { hashText } from '../../../shared/text/text-hash.ts';
 import type { SlicedTask, Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/stored-node.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/consul/stored-node.ts';
 import type { RegistryNode } from '../../../core/ports/registry-node.ts';
 import type { Subscription } from '../../../core/ports/watch-hub.ts';
 import {

@@ -1,7 +1,11 @@
 // Maps errors to the statuses and plain-text bodies that Consul's clients expect.
-import { problemOf, STATUS_CODES, statusOf } from '../../../shared/model/error-catalogue.ts';
+import {
+  problemOf,
+  STATUS_CODES,
+  statusOf,
+} from '../../../shared/model/protocol/error-catalogue.ts';
 import { InputError } from '../../../shared/model/values/input-error.ts';
-import { maskTokens } from '../../../shared/model/token-text.ts';
+import { maskTokens } from '../../../shared/model/access/token-text.ts';
 import { type Failure, toFailure } from '../../../api/handlers/failure.ts';
 import { HttpError, type HttpFailure, parserError } from '../../../api/http/status.ts';
 

@@ -3,7 +3,7 @@ import { recordEntry } from '../format/entries.ts';
 import { SERF_CHECK } from '../format/entry-checks.ts';
 import type { ConsulCheck, HealthEntry } from '../format/entry-types.ts';
 import type { ConsulSettings } from '../../../shared/config/consul-settings.ts';
-import { NODE_CHECK } from '../../../shared/model/stored-node.ts';
+import { NODE_CHECK } from '../../../shared/model/consul/stored-node.ts';
 import {
   canSeeInstance,
   type InstanceRecord,

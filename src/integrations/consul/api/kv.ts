@@ -1,6 +1,6 @@
 // Consul's KV store, which Rollcall does not have. Reads fail unless --consul-kv-reads is `empty`,
 // because a client that finds no key uses its default settings.
-import { redactSecrets } from '../../../shared/model/redact-secrets.ts';
+import { redactSecrets } from '../../../shared/model/access/redact-secrets.ts';
 import { shown } from '../format/json-fields.ts';
 import type { BlockingQueries } from './blocking-queries.ts';
 import { consulError } from './errors.ts';

@@ -6,12 +6,12 @@ import { plainHost } from '../format/check-probe.ts';
 import { nodeOf } from '../format/entries.ts';
 import { coversService, type Details, identityOf } from '../../../shared/model/consul/details.ts';
 import { agentOfNode, isClientAgent, SHARED_AGENT } from '../../../shared/model/consul/names.ts';
-import { canonicalIp } from '../../../shared/model/endpoint.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
-import { coversName } from '../../../shared/model/name-pattern.ts';
+import { canonicalIp } from '../../../shared/model/routing/endpoint.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
+import { MIRROR_SERVICE } from '../../../shared/model/mirror/mirror-status.ts';
+import { coversName } from '../../../shared/model/access/name-pattern.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import type { RegistryNode } from '../../../core/ports/registry-node.ts';
 import {
   allows,

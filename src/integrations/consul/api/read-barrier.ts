@@ -1,6 +1,6 @@
 // The consistency modes of Consul's reads, and the visible scope of the client that reads.
 import { revision } from '../../../shared/lib/ids.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { Consistency as NodeConsistency } from '../../../core/ports/registry-node.ts';
 import type { Grant, View } from '../../../core/registry/index.ts';
 import { AccessError } from '../../../api/auth/access-error.ts';

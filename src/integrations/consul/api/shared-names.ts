@@ -6,11 +6,11 @@ import { identityOf } from '../../../shared/model/consul/details.ts';
 import { nodeOf } from '../format/entries.ts';
 import type { ConsulNode } from '../format/entry-types.ts';
 import { isClientAgent, SHARED_AGENT } from '../../../shared/model/consul/names.ts';
-import { parseCopyId } from '../../../shared/model/copy-id.ts';
-import { DEFAULT_NAMESPACE, LABEL } from '../../../shared/model/label.ts';
-import { LEASE_PREFIX, MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
+import { parseCopyId } from '../../../shared/model/routing/copy-id.ts';
+import { DEFAULT_NAMESPACE, LABEL } from '../../../shared/model/values/label.ts';
+import { LEASE_PREFIX, MIRROR_SERVICE } from '../../../shared/model/mirror/mirror-status.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
-import { NODE_ID_PREFIX, NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { NODE_ID_PREFIX, NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import type { RegistryNode } from '../../../core/ports/registry-node.ts';
 import {
   allows,

@@ -1,9 +1,13 @@
 // Presents an instance, whether native, mirrored or registered through the Consul-compatible API,
 // as Consul's node, service and checks.
 import { isIP } from 'node:net';
-import { parseCopyId } from '../../../shared/model/copy-id.ts';
-import { SUBSET_KEY } from '../../../shared/model/mirror-status.ts';
-import { AGENT_EXPIRED, NODE_CHECK, NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { parseCopyId } from '../../../shared/model/routing/copy-id.ts';
+import { SUBSET_KEY } from '../../../shared/model/mirror/mirror-status.ts';
+import {
+  AGENT_EXPIRED,
+  NODE_CHECK,
+  NODE_SERVICE,
+} from '../../../shared/model/consul/stored-node.ts';
 import { decodeInstance, type InstanceRecord } from '../../../core/registry/index.ts';
 import { plainHost } from './check-probe.ts';
 import {

@@ -1,7 +1,7 @@
 // Presents an instance's health as Consul's checks. An instance that is out of rotation for any
 // reason has at least one critical check.
-import { AGENT_MAINTENANCE, LIVENESS_CHECK } from '../../../shared/model/condition.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { AGENT_MAINTENANCE, LIVENESS_CHECK } from '../../../shared/model/health/condition.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import type { CheckStatus } from '../../../core/registry/index.ts';
 import { checkDetails, type ConsulIdentity } from '../../../shared/model/consul/details.ts';
 import type {

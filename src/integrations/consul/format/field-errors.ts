@@ -1,6 +1,6 @@
 // Rewrites the shared validator's errors, which name the fields of an Instance, to name Consul's.
-import { problemOf } from '../../../shared/model/error-catalogue.ts';
-import type { RegistryError } from '../../../shared/model/registry-error.ts';
+import { problemOf } from '../../../shared/model/protocol/error-catalogue.ts';
+import type { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { Registration } from './registration.ts';
 
 const SERVICE_FIELDS = new Map([

@@ -1,6 +1,6 @@
 // Maps a Consul service and its checks to an instance. A Registration is the form in between: checks
 // and maintenance are edited there, and `instanceOf` packs the result into the instance's fields.
-import { maskTokens } from '../../../shared/model/token-text.ts';
+import { maskTokens } from '../../../shared/model/access/token-text.ts';
 import type {
   CheckStatus,
   DecodedInstance,

@@ -1,5 +1,5 @@
-// Maps a Consul node to the instance that stores it (shared/model/stored-node.ts).
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+// Maps a Consul node to the instance that stores it (shared/model/consul/stored-node.ts).
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import { WEIGHT_SCALE } from './entries.ts';
 import { CONSUL_SOURCE } from '../../../shared/model/consul/names.ts';
 import { type Placement, type Registration, registrationOf } from './registration.ts';

@@ -1,6 +1,6 @@
 // A Consul datacenter as the source of a mirror, and with `--both-ways` also as its target.
 import { plural } from '../../../shared/text/plural.ts';
-import { isProgress } from '../../../shared/model/watch-reducer.ts';
+import { isProgress } from '../../../shared/model/protocol/watch-reducer.ts';
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
 import type { WatchResponse__Output } from '../../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import type { MirrorOptions } from '../../mirror/options.ts';

@@ -16,7 +16,7 @@ import {
   shortText,
 } from '../format/registration.ts';
 import type { NodeDefinition } from '../format/requests.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
 import type { SourceRecord } from '../../mirror/source.ts';
 import type { CatalogCheck, CatalogInstance, CatalogNode } from './responses.ts';
 import { NO_PROBES } from '../../../shared/model/instance/stored-check.ts';

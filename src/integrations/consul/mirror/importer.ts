@@ -1,8 +1,8 @@
 // Decides which of Consul's instances are copied, and delivers them to the mirror engine.
 import { MIRROR_SOURCE, serviceLabel } from '../../../shared/model/consul/names.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
-import { NODE_SERVICE } from '../../../shared/model/stored-node.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
+import { MIRROR_SERVICE } from '../../../shared/model/mirror/mirror-status.ts';
+import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import type { SourceRecord, SourceSink } from '../../mirror/source.ts';
 import type { Catalog } from './catalog.ts';
 import { copyOf, isFromRollcall, keyOf, statusOf } from './copy.ts';

@@ -1,13 +1,13 @@
 // The local instances that matter to the Consul mirror: those in the default namespace, from the
 // mirror's watch.
-import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/stored-node.ts';
-import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../../shared/model/consul/stored-node.ts';
+import { WatchReducer } from '../../../shared/model/protocol/watch-reducer.ts';
 import { type ConsulIdentity, identityOf } from '../../../shared/model/consul/details.ts';
 import type { EntryInstance } from '../format/entry-types.ts';
 import { replacementKey, replacementKeyOf } from '../format/merge.ts';
 import { CONSUL_SOURCE, MIRROR_SOURCE } from '../../../shared/model/consul/names.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { MIRROR_KEY, MIRROR_SERVICE } from '../../../shared/model/mirror-status.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
+import { MIRROR_KEY, MIRROR_SERVICE } from '../../../shared/model/mirror/mirror-status.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 import { CONSUL_MIRROR } from './copy.ts';

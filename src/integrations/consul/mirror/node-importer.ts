@@ -10,9 +10,9 @@ import {
   SERF_CHECK_ID,
 } from '../../../shared/model/consul/names.ts';
 import { nodeRegistration } from '../format/stored-node.ts';
-import { canonicalIp } from '../../../shared/model/endpoint.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { nodeRecordId } from '../../../shared/model/stored-node.ts';
+import { canonicalIp } from '../../../shared/model/routing/endpoint.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
+import { nodeRecordId } from '../../../shared/model/consul/stored-node.ts';
 import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { RemovalGuard } from '../../mirror/removal-guard.ts';
 import type { SkippedItems } from '../../mirror/skipped-items.ts';

@@ -1,6 +1,6 @@
 // Deregisters a container that is stopping, and waits for its callers.
 import { ClientError, type DrainResult, pendingWatchers } from '../../../client/index.ts';
-import { lastInstanceNotice } from '../../../shared/model/last-instance.ts';
+import { lastInstanceNotice } from '../../../shared/model/lifecycle/last-instance.ts';
 import type { HostService } from '../host-service.ts';
 import type { SyncContext } from '../service-sync.ts';
 

@@ -22,9 +22,9 @@ import {
 } from '../../../integrations/docker/labels.ts';
 import { formatAddress } from '../../../shared/net/address/address.ts';
 import { isLoopback, rangeMatcher } from '../../../shared/net/address/address-range.ts';
-import { ADDRESS_OWNER_KEY } from '../../../shared/model/address-owner.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { RegistryError } from '../../../shared/model/registry-error.ts';
+import { ADDRESS_OWNER_KEY } from '../../../shared/model/health/address-owner.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
+import { RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import { InputError } from '../../../shared/model/values/input-error.ts';
 import { type HostService, hostService, type LocalCheck } from '../host-service.ts';
 

@@ -7,7 +7,7 @@ import type { Engine } from '../../../integrations/docker/engine.ts';
 import { withLabelName } from '../../../integrations/docker/labels.ts';
 import { formatAddress } from '../../../shared/net/address/address.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
-import { blockersText } from '../../../shared/model/blockers-text.ts';
+import { blockersText } from '../../../shared/model/callers/blockers-text.ts';
 import { describeResult, type RunCheck } from '../check-runner.ts';
 import type { HostService } from '../host-service.ts';
 import { deregister, ServiceSync, type SyncContext, type SyncScope } from '../service-sync.ts';

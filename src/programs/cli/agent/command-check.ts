@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { CheckOutcome } from '../../agent/check-runner.ts';
 import { OutputExcerpt } from '../../agent/output-excerpt.ts';
-import { maskTokens } from '../../../shared/model/token-text.ts';
+import { maskTokens } from '../../../shared/model/access/token-text.ts';
 import type { CliContext } from '../context.ts';
 import { spawnError } from '../run/process-host.ts';
 import { signalGroup } from '../watch/handler-process.ts';

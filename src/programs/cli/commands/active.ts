@@ -4,8 +4,8 @@ import { ElectionView, isConflict, type RegistryClient, watch } from '../../../c
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import { conditionLabel } from '../../../shared/model/condition.ts';
-import { isActiveLease, isStandby, successors } from '../../../shared/model/election.ts';
+import { conditionLabel } from '../../../shared/model/health/condition.ts';
+import { isActiveLease, isStandby, successors } from '../../../shared/model/election/election.ts';
 import type { ElectionProblem__Output as Problem } from '../../../shared/schema/gen/rollcall/v1/ElectionProblem.ts';
 import type { Instance__Output as Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { bestEffort } from '../best-effort.ts';

@@ -2,7 +2,11 @@
 import type { Command } from 'commander';
 import type { RegistryClient } from '../../../client/index.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { callerName, observationText, partialText } from '../../../shared/model/caller-text.ts';
+import {
+  callerName,
+  observationText,
+  partialText,
+} from '../../../shared/model/callers/caller-text.ts';
 import type { Caller__Output as Caller } from '../../../shared/schema/gen/rollcall/v1/Caller.ts';
 import type { ListCallersRequest } from '../../../shared/schema/gen/rollcall/v1/ListCallersRequest.ts';
 import type { ListCallersResponse__Output as Callers } from '../../../shared/schema/gen/rollcall/v1/ListCallersResponse.ts';

@@ -5,7 +5,7 @@ import { expandPath } from '../../../shared/config/path-settings.ts';
 import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { DEFAULT_CLUSTER } from '../../../shared/config/address-lists.ts';
-import { LABEL, suggestLabel } from '../../../shared/model/label.ts';
+import { LABEL, suggestLabel } from '../../../shared/model/values/label.ts';
 import { cleanHost } from '../../../shared/model/values/host.ts';
 import { clusterOf, subjectOf } from '../../../shared/net/tls/subject.ts';
 import {

@@ -7,7 +7,7 @@ import { messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { plural } from '../../../shared/text/plural.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import { redactSecrets } from '../../../shared/model/redact-secrets.ts';
+import { redactSecrets } from '../../../shared/model/access/redact-secrets.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { type NodeResponse, queryCluster } from '../node-responses.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';

@@ -48,8 +48,8 @@ import { FORCE_HELP } from '../options/force-option.ts';
 import { withForceFlag } from '../output/field-names.ts';
 import { definitionHealth } from '../service-health.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { returnWarnings, trafficLines } from '../../../shared/model/split-traffic.ts';
-import { POLICY_LIMITS, PROTOCOLS } from '../../../shared/model/call-policy.ts';
+import { returnWarnings, trafficLines } from '../../../shared/model/routing/split-traffic.ts';
+import { POLICY_LIMITS, PROTOCOLS } from '../../../shared/model/routing/call-policy.ts';
 
 export interface WriteFlags extends ClientFlags {
   readonly dryRun?: true;

@@ -18,7 +18,7 @@ import { ClusterDirectory } from '../init/cluster-directory.ts';
 import { normalizeName, normalizeNames } from '../options/client-options.ts';
 import { LOCAL_BALANCER } from '../xds/haproxy-config.ts';
 import { checkedCluster, parseHosts } from './certs.ts';
-import { utcMinute } from '../../../shared/model/grant-expiry.ts';
+import { utcMinute } from '../../../shared/model/access/grant-expiry.ts';
 import { expiryOf } from '../../../shared/net/tls/renewal.ts';
 import { certificatePaths, readCertificate } from '../certificate-files.ts';
 

@@ -1,13 +1,13 @@
 // `rollcall services`, `instances` and `get`. The list commands fetch all pages at a single
 // revision.
 import { instanceAddress } from '../../../shared/net/address/address.ts';
-import { conditionLabel } from '../../../shared/model/condition.ts';
-import { type LastInstance, lastInstanceText } from '../../../shared/model/outage.ts';
+import { conditionLabel } from '../../../shared/model/health/condition.ts';
+import { type LastInstance, lastInstanceText } from '../../../shared/model/health/outage.ts';
 import {
   type ServiceCounts,
   serviceRank,
   serviceState,
-} from '../../../shared/model/service-state.ts';
+} from '../../../shared/model/health/service-state.ts';
 import { type Command, Option } from 'commander';
 import { fetchAllPages } from '../../../client/index.ts';
 import type { CheckResult__Output } from '../../../shared/schema/gen/rollcall/v1/CheckResult.ts';

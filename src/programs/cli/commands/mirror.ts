@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { watchGrantExpiry } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { jsonText } from '../../../shared/text/json-text.ts';
-import { lagText, type MirrorStatus } from '../../../shared/model/mirror-status.ts';
+import { lagText, type MirrorStatus } from '../../../shared/model/mirror/mirror-status.ts';
 import { plural } from '../../../shared/text/plural.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { listMirrors, purgeMirror } from '../../../integrations/mirror/administration.ts';

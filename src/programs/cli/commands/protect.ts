@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import { LAST_RESORT_LIMITS } from '../../../shared/model/protection.ts';
+import { LAST_RESORT_LIMITS } from '../../../shared/model/health/protection.ts';
 import type { CliContext } from '../context.ts';
 import {
   addClientOptions,

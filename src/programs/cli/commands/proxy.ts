@@ -20,8 +20,8 @@ import { unquote } from '../../../shared/text/unquote.ts';
 import { type Affinity, parseAffinity } from '../../proxy/affinity.ts';
 import { Proxy, type ProxyOptions } from '../../proxy/proxy.ts';
 import type { RouteName } from '../../proxy/events.ts';
-import { serveAll } from '../../proxy/serve-all.ts';
-import { serveByHost } from '../../proxy/serve-by-host.ts';
+import { serveAll } from '../../proxy/discovery/serve-all.ts';
+import { serveByHost } from '../../proxy/discovery/serve-by-host.ts';
 import {
   addClientOptions,
   choiceArg,
@@ -39,7 +39,7 @@ import { explainNoPort, explainEmptyList } from '../output/empty-list-hint.ts';
 import { checkListeners } from '../../server/listen-check.ts';
 import { reloadOnHangup } from '../proxy/hangup.ts';
 import { type Level, type ProxyLog, proxyLog } from '../proxy/proxy-log.ts';
-import { POLICY_LIMITS } from '../../../shared/model/call-policy.ts';
+import { POLICY_LIMITS } from '../../../shared/model/routing/call-policy.ts';
 
 interface ProxyFlags extends ClientFlags {
   readonly service?: readonly string[];

@@ -5,7 +5,7 @@ import { type RegistryClient, updateDefinition, type UpdateResult } from '../../
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import { shareText } from '../../../shared/model/split-traffic.ts';
+import { shareText } from '../../../shared/model/routing/split-traffic.ts';
 import type { Subset } from '../../../shared/schema/gen/rollcall/v1/Subset.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { newRequestId } from '../options/client-options.ts';

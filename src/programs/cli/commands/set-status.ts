@@ -12,7 +12,11 @@ import {
   withClient,
 } from '../options/client-options.ts';
 import { ID_HELP } from '../options/qualified-id.ts';
-import { electedService, isActiveLease, successors } from '../../../shared/model/election.ts';
+import {
+  electedService,
+  isActiveLease,
+  successors,
+} from '../../../shared/model/election/election.ts';
 import { bestEffort } from '../best-effort.ts';
 import { listAllInstances } from '../list-instances.ts';
 import type { CliContext } from '../context.ts';

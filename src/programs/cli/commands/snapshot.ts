@@ -1,5 +1,5 @@
 // `rollcall snapshot …`: saves, inspects and restores backups of the registry.
-import { NEWEST_LEVEL } from '../../../shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { expandPath } from '../../../shared/config/path-settings.ts';
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';

@@ -1,6 +1,6 @@
 // `rollcall status`: shows the status that each node reports, and the problems of mirrors,
 // protected services and elections.
-import { overloadWarnings } from '../../../shared/model/split-traffic.ts';
+import { overloadWarnings } from '../../../shared/model/routing/split-traffic.ts';
 import type { Command } from 'commander';
 import {
   allGrants,
@@ -36,7 +36,7 @@ import { formatBytes } from '../../../shared/text/format-bytes.ts';
 import { formatTable } from '../output/table.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { waitUntilWritable } from '../writable.ts';
-import { utcMinute } from '../../../shared/model/grant-expiry.ts';
+import { utcMinute } from '../../../shared/model/access/grant-expiry.ts';
 
 interface StatusFlags extends ClientFlags {
   readonly wait?: number;

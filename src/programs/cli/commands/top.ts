@@ -12,12 +12,12 @@ import {
   readOptions,
   withReadClient,
 } from '../options/read-options.ts';
-import { STALE_AFTER_MS } from '../../../shared/model/freshness.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
-import { lastInstanceText } from '../../../shared/model/outage.ts';
+import { STALE_AFTER_MS } from '../../../shared/model/protocol/freshness.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
+import { lastInstanceText } from '../../../shared/model/health/outage.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { formatTable } from '../output/table.ts';
-import { serviceState } from '../../../shared/model/service-state.ts';
+import { serviceState } from '../../../shared/model/health/service-state.ts';
 import { countsOf, InstanceTracker, type ServiceRow } from '../top/instance-tracker.ts';
 import { pageSize, renderFrame, applyKey, INITIAL_STATE, type TopState } from '../top/render.ts';
 import { outagesFirst, serviceCells, serviceHeadings, categoriesOf } from '../top/service-table.ts';

@@ -5,7 +5,7 @@ import { messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { plural } from '../../../shared/text/plural.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import { redactSecrets } from '../../../shared/model/redact-secrets.ts';
+import { redactSecrets } from '../../../shared/model/access/redact-secrets.ts';
 import { type CliContext, CommandFailed, overrideContext } from '../context.ts';
 import { choiceArg } from '../options/client-options.ts';
 import { jsonLine } from '../output/json-output.ts';

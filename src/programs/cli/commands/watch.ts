@@ -1,6 +1,6 @@
 // `rollcall watch`: streams committed changes until interrupted, failing over between nodes.
 import { instanceAddress } from '../../../shared/net/address/address.ts';
-import { reachesRevision, startsSnapshot } from '../../../shared/model/watch-reducer.ts';
+import { reachesRevision, startsSnapshot } from '../../../shared/model/protocol/watch-reducer.ts';
 import { type Command, Option } from 'commander';
 import { Outage, watch } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
@@ -16,7 +16,7 @@ import { consistencyOption, type ReadFlags, readOptions } from '../options/read-
 import type { CliContext } from '../context.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { STALE_AFTER_MS } from '../../../shared/model/freshness.ts';
+import { STALE_AFTER_MS } from '../../../shared/model/protocol/freshness.ts';
 import { plural } from '../../../shared/text/plural.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { commandWords } from '../watch/command-words.ts';

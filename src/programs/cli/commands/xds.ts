@@ -7,7 +7,7 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import { type Address, formatAddress } from '../../../shared/net/address/address.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { cleanPath, unquote } from '../../../shared/text/unquote.ts';
-import { parseXdsDnsName, parseXdsName } from '../../../shared/model/xds-name.ts';
+import { parseXdsDnsName, parseXdsName } from '../../../shared/model/xds/xds-name.ts';
 import type { TlsFile } from '../../../shared/net/tls/tls-files.ts';
 import { openTls } from '../../../shared/config/open-tls.ts';
 import { isInlinePem } from '../../../shared/text/pem.ts';

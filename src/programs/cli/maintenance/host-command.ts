@@ -1,13 +1,13 @@
 // `rollcall maintenance on|off --host`: checks the client's visible scope, runs the steps and
 // reports the result. After `on`, exit code 0 means that the machine is drained.
-import { seesAllIn } from '../../../shared/model/host-maintenance.ts';
+import { seesAllIn } from '../../../shared/model/lifecycle/host-maintenance.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { RegistryClient } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { parseRules } from '../../../shared/input/access-rules.ts';
 import { cleanHost } from '../../../shared/model/values/host.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { MIRROR_KEY, mirrorNameOf } from '../../../shared/model/mirror-status.ts';
+import { MIRROR_KEY, mirrorNameOf } from '../../../shared/model/mirror/mirror-status.ts';
 import { plural } from '../../../shared/text/plural.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { compareBytewise } from '../../../core/registry/instance/byte-order.ts';

@@ -1,6 +1,6 @@
 // The calls that start and end the maintenance of a machine (ADR 0055).
 import { type CallContext, ClientError, type RegistryClient } from '../../../client/index.ts';
-import { isActiveLease, withoutHandovers } from '../../../shared/model/election.ts';
+import { isActiveLease, withoutHandovers } from '../../../shared/model/election/election.ts';
 import type { Drain } from '../../../shared/schema/gen/rollcall/v1/Drain.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { SetStatusResponse__Output } from '../../../shared/schema/gen/rollcall/v1/SetStatusResponse.ts';
@@ -23,7 +23,7 @@ import {
   hostReason,
   readOwnership,
   selectEnded,
-} from '../../../shared/model/host-maintenance.ts';
+} from '../../../shared/model/lifecycle/host-maintenance.ts';
 
 export interface HostJob {
   readonly client: RegistryClient;

@@ -1,9 +1,9 @@
 // Decides which instances run on the machine that --host names. One machine may be registered under
 // several names and addresses.
-import { canonicalIp } from '../../../shared/model/endpoint.ts';
+import { canonicalIp } from '../../../shared/model/routing/endpoint.ts';
 import { isIP } from 'node:net';
-import { parseCopyId } from '../../../shared/model/copy-id.ts';
-import { type Location, namesOf } from '../../../shared/model/host-maintenance.ts';
+import { parseCopyId } from '../../../shared/model/routing/copy-id.ts';
+import { type Location, namesOf } from '../../../shared/model/lifecycle/host-maintenance.ts';
 import { errorCode } from '../../../shared/lib/errors.ts';
 import { nearestWord } from '../../../shared/text/nearest-word.ts';
 import { plural } from '../../../shared/text/plural.ts';

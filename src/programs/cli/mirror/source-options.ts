@@ -1,13 +1,13 @@
 // The flags that name a mirror and its source cluster.
-import { TOKEN_REMEDY } from '../../../shared/model/error-catalogue.ts';
+import { TOKEN_REMEDY } from '../../../shared/model/protocol/error-catalogue.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { RegistryClient, TokenSource } from '../../../client/index.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { MIB } from '../../../shared/model/limit-spec.ts';
+import { MIB } from '../../../shared/model/protocol/limit-spec.ts';
 import { openTls } from '../../../shared/config/open-tls.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { LABEL, suggestLabel } from '../../../shared/model/label.ts';
+import { LABEL, suggestLabel } from '../../../shared/model/values/label.ts';
 import type { ServicePattern } from '../../../integrations/mirror/service-pattern.ts';
 import { clientEvents } from '../../../shared/net/tls/client-events.ts';
 import { tlsPaths } from '../../../shared/net/tls/tls-paths.ts';

@@ -3,7 +3,7 @@
 import { Option } from 'commander';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
-import { adoptedTokenIn } from '../../../shared/model/token-text.ts';
+import { adoptedTokenIn } from '../../../shared/model/access/token-text.ts';
 import type { CliContext } from '../context.ts';
 
 export const adoptOption = (): Option =>

@@ -1,5 +1,5 @@
 // Options shared by all client commands, and construction of the registry client.
-import { problemOf } from '../../../shared/model/error-catalogue.ts';
+import { problemOf } from '../../../shared/model/protocol/error-catalogue.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
   ClientError,

@@ -1,10 +1,10 @@
 // The namespace of a command without --namespace: ROLLCALL_NAMESPACE, or else `default`.
-import { validNamespace } from '../../../client/core/names.ts';
+import { validNamespace } from '../../../client/core/options/names.ts';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 import type { Command } from 'commander';
 import { unquote } from '../../../shared/text/unquote.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
 import { inputName } from './input-name.ts';
 import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { CliContext } from '../context.ts';

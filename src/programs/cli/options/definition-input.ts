@@ -8,7 +8,7 @@ import { integerReader } from '../../../shared/model/values/fields.ts';
 import { readPercent } from '../../../shared/input/service-definition.ts';
 import { readTarget } from '../../../shared/input/service-manifest.ts';
 import { inputName } from './input-name.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { unquote } from '../../../shared/text/unquote.ts';
 import type { Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';

@@ -1,7 +1,7 @@
 // --drain-ms: waits until watchers have stopped using the instance.
 import { Option } from 'commander';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
-import { blockersText } from '../../../shared/model/blockers-text.ts';
+import { blockersText } from '../../../shared/model/callers/blockers-text.ts';
 import { CommandFailed } from '../context.ts';
 import { durationArg } from './client-options.ts';
 

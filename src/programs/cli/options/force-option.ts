@@ -2,8 +2,8 @@
 import type { RegistryClient } from '../../../client/index.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import { lastInstanceNotice } from '../../../shared/model/last-instance.ts';
-import { emptiedText } from '../../../shared/model/protection.ts';
+import { lastInstanceNotice } from '../../../shared/model/lifecycle/last-instance.ts';
+import { emptiedText } from '../../../shared/model/health/protection.ts';
 import type { Target } from '../batch.ts';
 import { bestEffort } from '../best-effort.ts';
 import { type CliContext, CommandFailed } from '../context.ts';

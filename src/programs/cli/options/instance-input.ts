@@ -7,7 +7,7 @@ import { readConsulFile } from '../../../integrations/consul/format/definition-f
 import { messageOf } from '../../../shared/lib/errors.ts';
 import { checkFirstInstances, MAX_FILE_INSTANCES } from '../../../shared/input/instance-count.ts';
 import { inputName } from './input-name.ts';
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
 import type { Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { InputError } from '../../../shared/model/values/input-error.ts';
 import { cleanHost } from '../../../shared/model/values/host.ts';
@@ -22,7 +22,7 @@ import { inNamespace, withDefaultNamespace } from './default-namespace.ts';
 import { metadataPair } from './metadata-option.ts';
 import { camelCase } from '../../../shared/text/camel-case.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
-import { WORKER } from '../../../shared/model/election.ts';
+import { WORKER } from '../../../shared/model/election/election.ts';
 import { DEFAULT_TTL_MS, defaultInstanceId } from '../../../shared/model/instance/defaults.ts';
 
 /** The flags that need conversion. The others are copied as the field table names them. */

@@ -5,8 +5,8 @@ import { ConfigError } from '../../../shared/config/config-error.ts';
 import {
   MAX_RESTART_TIMEOUT_MS,
   withRestartTimeout,
-} from '../../../shared/model/restart-timeout.ts';
-import { NO_TRAFFIC_ADVICE } from '../../../shared/model/zero-weight.ts';
+} from '../../../shared/model/lifecycle/restart-timeout.ts';
+import { NO_TRAFFIC_ADVICE } from '../../../shared/model/routing/zero-weight.ts';
 import { addCheckOptions } from './check-options.ts';
 import {
   choiceArg,

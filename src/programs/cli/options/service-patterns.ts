@@ -1,7 +1,7 @@
 // Parses the NAMESPACE/SERVICE patterns of a repeatable flag.
 import { InvalidArgumentError } from 'commander';
 import type { ServicePattern } from '../../../integrations/mirror/service-pattern.ts';
-import { DEFAULT_NAMESPACE, LABEL } from '../../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE, LABEL } from '../../../shared/model/values/label.ts';
 import { normalizeNames } from './client-options.ts';
 
 /** A DNS label, or the start of one followed by an asterisk. */

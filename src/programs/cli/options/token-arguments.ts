@@ -1,7 +1,7 @@
 // Keeps tokens out of command lines, where they would be sent as names, printed in errors or used
 // as file names.
 import { ConfigError } from '../../../shared/config/config-error.ts';
-import { hasToken, TOKEN_AS_NAME_ERROR } from '../../../shared/model/token-text.ts';
+import { hasToken, TOKEN_AS_NAME_ERROR } from '../../../shared/model/access/token-text.ts';
 
 /**
  * --check and --check-header may carry credentials for the health-checked service. --token-file

@@ -1,6 +1,6 @@
 // Formats health check results for display.
 import { type RegistryClient, runBounded } from '../../../client/index.ts';
-import { checkTitle } from '../../../shared/model/condition.ts';
+import { checkTitle } from '../../../shared/model/health/condition.ts';
 import type { CheckResult__Output } from '../../../shared/schema/gen/rollcall/v1/CheckResult.ts';
 import type { HealthCheck__Output } from '../../../shared/schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';

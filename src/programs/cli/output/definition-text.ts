@@ -1,5 +1,5 @@
 // Formats service definitions for display.
-import { DEFAULT_NAMESPACE } from '../../../shared/model/label.ts';
+import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
 import { plural } from '../../../shared/text/plural.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import {
@@ -7,11 +7,11 @@ import {
   portText,
   selectorText,
   splitShares,
-} from '../../../shared/model/rule-text.ts';
+} from '../../../shared/model/routing/rule-text.ts';
 import type { Definition__Output as Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
-import { protectionText } from '../../../shared/model/protection.ts';
+import { protectionText } from '../../../shared/model/health/protection.ts';
 import { formatTable } from './table.ts';
-import { policyFrom } from '../../../shared/model/call-policy.ts';
+import { policyFrom } from '../../../shared/model/routing/call-policy.ts';
 
 export const qualifiedName = ({
   namespace,

@@ -1,13 +1,13 @@
 // Finds the parts of a service definition that have no effect yet, or that overload instances.
 import { ClientError, type RegistryClient } from '../../../client/index.ts';
 import { nearestWord } from '../../../shared/text/nearest-word.ts';
-import { DATACENTER_KEY } from '../../../shared/model/mirror-status.ts';
-import { selectorText } from '../../../shared/model/rule-text.ts';
+import { DATACENTER_KEY } from '../../../shared/model/mirror/mirror-status.ts';
+import { selectorText } from '../../../shared/model/routing/rule-text.ts';
 import {
   overloadWarnings,
   shareText,
   type VersionShare,
-} from '../../../shared/model/split-traffic.ts';
+} from '../../../shared/model/routing/split-traffic.ts';
 import type { Definition__Output as Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
 import type { Instance__Output as Instance } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../../../shared/schema/gen/rollcall/v1/Selector.ts';

@@ -1,14 +1,14 @@
 // Hints that explain an empty result. The usual cause is a mistyped name.
-import { emptyServiceState } from '../../../shared/model/service-state.ts';
+import { emptyServiceState } from '../../../shared/model/health/service-state.ts';
 import { fetchEmptyServices } from '../empty-services.ts';
-import { coversName } from '../../../shared/model/name-pattern.ts';
+import { coversName } from '../../../shared/model/access/name-pattern.ts';
 import {
   ClientError,
   type RegistryClient,
   fetchAllPages,
   ownGrant,
 } from '../../../client/index.ts';
-import { suggestLabel } from '../../../shared/model/label.ts';
+import { suggestLabel } from '../../../shared/model/values/label.ts';
 import type { ReadOptions } from '../../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import type { ServiceSummary__Output } from '../../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import { nearestWord } from '../../../shared/text/nearest-word.ts';

@@ -1,7 +1,7 @@
 // The text of `rollcall explain`: state, cause and remedy first, and then each distinct reason once.
 import type { RegistryClient } from '../../../client/index.ts';
-import { causeKey } from '../../../shared/model/explanation-text.ts';
-import { REDACTED } from '../../../shared/model/redact-secrets.ts';
+import { causeKey } from '../../../shared/model/health/explanation-text.ts';
+import { REDACTED } from '../../../shared/model/access/redact-secrets.ts';
 import type { ExplainResponse__Output as Explanation } from '../../../shared/schema/gen/rollcall/v1/ExplainResponse.ts';
 import type { ReadOptions } from '../../../shared/schema/gen/rollcall/v1/ReadOptions.ts';
 import { bestEffort } from '../best-effort.ts';

@@ -3,7 +3,7 @@ import {
   type DetailedError,
   isForceable,
   problemOf,
-} from '../../../shared/model/error-catalogue.ts';
+} from '../../../shared/model/protocol/error-catalogue.ts';
 import { CHECK_FIELDS } from '../../../shared/model/instance/check-fields.ts';
 import { INSTANCE_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 

@@ -1,6 +1,6 @@
 // Formats the table of `token list`.
 import type { Grant__Output } from '../../../shared/schema/gen/rollcall/v1/Grant.ts';
-import { expiresSoon, utcMinute } from '../../../shared/model/grant-expiry.ts';
+import { expiresSoon, utcMinute } from '../../../shared/model/access/grant-expiry.ts';
 import { formatTable } from './table.ts';
 import { durationText } from '../../../shared/text/time-text.ts';
 

@@ -1,13 +1,13 @@
 // What `history` and `status` report about mirrors.
 import { fetchAllPages, type RegistryClient } from '../../../client/index.ts';
-import { findMirrorProblems } from '../../../shared/model/mirror-problems.ts';
+import { findMirrorProblems } from '../../../shared/model/mirror/mirror-problems.ts';
 import {
   MIRROR_KEY,
   MIRROR_SERVICE,
   mirrorNameOf,
   mirrorStateText,
   type MirrorStatus,
-} from '../../../shared/model/mirror-status.ts';
+} from '../../../shared/model/mirror/mirror-status.ts';
 import { listMirrors } from '../../../integrations/mirror/administration.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { ReadOptions } from '../../../shared/schema/gen/rollcall/v1/ReadOptions.ts';

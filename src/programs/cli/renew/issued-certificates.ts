@@ -3,7 +3,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { basename } from 'node:path';
-import { utcMinute } from '../../../shared/model/grant-expiry.ts';
+import { utcMinute } from '../../../shared/model/access/grant-expiry.ts';
 import { reissueCertificate } from '../../../shared/net/tls/certificate.ts';
 import { expiryOf, leafOf, storeRenewal } from '../../../shared/net/tls/renewal.ts';
 import { subjectOf } from '../../../shared/net/tls/subject.ts';

@@ -3,7 +3,7 @@ import type { CallContext, InstanceSpec, RegistryClient } from '../../../client/
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import { activeId, isActiveLease } from '../../../shared/model/election.ts';
+import { activeId, isActiveLease } from '../../../shared/model/election/election.ts';
 import { bestEffort } from '../best-effort.ts';
 import { CommandFailed } from '../context.ts';
 

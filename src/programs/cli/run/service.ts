@@ -17,9 +17,12 @@ import { printable } from '../../../shared/text/printable.ts';
 import { CLOSED_PORT_KEY } from './closed-port.ts';
 import { warnOfElection } from './election-warning.ts';
 import type { PortState } from './program-host.ts';
-import { lastInstanceNotice, lastInstanceText } from '../../../shared/model/last-instance.ts';
-import { withCrashCode } from '../../../shared/model/outage.ts';
-import { blockersText } from '../../../shared/model/blockers-text.ts';
+import {
+  lastInstanceNotice,
+  lastInstanceText,
+} from '../../../shared/model/lifecycle/last-instance.ts';
+import { withCrashCode } from '../../../shared/model/health/outage.ts';
+import { blockersText } from '../../../shared/model/callers/blockers-text.ts';
 
 export interface ServiceOptions {
   readonly client: RegistryClient;

@@ -10,7 +10,7 @@ import {
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import { activeId, LEASE_TTL_MS } from '../../../shared/model/election.ts';
+import { activeId, LEASE_TTL_MS } from '../../../shared/model/election/election.ts';
 import { newRequestId } from '../options/client-options.ts';
 import { untilReachable } from '../until-reachable.ts';
 import { Containment } from './containment.ts';

@@ -1,8 +1,12 @@
 // The model behind `top`: instances and recent events, built from a watch stream.
-import { type Category, categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
-import type { LastInstance } from '../../../shared/model/outage.ts';
-import type { ServiceCounts } from '../../../shared/model/service-state.ts';
-import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
+import {
+  type Category,
+  categoryOf,
+  conditionLabel,
+} from '../../../shared/model/health/condition.ts';
+import type { LastInstance } from '../../../shared/model/health/outage.ts';
+import type { ServiceCounts } from '../../../shared/model/health/service-state.ts';
+import { WatchReducer } from '../../../shared/model/protocol/watch-reducer.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../../shared/schema/gen/rollcall/v1/WatchResponse.ts';
 

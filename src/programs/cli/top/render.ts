@@ -1,8 +1,8 @@
 // Rendering and key handling for `top`, independent of the terminal.
 import { instanceAddress } from '../../../shared/net/address/address.ts';
-import { CATEGORIES, categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
-import { removalText } from '../../../shared/model/outage.ts';
-import { type ServiceState, serviceState } from '../../../shared/model/service-state.ts';
+import { CATEGORIES, categoryOf, conditionLabel } from '../../../shared/model/health/condition.ts';
+import { removalText } from '../../../shared/model/health/outage.ts';
+import { type ServiceState, serviceState } from '../../../shared/model/health/service-state.ts';
 import { styleText } from 'node:util';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { plural } from '../../../shared/text/plural.ts';

@@ -1,11 +1,11 @@
 // The table of services in `top`.
 import { printable } from '../../../shared/text/printable.ts';
-import { CATEGORIES, type Category } from '../../../shared/model/condition.ts';
+import { CATEGORIES, type Category } from '../../../shared/model/health/condition.ts';
 import {
   serviceRank,
   type ServiceState,
   serviceState,
-} from '../../../shared/model/service-state.ts';
+} from '../../../shared/model/health/service-state.ts';
 import { type Cells, fitTable } from './fit-table.ts';
 import { countsOf, type ServiceRow } from './instance-tracker.ts';
 

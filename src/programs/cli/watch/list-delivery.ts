@@ -1,6 +1,6 @@
 // `rollcall watch --exec`: keeps the current list of instances, and delivers it to a command. Runs
 // never overlap, and the changes during one run cause one more run, with the latest list.
-import { SnapshotBuffer } from '../../../shared/model/watch-reducer.ts';
+import { SnapshotBuffer } from '../../../shared/model/protocol/watch-reducer.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import { compareBytewise } from '../../../core/registry/instance/byte-order.ts';
 import type { Change__Output } from '../../../shared/schema/gen/rollcall/v1/Change.ts';

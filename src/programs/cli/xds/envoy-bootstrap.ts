@@ -2,8 +2,8 @@
 import { isIP } from 'node:net';
 import type { Address } from '../../../shared/net/address/address.ts';
 import type { XdsConnection } from './grpc-bootstrap.ts';
-import { CLUSTERS_KEY, UNLIMITED } from '../../../shared/model/envoy-defaults.ts';
-import { UNNAMED_XDS_CLUSTER } from '../../../shared/model/client-header.ts';
+import { CLUSTERS_KEY, UNLIMITED } from '../../../shared/model/xds/envoy-defaults.ts';
+import { UNNAMED_XDS_CLUSTER } from '../../../shared/model/callers/client-header.ts';
 
 export interface EnvoyRoute {
   readonly listen: Address;

@@ -1,6 +1,6 @@
 // The console's single watch stream. After a failure it resumes on another member with the last
 // resume token, so no change is missed and the state is not reloaded.
-import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../../shared/model/freshness.ts';
+import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../../shared/model/protocol/freshness.ts';
 import type { WatchMessage } from '../model/messages.ts';
 import { ApiError, toApiError, headersOf } from './request.ts';
 import { readEvents } from './events.ts';

@@ -8,9 +8,9 @@ import {
   namesOf,
   readOwnership,
   selectEnded,
-} from '../../../shared/model/host-maintenance.ts';
-import { isActiveLease, withoutHandovers } from '../../../shared/model/election.ts';
-import { emptiedText } from '../../../shared/model/protection.ts';
+} from '../../../shared/model/lifecycle/host-maintenance.ts';
+import { isActiveLease, withoutHandovers } from '../../../shared/model/election/election.ts';
+import { emptiedText } from '../../../shared/model/health/protection.ts';
 import type { PreviewRemovalResponse__Output as Removal } from '../../../shared/schema/gen/rollcall/v1/PreviewRemovalResponse.ts';
 import { ApiError } from '../api-client/request.ts';
 import type { Session } from '../api-client/session.ts';
@@ -19,7 +19,7 @@ import { pluralize } from '../model/format.ts';
 import type { Instance } from '../model/messages.ts';
 import { can, seesEverything } from '../model/permissions.ts';
 import type { Preview } from './preview.ts';
-import { blockersText } from '../../../shared/model/blockers-text.ts';
+import { blockersText } from '../../../shared/model/callers/blockers-text.ts';
 
 /** A browser opens six connections to a node, and the watch and the polls need theirs. */
 const CONCURRENCY = 4;

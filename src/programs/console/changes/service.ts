@@ -1,12 +1,12 @@
 // Previews and makes changes to a service: its split, and its retirement. Both use compare-and-swap.
-import { hasRules } from '../../../shared/model/definition-rules.ts';
-import { isForceable } from '../../../shared/model/error-catalogue.ts';
-import type { SelectorFields } from '../../../shared/model/rule-text.ts';
+import { hasRules } from '../../../shared/model/routing/definition-rules.ts';
+import { isForceable } from '../../../shared/model/protocol/error-catalogue.ts';
+import type { SelectorFields } from '../../../shared/model/routing/rule-text.ts';
 import {
   overloadWarnings,
   returnWarnings,
   splitTraffic,
-} from '../../../shared/model/split-traffic.ts';
+} from '../../../shared/model/routing/split-traffic.ts';
 import { ApiError } from '../api-client/request.ts';
 import type { Session } from '../api-client/session.ts';
 import type { Service } from '../model/catalogue.ts';

@@ -1,8 +1,8 @@
 // The console's copy of the registry, updated from the watch stream. A removed instance stays for a
 // while, marked as gone with its reason, so that rows do not vanish while being read.
-import type { LastInstance } from '../../../shared/model/outage.ts';
+import type { LastInstance } from '../../../shared/model/health/outage.ts';
 import { instanceAddress } from '../../../shared/net/address/address.ts';
-import { WatchReducer } from '../../../shared/model/watch-reducer.ts';
+import { WatchReducer } from '../../../shared/model/protocol/watch-reducer.ts';
 import { displayStatus } from './display-status.ts';
 import { type Counts, type Entry, type Group, isExpiry, totalOf, zeroCounts } from './group.ts';
 import { HostIndex } from './hosts.ts';

@@ -1,6 +1,6 @@
 // Describes changes from the watch stream and from the journal (audit log), stating each fact once.
-import { categoryOf, conditionLabel } from '../../../shared/model/condition.ts';
-import { withoutChecker, withoutProbes } from '../../../shared/model/explanation-text.ts';
+import { categoryOf, conditionLabel } from '../../../shared/model/health/condition.ts';
+import { withoutChecker, withoutProbes } from '../../../shared/model/health/explanation-text.ts';
 import type { CatalogueEvent } from './catalogue.ts';
 import { type DisplayStatus, badgeVariant } from './display-status.ts';
 import type { DefinitionChange, History, HistoryEntry, Instance } from './messages.ts';

@@ -1,7 +1,7 @@
 // Describes a health check: its state, its schedule, what determined its result, and when a failure
 // removes the instance.
-import { ADDRESS_CHECK, AGENT_MAINTENANCE } from '../../../shared/model/condition.ts';
-import { NODE_CHECK } from '../../../shared/model/stored-node.ts';
+import { ADDRESS_CHECK, AGENT_MAINTENANCE } from '../../../shared/model/health/condition.ts';
+import { NODE_CHECK } from '../../../shared/model/consul/stored-node.ts';
 import { formatExactDuration } from './format.ts';
 import type { CheckResult, HealthCheck, Status } from './messages.ts';
 

@@ -1,5 +1,5 @@
 // The displayed status of an instance, which separates maintenance from failure.
-import { categoryOf, conditionOf } from '../../../shared/model/condition.ts';
+import { categoryOf, conditionOf } from '../../../shared/model/health/condition.ts';
 import type { Instance, Status } from './messages.ts';
 
 export type DisplayStatus = Status | 'standby' | 'maintenance';

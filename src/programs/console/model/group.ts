@@ -1,6 +1,6 @@
 // A group of instances with its counts by status: a service or a host.
-import type { LastInstance } from '../../../shared/model/outage.ts';
-import type { ServiceCounts } from '../../../shared/model/service-state.ts';
+import type { LastInstance } from '../../../shared/model/health/outage.ts';
+import type { ServiceCounts } from '../../../shared/model/health/service-state.ts';
 import type { DisplayStatus } from './display-status.ts';
 import type { Instance } from './messages.ts';
 

@@ -1,6 +1,6 @@
 // Evaluates the user's permissions, so that the console offers only permitted actions.
-import { seesAllIn } from '../../../shared/model/host-maintenance.ts';
-import { coversName } from '../../../shared/model/name-pattern.ts';
+import { seesAllIn } from '../../../shared/model/lifecycle/host-maintenance.ts';
+import { coversName } from '../../../shared/model/access/name-pattern.ts';
 
 /** An entry of /v1/tokens. */
 interface Grant {

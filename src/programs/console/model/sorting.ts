@@ -1,5 +1,5 @@
 // Sort orders of the console's tables. An order is a column name, with a leading `-` if reversed.
-import { serviceRank } from '../../../shared/model/service-state.ts';
+import { serviceRank } from '../../../shared/model/health/service-state.ts';
 import { countsOf, type Entry, expiredIn, type Group, isEmptyService, isExpiry } from './group.ts';
 import { displayStatus, type DisplayStatus } from './display-status.ts';
 import { compareKeys, naturalKey } from './natural-order.ts';

@@ -15,7 +15,7 @@ import { pluralize } from '../model/format.ts';
 import { countBy } from './badges.tsx';
 import { ConfirmDialog, type DialogProps } from './confirm-dialog.tsx';
 import { SplitDialog } from './split-dialog.tsx';
-import { blockersText } from '../../../shared/model/blockers-text.ts';
+import { blockersText } from '../../../shared/model/callers/blockers-text.ts';
 
 type Action = readonly [name: string, dialog: (props: DialogProps) => VNode];
 

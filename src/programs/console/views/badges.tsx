@@ -1,7 +1,7 @@
 // Small shared components: status badges, timestamps and counts.
-import { removalText } from '../../../shared/model/outage.ts';
-import { emptyServiceState, serviceState } from '../../../shared/model/service-state.ts';
-import { conditionLabel } from '../../../shared/model/condition.ts';
+import { removalText } from '../../../shared/model/health/outage.ts';
+import { emptyServiceState, serviceState } from '../../../shared/model/health/service-state.ts';
+import { conditionLabel } from '../../../shared/model/health/condition.ts';
 import type { VNode } from 'preact';
 import { countsOf, type Entry, expiredIn, type Group, isExpiry } from '../model/group.ts';
 import { type DisplayStatus, STATUSES, badgeVariant, LABELS } from '../model/display-status.ts';

@@ -1,7 +1,11 @@
 // The clients that look a service up, and the services that it looks up itself.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { callerName, observationText, partialText } from '../../../shared/model/caller-text.ts';
+import {
+  callerName,
+  observationText,
+  partialText,
+} from '../../../shared/model/callers/caller-text.ts';
 import type { Caller__Output as Caller } from '../../../shared/schema/gen/rollcall/v1/Caller.ts';
 import type { ListCallersResponse__Output as Page } from '../../../shared/schema/gen/rollcall/v1/ListCallersResponse.ts';
 import type { Session } from '../api-client/session.ts';

@@ -14,7 +14,7 @@ import { pluralize, formatDuration, formatLatency } from '../model/format.ts';
 import { Timestamp } from './badges.tsx';
 import { Mirrors, useMirrorProblems } from './mirrors.tsx';
 import { type Line, Plot } from './plot.tsx';
-import { utcMinute } from '../../../shared/model/grant-expiry.ts';
+import { utcMinute } from '../../../shared/model/access/grant-expiry.ts';
 
 interface NodeState {
   readonly nodeId: string;

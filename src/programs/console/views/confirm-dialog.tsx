@@ -1,7 +1,7 @@
 // A dialog that previews a change, and makes it only if the preview still holds on confirmation.
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { isForceable } from '../../../shared/model/error-catalogue.ts';
+import { isForceable } from '../../../shared/model/protocol/error-catalogue.ts';
 import { ApiError } from '../api-client/request.ts';
 import { isSamePreview, type Preview } from '../changes/preview.ts';
 

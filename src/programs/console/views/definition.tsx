@@ -5,14 +5,14 @@ import {
   portText,
   selectorText,
   splitShares,
-} from '../../../shared/model/rule-text.ts';
+} from '../../../shared/model/routing/rule-text.ts';
 import type { Session } from '../api-client/session.ts';
 import { pluralize } from '../model/format.ts';
 import type { Definition } from '../model/messages.ts';
 import { Badge } from './badges.tsx';
 import { Link, toService } from './link.tsx';
 import { useResponse } from './use-response.ts';
-import { policyFrom } from '../../../shared/model/call-policy.ts';
+import { policyFrom } from '../../../shared/model/routing/call-policy.ts';
 
 /** Returns undefined for a service without a definition. */
 export function useDefinition(

@@ -8,7 +8,7 @@ import { displayStatus } from '../model/display-status.ts';
 import { reasonLabel } from '../model/changes.ts';
 import { type Route, writeRoute } from '../model/route.ts';
 import { findEntries } from '../model/search.ts';
-import { causeKey } from '../../../shared/model/explanation-text.ts';
+import { causeKey } from '../../../shared/model/health/explanation-text.ts';
 import { sharedPrefixes } from '../../../shared/text/shared-prefix.ts';
 import { INSTANCE_COLUMNS, parseOrder, sortRows } from '../model/sorting.ts';
 import { StatusBadge, TextCell, Timestamp } from './badges.tsx';

@@ -1,5 +1,5 @@
 // The instance view: address, status with its explanation, metadata and permitted actions.
-import { checkTitle } from '../../../shared/model/condition.ts';
+import { checkTitle } from '../../../shared/model/health/condition.ts';
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import { TEXT_FIELDS } from '../../../shared/model/instance/instance-fields.ts';
 import type { ComponentChildren, VNode } from 'preact';

@@ -1,20 +1,20 @@
-// The mirrors, from the metadata of their leases (shared/model/mirror-status.ts), and their
+// The mirrors, from the metadata of their leases (shared/model/mirror/mirror-status.ts), and their
 // problems.
-import { categoryOf } from '../../../shared/model/condition.ts';
+import { categoryOf } from '../../../shared/model/health/condition.ts';
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import {
   type DefinitionReferences,
   findMirrorProblems,
   type MirrorProblem,
-} from '../../../shared/model/mirror-problems.ts';
+} from '../../../shared/model/mirror/mirror-problems.ts';
 import {
   lagText,
   MIRROR_KEY,
   MIRROR_SERVICE,
   type MirrorStatus,
   parseStatus,
-} from '../../../shared/model/mirror-status.ts';
+} from '../../../shared/model/mirror/mirror-status.ts';
 import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
 import { useResponse } from './use-response.ts';

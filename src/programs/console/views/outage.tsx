@@ -1,6 +1,6 @@
 // Why a service is down or degraded, with the response that a failed check has kept.
 import type { VNode } from 'preact';
-import { serviceState } from '../../../shared/model/service-state.ts';
+import { serviceState } from '../../../shared/model/health/service-state.ts';
 import type { Session } from '../api-client/session.ts';
 import type { Service } from '../model/catalogue.ts';
 import { countsOf } from '../model/group.ts';

@@ -1,7 +1,7 @@
 // The service view: its instances, why some get no traffic, how to call it, and its history.
-import { splitSentence } from '../../../shared/model/rule-text.ts';
-import { activeId, isActiveLease } from '../../../shared/model/election.ts';
-import { serviceState } from '../../../shared/model/service-state.ts';
+import { splitSentence } from '../../../shared/model/routing/rule-text.ts';
+import { activeId, isActiveLease } from '../../../shared/model/election/election.ts';
+import { serviceState } from '../../../shared/model/health/service-state.ts';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';

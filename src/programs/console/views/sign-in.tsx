@@ -1,7 +1,7 @@
 // The sign-in form for clusters with access control.
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { adoptedTokenIn, tokensIn } from '../../../shared/model/token-text.ts';
+import { adoptedTokenIn, tokensIn } from '../../../shared/model/access/token-text.ts';
 import type { Session } from '../api-client/session.ts';
 
 interface SignInProps {

@@ -1,7 +1,7 @@
 // The dialog that changes a split: a percentage for each subset, and for each other running version.
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { selectorText } from '../../../shared/model/rule-text.ts';
+import { selectorText } from '../../../shared/model/routing/rule-text.ts';
 import type { Session } from '../api-client/session.ts';
 import type { Preview } from '../changes/preview.ts';
 import { previewSplit, readDefinition, type Subset } from '../changes/service.ts';

@@ -1,7 +1,7 @@
 // The JSON in `origin.details`: the values of a Consul registration that cannot be derived from the
 // instance. It is a stored format. Reads do not redact it, so it holds no check URL, header or body.
 import type { Origin } from '../instance/instance-body.ts';
-import { coversName } from '../name-pattern.ts';
+import { coversName } from '../access/name-pattern.ts';
 import {
   CONSUL_SOURCE,
   instanceIdOf,

@@ -2,8 +2,8 @@
 // are stored, so these functions must not change between versions.
 import { createHash } from 'node:crypto';
 import { isIP, isIPv4, isIPv6 } from 'node:net';
-import { LABEL, MAX_LABEL_BYTES } from '../label.ts';
-import { SHARED_AGENT } from '../stored-node.ts';
+import { LABEL, MAX_LABEL_BYTES } from '../values/label.ts';
+import { SHARED_AGENT } from './stored-node.ts';
 
 /** The `origin.source` of instances registered through the Consul-compatible API. */
 export const CONSUL_SOURCE = 'consul';

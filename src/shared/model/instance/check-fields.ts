@@ -4,7 +4,7 @@ import {
   CHECK_OPTIONS_LEVEL,
   FAILURE_BODY_LEVEL,
   REPORTED_CHECKS_LEVEL,
-} from '../replay-levels.ts';
+} from '../levels/replay-levels.ts';
 import type { Protos } from '../../schema/messages.ts';
 import { camelCase } from '../../text/camel-case.ts';
 

@@ -1,6 +1,6 @@
 // Validation of health checks (registry.proto, HealthCheck). Fills in defaults and names, and
 // prevents injection into probe requests.
-import { type RegistryError, invalidArgument } from '../registry-error.ts';
+import { type RegistryError, invalidArgument } from '../protocol/registry-error.ts';
 import { normalizeStatuses } from '../../text/status-ranges.ts';
 import { certificatesIn, normalizePem } from '../../text/pem.ts';
 import { invalidCharacter } from '../values/invalid-character.ts';
@@ -14,7 +14,7 @@ import {
   quoted,
   rejectToken,
 } from '../values/text.ts';
-import { REDACTED, redactPath } from '../redact-secrets.ts';
+import { REDACTED, redactPath } from '../access/redact-secrets.ts';
 import { type CheckFieldName, type CheckPart, FIELDS_OF } from './check-fields.ts';
 import { fillCheckDefaults, MAX_FAILURE_BODY_BYTES } from './defaults.ts';
 import type { RecordLimits } from './record-limits.ts';

@@ -1,6 +1,6 @@
 // The defaults of instance and check fields. A node with tighter limits lowers or raises them.
 import type { Writable } from '../../lib/writable.ts';
-import { DEFAULT_NAMESPACE } from '../label.ts';
+import { DEFAULT_NAMESPACE } from '../values/label.ts';
 import type { Protos } from '../../schema/messages.ts';
 import type { InstanceBody } from './instance-body.ts';
 import type { RecordLimits } from './record-limits.ts';

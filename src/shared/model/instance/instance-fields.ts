@@ -1,6 +1,6 @@
 // Every field of an instance, described once for encodings, files, flags, copies, mirrors and
 // command levels. registry.proto documents what the fields mean.
-import { REPORTED_CHECKS_LEVEL } from '../replay-levels.ts';
+import { REPORTED_CHECKS_LEVEL } from '../levels/replay-levels.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { type CamelCase, camelCase } from '../../text/camel-case.ts';
 import type { RecordLimits } from './record-limits.ts';

@@ -1,11 +1,11 @@
 // Validation of instances (registry.proto, Instance). Produces a body with defaults filled in, or
 // an error that names the field.
-import { invalidArgument, RegistryError } from '../registry-error.ts';
+import { invalidArgument, RegistryError } from '../protocol/registry-error.ts';
 import {
   isRestartTimeout,
   MAX_RESTART_TIMEOUT_MS,
   RESTART_TIMEOUT_KEY,
-} from '../restart-timeout.ts';
+} from '../lifecycle/restart-timeout.ts';
 import { invalidCharacter } from '../values/invalid-character.ts';
 import {
   checkCount,
@@ -25,7 +25,7 @@ import type { InstanceBody, Origin } from './instance-body.ts';
 import { TEXT_FIELDS } from './instance-fields.ts';
 import type { RecordLimits } from './record-limits.ts';
 import type { HealthCheck } from './stored-check.ts';
-import { problemOf } from '../error-catalogue.ts';
+import { problemOf } from '../protocol/error-catalogue.ts';
 
 type BodyInput = RequestedBody & { readonly checks: readonly HealthCheckInput[] };
 

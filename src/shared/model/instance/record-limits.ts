@@ -1,5 +1,5 @@
 // Limits on an instance record and on related request fields, such as reasons and request ids.
-import { HOUR, KIB, type LimitSpec, SECOND } from '../limit-spec.ts';
+import { HOUR, KIB, type LimitSpec, SECOND } from '../protocol/limit-spec.ts';
 
 export const recordLimitSpecs = {
   labelBytes: {

@@ -1,10 +1,10 @@
 // Validation of names, hosts and free text. Lengths are in UTF-8 bytes. Error messages name the
 // field and the limit. They echo client input only as one printable ASCII character, a suggested
 // valid name or a sanitized map key.
-import { parseCopyId } from '../copy-id.ts';
-import { DEFAULT_NAMESPACE, MAX_LABEL_BYTES, suggestLabel } from '../label.ts';
-import { RegistryError, invalidArgument } from '../registry-error.ts';
-import { hasToken } from '../token-text.ts';
+import { parseCopyId } from '../routing/copy-id.ts';
+import { DEFAULT_NAMESPACE, MAX_LABEL_BYTES, suggestLabel } from './label.ts';
+import { RegistryError, invalidArgument } from '../protocol/registry-error.ts';
+import { hasToken } from '../access/token-text.ts';
 import { hostProblem } from './host.ts';
 import { invalidCharacter } from './invalid-character.ts';
 

@@ -1,5 +1,5 @@
 // Warnings to a client about its own certificate, issued while its calls still succeed.
-import { expiryText } from '../../model/grant-expiry.ts';
+import { expiryText } from '../../model/access/grant-expiry.ts';
 import { timeAgo } from '../../text/time-text.ts';
 import type { TlsEvents } from './tls-files.ts';
 

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { cleanPath, unquote, fileErrorText } from '../../text/unquote.ts';
 import { messageOf } from '../../lib/errors.ts';
-import { warnAtMs } from '../../model/grant-expiry.ts';
+import { warnAtMs } from '../../model/access/grant-expiry.ts';
 import { chainProblem } from './chain.ts';
 import {
   certificatesIn,

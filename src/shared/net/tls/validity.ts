@@ -1,6 +1,6 @@
 // The validity periods of a node's certificate and of its CA.
 import type { X509Certificate } from 'node:crypto';
-import type { Validity } from '../../model/grant-expiry.ts';
+import type { Validity } from '../../model/access/grant-expiry.ts';
 import { certificatesIn } from '../../text/pem.ts';
 import type { TlsContent } from './tls-files.ts';
 

@@ -7,7 +7,7 @@ import { expect } from 'vitest';
 import { createGrant, enableAccessControl } from '../../../../bench/targets/grants.ts';
 import { type Rollcall, rollcall } from '../../../../src/client/sdk.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
-import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import { Certificates } from '../../../support/certificates.ts';
 import { clientToken } from '../../../support/client-credentials.ts';
 import { registryClient, rpc } from '../../../support/grpc-client.ts';

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import {
   MAX_RESTART_TIMEOUT_MS,
   RESTART_TIMEOUT_KEY,
-} from '../../../../src/shared/model/restart-timeout.ts';
+} from '../../../../src/shared/model/lifecycle/restart-timeout.ts';
 import type { Instance } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';

@@ -1,6 +1,6 @@
 // Applies steps to both servers, waits until they converge, and compares responses and state.
 import type { RegistryClient } from '../../../../src/client/index.ts';
-import { NODE_CHECK, NODE_SERVICE } from '../../../../src/shared/model/stored-node.ts';
+import { NODE_CHECK, NODE_SERVICE } from '../../../../src/shared/model/consul/stored-node.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { NODES, SERVICES, type Step } from './differential-generator.ts';
 import {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RegistryClient } from '../../../../src/client/index.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
-import type { MirrorStatus } from '../../../../src/shared/model/mirror-status.ts';
+import type { MirrorStatus } from '../../../../src/shared/model/mirror/mirror-status.ts';
 import { listMirrors } from '../../../../src/integrations/mirror/administration.ts';
 import type {
   Instance,

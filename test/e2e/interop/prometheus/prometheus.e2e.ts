@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { defined } from '../../../../src/shared/lib/assert.ts';
-import { activeId, CAMPAIGN_KEY } from '../../../../src/shared/model/election.ts';
+import { activeId, CAMPAIGN_KEY } from '../../../../src/shared/model/election/election.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { httpAddressesOf } from '../../../support/http-addresses.ts';

@@ -1,7 +1,7 @@
 // The restart and the replacement of a service's only instance.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/restart-timeout.ts';
+import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/lifecycle/restart-timeout.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { killAndWatch } from '../clients/crashes.ts';

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import { type RegistryClient, watch } from '../../../../src/client/index.ts';
 import { assert } from '../../../../src/shared/lib/assert.ts';
 import { listMirrors } from '../../../../src/integrations/mirror/administration.ts';

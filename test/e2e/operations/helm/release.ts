@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { TokenSource } from '../../../../src/client/core/token-source.ts';
+import { TokenSource } from '../../../../src/client/core/connection/token-source.ts';
 import { TlsFiles } from '../../../../src/shared/net/tls/tls-files.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { commandsOf, runCommands } from '../../../support/harness/runbook.ts';

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { callNode } from '../../../support/grpc-client.ts';
-import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { type Build, startAs, startCluster, untilNewestLevel } from './roll.ts';
@@ -38,6 +38,9 @@ export async function saveWithEarlier(earlier: Build, current: Build): Promise<s
   return `saved and restored; its own restore fails: ${run(earlier, false, restore('refused')).trim()}`;
 }
 
+const snapshot = ({ main }: Build, ...args: readonly string[]): unknown =>
+  execFileSync(process.execPath, [main, 'snapshot', ...args], { stdio: 'pipe' });
+
 /** The backup is restored at its level, which the single voter then raises. */
 export async function restoreEarlierBackup(earlier: Build, current: Build): Promise<string> {
   await using cluster = await startCluster(earlier, 1);
@@ -47,8 +50,6 @@ export async function restoreEarlierBackup(earlier: Build, current: Build): Prom
     callNode(clientAddress, 60_000, 'register', {
       instance: { service_name: 'a', instance_id: id, host: '127.0.0.1', port, ttl_ms: 3_600_000 },
     });
-  const snapshot = ({ main }: Build, ...args: readonly string[]): unknown =>
-    execFileSync(process.execPath, [main, 'snapshot', ...args], { stdio: 'pipe' });
   await register('saved', 1);
   const file = join(cluster.directory, 'backup');
   snapshot(earlier, 'save', file, '--endpoints', clientAddress);

@@ -58,7 +58,11 @@ export async function keepEarlierPrograms(earlier: Build, current: Build): Promi
   const serve = (port: number, name: string): SpawnedProgram =>
     cli(
       `run --service pay --host 127.0.0.1 --port ${port} --check / --`,
-      ...[process.execPath, '-e', SERVER, String(port), name],
+      process.execPath,
+      '-e',
+      SERVER,
+      String(port),
+      name,
     );
   const entry = pathToFileURL(join(dirname(earlier.main), '../client/sdk.js')).href;
   await using client = ((await import(entry)) as typeof sdk).rollcall({ endpoints });

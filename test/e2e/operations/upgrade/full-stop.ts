@@ -23,14 +23,15 @@ export async function stopAndStart(from: Build, to: Build, seed: number): Promis
 
 const UPGRADE_STEP = /before 0\.7\.0, .*stop all such nodes, and start them with the new version/;
 
+const stepIn = ({ logFile }: ProcessNode): string | undefined =>
+  UPGRADE_STEP.exec(readFileSync(logFile, 'utf8'))?.[0];
+
 /** Both sides log the step when one node is upgraded alone. */
 export async function rejectEarlierNode(from: Build, to: Build): Promise<string> {
   await using cluster = await startCluster(from);
   const [first, second] = cluster.nodes;
   await first?.kill('SIGTERM');
   const upgraded = startAs(cluster, defined(first, 'a node'), to);
-  const stepIn = ({ logFile }: ProcessNode): string | undefined =>
-    UPGRADE_STEP.exec(readFileSync(logFile, 'utf8'))?.[0];
   await until(cluster, 'the message on the new node', () => stepIn(upgraded) !== undefined);
   const old = defined(second, 'a node');
   await until(cluster, 'the message on an old node', () => stepIn(old) !== undefined);

@@ -1,6 +1,6 @@
 // A rolling upgrade under load: each node is stopped, exits with 0, and restarts on the other build
 // with the same data.
-import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import { Load } from '../../../support/harness/load.ts';
 import { monotonicMs } from '../../../support/monotonic-clock.ts';
 import { pollUntil } from '../../../support/poll.ts';

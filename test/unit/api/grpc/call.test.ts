@@ -2,7 +2,7 @@
 import { credentials, makeGenericClientConstructor, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { type UnaryHandler, deadlineOf, unary } from '../../../../src/api/grpc/call.ts';
-import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../../src/shared/model/protocol/registry-error.ts';
 import type { CallOptions } from '../../../../src/core/ports/registry-node.ts';
 import { serviceNames } from '../../../../src/shared/schema/service-names.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';

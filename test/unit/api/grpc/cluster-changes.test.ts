@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { tableMethods } from '../../../../src/api/grpc/table-methods.ts';
 import type { CallFailure } from '../../../../src/shared/net/grpc/response-headers.ts';
 import type { Call } from '../../../../src/shared/net/grpc/call.ts';
-import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../../src/shared/model/protocol/registry-error.ts';
 import type { Member, MemberChange } from '../../../../src/core/ports/peer-protocol.ts';
 import type { ReadOptions, RegistryNode } from '../../../../src/core/ports/registry-node.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';

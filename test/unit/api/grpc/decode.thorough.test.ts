@@ -8,7 +8,7 @@ import { decode } from '../../../support/request-decoders.ts';
 import type { ApiLimits } from '../../../../src/api/listener/limits.ts';
 import { runSteps } from '../../../../src/shared/scheduling/time-slicing.ts';
 import { TEXT_FIELDS } from '../../../../src/shared/model/instance/instance-fields.ts';
-import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../../src/shared/model/protocol/registry-error.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 
 const { service } = clientConstructors().Registry;

@@ -3,7 +3,7 @@
 import { type ClientOptions, credentials, loadPackageDefinition } from '@grpc/grpc-js';
 import type { Client, ServiceError, ServiceClientConstructor, status } from '@grpc/grpc-js';
 import { pino } from 'pino';
-import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import { adsMethod } from '../../../../src/integrations/xds/ads-method.ts';
 import { XdsCounters } from '../../../../src/integrations/xds/counters.ts';
 import { sharedNamesGuard } from '../../../../src/integrations/consul/api/shared-names.ts';

@@ -7,7 +7,7 @@ import {
   type ErrorCode,
   invalidArgument,
   RegistryError,
-} from '../../../../src/shared/model/registry-error.ts';
+} from '../../../../src/shared/model/protocol/registry-error.ts';
 import {
   decodeStatusDetails,
   STATUS_DETAILS_KEY,

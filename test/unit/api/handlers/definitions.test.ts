@@ -1,6 +1,6 @@
 // The outcome of PutDefinition when the leader loses its quorum (guarantee G3).
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import { putDefinition } from '../../../../src/api/handlers/definitions.ts';
 import { revision } from '../../../../src/shared/lib/ids.ts';
 import { callerWith } from '../../../support/caller-with.ts';

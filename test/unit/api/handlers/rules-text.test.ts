@@ -8,7 +8,7 @@ import {
   checkText,
   parseTags,
 } from '../../../../src/shared/model/values/text.ts';
-import { RegistryError } from '../../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../../src/shared/model/protocol/registry-error.ts';
 
 function problem(check: () => unknown): string {
   try {

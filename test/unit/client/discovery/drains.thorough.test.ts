@@ -4,7 +4,7 @@ import { request, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { rollcall, type Rollcall, type Service } from '../../../../src/client/sdk.ts';
-import { MAX_IN_USE } from '../../../../src/shared/model/instances-in-use.ts';
+import { MAX_IN_USE } from '../../../../src/shared/model/protocol/instances-in-use.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { instance, startFixture } from '../../api/grpc/server-fixture.ts';

@@ -13,7 +13,7 @@ import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
 import {
   RESTART_TIMEOUT_KEY,
   restartTimeoutOf,
-} from '../../../../src/shared/model/restart-timeout.ts';
+} from '../../../../src/shared/model/lifecycle/restart-timeout.ts';
 import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { instanceMessage } from '../../../support/instance-message.ts';
@@ -243,10 +243,11 @@ test.for(['healthy', 'last_resort'])(
   },
 );
 
+const reset = (syscall: string): Error =>
+  Object.assign(new Error(), { code: 'ECONNRESET', syscall });
+
 test('a connection that a closing port resets counts as refused', async () => {
   await using env = await setUp();
-  const reset = (syscall: string): Error =>
-    Object.assign(new Error(), { code: 'ECONNRESET', syscall });
   env.caller.pick().fail(reset('read'));
   expect(env.caller.isWaiting).toBe(false);
   env.caller.pick().fail(reset('connect'));

@@ -1,5 +1,5 @@
 // Members of test clusters, and their hellos.
-import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import { logIndex, nodeId, term } from '../../../../src/shared/lib/ids.ts';
 import {
   type Hello,

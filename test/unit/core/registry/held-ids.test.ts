@@ -1,7 +1,7 @@
 // A live instance holds its id against other services, from command level 23.
 import { expect, test } from 'vitest';
 import type { CommandBody } from '../../../../src/core/registry/index.ts';
-import { SERVICE_ID_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { SERVICE_ID_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import { deregister, register, rev, sessionOf } from './fixtures.ts';
 
 type Fields = Parameters<typeof register>[0];

@@ -1,7 +1,7 @@
 // G27: a restore trusts running instances more than the backup.
 import { expect, test } from 'vitest';
 import { logIndex } from '../../../../src/shared/lib/ids.ts';
-import { LIVENESS_CHECK } from '../../../../src/shared/model/condition.ts';
+import { LIVENESS_CHECK } from '../../../../src/shared/model/health/condition.ts';
 import type { StoredRecord } from '../../../../src/core/registry/index.ts';
 import { prepareRestore } from '../../../../src/core/storage/offline/restored-state.ts';
 import { subset } from '../registry/definitions/definition-fixture.ts';

@@ -1,7 +1,7 @@
 // A backup with correct checksums passes verification only if a node can start from it.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import { pack } from '../../../../src/shared/msgpack/positional.ts';
 import { stateHasher, type StoredRecord } from '../../../../src/core/registry/index.ts';
 import { inspectBackup } from '../../../../src/core/storage/offline/backup-contents.ts';

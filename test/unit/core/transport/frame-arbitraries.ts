@@ -1,7 +1,7 @@
 // Random peer frames, for round trips and for mutation.
 import * as fc from 'fast-check';
 import { logIndex, nodeId, revision, term } from '../../../../src/shared/lib/ids.ts';
-import type { ErrorCode } from '../../../../src/shared/model/registry-error.ts';
+import type { ErrorCode } from '../../../../src/shared/model/protocol/registry-error.ts';
 import {
   MAX_LOG_LOSSES,
   type Member,

@@ -1,6 +1,6 @@
 // A stored record may have a restart timeout that the registry rejects in a request.
 import { expect, test } from 'vitest';
-import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/restart-timeout.ts';
+import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/lifecycle/restart-timeout.ts';
 import { itemOf } from '../../core/registry/fixtures.ts';
 import { record, startMirror, startSite } from './mirror-fixture.ts';
 

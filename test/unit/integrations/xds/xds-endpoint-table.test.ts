@@ -1,7 +1,7 @@
 // The limit on the instances of one xDS resource.
 import { expect, test } from 'vitest';
 import { EndpointTable } from '../../../../src/integrations/xds/endpoint-table.ts';
-import { MAX_XDS_INSTANCES } from '../../../../src/shared/model/endpoint.ts';
+import { MAX_XDS_INSTANCES } from '../../../../src/shared/model/routing/endpoint.ts';
 import type { InstanceRecord } from '../../../../src/core/registry/index.ts';
 
 /** The fields that the table reads: host (4), port (5) and weight (12). */

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';
 import type { RegistryClient } from '../../../../src/client/index.ts';
 import { instanceMessage } from '../../../../src/integrations/consul/format/instance-message.ts';
 import { nodeRegistration } from '../../../../src/integrations/consul/format/stored-node.ts';

@@ -9,7 +9,7 @@ import { Agent } from '../../../../src/programs/agent/agent.ts';
 import type { CheckOutcome } from '../../../../src/programs/agent/check-runner.ts';
 import { ConfigSource } from '../../../../src/programs/agent/config-source.ts';
 import { systemClock, systemRuntime } from '../../../../src/programs/server/system-clock.ts';
-import { isOutputDue } from '../../../../src/shared/model/check-output.ts';
+import { isOutputDue } from '../../../../src/shared/model/health/check-output.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { pollUntil, until } from '../../../support/poll.ts';

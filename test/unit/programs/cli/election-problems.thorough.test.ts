@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { runProgram } from '../../../../src/programs/cli/program.ts';
 import { START_CHECK_MS } from '../../../../src/programs/cli/run/election-warning.ts';
 import { systemRuntime } from '../../../../src/programs/server/system-clock.ts';
-import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../src/shared/model/election.ts';
+import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../src/shared/model/election/election.ts';
 import { FakeContext } from '../../../support/cli-context.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { until } from '../../../support/poll.ts';

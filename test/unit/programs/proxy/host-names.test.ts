@@ -1,6 +1,6 @@
 // The host names by which a request chooses its service.
 import { expect, test } from 'vitest';
-import { parseHost } from '../../../../src/programs/proxy/host-names.ts';
+import { parseHost } from '../../../../src/programs/proxy/discovery/host-names.ts';
 
 test.each([
   ['payment', undefined],

@@ -1,6 +1,6 @@
 // Where the follower of a TCP connection finds the boundary between two HTTP exchanges.
 import { expect, test } from 'vitest';
-import { HttpFollower } from '../../../../src/programs/proxy/http-follower.ts';
+import { HttpFollower } from '../../../../src/programs/proxy/tcp/http-follower.ts';
 
 const request = (lines = '', start = 'GET / HTTP/1.1'): string =>
   `>${start}\r\nHost: a\r\n${lines}\r\n`;

@@ -1,7 +1,7 @@
 // The message parser on the WebAssembly build of llhttp.
 import { expect, test } from 'vitest';
-import { Fields } from '../../../../src/programs/proxy/http-fields.ts';
-import { MessageParser } from '../../../../src/programs/proxy/http-parser.ts';
+import { Fields } from '../../../../src/programs/proxy/http/fields.ts';
+import { MessageParser } from '../../../../src/programs/proxy/http/parser.ts';
 
 const CHUNKS = '2;a=b\r\nhi\r\n0\r\nT: 1 \r\n\r\n';
 

@@ -1,7 +1,7 @@
 // Clients that stop without an event that the proxy could read.
 import { once } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
-import { BODY_IDLE_MS } from '../../../../src/programs/proxy/http-client-timers.ts';
+import { BODY_IDLE_MS } from '../../../../src/programs/proxy/http/client-timers.ts';
 import { until } from '../../../support/poll.ts';
 import { dialTo, httpProxy, readUntil, tcpInstance } from './proxy-fixture.ts';
 

@@ -8,7 +8,7 @@ import type { ListenAddress } from '../../../../src/programs/proxy/events.ts';
 import type { ProxyOptions } from '../../../../src/programs/proxy/proxy.ts';
 import { Route } from '../../../../src/programs/proxy/route.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
-import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/restart-timeout.ts';
+import { RESTART_TIMEOUT_KEY } from '../../../../src/shared/model/lifecycle/restart-timeout.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import {
   dialTo,

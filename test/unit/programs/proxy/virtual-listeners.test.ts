@@ -1,6 +1,6 @@
 // Listeners on virtual addresses as services appear, disappear and change address.
 import { expect, test } from 'vitest';
-import { VirtualListeners } from '../../../../src/programs/proxy/virtual-listeners.ts';
+import { VirtualListeners } from '../../../../src/programs/proxy/discovery/virtual-listeners.ts';
 import type { ServiceSummary__Output } from '../../../../src/shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 
 const summary = (

@@ -2,7 +2,7 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { loadConfig } from '../../../../src/shared/config/load-config.ts';
-import { redactSecrets } from '../../../../src/shared/model/redact-secrets.ts';
+import { redactSecrets } from '../../../../src/shared/model/access/redact-secrets.ts';
 import { reload } from '../../../../src/programs/server/reload.ts';
 import { componentLogger } from '../../../../src/shared/telemetry/logger.ts';
 

@@ -1,6 +1,9 @@
 // The one-line service summary shared by nodes and clients.
 import { expect, test } from 'vitest';
-import { countEach, trafficSummary } from '../../../../src/shared/model/no-traffic-reason.ts';
+import {
+  countEach,
+  trafficSummary,
+} from '../../../../src/shared/model/health/no-traffic-reason.ts';
 
 const summary = (registered: number, reasons: readonly (string | undefined)[]): string =>
   trafficSummary({

@@ -5,14 +5,14 @@ import { Metadata, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { missingPermission } from '../../../../src/api/auth/access-error.ts';
 import { toCallFailure } from '../../../../src/api/grpc/status.ts';
-import { clientErrorFrom } from '../../../../src/client/core/client-error.ts';
+import { clientErrorFrom } from '../../../../src/client/core/errors/client-error.ts';
 import {
   type ErrorReason,
   SPECIFIC_REASONS,
   STATUS_CODES,
   statusOf,
-} from '../../../../src/shared/model/error-catalogue.ts';
-import { invalidArgument } from '../../../../src/shared/model/registry-error.ts';
+} from '../../../../src/shared/model/protocol/error-catalogue.ts';
+import { invalidArgument } from '../../../../src/shared/model/protocol/registry-error.ts';
 import { requestError } from '../../../../src/core/node/runtime/request-error.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 

@@ -1,6 +1,10 @@
 // Token expiry warnings: early enough to act, but not for tokens that are rotated regularly.
 import { expect, test } from 'vitest';
-import { expiresSoon, expiryText, warnAtMs } from '../../../../src/shared/model/grant-expiry.ts';
+import {
+  expiresSoon,
+  expiryText,
+  warnAtMs,
+} from '../../../../src/shared/model/access/grant-expiry.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

@@ -1,6 +1,6 @@
 // The report of a stopped mirror.
 import { expect, test } from 'vitest';
-import { findMirrorProblems } from '../../../../src/shared/model/mirror-problems.ts';
+import { findMirrorProblems } from '../../../../src/shared/model/mirror/mirror-problems.ts';
 
 test.for([
   ['ttl_expired', 'its lease expired 4 s ago'],

@@ -1,6 +1,6 @@
 // The text for the removal of the last instance of a service.
 import { expect, test } from 'vitest';
-import { removalText } from '../../../../src/shared/model/outage.ts';
+import { removalText } from '../../../../src/shared/model/health/outage.ts';
 
 test.for([
   ['crashed', 'crashed, and was removed 3 min ago'],

@@ -1,6 +1,9 @@
 // Snapshot boundaries, for every way in which a snapshot can be split or interrupted.
 import { expect, test } from 'vitest';
-import { SnapshotBuffer, WatchReducer } from '../../../../src/shared/model/watch-reducer.ts';
+import {
+  SnapshotBuffer,
+  WatchReducer,
+} from '../../../../src/shared/model/protocol/watch-reducer.ts';
 
 /** One word per message: `!` is reset, `+` is more, and each letter is a change. */
 const messagesOf = (text: string) =>

@@ -1,7 +1,7 @@
 // The instances that services can fail over to, collected once per command. They do not depend on
 // the order in which the command updates the services.
 import { sortedById, MAX_MEMBERS_PER_DEFINITION } from './members.ts';
-import { isCopyId } from '../../../../shared/model/copy-id.ts';
+import { isCopyId } from '../../../../shared/model/routing/copy-id.ts';
 import { type Catalog, entriesOf, findService, type InstanceEntry } from '../../catalog/catalog.ts';
 import {
   type DefinedService,

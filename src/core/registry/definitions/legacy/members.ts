@@ -2,7 +2,7 @@
 // within one log entry, under a limit for the whole cluster. Old entries and clusters with older
 // members depend on its exact results, so its behaviour never changes.
 import type { Member } from '../../state/legacy-member.ts';
-import { parseCopyId } from '../../../../shared/model/copy-id.ts';
+import { parseCopyId } from '../../../../shared/model/routing/copy-id.ts';
 import {
   type Catalog,
   entriesOf,

@@ -1,6 +1,6 @@
 // Resolves a service after its definition was put or deleted.
 import type { Member } from '../../state/legacy-member.ts';
-import { isCopyId } from '../../../../shared/model/copy-id.ts';
+import { isCopyId } from '../../../../shared/model/routing/copy-id.ts';
 import { entriesOf, findService, type InstanceEntry } from '../../catalog/catalog.ts';
 import type { StoredDefinition } from '../../codec/definition-codec.ts';
 import type { RegistryState } from '../../state/registry-state.ts';

@@ -1,6 +1,6 @@
 // Applies failover and the split to a whole service at once.
 import type { Member } from '../../state/legacy-member.ts';
-import { copyId } from '../../../../shared/model/copy-id.ts';
+import { copyId } from '../../../../shared/model/routing/copy-id.ts';
 import { findInstance } from '../../catalog/catalog.ts';
 import { readRouting } from '../../instance/routing-fields.ts';
 import type { RegistryState } from '../../state/registry-state.ts';

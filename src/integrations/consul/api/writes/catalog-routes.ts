@@ -21,7 +21,7 @@ import {
   readCatalogDeregistration,
   readCatalogRegistration,
 } from '../../format/requests.ts';
-import { NODE_SERVICE } from '../../../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../../../shared/model/consul/stored-node.ts';
 import { allows, findReportedCheck, type InstanceRecord } from '../../../../core/registry/index.ts';
 import { resolvePrincipal } from '../../../../api/auth/principal.ts';
 import { isSameAddress, offersAddress } from '../node-access.ts';

@@ -1,10 +1,10 @@
 // The conditional writes that Consul's routes consist of, each a call of a shared handler.
-import { DEFAULT_CHECK_LEVEL } from '../../../../shared/model/command-levels.ts';
+import { DEFAULT_CHECK_LEVEL } from '../../../../shared/model/levels/command-levels.ts';
 import { consulFieldError } from '../../format/field-errors.ts';
 import { withDefaultCheck } from '../../format/merge.ts';
 import { instanceOf, type Registration } from '../../format/registration.ts';
 import { revision } from '../../../../shared/lib/ids.ts';
-import { RegistryError } from '../../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../../shared/model/protocol/registry-error.ts';
 import {
   CHECK_STATUS_BY_NUMBER,
   type CheckStatus,

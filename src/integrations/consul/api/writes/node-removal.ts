@@ -1,5 +1,5 @@
 // Removes a node with the services that the client may see.
-import { NODE_SERVICE } from '../../../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../../../shared/model/consul/stored-node.ts';
 import type { InstanceRecord } from '../../../../core/registry/index.ts';
 import { AccessError } from '../../../../api/auth/access-error.ts';
 import { resolvePrincipal } from '../../../../api/auth/principal.ts';

@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import { coversService } from '../../../../shared/model/consul/details.ts';
 import { agentOfNode, serviceLabel } from '../../../../shared/model/consul/names.ts';
-import { NODE_SERVICE } from '../../../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../../../shared/model/consul/stored-node.ts';
 import { allows, type Grant, resourceOf } from '../../../../core/registry/index.ts';
 import { definitionOf, type Registration } from '../../format/registration.ts';
 import type { CatalogRegistration, NodeDefinition } from '../../format/requests.ts';

@@ -13,8 +13,8 @@ import {
 import type { CatalogRegistration, NodeDefinition } from '../../format/requests.ts';
 import { nodeRegistration } from '../../format/stored-node.ts';
 import { coversService } from '../../../../shared/model/consul/details.ts';
-import { canonicalIp } from '../../../../shared/model/endpoint.ts';
-import { NODE_SERVICE, nodeRecordId } from '../../../../shared/model/stored-node.ts';
+import { canonicalIp } from '../../../../shared/model/routing/endpoint.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../../../shared/model/consul/stored-node.ts';
 import {
   allows,
   type Grant,

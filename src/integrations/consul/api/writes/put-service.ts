@@ -4,7 +4,7 @@ import { shown } from '../../format/json-fields.ts';
 import { inheritFromCopy } from '../../format/merge.ts';
 import type { Registration } from '../../format/registration.ts';
 import { messageOf } from '../../../../shared/lib/errors.ts';
-import { NODE_SERVICE } from '../../../../shared/model/stored-node.ts';
+import { NODE_SERVICE } from '../../../../shared/model/consul/stored-node.ts';
 import { canSee, decodeEndpoint, type InstanceRecord } from '../../../../core/registry/index.ts';
 import { viewOf } from '../../../../api/auth/principal.ts';
 import { badRequest } from '../errors.ts';

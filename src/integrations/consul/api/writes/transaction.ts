@@ -2,7 +2,7 @@
 // A write is planned from the node's local state and is conditional on the generation that it saw,
 // so the common case needs no quorum read. Anything else is planned again after a linearizable read.
 import { type Revision, revision } from '../../../../shared/lib/ids.ts';
-import { RegistryError } from '../../../../shared/model/registry-error.ts';
+import { RegistryError } from '../../../../shared/model/protocol/registry-error.ts';
 import type { CommandBody, InstanceRecord } from '../../../../core/registry/index.ts';
 import { accessDenied } from '../../../../api/auth/access-error.ts';
 import { authorizeRead, type Principal, resolvePrincipal } from '../../../../api/auth/principal.ts';

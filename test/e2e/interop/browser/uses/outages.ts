@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../../src/shared/model/election.ts';
+import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../../src/shared/model/election/election.ts';
 import { connectAs } from '../../../../support/own-connection.ts';
 import { until } from '../../../../support/poll.ts';
 import { ConsoleFixture } from '../console-fixture.ts';

@@ -6,7 +6,7 @@ import { type CommandBody, isLastResort } from '../../../../../src/core/registry
 import { ServiceFeed } from '../../../../../src/integrations/dns/service-feed.ts';
 import { ServiceCache } from '../../../../../src/integrations/dns/service-cache.ts';
 import { Zone } from '../../../../../src/integrations/dns/zone.ts';
-import { LIVENESS_CHECK } from '../../../../../src/shared/model/condition.ts';
+import { LIVENESS_CHECK } from '../../../../../src/shared/model/health/condition.ts';
 import { MemoryCluster } from '../../../../support/memory-cluster.ts';
 import { put } from '../../registry/definitions/definition-fixture.ts';
 import { register, report } from '../../registry/fixtures.ts';

@@ -1,7 +1,7 @@
 // G30 on full nodes: a closed connection and a confirmed refusal are a crash, and nothing else is.
 import { expect, onTestFinished, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
-import { CAMPAIGN_KEY } from '../../../../../src/shared/model/election.ts';
+import { CAMPAIGN_KEY } from '../../../../../src/shared/model/election/election.ts';
 import { recordCondition } from '../../../../../src/core/registry/index.ts';
 import type { MemoryClusterOptions } from '../../../../support/memory-cluster.ts';
 import { type ItemFields, registerBatch, setStatus } from '../../registry/fixtures.ts';

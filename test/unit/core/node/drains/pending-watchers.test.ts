@@ -1,6 +1,6 @@
 // The pending-watcher count of one node, at each stage between a change and its acknowledgement.
 import { describe, expect, test } from 'vitest';
-import { RegistryError } from '../../../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../../../src/shared/model/protocol/registry-error.ts';
 import { PendingWatchers } from '../../../../../src/core/node/drains/pending-watchers.ts';
 import { StateHolders } from '../../../../../src/core/node/watches/holders.ts';
 import type { Selector } from '../../../../../src/core/registry/index.ts';

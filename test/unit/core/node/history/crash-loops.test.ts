@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { CrashLoopDetector } from '../../../../../src/core/node/history/crash-loops.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
-import { CAMPAIGN_KEY } from '../../../../../src/shared/model/election.ts';
+import { CAMPAIGN_KEY } from '../../../../../src/shared/model/election/election.ts';
 import { commandOf, deregister, register, sessionOf } from '../../registry/fixtures.ts';
 
 const FAILED = 'lease_failed: the program exited with code 1';

@@ -2,7 +2,7 @@
 // reported and waited for, and is rejected once the level has risen. An older version is simulated
 // by a node that sends that version's hello.
 import { describe, expect, test } from 'vitest';
-import { MIN_LEVEL, NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { MIN_LEVEL, NEWEST_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
 import { nodeId, revision } from '../../../../../src/shared/lib/ids.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
 import { MemoryCluster, registration } from '../../../../support/memory-cluster.ts';

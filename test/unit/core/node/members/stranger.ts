@@ -1,6 +1,6 @@
 // A process that dials a node under a member's id, and claims a term that no member has reached.
 import { nodeId, term } from '../../../../../src/shared/lib/ids.ts';
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
 import {
   NEWEST_FRAME,
   type PeerFrame,

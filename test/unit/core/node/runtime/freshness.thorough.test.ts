@@ -1,6 +1,6 @@
 // The age that a node reports for its state (docs/adr/0057).
 import { expect, test } from 'vitest';
-import { STALE_AFTER_MS } from '../../../../../src/shared/model/freshness.ts';
+import { STALE_AFTER_MS } from '../../../../../src/shared/model/protocol/freshness.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
 import type { MemoryCluster } from '../../../../support/memory-cluster.ts';
 

@@ -2,7 +2,7 @@
 // the client reads.
 import { describe, expect, test } from 'vitest';
 import { logIndex, nodeId } from '../../../../../src/shared/lib/ids.ts';
-import { RegistryError } from '../../../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../../../src/shared/model/protocol/registry-error.ts';
 import { Backups } from '../../../../../src/core/node/snapshots/backup.ts';
 import type { CallOptions } from '../../../../../src/core/ports/registry-node.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';

@@ -1,7 +1,7 @@
 // A fixture with a registry, a hub, and watchers that validate and accumulate their messages.
 import { pino } from 'pino';
 import { expect } from 'vitest';
-import type { RegistryError } from '../../../../../src/shared/model/registry-error.ts';
+import type { RegistryError } from '../../../../../src/shared/model/protocol/registry-error.ts';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { logIndex, revision } from '../../../../../src/shared/lib/ids.ts';
 import type {

@@ -1,6 +1,6 @@
 // The watch hub as watchers see it: which messages they get, when, and at what cost.
 import { describe, expect, test } from 'vitest';
-import { RegistryError } from '../../../../../src/shared/model/registry-error.ts';
+import { RegistryError } from '../../../../../src/shared/model/protocol/registry-error.ts';
 import { selectAll } from '../../../../../src/core/registry/index.ts';
 import { Watcher, WatchFixture } from './watch-fixture.ts';
 

@@ -1,6 +1,6 @@
 // The instances of an agent follow its stored node, in bounded steps that survive a reload.
 import { expect, test } from 'vitest';
-import { TTL_EXPIRED } from '../../../../../src/shared/model/condition.ts';
+import { TTL_EXPIRED } from '../../../../../src/shared/model/health/condition.ts';
 import {
   agentMaintenance,
   deregister,

@@ -1,7 +1,7 @@
 // Commands and results round-trip through their codecs, and invalid input throws a typed error.
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
 import { InvariantError } from '../../../../../src/shared/lib/assert.ts';
 import { UnknownFormatError } from '../../../../../src/shared/lib/unknown-format.ts';
 import { revision } from '../../../../../src/shared/lib/ids.ts';

@@ -3,7 +3,7 @@
 import { getHeapStatistics } from 'node:v8';
 import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '../../../../../src/shared/lib/random.ts';
-import { SEARCH_COST_LEVEL } from '../../../../../src/shared/model/replay-levels.ts';
+import { SEARCH_COST_LEVEL } from '../../../../../src/shared/model/levels/replay-levels.ts';
 import type { CommandBody, Definition } from '../../../../../src/core/registry/index.ts';
 import { integerVariable, TEST_SEED } from '../../../../support/test-variables.ts';
 import { WorkCounter } from '../../../../support/work-counter.ts';

@@ -2,7 +2,7 @@
 import {
   DEFAULT_PROTECTION_LEVEL,
   NEWEST_LEVEL,
-} from '../../../../../src/shared/model/command-levels.ts';
+} from '../../../../../src/shared/model/levels/command-levels.ts';
 import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import {
   type CommandBody,

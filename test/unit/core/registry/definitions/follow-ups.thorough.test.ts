@@ -1,7 +1,7 @@
 // Random commands with tiny limits, compared with definitions resolved from scratch (G22), on a
 // replica that restarts (G12), and across the upgrade to follow-up entries.
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
 import { seededRandom } from '../../../../../src/shared/lib/random.ts';
 import {
   type CommandBody,

@@ -1,7 +1,7 @@
 // The limits that keep one namespace from exhausting the cluster with service definitions.
 import { expect, test } from 'vitest';
 import { definitionProblems } from '../../../../../src/core/node/status/definition-problems.ts';
-import { PORT_SHARES_LEVEL } from '../../../../../src/shared/model/replay-levels.ts';
+import { PORT_SHARES_LEVEL } from '../../../../../src/shared/model/levels/replay-levels.ts';
 import type { CommandBody, Definition } from '../../../../../src/core/registry/index.ts';
 import { sessionOf } from '../fixtures.ts';
 import { finish, followUp, newSession, put, subset } from './definition-fixture.ts';

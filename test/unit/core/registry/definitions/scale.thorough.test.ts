@@ -1,6 +1,6 @@
 // Definitions at the size of a fleet and at their limits. The tests count records, not time.
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
 import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import {
   type CommandBody,

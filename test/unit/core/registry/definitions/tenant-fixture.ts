@@ -3,7 +3,7 @@
 import {
   DEFAULT_PROTECTION_LEVEL,
   NEWEST_LEVEL,
-} from '../../../../../src/shared/model/command-levels.ts';
+} from '../../../../../src/shared/model/levels/command-levels.ts';
 import {
   type ApplyResult,
   type CommandBody,

@@ -1,11 +1,11 @@
 // SDKs of 0.3.0 infer a subset from the ratio of weight to registered weight, and prefer their zone
 // only within a subset. Instances in several zones therefore need the same ratio.
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
 import {
   PORT_SHARES_LEVEL,
   PROTECTION_LEVEL,
-} from '../../../../../src/shared/model/replay-levels.ts';
+} from '../../../../../src/shared/model/levels/replay-levels.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
 import { deregister, register, registerBatch } from '../fixtures.ts';
 import {

@@ -1,10 +1,13 @@
 // G27: a last resort follows probes, later registrations at its address, and the rank in its source.
 import { expect, test } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
-import { LAST_RESORT_KEY } from '../../../../../src/shared/model/mirror-status.ts';
-import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/protection.ts';
-import { SERVICE_ID_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
-import { HELD_ID_LEVEL, PROTECTION_LEVEL } from '../../../../../src/shared/model/replay-levels.ts';
+import { LAST_RESORT_KEY } from '../../../../../src/shared/model/mirror/mirror-status.ts';
+import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/health/protection.ts';
+import { SERVICE_ID_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
+import {
+  HELD_ID_LEVEL,
+  PROTECTION_LEVEL,
+} from '../../../../../src/shared/model/levels/replay-levels.ts';
 import { describeDiff } from '../../../../../src/core/explain/difference.ts';
 import type { CommandBody } from '../../../../../src/core/registry/index.ts';
 import { subset } from '../definitions/definition-fixture.ts';

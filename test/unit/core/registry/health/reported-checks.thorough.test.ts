@@ -1,6 +1,6 @@
 // Command level 12: reported checks, results that survive a re-registration, removal timeouts of
 // single checks, and agents.
-import { AGENT_MAINTENANCE } from '../../../../../src/shared/model/condition.ts';
+import { AGENT_MAINTENANCE } from '../../../../../src/shared/model/health/condition.ts';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {

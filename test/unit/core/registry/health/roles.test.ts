@@ -1,6 +1,6 @@
 // G27: a check that selects a role starts no last resort, and other failures of a check still do.
 import { expect, test } from 'vitest';
-import { EVIDENCE_LEVEL } from '../../../../../src/shared/model/replay-levels.ts';
+import { EVIDENCE_LEVEL } from '../../../../../src/shared/model/levels/replay-levels.ts';
 import { stateNote } from '../../../../../src/core/explain/state-note.ts';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
 import { sessionOf } from '../fixtures.ts';

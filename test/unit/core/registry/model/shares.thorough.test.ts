@@ -6,7 +6,7 @@ import {
   encodeCommand,
   registryDefaults,
 } from '../../../../../src/core/registry/index.ts';
-import { SHARES_LEVEL } from '../../../../../src/shared/model/replay-levels.ts';
+import { SHARES_LEVEL } from '../../../../../src/shared/model/levels/replay-levels.ts';
 import { fixtureOf } from '../access-fixture.ts';
 import {
   commandOf,

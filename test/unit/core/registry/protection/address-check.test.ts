@@ -4,12 +4,12 @@ import { explainService } from '../../../../../src/core/explain/explanation.ts';
 import { shortReason } from '../../../../../src/core/explain/instance-sentence.ts';
 import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import type { CheckStatus } from '../../../../../src/core/registry/index.ts';
-import { PROTECTION_LEVEL } from '../../../../../src/shared/model/replay-levels.ts';
+import { PROTECTION_LEVEL } from '../../../../../src/shared/model/levels/replay-levels.ts';
 import {
   ADDRESS_CHECK,
   LIVENESS_CHECK,
   TTL_EXPIRED,
-} from '../../../../../src/shared/model/condition.ts';
+} from '../../../../../src/shared/model/health/condition.ts';
 import { newSession } from '../definitions/definition-fixture.ts';
 import { verdict, verdicts } from '../fixtures.ts';
 import { container, Protected } from './protection-fixture.ts';

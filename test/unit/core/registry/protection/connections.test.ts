@@ -1,8 +1,8 @@
 // G27, G30: which failed instances can be a last resort without a connection, and what a crash does.
 import { expect, test } from 'vitest';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
-import { CONNECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
-import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/protection.ts';
+import { CONNECTION_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
+import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/health/protection.ts';
 import { describeDiff } from '../../../../../src/core/explain/difference.ts';
 import type { CommandBody, InstanceRecord } from '../../../../../src/core/registry/index.ts';
 import { subset } from '../definitions/definition-fixture.ts';

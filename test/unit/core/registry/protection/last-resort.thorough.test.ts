@@ -1,7 +1,7 @@
 // G27: the last instances of a protected service stay in use.
 import { expect, test } from 'vitest';
-import { TTL_EXPIRED } from '../../../../../src/shared/model/condition.ts';
-import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/protection.ts';
+import { TTL_EXPIRED } from '../../../../../src/shared/model/health/condition.ts';
+import { DEFAULT_LAST_RESORT_MS } from '../../../../../src/shared/model/health/protection.ts';
 import { decodeInstance } from '../../../../../src/core/registry/index.ts';
 import { label, subset } from '../definitions/definition-fixture.ts';
 import {

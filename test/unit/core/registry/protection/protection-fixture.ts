@@ -16,8 +16,8 @@ import type {
   MarkMissedTtl,
   RecordChecks,
 } from '../../../../../src/core/registry/model/command.ts';
-import { CONNECTION_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
-import { LIVENESS_CHECK } from '../../../../../src/shared/model/condition.ts';
+import { CONNECTION_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
+import { LIVENESS_CHECK } from '../../../../../src/shared/model/health/condition.ts';
 import { MEMBER_LIMIT, newSession, put } from '../definitions/definition-fixture.ts';
 import {
   checkOf,

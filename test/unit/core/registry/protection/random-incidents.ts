@@ -17,7 +17,10 @@ import {
   type Registry,
   registryDefaults,
 } from '../../../../../src/core/registry/index.ts';
-import { CONNECTION_LEVEL, NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import {
+  CONNECTION_LEVEL,
+  NEWEST_LEVEL,
+} from '../../../../../src/shared/model/levels/command-levels.ts';
 import { definedState } from '../../../../sim/ledgers/definitions.ts';
 import {
   CandidateModel,

@@ -1,6 +1,6 @@
 // Which services get instance counts in the metrics, and in which order.
 import { expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
 import { runSteps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import { createRegistry, registryDefaults } from '../../../../../src/core/registry/index.ts';
 import type { CommandBody, ServiceCounts } from '../../../../../src/core/registry/index.ts';

@@ -1,7 +1,7 @@
 // The grant audit log: from command level 8 on it is identical on all nodes, bounded and free of
 // secrets.
 import { expect, test } from 'vitest';
-import { GRANT_CHANGES_LEVEL } from '../../../../../src/shared/model/replay-levels.ts';
+import { GRANT_CHANGES_LEVEL } from '../../../../../src/shared/model/levels/replay-levels.ts';
 import type { CommandBody, GrantChange, Registry } from '../../../../../src/core/registry/index.ts';
 import { parseRules, ruleText } from '../../../../../src/shared/input/access-rules.ts';
 import { bootstrapGrant, makeGrant, fixtureOf } from '../access-fixture.ts';

@@ -1,11 +1,11 @@
 // The Consul write routes on a follower that lags, and across the loss of the leader.
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../../../../src/shared/model/command-levels.ts';
+import { NEWEST_LEVEL } from '../../../../../src/shared/model/levels/command-levels.ts';
 import { Query } from '../../../../../src/integrations/consul/api/query.ts';
 import type { ConsulCall } from '../../../../../src/integrations/consul/api/route.ts';
 import { writeRoutes } from '../../../../../src/integrations/consul/api/writes/routes.ts';
 import { parseRawJson } from '../../../../../src/shared/input/raw-value.ts';
-import type { RegistryError } from '../../../../../src/shared/model/registry-error.ts';
+import type { RegistryError } from '../../../../../src/shared/model/protocol/registry-error.ts';
 import { type InstanceRecord } from '../../../../../src/core/registry/index.ts';
 import { callerWith } from '../../../../support/caller-with.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';

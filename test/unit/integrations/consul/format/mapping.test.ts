@@ -12,7 +12,7 @@ import {
 } from '../../../../../src/integrations/consul/format/registration.ts';
 import { readAgentService } from '../../../../../src/integrations/consul/format/service-definition.ts';
 import { parseRawJson } from '../../../../../src/shared/input/raw-value.ts';
-import { LABEL } from '../../../../../src/shared/model/label.ts';
+import { LABEL } from '../../../../../src/shared/model/values/label.ts';
 import { defaultLimits } from '../../../../support/default-limits.ts';
 
 const AGENT = '10.0.0.7';
