@@ -1,8 +1,9 @@
 // Connects to an instance. Nothing has been sent yet, so an instance that refuses the connection
 // or does not accept it in time is skipped without the client noticing.
 import type { Socket } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ServiceCaller, Picked } from '../../client/index.ts';
-import { systemEngineDns } from '../../shared/net/sockets/engine-dns.ts';
+import { type EngineDns, systemEngineDns } from '../../shared/net/sockets/engine-dns.ts';
 import { errorCode, toError } from '../../shared/lib/errors.ts';
 import { ADDRESS_OWNER_KEY, parseAddressOwner } from '../../shared/model/health/address-owner.ts';
 import type { ListenAddress } from './events.ts';
@@ -79,17 +80,32 @@ export async function connectTo(
   socket: Socket,
   picked: Picked,
   timeoutMs: number,
+  lookUp = engineDns,
 ): Promise<Error | undefined> {
-  const failure = await connect(socket, picked, timeoutMs);
+  const failure =
+    (await connect(socket, picked, timeoutMs)) ?? (await confirm(socket, picked, lookUp));
   if (failure === undefined) picked.connected();
-  const owner = parseAddressOwner(picked.instance.metadata[ADDRESS_OWNER_KEY]);
-  if (failure !== undefined || owner === undefined || engineDns === undefined) return failure;
-  // The list may be outdated, or the address may have moved while the SYN was retransmitted.
-  if ((await engineDns(owner, picked.host)) === 'reassigned') {
-    const error = new Error(`${picked.host} now belongs to another container than ${owner}`);
-    socket.destroy(Object.assign(error, { code: 'EHOSTUNREACH' }));
+  else socket.destroy();
+  return failure;
+}
+
+/** The list may be outdated, or a container's address may have moved while the SYN was repeated. */
+async function confirm(
+  socket: Socket,
+  { instance, host }: Picked,
+  lookUp: EngineDns | undefined,
+): Promise<Error | undefined> {
+  const owner = parseAddressOwner(instance.metadata[ADDRESS_OWNER_KEY]);
+  if (owner === undefined || lookUp === undefined) return undefined;
+  if ((await lookUp(owner, host)) === 'reassigned') {
+    const error = new Error(`${host} now belongs to another container than ${owner}`);
+    return Object.assign(error, { code: 'EHOSTUNREACH' });
   }
-  return socket.errored ?? undefined;
+  // A server that has begun to stop during the lookup closes the connection as idle.
+  await nextTurn();
+  if (socket.bytesRead > 0 || socket.readable) return socket.errored ?? undefined;
+  const error = new Error(`${owner} closed the connection before anything was sent`);
+  return Object.assign(error, { code: 'ECONNREFUSED' });
 }
 
 function connect(

@@ -15,15 +15,11 @@ interface Release {
   readonly order: Order;
 }
 
-/** 0.4.0 starts from its own Compose file, so that the upgrade also changes the file. */
-const WITH_OWN_FILE = 'c66c229';
+/** 0.7.0 starts from its own Compose file, so that the upgrade also changes the file. */
+const WITH_OWN_FILE = 'e60c0173';
 
-/** The releases from which an upgrade is supported (docs/reference/compatibility.md). */
-export const releases: readonly Release[] = [
-  { commit: '8a57bee', order: 'n1 first' },
-  { commit: 'dd80a71', order: 'n3 first' },
-  { commit: WITH_OWN_FILE, order: 'n1 first' },
-];
+/** The releases that upgrade node by node (docs/reference/compatibility.md). */
+export const releases: readonly Release[] = [{ commit: WITH_OWN_FILE, order: 'n3 first' }];
 
 const upgradeCommands = (part: string): string => withTestImages(commandsOf('upgrade', part));
 

@@ -1,7 +1,10 @@
-// The connect timeout must not fail an instance that accepted while this process was paused.
+// When a connection to an instance counts as established.
+import { once } from 'node:events';
+import { Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
-import { dial } from '../../../../src/programs/proxy/dial.ts';
+import { connectTo, dial } from '../../../../src/programs/proxy/dial.ts';
+import { ADDRESS_OWNER_KEY } from '../../../../src/shared/model/health/address-owner.ts';
 import { tcpInstance } from './proxy-fixture.ts';
 
 const CONNECT_MS = 20;
@@ -26,3 +29,28 @@ test('a connection established during a process pause does not time out', async 
   socket.destroy();
   picked[Symbol.dispose]();
 });
+
+test.for([
+  ['end', 'end'],
+  ['resetAndDestroy', 'error'],
+] as const)(
+  'a container that calls %s during the lookup of its address has refused',
+  async ([close, event]) => {
+    const accepted = Promise.withResolvers<Socket>();
+    await using instance = await tcpInstance(accepted.resolve);
+    const registry = testRegistry();
+    const { host, port } = instance;
+    registry.put('payment', { host, port, metadata: { [ADDRESS_OWNER_KEY]: '0123456789ab' } });
+    await using client = registry.client();
+    const picked = await client.caller('payment').first();
+    const socket = new Socket({ allowHalfOpen: true });
+    const failure = await connectTo(socket, picked, 60_000, async () => {
+      (await accepted.promise)[close]();
+      await once(socket, event);
+      return 'resolves';
+    });
+    expect(failure).toMatchObject({ code: 'ECONNREFUSED' });
+    expect(socket.destroyed).toBe(true);
+    picked.cancel();
+  },
+);
