@@ -8,7 +8,7 @@ name: rollcall
 services:
   # The addresses are fixed because `dns:` and CoreDNS accept no host names.
   n1:
-    networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.11"}}
+    networks: { default: { ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.11" } }
     ports:
       - "127.0.0.1:${ROLLCALL_N1_GRPC_PORT:-7400}:7400"
       - "127.0.0.1:${ROLLCALL_N1_HTTP_PORT:-7402}:7402"
@@ -16,7 +16,7 @@ services:
       - "127.0.0.1:${ROLLCALL_N1_DNS_PORT:-7453}:7453/udp"
       - "127.0.0.1:${ROLLCALL_N1_DNS_PORT:-7453}:7453"
   n2:
-    networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.12"}}
+    networks: { default: { ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.12" } }
     ports:
       - "127.0.0.1:${ROLLCALL_N2_GRPC_PORT:-7410}:7410"
       - "127.0.0.1:${ROLLCALL_N2_HTTP_PORT:-7412}:7412"
@@ -24,7 +24,7 @@ services:
       - "127.0.0.1:${ROLLCALL_N2_DNS_PORT:-7463}:7463/udp"
       - "127.0.0.1:${ROLLCALL_N2_DNS_PORT:-7463}:7463"
   n3:
-    networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.13"}}
+    networks: { default: { ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.13" } }
     ports:
       - "127.0.0.1:${ROLLCALL_N3_GRPC_PORT:-7420}:7420"
       - "127.0.0.1:${ROLLCALL_N3_HTTP_PORT:-7422}:7422"
@@ -34,14 +34,14 @@ services:
 
   rollcall-agent:
     command: ["agent", "--docker", "--docker-network", "${ROLLCALL_NETWORK:-rollcall}"]
-    networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.10"}}
+    networks: { default: { ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.10" } }
 
   rollcall-dns:
     image: coredns/coredns:1.13.1
     command: ["-conf", "/etc/coredns/Corefile"]
-    environment: {ROLLCALL_SUBNET: "${ROLLCALL_SUBNET:-10.74}"}
+    environment: { ROLLCALL_SUBNET: "${ROLLCALL_SUBNET:-10.74}" }
     volumes: ["./Corefile:/etc/coredns/Corefile:ro"]
-    networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.53"}}
+    networks: { default: { ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.53" } }
     restart: unless-stopped
     read_only: true
     cap_drop: ["ALL"]
@@ -50,14 +50,14 @@ services:
     mem_limit: 256m
     logging:
       driver: json-file
-      options: {max-size: "20m", max-file: "3"}
+      options: { max-size: "20m", max-file: "3" }
 
   rollcall-proxy:
-    extends: {file: proxy.yml, service: proxy}
+    extends: { file: proxy.yml, service: proxy }
     command: ["--http", "--namespace", "*", "--listen", "0.0.0.0:80"]
     ports: ["127.0.0.1:${ROLLCALL_PROXY_PORT:-7480}:80"]
-    healthcheck: {test: ["CMD", "bash", "-c", "</dev/tcp/127.0.0.1/80"]}
-    networks: {default: {ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.80"}}
+    healthcheck: { test: ["CMD", "bash", "-c", "</dev/tcp/127.0.0.1/80"] }
+    networks: { default: { ipv4_address: "${ROLLCALL_SUBNET:-10.74}.0.80" } }
 
 networks:
   # This is also the default network of a project that includes this file.

@@ -2,17 +2,17 @@
 # See docs/guides/compose.md.
 services:
   proxy:
-    extends: {service: client}
+    extends: { service: client }
     # Not ROLLCALL_IMAGE, because requests fail while a proxy is replaced.
     image: ${ROLLCALL_PROXY_IMAGE:-rollcall:local}
     entrypoint: ["bash", "cluster/entrypoint.sh", "proxy"]
     # The agent registers each container in a network that its proxy is on.
-    labels: {rollcall.proxy: "true"}
+    labels: { rollcall.proxy: "true" }
     environment:
       ROLLCALL_TOKEN: ${ROLLCALL_PROXY_TOKEN:-}
       ROLLCALL_CACHE_FILE: /var/lib/rollcall/cache
     volumes: ["/var/lib/rollcall"]
-    sysctls: {net.ipv4.ip_unprivileged_port_start: 0}
+    sysctls: { net.ipv4.ip_unprivileged_port_start: 0 }
     mem_limit: 512m
     # For callers with `condition: service_healthy`: passes once the cache has listed a healthy instance.
     # A failure during a deployment would make `up` fail.
@@ -36,11 +36,11 @@ services:
       - ${ROLLCALL_CERTS:-/dev/null}${ROLLCALL_CERTS:+/client.key}:/etc/rollcall/own.key:ro
     networks: [rollcall]
     # It is in several networks, and must not route between them.
-    sysctls: {net.ipv4.ip_forward: 0}
+    sysctls: { net.ipv4.ip_forward: 0 }
     restart: unless-stopped
     read_only: true
     cap_drop: ["ALL"]
     security_opt: ["no-new-privileges:true"]
     logging:
       driver: json-file
-      options: {max-size: "20m", max-file: "3"}
+      options: { max-size: "20m", max-file: "3" }

@@ -7,11 +7,11 @@ services:
     # Not n1-data, which belongs to a cluster of three.
     volumes: ["single-data:/var/lib/rollcall"]
     # The proxies try all three names, which would otherwise go to the host's name servers.
-    networks: {rollcall: {aliases: [n2, n3]}}
-  n2: {profiles: ["three-nodes"]}
-  n3: {profiles: ["three-nodes"]}
+    networks: { rollcall: { aliases: [n2, n3] } }
+  n2: { profiles: ["three-nodes"] }
+  n3: { profiles: ["three-nodes"] }
   rollcall-agent:
-    environment: {ROLLCALL_ENDPOINTS: "n1:7400"}
+    environment: { ROLLCALL_ENDPOINTS: "n1:7400" }
     depends_on: !override [n1]
 
 volumes:

@@ -10,7 +10,7 @@ x-tls: &tls
 
 services:
   n1:
-    extends: {file: ../../docker-compose.cluster.yml, service: n1}
+    extends: { file: ../../docker-compose.cluster.yml, service: n1 }
     pull_policy: never
     networks: [rollcall]
     ports: !reset []
@@ -20,7 +20,7 @@ services:
       - ${ROLLCALL_CERTS:-/dev/null}${ROLLCALL_CERTS:+/n1.crt}:/etc/rollcall/own.crt:ro
       - ${ROLLCALL_CERTS:-/dev/null}${ROLLCALL_CERTS:+/n1.key}:/etc/rollcall/own.key:ro
   n2:
-    extends: {file: ../../docker-compose.cluster.yml, service: n2}
+    extends: { file: ../../docker-compose.cluster.yml, service: n2 }
     pull_policy: never
     networks: [rollcall]
     ports: !reset []
@@ -30,7 +30,7 @@ services:
       - ${ROLLCALL_CERTS:-/dev/null}${ROLLCALL_CERTS:+/n2.crt}:/etc/rollcall/own.crt:ro
       - ${ROLLCALL_CERTS:-/dev/null}${ROLLCALL_CERTS:+/n2.key}:/etc/rollcall/own.key:ro
   n3:
-    extends: {file: ../../docker-compose.cluster.yml, service: n3}
+    extends: { file: ../../docker-compose.cluster.yml, service: n3 }
     pull_policy: never
     networks: [rollcall]
     ports: !reset []
@@ -41,12 +41,12 @@ services:
       - ${ROLLCALL_CERTS:-/dev/null}${ROLLCALL_CERTS:+/n3.key}:/etc/rollcall/own.key:ro
 
   rollcall-agent:
-    extends: {file: proxy.yml, service: client}
+    extends: { file: proxy.yml, service: client }
     image: ${ROLLCALL_IMAGE:-rollcall:local}
     # Containers outlive a stopped agent by the TTL. A long one is safe here, because the only clients
     # are proxies, which check the owner of an address on every connection.
     command: agent --docker --docker-project ${COMPOSE_PROJECT_NAME} --ttl-ms 15m
-    environment: {ROLLCALL_TOKEN: "${ROLLCALL_AGENT_TOKEN:-}"}
+    environment: { ROLLCALL_TOKEN: "${ROLLCALL_AGENT_TOKEN:-}" }
     # Root owns the socket. Access to it equals root on the host.
     user: root
     # To read a key that uid 1000 owns.
@@ -54,7 +54,7 @@ services:
     volumes: ["${ROLLCALL_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock"]
     mem_limit: 256m
     # The image's check is for nodes. With `disable`, `up --wait` fails in Compose 2.29.
-    healthcheck: {test: ["CMD", "true"]}
+    healthcheck: { test: ["CMD", "true"] }
     depends_on: [n1, n2, n3]
     hostname: rollcall-agent
 

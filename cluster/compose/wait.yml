@@ -7,8 +7,8 @@ services:
     read_only: true
     cap_drop: ["ALL"]
     security_opt: ["no-new-privileges:true"]
-    healthcheck: {disable: true}
+    healthcheck: { disable: true }
     dns: ${ROLLCALL_SUBNET:-10.74}.0.53
-    environment: {WAIT_SECONDS: "${ROLLCALL_WAIT_SECONDS:-300}"}
+    environment: { WAIT_SECONDS: "${ROLLCALL_WAIT_SECONDS:-300}" }
     volumes: ["./wait-for-names.sh:/wait-for-names.sh:ro"]
     entrypoint: ["bash", "/wait-for-names.sh"]
