@@ -6,7 +6,7 @@ import {
   CONDITION_LEVEL,
   GRANT_CHANGES_LEVEL,
   PORT_SHARES_LEVEL,
-  QUIESCENCE_LEVEL,
+  FINGERPRINT_KEY_LEVEL,
 } from '../../src/shared/model/levels/replay-levels.ts';
 import { drawCampaignPlan } from './plan/campaign-plan.ts';
 import { withAgents } from './plan/plan.ts';
@@ -17,7 +17,12 @@ const MAX_SEED = 10;
 test('the simulated clients commit commands of every level', async () => {
   const unused = new Set(Array.from({ length: NEWEST_LEVEL }, (_, at) => at + 1));
   // These change how earlier commands are applied, and add none.
-  for (const level of [QUIESCENCE_LEVEL, GRANT_CHANGES_LEVEL, CONDITION_LEVEL, PORT_SHARES_LEVEL])
+  for (const level of [
+    FINGERPRINT_KEY_LEVEL,
+    GRANT_CHANGES_LEVEL,
+    CONDITION_LEVEL,
+    PORT_SHARES_LEVEL,
+  ])
     unused.delete(level);
   // Only nodes of 0.7.0 send its command.
   unused.delete(CHECK_REFUSAL_LEVEL);

@@ -17,8 +17,6 @@ export const VIRTUAL_IP_LEVEL = 4;
 export const JOURNAL_LEVEL = 5;
 /** Grants exist, and a command carries the grant that requested it. */
 export const GRANTS_LEVEL = 6;
-/** Every member supports leader quiescence. */
-export const QUIESCENCE_LEVEL = 7;
 /**
  * An applied write is also found by its fingerprint, and results returned to another principal are
  * filtered to its visible scope.
@@ -42,15 +40,11 @@ export const DEFINITIONS_LEVEL = 11;
  * and each check keeps its own result on re-registration.
  */
 export const REPORTED_CHECKS_LEVEL = 12;
-/** A token can be a UUID. */
-export const ADOPTION_LEVEL = 12;
 /** An access rule can have the `backup` permission. */
 export const BACKUP_RULE_LEVEL = 13;
 
 // 0.4.0
 
-/** Every member can load a record with text that starts with U+FEFF. */
-export const EXACT_TEXT_LEVEL = 14;
 /**
  * The maintenance flag of an agent without instances expires, a command can leave the flag as it
  * is, and the `operate` permission can end it.
