@@ -1,5 +1,6 @@
 // Tracks the client connections of all listeners, for the connection limit and graceful shutdown.
 import type { Socket } from 'node:net';
+import { largestGroup } from '../../shared/scheduling/owner-counts.ts';
 import type { EmitEvent } from './events.ts';
 import type { Shares } from './shares.ts';
 import { reset } from './splice.ts';
@@ -29,7 +30,7 @@ export class Connections {
   /** Resets the connection and returns false if the limit is reached. */
   admit(socket: Socket): boolean {
     const limit = this.#shares.max;
-    if (this.#open.size >= limit && !this.#evictAny()) {
+    if (this.#open.size >= limit && !this.#evict()) {
       if (!this.#isFull) this.#emit({ kind: 'full', limit });
       this.#isFull = true;
       socket.on('error', () => undefined).resetAndDestroy();
@@ -46,7 +47,7 @@ export class Connections {
   /** Counts an admitted connection for the service. Returns false if its share is used up. */
   assign(socket: Socket, service: string): boolean {
     if (this.#open.get(socket) === service) return true;
-    while (!this.#shares.fits(service, 1)) if (!this.#evict(service)) return false;
+    if (!this.#shares.fits(service, 1)) return false;
     this.#unassign(socket);
     this.#open.set(socket, service);
     this.#shares.adjust(service, 1);
@@ -68,30 +69,29 @@ export class Connections {
     return remaining;
   }
 
-  #evictAny(): boolean {
-    return this.#evict('') || this.#abandoned.keys().some((service) => this.#evict(service));
-  }
-
-  /** Makes room at the cost of the service's oldest abandoned connection, if it has one. */
-  #evict(service: string): boolean {
-    const [oldest] = this.#abandoned.get(service) ?? [];
+  /** Makes room at the cost of a rejected client, or of the service that most clients have left. */
+  #evict(): boolean {
+    const [oldest] = this.#abandoned.get('') ?? largestGroup(this.#abandoned, '') ?? [];
     if (oldest === undefined) return false;
     this.#forget(oldest);
     reset(oldest);
     return true;
   }
 
+  /** It now gives way to any other connection, so it no longer counts towards a share. */
   #abandon(socket: Socket): void {
     const service = this.#open.get(socket);
     if (service === undefined) return;
+    this.#unassign(socket);
     this.#abandoned.getOrInsertComputed(service, () => new Set()).add(socket);
   }
 
   #unassign(socket: Socket): void {
     const service = this.#open.get(socket) ?? '';
-    if (service !== '') this.#shares.adjust(service, -1);
     const abandoned = this.#abandoned.get(service);
-    if (abandoned?.delete(socket) === true && abandoned.size === 0) this.#abandoned.delete(service);
+    if (abandoned?.delete(socket) === true) {
+      if (abandoned.size === 0) this.#abandoned.delete(service);
+    } else if (service !== '') this.#shares.adjust(service, -1);
   }
 
   #forget(socket: Socket): void {

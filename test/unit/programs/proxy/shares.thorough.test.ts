@@ -27,10 +27,11 @@ async function twoServices(payment: ListenAddress, options: Partial<ProxyOptions
       env.proxy.routes.findLast((one) => one instanceof Route),
       'the route',
     ),
-    async callCart(): Promise<string> {
+    /** On a new connection, which stays open. */
+    callCart(): Promise<string> {
       const client = dialTo(port);
       client.write(post('a'));
-      return readUntil(client, ok('cart').length).finally(() => client.resetAndDestroy());
+      return readUntil(client, ok('cart').length);
     },
     async [Symbol.asyncDispose]() {
       await env[Symbol.asyncDispose]();
@@ -66,8 +67,9 @@ describe.each([
       await until(() => hanging.sockets.length === count, `request ${count}`);
       await once(client.end(), 'finish');
     }
-    expect(await env.callCart()).toBe(ok('cart'));
-    await until(() => env.proxy.openConnections === 10, 'the share');
+    // With the waiting caller, 9 is the whole share of `cart`.
+    for (let count = 0; count < 9; count++) expect(await env.callCart()).toBe(ok('cart'));
+    expect(env.proxy.openConnections).toBe(20);
     hanging.sockets[0]?.write(ok('late'));
     await env.expectResponse(patient, 'late');
   });
