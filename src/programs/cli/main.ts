@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 // The program's entry point. Only the modules in this directory access the process's environment
 // and arguments; lower layers get them injected.
-import { processContext } from './process-context.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
 import { softwareVersion } from '../../shared/package/software-version.ts';
 
@@ -26,15 +25,16 @@ if (['server', 'proxy', 'agent', 'mirror'].includes(process.argv[2] ?? ''))
   process.on('SIGHUP', () => undefined);
 
 const args = process.argv.slice(2);
-const context = processContext();
 
 async function run(): Promise<void> {
+  const { processContext } = await import('./process-context.ts');
   const { runProgram } = await import('./program.ts');
-  const code = await runProgram(args, context, softwareVersion());
+  const code = await runProgram(args, processContext(), softwareVersion());
   // Flush stdout and exit without waiting for in-flight work, such as a closing stream.
   process.stdout.write('', () => process.exit(code));
 }
 
 // The version needs no command parser.
-if (['--version', '-V'].includes(args.join(' '))) context.print(softwareVersion());
+if (['--version', '-V'].includes(args.join(' ')))
+  process.stdout.on('error', () => undefined).write(`${softwareVersion()}\n`);
 else void run();
