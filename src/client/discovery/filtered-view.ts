@@ -32,6 +32,10 @@ export class FilteredView implements ServiceView {
   readonly #remapped = new WeakMap<Instance, Instance>();
   readonly #listeners = new Set<ListListener>();
   #instances: readonly Instance[] = [];
+  /** Whether the registry has supplied `#instances`, and not the cache file. */
+  #isConfirmed: boolean;
+  /** Until then, the service may still be starting. */
+  #startDeadlineMs = Number.NEGATIVE_INFINITY;
 
   constructor(service: WatchedService, filter: Filter, runtime: ClientRuntime) {
     this.#service = service;
@@ -39,6 +43,7 @@ export class FilteredView implements ServiceView {
     this.#runtime = runtime;
     this.restart = new RestartWait(runtime, service.closed);
     this.#instances = this.#choose();
+    this.#isConfirmed = service.revision >= 0;
     this.restart.listed(this.#instances.some(isHealthy));
     service.listen(() => this.#update());
   }
@@ -96,7 +101,9 @@ export class FilteredView implements ServiceView {
   }
 
   expectStart(): void {
-    if (!this.restart.isOn) this.restart.start(this.#timeoutOf({ metadata: {} }, Infinity));
+    const timeoutMs = this.#timeoutOf({ metadata: {} }, Infinity);
+    this.#startDeadlineMs = this.#runtime.now() + timeoutMs;
+    if (!this.restart.isOn) this.restart.start(timeoutMs);
   }
 
   explain(remarks: readonly string[] = []): string {
@@ -199,11 +206,17 @@ export class FilteredView implements ServiceView {
   #update(): void {
     const before = this.#instances;
     const next = this.#choose();
+    const isFirstSnapshot = !this.#isConfirmed && this.#service.revision >= 0;
+    this.#isConfirmed ||= isFirstSnapshot;
     if (next.length === before.length && next.every((one, at) => one === before[at])) return;
     this.#instances = next;
     const hasInstance = next.some(isHealthy);
     this.restart.listed(hasInstance);
-    if (!hasInstance && before.some(isHealthy)) this.restart.start(this.#restartTimeoutMs());
+    if (!hasInstance && before.some(isHealthy)) {
+      // A cached instance that has restarted with this process may not have registered again yet.
+      const startMs = isFirstSnapshot ? this.#startDeadlineMs - this.#runtime.now() : 0;
+      this.restart.start(Math.max(startMs, this.#restartTimeoutMs()));
+    }
     for (const listener of this.#listeners) listener(next);
   }
 

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { Picker } from '../../../../src/client/balancer/picker.ts';
 import { FilteredView } from '../../../../src/client/discovery/filtered-view.ts';
+import { instanceFrom } from '../../../../src/client/discovery/instance.ts';
 import { WatchedService } from '../../../../src/client/discovery/watched-service.ts';
 import { NoInstanceError, rollcall, type Rollcall } from '../../../../src/client/sdk.ts';
 import { ManualClock } from '../../../../src/client/testing/manual-clock.ts';
@@ -240,6 +241,36 @@ test.for(['healthy', 'last_resort'])(
     expect(picker.leftOut).toEqual([]);
     picker.pick()?.answered();
     expect(view.restart.isOn).toBe(false);
+  },
+);
+
+test.for([
+  [true, 0, true],
+  [true, 30_000, false],
+  [false, 0, false],
+] as const)(
+  'an empty first list replaces the cached one (start expected: %s, after %i ms)',
+  ([isExpected, elapsedMs, waits]) => {
+    let nowMs = 0;
+    const runtime = Object.assign(new ManualClock(), {
+      defaultRestartTimeoutMs: 30_000,
+      now: () => nowMs,
+    });
+    const service = new WatchedService({
+      namespace: 'default',
+      name: 'pay',
+      runtime,
+      closed: new AbortController().signal,
+      fetchChecks: () => Promise.resolve([]),
+    });
+    const view = new FilteredView(service, { tags: [], port: undefined }, runtime);
+    if (isExpected) view.expectStart();
+    service.restore([instanceFrom(instanceMessage({ status: 'HEALTHY' }))], 0);
+    view.restart.reached(0);
+    expect(view.restart.isOn).toBe(false);
+    nowMs = elapsedMs;
+    service.applySnapshot(1, []);
+    expect(view.restart.isOn).toBe(waits);
   },
 );
 
