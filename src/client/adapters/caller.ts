@@ -116,8 +116,19 @@ export class ServiceCaller {
   async first(signal?: AbortSignal, key?: string): Promise<Picked> {
     const picked = this.picker.pick(undefined, key);
     if (picked !== undefined) return picked;
+    if (this.hasList || this.isWaiting) return this.#hold(signal, key, false);
+    await this.awaitList(signal);
+    return this.pick(key);
+  }
+
+  /** Whether the registry has sent the instance list. @internal */
+  get hasList(): boolean {
+    return this.#parts.view.freshness.revision !== '';
+  }
+
+  /** Waits up to 5 s for the registry's first response. @internal */
+  async awaitList(signal?: AbortSignal): Promise<void> {
     const { view, runtime } = this.#parts;
-    if (view.freshness.revision !== '' || this.isWaiting) return this.#hold(signal, key, false);
     const stop = new AbortController();
     const signals = signal === undefined ? [stop.signal] : [stop.signal, signal];
     const timeout = runtime.sleep(FIRST_RESPONSE_MS, stop.signal);
@@ -125,12 +136,11 @@ export class ServiceCaller {
     try {
       await Promise.race([firstResponse, timeout]);
     } catch {
-      // If the registry rejected the watch, `pick` below throws with the reason.
+      // If the registry rejected the watch, `pick` throws with the reason.
       signal?.throwIfAborted();
     } finally {
       stop.abort();
     }
-    return this.pick(key);
   }
 
   /**

@@ -40,10 +40,13 @@ export async function dial(
   startHold: () => Hold,
 ): Promise<DialResult> {
   let attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
-  // `first` waits for the instance list if it is not loaded yet.
-  const first =
-    balancer.picker.pick(undefined, key) ??
-    (await (balancer.isWaiting ? startHold().pick(key, false) : balancer.first(undefined, key)));
+  let first = balancer.picker.pick(undefined, key);
+  if (first === undefined && !balancer.hasList) {
+    // This is no hold, which a client's half-close would cancel.
+    await balancer.awaitList();
+    first = balancer.picker.pick(undefined, key);
+  }
+  first ??= balancer.isWaiting ? await startHold().pick(key, false) : balancer.pick(key);
   let picked = attempts.recordAttempt(first);
   for (;;) {
     const options = { allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE };

@@ -56,8 +56,8 @@ export class Attempts {
     const { balancer } = parts.route;
     this.#attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
     const picked = balancer.picker.pick(undefined, key);
-    if (picked === undefined) this.#notifyAfter(this.#waitForInstance(false));
-    else this.#begin(this.#attempts.recordAttempt(picked));
+    if (picked !== undefined) this.#begin(this.#attempts.recordAttempt(picked));
+    else this.#notifyAfter(balancer.hasList ? this.#waitForInstance(false) : this.#waitForList());
   }
 
   /** Retries on a new connection to the same instance, which is not counted as having failed. */
@@ -103,12 +103,21 @@ export class Attempts {
     this.picked = undefined;
   }
 
+  /** This is no hold, which a client's half-close would cancel. */
+  async #waitForList(): Promise<void> {
+    const { balancer } = this.#parts.route;
+    await balancer.awaitList();
+    if (this.#isCancelled) return;
+    const picked = balancer.picker.pick(undefined, this.#key);
+    if (picked === undefined) this.#notifyAfter(this.#waitForInstance(false));
+    else this.#begin(this.#attempts.recordAttempt(picked));
+  }
+
   async #waitForInstance(wasTried: boolean): Promise<void> {
     const { route } = this.#parts;
     const hold = route.balancer.isWaiting ? new Hold(route, this.#notify) : undefined;
     this.hold = hold;
-    const picked = await (hold?.pick(this.#key, wasTried) ??
-      route.balancer.first(undefined, this.#key));
+    const picked = hold ? await hold.pick(this.#key, wasTried) : route.balancer.pick(this.#key);
     if (this.#isCancelled) picked.cancel();
     else this.#begin(this.#attempts.recordAttempt(picked));
   }

@@ -7,6 +7,7 @@ import { MAX_TOTAL_READ_BYTES } from '../../../../src/programs/proxy/hold.ts';
 import type { ProxyOptions } from '../../../../src/programs/proxy/proxy.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { rpc } from '../../../support/grpc-client.ts';
+import { startSocketRelay } from '../../../support/socket-relay.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { instance, startFixture } from '../../api/grpc/server-fixture.ts';
 import { readUntil } from './proxy-fixture.ts';
@@ -20,6 +21,7 @@ async function liveProxy(options: Partial<ProxyOptions>) {
   const id = { instance_id: 'only' };
   return {
     ...env,
+    node,
     async put({ host, port }: ListenAddress): Promise<void> {
       const record = instance({ ...id, service_name: 'payment', host, port, ttl_ms: 600_000 });
       await rpc(node.registry(), 'register', { instance: record });
@@ -92,6 +94,16 @@ describe.each([
     await env.untilHeld(1);
     await env.put(first);
     await env.expectResponse(client, 'first');
+  });
+
+  test('a client that half-closes before the first list is served', async () => {
+    await using env = await liveProxy({ http });
+    await using server = await webInstance('first');
+    await env.put(server);
+    await using slow = await startSocketRelay(env.node.address, { delayMs: 20 });
+    await using client = rollcall({ endpoints: slow.address });
+    await using late = await proxyWithClients({ http, client });
+    await late.expectResponse(late.send(post('a')).end(), 'first');
   });
 
   test('a request is held until a listed instance opens its port', async () => {
