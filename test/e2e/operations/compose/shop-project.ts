@@ -41,7 +41,7 @@ process.on('SIGTERM', () => server.close(() => process.exit()));`,
   // Reports the first request that the name `payment` accepts.
   'early.cjs': `const call = () => fetch('http://payment:8080/', { method: 'POST' }).then(
   (response) => console.log('first request: ' + response.status),
-  ({ cause }) => (/^(getaddrinfo|connect)$/.test(cause.syscall) ? setTimeout(call, 20) : console.log('first request: ' + cause)));
+  ({ cause }) => (/^(getaddrinfo|connect|UND_ERR_CONNECT_TIMEOUT)$/.test(cause.syscall ?? cause.code) ? setTimeout(call, 20) : console.log('first request: ' + cause)));
 call(); setInterval(() => {}, 1e6);`,
 };
 
