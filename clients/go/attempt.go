@@ -59,27 +59,37 @@ func anyEndpoint(*endpoint) bool { return true }
 
 // draw chooses an eligible endpoint by weight.
 func (t *table) draw(eligible func(*endpoint) bool) *endpoint {
-	n := len(t.endpoints)
-	if n == 0 {
+	if len(t.endpoints) == 0 {
 		return nil
 	}
-	at, _ := slices.BinarySearch(t.cumulative, 1+rand.Int64N(t.cumulative[n-1]))
-	first := t.endpoints[at]
+	first := t.drawAny()
 	if eligible(first) {
 		return first
 	}
 	return t.drawNear(first, eligible)
 }
 
-// drawNear prefers the subset of first, so that a failure does not shift traffic to a canary.
-func (t *table) drawNear(first *endpoint, eligible func(*endpoint) bool) *endpoint {
-	if e := t.scan(func(e *endpoint) bool { return e.subset == first.subset && eligible(e) }); e != nil {
-		return e
-	}
-	return t.scan(eligible)
+func (t *table) drawAny() *endpoint {
+	at, _ := slices.BinarySearch(t.cumulative, 1+rand.Int64N(t.cumulative[len(t.cumulative)-1]))
+	return t.endpoints[at]
 }
 
-func (t *table) scan(eligible func(*endpoint) bool) (chosen *endpoint) {
+// drawNear prefers the subset of first, so that a failure does not shift traffic to a canary.
+func (t *table) drawNear(first *endpoint, eligible func(*endpoint) bool) *endpoint {
+	if e := t.drawAmong(func(e *endpoint) bool { return e.subset == first.subset && eligible(e) }); e != nil {
+		return e
+	}
+	return t.drawAmong(eligible)
+}
+
+// drawAmong uses rejection sampling, and scans the table only if few endpoints are eligible.
+func (t *table) drawAmong(eligible func(*endpoint) bool) (chosen *endpoint) {
+	const maxDraws = 32
+	for range min(maxDraws, len(t.endpoints)) {
+		if e := t.drawAny(); eligible(e) {
+			return e
+		}
+	}
 	var total int64
 	for _, e := range t.endpoints {
 		if weight := int64(e.Weight); weight > 0 && eligible(e) {

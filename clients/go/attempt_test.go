@@ -2,6 +2,9 @@ package rollcall
 
 import (
 	"context"
+	"math/rand/v2"
+	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -113,4 +116,40 @@ func TestProbationCanBeDisabled(t *testing.T) {
 	s.isLost = true
 	s.apply(true, nil)
 	want(t, len(s.currentTable().endpoints), 0)
+}
+
+func TestTableFollowsChanges(t *testing.T) {
+	v := newView(t.Context(), "default", Query{Service: "pay"})
+	v.apply(true, nil)
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 2000 {
+		change := put(strconv.Itoa(random.IntN(40)), 1+random.IntN(2))
+		if random.IntN(3) == 0 {
+			change.Kind = wire.Change_REMOVE
+		}
+		if v.apply(false, []*wire.Change{change}); random.IntN(4) > 0 {
+			continue
+		}
+		merged := v.currentTable()
+		v.table = nil
+		if built := v.currentTable(); !slices.Equal(merged.endpoints, built.endpoints) {
+			t.Fatalf("got %v, want %v", merged.instances(), built.instances())
+		}
+	}
+}
+
+func TestPickUnderLoadExaminesFewEndpoints(t *testing.T) {
+	v := newView(t.Context(), "default", Query{Service: "pay"})
+	var changes []*wire.Change
+	for at := range 1000 {
+		changes = append(changes, put(strconv.Itoa(at), 1))
+	}
+	v.apply(true, changes)
+	examined := 0
+	for range 5000 {
+		v.pick(func(*endpoint) bool { examined++; return true })
+	}
+	if examined > 5000*4 {
+		t.Fatalf("5000 picks examined %d endpoints", examined)
+	}
 }

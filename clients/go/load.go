@@ -19,7 +19,7 @@ func (v *view) balance(drawn *endpoint, eligible func(*endpoint) bool) *endpoint
 		if drawn.credit >= 0 {
 			return drawn
 		}
-		if other = t.scan(isOther); other.credit <= 0 || v.isOverloaded(other, drawn) {
+		if other = t.drawAmong(isOther); other.credit <= 0 || v.isOverloaded(other, drawn) {
 			return drawn
 		}
 	}

@@ -31,8 +31,9 @@ type view struct {
 	wait       *wait                // Nil unless requests are held for a successor.
 	epoch      int                  // Changes when a wait starts, gets a successor or expires.
 	queue      queue
-	heldCalls  int    // Of gRPC, which keeps them itself.
-	table      *table // Built on demand, so that a burst of changes is sorted once.
+	heldCalls  int      // Of gRPC, which keeps them itself.
+	table      *table   // Nil if it must be built from scratch.
+	changedIDs []string // Since the table was built. It follows on demand, so that a burst costs one pass.
 	inFlight   map[target]int
 	policy     *wire.CallPolicy
 	budget     retryBudget
@@ -70,6 +71,7 @@ type table struct {
 }
 
 func (t *table) instances() (instances []Instance) {
+	instances = slices.Grow(instances, len(t.endpoints))
 	for _, e := range t.endpoints {
 		instances = append(instances, e.Instance)
 	}
@@ -150,14 +152,15 @@ func (v *view) applyChange(change *wire.Change, wasHealthy *endpoint) {
 		}
 		e.Instance, e.subset = instance, record.Subset
 		e.lastResort, e.remaining = record.Condition == "last_resort", retention
-		v.healthy[id], v.table = e, nil
+		v.healthy[id] = e
+		v.markChanged(id)
 		return
 	}
 	if isPut {
 		v.excluded[id] = true
 	}
 	if e != nil {
-		v.table = nil
+		v.markChanged(id)
 	}
 }
 
@@ -172,7 +175,7 @@ func (v *view) ageRetained(elapsed time.Duration) {
 func (v *view) dropIfRetained(e *endpoint) {
 	if v.retained[e.ID] == e {
 		delete(v.retained, e.ID)
-		v.table = nil
+		v.markChanged(e.ID)
 		v.notify()
 	}
 }
@@ -183,18 +186,50 @@ func (v *view) dropCached() {
 	}
 }
 
+func (v *view) markChanged(id string) {
+	if v.table != nil && len(v.changedIDs) <= len(v.table.endpoints) {
+		v.changedIDs = append(v.changedIDs, id)
+	} else {
+		v.table = nil
+	}
+}
+
+// currentTable returns the same table until the list changes.
 func (v *view) currentTable() *table {
-	if v.table == nil {
-		endpoints := slices.AppendSeq(slices.Collect(maps.Values(v.healthy)), maps.Values(v.retained))
+	var endpoints []*endpoint
+	switch {
+	case v.table == nil:
+		endpoints = slices.AppendSeq(slices.Collect(maps.Values(v.healthy)), maps.Values(v.retained))
 		slices.SortFunc(endpoints, func(a, b *endpoint) int { return cmp.Compare(a.ID, b.ID) })
-		v.table = &table{endpoints: endpoints}
-		var total int64
-		for _, e := range endpoints {
-			total += int64(e.Weight)
-			v.table.cumulative = append(v.table.cumulative, total)
-		}
+	case len(v.changedIDs) > 0:
+		endpoints = v.mergeChanges(v.table.endpoints)
+	default:
+		return v.table
+	}
+	v.table, v.changedIDs = &table{endpoints, make([]int64, len(endpoints))}, nil
+	var total int64
+	for at, e := range endpoints {
+		total += int64(e.Weight)
+		v.table.cumulative[at] = total
 	}
 	return v.table
+}
+
+// mergeChanges returns a copy of a sorted list that has the current endpoint of each changed ID.
+func (v *view) mergeChanges(rest []*endpoint) []*endpoint {
+	merged := make([]*endpoint, 0, len(rest)+len(v.changedIDs))
+	slices.Sort(v.changedIDs)
+	for _, id := range slices.Compact(v.changedIDs) {
+		at, isListed := slices.BinarySearchFunc(rest, id, func(e *endpoint, id string) int { return cmp.Compare(e.ID, id) })
+		merged, rest = append(merged, rest[:at]...), rest[at:]
+		if isListed {
+			rest = rest[1:]
+		}
+		if e := cmp.Or(v.healthy[id], v.retained[id]); e != nil {
+			merged = append(merged, e)
+		}
+	}
+	return append(merged, rest...)
 }
 
 func (v *view) noInstanceError() error {

@@ -4,7 +4,7 @@ import errno
 import os
 import socket
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 
 from ._breaker import Breaker
 from ._config import rng
@@ -15,6 +15,9 @@ _UNREACHABLE = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH)
 _MAX_CAUSES = 32
 _MAX_CANCELLATIONS = 3
 _MAX_CREDIT = 256
+_MAX_DRAWS = 32
+
+_Test = Callable[[Instance], bool]
 
 
 def causes(error: BaseException | None) -> Iterator[BaseException]:
@@ -148,32 +151,43 @@ def pick(view: View, tried: Collection[str] = ()) -> Picked | None:
     with view.monitor:
         now, instances = time.monotonic(), view.instances
 
-        def is_allowed(one: Instance) -> bool:
-            return one.id not in view.breakers or view.breakers[one.id].allows(now)
+        def is_untried(one: Instance) -> bool:
+            return not tried or one.address not in tried
+
+        def is_usable(one: Instance) -> bool:
+            breaker = view.breakers.get(one.id)
+            return is_untried(one) and (not breaker or breaker.allows(now))
 
         if not instances:
             return None
+        [first] = rng.choices(instances, cum_weights=view.cumulative_weights)
+        drawn = (
+            first
+            if is_usable(first)
+            else _draw_near(view, first, is_usable) or _draw_near(view, first, is_untried)
+        )
+        return drawn and Picked(view, _balance(view, drawn, is_untried))
+
+
+def _draw(view: View, is_eligible: _Test) -> Instance | None:
+    """Rejection sampling, with a scan only if few instances are eligible."""
+    instances = view.instances
+    for _ in range(min(_MAX_DRAWS, len(instances))):
         [drawn] = rng.choices(instances, cum_weights=view.cumulative_weights)
-        if drawn.address in tried or not is_allowed(drawn):
-            untried = [one for one in instances if one.address not in tried]
-            usable = [one for one in untried if is_allowed(one)] or untried
-            if not usable:
-                return None
-            drawn = _draw_near(view, drawn, usable)
-        return Picked(view, _balance(view, drawn, tried))
+        if is_eligible(drawn):
+            return drawn
+    eligible = [one for one in instances if is_eligible(one)]
+    return rng.choices(eligible, [one.weight for one in eligible])[0] if eligible else None
 
 
-def _draw(instances: list[Instance]) -> Instance:
-    return rng.choices(instances, [one.weight for one in instances])[0]
-
-
-def _draw_near(view: View, first: Instance, usable: list[Instance]) -> Instance:
+def _draw_near(view: View, first: Instance, is_eligible: _Test) -> Instance | None:
     """A failing instance's share stays in its subset, so that a canary gets no more."""
     subset = view.record_of(first).subset
-    return _draw([one for one in usable if view.record_of(one).subset == subset] or usable)
+    near = _draw(view, lambda one: view.record_of(one).subset == subset and is_eligible(one))
+    return near or _draw(view, is_eligible)
 
 
-def _balance(view: View, drawn: Instance, tried: Collection[str]) -> Instance:
+def _balance(view: View, drawn: Instance, is_untried: _Test) -> Instance:
     """Avoids an instance whose requests accumulate. It gets them back later, so weights hold."""
 
     def is_ejected(one: Instance) -> bool:
@@ -183,19 +197,16 @@ def _balance(view: View, drawn: Instance, tried: Collection[str]) -> Instance:
         load, other_load = view.load_of(one), view.load_of(other)
         return load > 1 and (load + 1) * other.weight > 2 * (other_load + 1) * one.weight
 
+    def is_other(one: Instance) -> bool:
+        return one is not drawn and is_untried(one) and not is_ejected(one)
+
     credit = view.credits[drawn.id]
     if is_ejected(drawn) or (credit >= 0 and view.load_of(drawn) < 2):
         return drawn
-    others = [
-        one
-        for one in view.instances
-        if one is not drawn and one.address not in tried and not is_ejected(one)
-    ]
-    if not others:
+    if not (other := _draw_near(view, drawn, is_other)):
         return drawn
-    other = _draw_near(view, drawn, others)
     if not is_overloaded(drawn, other):
-        other = _draw(others)
+        other = _draw(view, is_other) or other
         if credit >= 0 or view.credits[other.id] <= 0 or is_overloaded(other, drawn):
             return drawn
     if credit < _MAX_CREDIT:

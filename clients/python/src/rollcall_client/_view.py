@@ -1,9 +1,11 @@
 """The local list of a service's instances, and the requests in flight to them."""
 
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import accumulate
+from operator import attrgetter
 from typing import NamedTuple
 
 from . import _wire_pb2 as wire
@@ -21,6 +23,9 @@ from ._restart import (
 from ._wait import RestartWait
 
 _MAX_IN_USE = 256
+# Each change moves the rest of the list, so it is faster to sort again after this many.
+_MAX_EDITS = 256
+_ID = attrgetter("id")
 # Long enough for an instance to register again.
 _PROBATION = 30.0
 _FAILURE_REASONS = ("ttl_expired", "checks_failed", "silent", "address_reused", "demoted")
@@ -96,17 +101,18 @@ class View:
         self._port_name = port_name
         self._on_unused = on_unused
         self._probations: dict[str, _Probation] = {}
-        self._sorted: tuple[Instance, ...] | None = None
+        self._sorted: tuple[Instance, ...] = ()
+        self._weights: list[int] = []
+        self._changed_ids: set[str] = set()  # Since _sorted was built. Stops above _MAX_EDITS.
         self._in_flight: Counter[tuple[str, str]] = Counter()  # By id and address.
 
     @property
     def instances(self) -> tuple[Instance, ...]:
-        # Built on demand, so that a burst of changes is sorted once.
-        if self._sorted is None:
-            healthy = [one.instance for one in self.healthy.values() if one.instance]
-            lost = [one.instance for one in self._probations.values()]
-            self._sorted = tuple(sorted(healthy + lost, key=lambda one: one.id))
-            self.cumulative_weights = list(accumulate(one.weight for one in self._sorted))
+        # Built on demand, so that a burst of changes costs one pass.
+        if self._changed_ids:
+            self._sort() if len(self._changed_ids) > _MAX_EDITS else self._merge_changes()
+            self._changed_ids.clear()
+            self.cumulative_weights = list(accumulate(self._weights))
         return self._sorted
 
     @property
@@ -132,7 +138,9 @@ class View:
         for key, update in [*changes, *((key, missing) for key in gone)]:
             before = self.healthy.pop(key, Update(None))
             timeout = max(timeout, self._wait_after(before, update))
-            is_changed |= bool(before.instance or update.instance or key in self._probations)
+            if before.instance or update.instance or key in self._probations:
+                is_changed = True
+                self._mark_changed(key)
             if update.instance:
                 self.healthy[key] = update
             if not update.instance or update.generation != before.generation:
@@ -168,6 +176,7 @@ class View:
 
     def end_probation(self, key: str) -> None:
         if self._probations.pop(key, None):
+            self._mark_changed(key)
             self._publish()
             self._on_unused()
 
@@ -208,8 +217,28 @@ class View:
     def _restart_timeout(self, instance: Instance) -> float:
         return restart_timeout_of(instance.metadata, self.default_wait)
 
+    def _mark_changed(self, key: str) -> None:
+        if len(self._changed_ids) <= _MAX_EDITS:
+            self._changed_ids.add(key)
+
+    def _sort(self) -> None:
+        healthy = [one.instance for one in self.healthy.values() if one.instance]
+        lost = [one.instance for one in self._probations.values()]
+        self._sorted = tuple(sorted(healthy + lost, key=_ID))
+        self._weights = [one.weight for one in self._sorted]
+
+    def _merge_changes(self) -> None:
+        listed = list(self._sorted)
+        for key in self._changed_ids:
+            start = bisect_left(listed, key, key=_ID)
+            end = start + (start < len(listed) and listed[start].id == key)
+            record = self.healthy.get(key) or self._probations.get(key)
+            current = [record.instance] if record and record.instance else []
+            listed[start:end] = current
+            self._weights[start:end] = [one.weight for one in current]
+        self._sorted = tuple(listed)
+
     def _publish(self) -> None:
-        self._sorted = None
         self.version += 1
         self.monitor.notify_all()
 

@@ -51,6 +51,11 @@ final class InstanceTable {
   /** Built on demand, so that a burst of changes costs one pass. */
   private List<Instance> listed;
 
+  private WeightedList weighted;
+
+  /** False if no entry is on probation, so that a message needs no pass to expire them. */
+  private boolean mayHaveProbations;
+
   InstanceTable(String port) {
     this.port = port;
   }
@@ -60,6 +65,17 @@ final class InstanceTable {
       listed = entries.values().stream().map(Entry::instance).toList();
     }
     return listed;
+  }
+
+  /** The weights of {@link #list} are summed only once. */
+  WeightedList weighted(List<Instance> instances) {
+    if (instances != listed) {
+      return new WeightedList(instances);
+    }
+    if (weighted == null || weighted.instances != listed) {
+      weighted = new WeightedList(listed);
+    }
+    return weighted;
   }
 
   Map<Instance, Boolean> registered() {
@@ -99,8 +115,8 @@ final class InstanceTable {
 
   /** Keeps half of the instances in use, because a shared dependency may be at fault. */
   boolean canEject() {
-    long open = list().stream().filter(one -> endpoint(one).breaker.isOpen()).count();
-    return open < list().size() / 2;
+    long open = entries.values().stream().filter(entry -> entry.endpoint.breaker.isOpen()).count();
+    return open < entries.size() / 2;
   }
 
   void replace(List<Instance> instances) {
@@ -122,6 +138,7 @@ final class InstanceTable {
       }
       if (hasLostState) {
         entries.put(id, new Entry(entry.instance, entry.endpoint, State.LOST, connectedMs));
+        mayHaveProbations = true;
       } else {
         entries.remove(id);
         depart(entry, false);
@@ -183,11 +200,15 @@ final class InstanceTable {
 
   void advance(long elapsedMs) {
     connectedMs += elapsedMs;
+    if (!mayHaveProbations) {
+      return;
+    }
     if (entries
         .values()
         .removeIf(entry -> entry.isOnProbation() && connectedMs - entry.sinceMs >= PROBATION_MS)) {
       listed = null;
     }
+    mayHaveProbations = entries.values().stream().anyMatch(Entry::isOnProbation);
   }
 
   void endProbation(Instance instance) {

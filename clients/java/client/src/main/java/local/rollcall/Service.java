@@ -11,10 +11,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import rollcall.client.Wire;
 
 /**
@@ -138,20 +138,7 @@ public final class Service {
   }
 
   Instance choose(List<Instance> instances) {
-    return balance(draw(instances), instances);
-  }
-
-  private Instance draw(List<Instance> instances) {
-    double point =
-        ThreadLocalRandom.current().nextDouble()
-            * instances.stream().mapToLong(Instance::weight).sum();
-    for (Instance instance : instances) {
-      point -= instance.weight();
-      if (point <= 0) {
-        return instance;
-      }
-    }
-    throw noInstance();
+    return balance(table.weighted(instances).draw().orElseThrow(this::noInstance), instances);
   }
 
   /**
@@ -163,20 +150,22 @@ public final class Service {
     if (own.breaker.isOpen() || (own.credit >= 0 && inFlight.getOrDefault(drawn, 0) < 2)) {
       return drawn;
     }
-    List<Instance> others =
-        candidates.stream()
-            .filter(one -> !one.id().equals(drawn.id()) && table.contains(one))
-            .filter(one -> !table.endpoint(one).breaker.isOpen())
-            .toList();
-    if (others.isEmpty()) {
+    WeightedList weighted = table.weighted(candidates);
+    Predicate<Instance> isOther = one ->
+        !one.id().equals(drawn.id())
+            && table.contains(one)
+            && !table.endpoint(one).breaker.isOpen();
+    // Its own subset comes first, so that a frozen instance does not shift traffic to a canary.
+    Instance other =
+        weighted
+            .drawAmong(isOther.and(one -> table.endpoint(one).subset.equals(own.subset)))
+            .or(() -> weighted.drawAmong(isOther))
+            .orElse(null);
+    if (other == null) {
       return drawn;
     }
-    // Its own subset comes first, so that a frozen instance does not shift traffic to a canary.
-    List<Instance> peers =
-        others.stream().filter(one -> table.endpoint(one).subset.equals(own.subset)).toList();
-    Instance other = draw(peers.isEmpty() ? others : peers);
     if (!isOverloaded(drawn, other)) {
-      other = draw(others);
+      other = weighted.drawAmong(isOther).orElse(other);
       if (own.credit >= 0 || table.endpoint(other).credit <= 0 || isOverloaded(other, drawn)) {
         return drawn;
       }
