@@ -39,16 +39,21 @@ export class Picker {
   readonly #parts: PickerParts;
   readonly #nextPosition = evenPositions();
   readonly #random = (): number => this.#parts.runtime.random();
-  #endpoints = new Map<string, Endpoint>();
+  /** By instance id. */
+  readonly #endpoints = new Map<string, Endpoint>();
   /** For each endpoint whose drain this client delays, the function that ends the delay. */
   readonly #drainHolds = new Map<Endpoint, () => void>();
   #subsets: readonly BalancedSubset[] = [];
-  #all: readonly Endpoint[] = [];
+  /** `#subsets` is rebuilt by the next pick, so that a burst of changes costs one pass. */
+  #isOutdated = false;
+  /** The credits within a subset must sum to zero, so they are reset if it may have lost one. */
+  #mustResetCredits = false;
+  #allOfSubsets: readonly Endpoint[] | undefined;
 
   constructor(parts: PickerParts) {
     this.#parts = parts;
-    this.#applyList(parts.view.instances);
-    parts.view.subscribe((instances) => this.#applyList(instances));
+    this.#applyChanges(parts.view.instances.map(({ id }) => id));
+    parts.view.subscribe((changedIds) => this.#applyChanges(changedIds));
   }
 
   /**
@@ -70,8 +75,8 @@ export class Picker {
 
   /** For a follow-up request: the same instance as `picked` while it is listed, else another. */
   pickAgain({ instance }: Picked): Picked | undefined {
-    const endpoint = this.#endpoints.get(keyOf(instance));
-    if (endpoint === undefined) return this.pick();
+    const endpoint = this.#endpoints.get(instance.id);
+    if (endpoint?.key !== keyOf(instance)) return this.pick();
     return new Picked(endpoint, this.#listener, this.#parts.runtime.now());
   }
 
@@ -79,7 +84,16 @@ export class Picker {
     return this.#parts.view.instances;
   }
 
-  /** Calls `listener` with each new list, after this picker has applied it. */
+  /** The length of `instances`. */
+  get size(): number {
+    return this.#endpoints.size;
+  }
+
+  instanceWith(id: string): Instance | undefined {
+    return this.#parts.view.instanceWith(id);
+  }
+
+  /** Calls `listener` for each change of the list, after this picker has applied it. */
   subscribe(listener: ListListener): () => void {
     return this.#parts.view.subscribe(listener);
   }
@@ -164,7 +178,7 @@ export class Picker {
    */
   #chooseUsable(context: PickContext): Endpoint | undefined {
     const { random } = context;
-    let subsets = this.#subsets;
+    let subsets = this.#currentSubsets();
     let position = subsets.length > 1 ? this.#nextPosition(random) : 0;
     for (;;) {
       const subset = subsetAt(subsets, position);
@@ -182,46 +196,68 @@ export class Picker {
    */
   #updateHold(endpoint: Endpoint): void {
     const { instance, inFlight, idle } = endpoint;
-    const isListed = this.#endpoints.get(keyOf(instance)) === endpoint;
+    const isListed = this.#endpoints.get(instance.id) === endpoint;
     const release = this.#drainHolds.get(endpoint);
     if (isListed ? instance.probation : inFlight > idle) {
       if (release === undefined) this.#drainHolds.set(endpoint, this.#parts.view.hold(instance.id));
     } else if (this.#drainHolds.delete(endpoint)) release?.();
   }
 
-  /** Applies a new list. Remaining instances keep their state. */
-  #applyList(instances: readonly Instance[]): void {
-    const nowMs = this.#parts.runtime.now();
-    const before = this.#endpoints;
-    const addedAtMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
-    this.#endpoints = new Map();
-    let mayHaveChangedSubset = false;
-    for (const instance of instances) {
-      const key = keyOf(instance);
-      const known = before.get(key);
-      const { weight, version, subset, registeredWeight } = known?.instance ?? instance;
-      const isSplit = registeredWeight > 0 || instance.registeredWeight > 0;
-      mayHaveChangedSubset ||=
-        isSplit &&
-        (weight !== instance.weight || version !== instance.version || subset !== instance.subset);
-      known?.update(instance);
-      this.#endpoints.set(key, known ?? new Endpoint(instance, addedAtMs));
+  /** An instance keeps its state while it keeps its address. */
+  #applyChanges(changedIds: readonly string[]): void {
+    const { runtime, view } = this.#parts;
+    const addedAtMs = this.#endpoints.size === 0 ? Number.NEGATIVE_INFINITY : runtime.now();
+    for (const id of changedIds) {
+      const instance = view.instanceWith(id);
+      const known = this.#endpoints.get(id);
+      if (instance !== undefined && known?.key === keyOf(instance)) {
+        this.#updateEndpoint(known, instance);
+        continue;
+      }
+      const added = instance && new Endpoint(instance, addedAtMs);
+      if (added === undefined) this.#endpoints.delete(id);
+      else this.#endpoints.set(id, added);
+      this.#isOutdated = true;
+      this.#mustResetCredits ||= known !== undefined;
+      if (known !== undefined) this.#updateHold(known);
+      if (added?.instance.probation) this.#updateHold(added);
     }
-    const removed = [...before].flatMap(([key, one]) => (this.#endpoints.has(key) ? [] : one));
-    for (const endpoint of removed) this.#updateHold(endpoint);
-    for (const endpoint of this.#endpoints.values()) {
-      if (endpoint.instance.probation || this.#drainHolds.has(endpoint)) this.#updateHold(endpoint);
-      // The credits within a subset must sum to zero, so reset them if a subset lost an endpoint.
-      if (removed.length > 0 || mayHaveChangedSubset) endpoint.credit = 0;
-    }
+  }
+
+  #updateEndpoint(endpoint: Endpoint, after: Instance): void {
+    const before = endpoint.instance;
+    endpoint.update(after);
+    this.#updateHold(endpoint);
+    const [wasSplit, isSplit] = [before.registeredWeight > 0, after.registeredWeight > 0];
+    const hasOtherShare = before.weight !== after.weight || before.subset !== after.subset;
+    const mayHaveChangedSubset =
+      (wasSplit || isSplit) && (hasOtherShare || before.version !== after.version);
+    this.#mustResetCredits ||= mayHaveChangedSubset;
+    this.#isOutdated ||=
+      mayHaveChangedSubset || hasOtherShare || wasSplit !== isSplit || before.zone !== after.zone;
+  }
+
+  #currentSubsets(): readonly BalancedSubset[] {
+    if (!this.#isOutdated) return this.#subsets;
     const { zone, policy } = this.#parts;
-    this.#subsets = subsetsOf([...this.#endpoints.values()], zone).map((subset, at) =>
+    const endpoints = [...this.#endpoints.values()];
+    if (this.#mustResetCredits) for (const endpoint of endpoints) endpoint.credit = 0;
+    this.#subsets = subsetsOf(endpoints, zone).map((subset, at) =>
       Object.assign(subset, {
         localPolicy: this.#subsets[at]?.localPolicy ?? createPolicy(policy),
         remotePolicy: this.#subsets[at]?.remotePolicy ?? createPolicy(policy),
       }),
     );
-    this.#all = this.#subsets.flatMap(({ all }) => all.endpoints);
+    this.#isOutdated = false;
+    this.#mustResetCredits = false;
+    this.#allOfSubsets = undefined;
+    return this.#subsets;
+  }
+
+  get #all(): readonly Endpoint[] {
+    const lists = this.#currentSubsets().map(({ all }) => all.endpoints);
+    // Many times faster than `flat`.
+    return (this.#allOfSubsets ??= Array.of<Endpoint>().concat(...lists));
   }
 }
 

@@ -1,30 +1,32 @@
 // Weighted selection: maps a position in [0, 1) to an endpoint by cumulative weight.
 import type { Endpoint } from './endpoint.ts';
 
-export interface WeightedEndpoint {
-  readonly endpoint: Endpoint;
-  readonly weight: number;
-}
-
 export class WeightTable {
   readonly endpoints: readonly Endpoint[];
+  /** The sum of the given weights. */
+  readonly totalWeight: number;
   readonly #cumulativeWeights: Float64Array;
   /** With equal weights, no binary search is needed. */
   readonly #isUniform: boolean;
 
-  constructor(shares: readonly WeightedEndpoint[]) {
-    // Zero-weight endpoints are excluded unless all weights are zero.
-    const hasWeights = shares.some(({ weight }) => weight > 0);
-    const included = hasWeights ? shares.filter(({ weight }) => weight > 0) : shares;
-    this.endpoints = included.map(({ endpoint }) => endpoint);
-    this.#cumulativeWeights = new Float64Array(included.length);
+  /** Zero-weight endpoints are excluded unless all weights are zero. */
+  constructor(endpoints: readonly Endpoint[], weightOf: (endpoint: Endpoint) => number) {
+    const included: Endpoint[] = [];
+    const cumulativeWeights = new Float64Array(endpoints.length);
     let total = 0;
-    for (const [at, { weight }] of included.entries()) {
-      total += hasWeights ? weight : 1;
-      this.#cumulativeWeights[at] = total;
+    let isUniform = true;
+    for (const endpoint of endpoints) {
+      const weight = weightOf(endpoint);
+      if (weight <= 0) continue;
+      total += weight;
+      cumulativeWeights[included.length] = total;
+      included.push(endpoint);
+      isUniform &&= weight === cumulativeWeights[0];
     }
-    const [first = 0] = this.#cumulativeWeights;
-    this.#isUniform = included.every(({ weight }) => !hasWeights || weight === first);
+    this.endpoints = included.length > 0 ? included : endpoints;
+    this.totalWeight = total;
+    this.#cumulativeWeights = cumulativeWeights;
+    this.#isUniform = isUniform;
   }
 
   get size(): number {

@@ -1,6 +1,6 @@
 // Divides a subset's endpoints into those of the client's zone and those that take its excess.
 import type { Endpoint } from './endpoint.ts';
-import { type WeightedEndpoint, WeightTable } from './weight-table.ts';
+import { WeightTable } from './weight-table.ts';
 import { zoneShares } from '../../shared/model/routing/zone-shares.ts';
 
 export interface ZoneTables {
@@ -12,35 +12,30 @@ export interface ZoneTables {
   readonly all: WeightTable;
 }
 
+const weightOf = ({ instance }: Endpoint): number => instance.weight;
+
 export function splitByZone(
   endpoints: readonly Endpoint[],
   ownZone: string | undefined,
 ): ZoneTables {
-  const weightedEndpoints = endpoints.map((endpoint) => ({
-    endpoint,
-    weight: endpoint.instance.weight,
-  }));
-  const all = new WeightTable(weightedEndpoints);
-  const weights = new Map<string, number>();
-  for (const { endpoint, weight } of weightedEndpoints) {
-    const { zone } = endpoint.instance;
-    weights.set(zone, (weights.get(zone) ?? 0) + weight);
-  }
-  const total = weights.values().reduce((sum, weight) => sum + weight, 0);
+  const all = new WeightTable(endpoints, weightOf);
+  const total = all.totalWeight;
   if (ownZone === undefined || total === 0) return { local: all, localShare: 1, remote: all, all };
+  const weights = new Map<string, number>();
+  const local: Endpoint[] = [];
+  const remote: Endpoint[] = [];
+  for (const endpoint of endpoints) {
+    const { zone, weight } = endpoint.instance;
+    weights.set(zone, (weights.get(zone) ?? 0) + weight);
+    (zone === ownZone ? local : remote).push(endpoint);
+  }
   const shares = zoneShares(weights, ownZone);
-  const isLocal = ({ endpoint }: WeightedEndpoint): boolean => endpoint.instance.zone === ownZone;
-  const spareCapacity = ({ endpoint, weight }: WeightedEndpoint): WeightedEndpoint => {
-    const { zone } = endpoint.instance;
-    return {
-      endpoint,
-      weight: (weight * total * (shares.get(zone) ?? 0)) / (weights.get(zone) || 1),
-    };
-  };
+  const spareCapacity = ({ instance: { zone, weight } }: Endpoint): number =>
+    (weight * total * (shares.get(zone) ?? 0)) / (weights.get(zone) || 1);
   return {
-    local: new WeightTable(weightedEndpoints.filter(isLocal)),
+    local: new WeightTable(local, weightOf),
     localShare: shares.get(ownZone) ?? 0,
-    remote: new WeightTable(weightedEndpoints.filter((one) => !isLocal(one)).map(spareCapacity)),
+    remote: new WeightTable(remote, spareCapacity),
     all,
   };
 }

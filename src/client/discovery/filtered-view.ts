@@ -31,8 +31,12 @@ export class FilteredView implements ServiceView {
   /** Caches each instance with `port` set to the named port, so that object identity is stable. */
   readonly #remapped = new WeakMap<Instance, Instance>();
   readonly #listeners = new Set<ListListener>();
-  #instances: readonly Instance[] = [];
-  /** Whether the registry has supplied `#instances`, and not the cache file. */
+  readonly #listed = new Map<string, Instance>();
+  /** The values of `#listed`. Built on demand, so that a change needs no pass over the list. */
+  #instances: readonly Instance[] | undefined;
+  /** How many of `#listed` are not on probation. */
+  #healthyCount = 0;
+  /** Whether the registry has supplied `#listed`, and not the cache file. */
   #isConfirmed: boolean;
   /** Until then, the service may still be starting. */
   #startDeadlineMs = Number.NEGATIVE_INFINITY;
@@ -42,10 +46,11 @@ export class FilteredView implements ServiceView {
     this.#filter = filter;
     this.#runtime = runtime;
     this.restart = new RestartWait(runtime, service.closed);
-    this.#instances = this.#choose();
+    for (const { instance } of service.records) this.#refresh(instance.id);
+    for (const { id } of service.onProbation) this.#refresh(id);
     this.#isConfirmed = service.revision >= 0;
-    this.restart.listed(this.#instances.some(isHealthy));
-    service.listen(() => this.#update());
+    this.restart.listed(this.#healthyCount > 0);
+    service.listen((changedIds) => this.#update(changedIds));
   }
 
   get namespace(): string {
@@ -57,7 +62,11 @@ export class FilteredView implements ServiceView {
   }
 
   get instances(): readonly Instance[] {
-    return this.#instances;
+    return (this.#instances ??= [...this.#listed.values()]);
+  }
+
+  instanceWith(id: string): Instance | undefined {
+    return this.#listed.get(id);
   }
 
   get callPolicy(): CallPolicy {
@@ -116,7 +125,7 @@ export class FilteredView implements ServiceView {
     const matching = all.filter(({ instance }) => this.#matches(instance));
     const counts = countEach([
       ...matching.map(({ exclusion }) => exclusion),
-      ...this.#instances.map(({ probation }) => (probation ? 'on probation' : undefined)),
+      ...this.instances.map(({ probation }) => (probation ? 'on probation' : undefined)),
     ]);
     const allRemarks = [...remarks];
     const unmet = countEach(all.map(({ instance }) => this.#unmetRequirement(instance)));
@@ -165,7 +174,7 @@ export class FilteredView implements ServiceView {
   }
 
   #isReady(min: number): boolean {
-    return this.#service.watchStatus !== undefined && this.#instances.length >= min;
+    return this.#service.watchStatus !== undefined && this.#listed.size >= min;
   }
 
   #matches(instance: Instance): boolean {
@@ -194,30 +203,33 @@ export class FilteredView implements ServiceView {
     return this.#remapped.getOrInsertComputed(instance, () => ({ ...instance, port }));
   }
 
-  #choose(): readonly Instance[] {
-    const healthy: Instance[] = [];
-    for (const { instance } of this.#service.records) {
-      if (instance.status === 'healthy' && this.#matches(instance)) healthy.push(instance);
-    }
-    const chosen = [...healthy, ...this.#service.onProbation.filter((one) => this.#matches(one))];
-    return chosen.map((one) => this.#withPort(one));
+  /** Returns whether the list has changed. */
+  #refresh(id: string): boolean {
+    const usable = this.#service.usableWith(id);
+    const before = this.#listed.get(id);
+    const after = usable && this.#matches(usable) ? this.#withPort(usable) : undefined;
+    if (after === before) return false;
+    if (after === undefined) this.#listed.delete(id);
+    else this.#listed.set(id, after);
+    this.#healthyCount += Number(isHealthy(after)) - Number(isHealthy(before));
+    this.#instances = undefined;
+    return true;
   }
 
-  #update(): void {
-    const before = this.#instances;
-    const next = this.#choose();
+  #update(candidateIds: ReadonlySet<string>): void {
+    const hadInstance = this.#healthyCount > 0;
+    const changedIds = [...candidateIds].filter((id) => this.#refresh(id));
     const isFirstSnapshot = !this.#isConfirmed && this.#service.revision >= 0;
     this.#isConfirmed ||= isFirstSnapshot;
-    if (next.length === before.length && next.every((one, at) => one === before[at])) return;
-    this.#instances = next;
-    const hasInstance = next.some(isHealthy);
+    if (changedIds.length === 0) return;
+    const hasInstance = this.#healthyCount > 0;
     this.restart.listed(hasInstance);
-    if (!hasInstance && before.some(isHealthy)) {
+    if (!hasInstance && hadInstance) {
       // A cached instance that has restarted with this process may not have registered again yet.
       const startMs = isFirstSnapshot ? this.#startDeadlineMs - this.#runtime.now() : 0;
       this.restart.start(Math.max(startMs, this.#restartTimeoutMs()));
     }
-    for (const listener of this.#listeners) listener(next);
+    for (const listener of this.#listeners) listener(changedIds);
   }
 
   /** The longest restart timeout of this view's instances that have just departed. */
@@ -233,4 +245,4 @@ export class FilteredView implements ServiceView {
   }
 }
 
-const isHealthy = ({ probation }: Instance): boolean => !probation;
+const isHealthy = (one: Instance | undefined): boolean => one !== undefined && !one.probation;

@@ -25,11 +25,11 @@ export interface ReadyOptions {
 }
 
 /**
- * Called synchronously with each new list. Once it returns, the change is acknowledged: the
- * listener must send no new requests to a removed instance, and must call `hold` for each removed
- * instance with requests in flight.
+ * Called synchronously with the ids of the instances that were added, changed or removed. Once it
+ * returns, the change is acknowledged: the listener must send no new requests to a removed
+ * instance, and must call `hold` for each removed instance with requests in flight.
  */
-export type ListListener = (instances: readonly Instance[]) => void;
+export type ListListener = (changedIds: readonly string[]) => void;
 
 export interface ServiceView {
   readonly namespace: string;
@@ -45,6 +45,8 @@ export interface ServiceView {
    * ClientError if the registry rejects the watch.
    */
   ready(options?: ReadyOptions): Promise<void>;
+  /** The member of `instances` with this id. */
+  instanceWith(id: string): Instance | undefined;
   /** Subscribes to changes. Returns a function that unsubscribes. */
   subscribe(listener: ListListener): () => void;
   /** Keeps drains of this instance pending until the returned function is called. */

@@ -70,6 +70,9 @@ export type FetchChecks = (
   instanceId: string,
 ) => Promise<readonly CheckResult__Output[]>;
 
+/** Receives the ids for which `usableWith` may have another result. */
+type ChangeListener = (changedIds: ReadonlySet<string>) => void;
+
 interface WatchedServiceParts {
   readonly namespace: string;
   readonly name: string;
@@ -100,7 +103,9 @@ export class WatchedService {
   readonly #fetchChecks: FetchChecks;
   readonly #records = new Map<string, CachedRecord>();
   readonly #probations = new Map<string, Probation>();
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Set<ChangeListener>();
+  /** The ids whose record or probation may have changed since the last notification. */
+  #changedIds = new Set<string>();
   /** When the watch disconnected; undefined while it is connected. */
   #offlineAtMs: number | undefined;
   #isExpiring = false;
@@ -131,8 +136,14 @@ export class WatchedService {
     );
   }
 
+  /** The instance with this id, if it is healthy or on probation. */
+  usableWith(id: string): Instance | undefined {
+    const instance = this.#records.get(id)?.instance;
+    return instance?.status === 'healthy' ? instance : this.#probations.get(id)?.instance;
+  }
+
   /** Subscribes to changes. Returns a function that unsubscribes. */
-  listen(listener: () => void): () => void {
+  listen(listener: ChangeListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -161,7 +172,7 @@ export class WatchedService {
   /** Applies a full snapshot. Unchanged instances keep their object identity. */
   applySnapshot(revision: number, changes: readonly Change__Output[], resumeToken = ''): void {
     // Records from the cache file have no influence on the first snapshot.
-    if (this.revision < 0) this.#records.clear();
+    if (this.revision < 0) this.#clear();
     const gone = new Map(this.#records);
     for (const { instance, reason } of changes) {
       if (instance === null) continue;
@@ -195,8 +206,10 @@ export class WatchedService {
   /** Uses instances from the cache file until the registry responds, unless it already has. */
   restore(instances: readonly Instance[], confirmedMs: number): void {
     if (this.hasResponse) return;
-    for (const instance of instances)
+    for (const instance of instances) {
       this.#records.set(instance.id, { instance, exclusion: undefined });
+      this.#changedIds.add(instance.id);
+    }
     this.watchStatus = { live: false, lastMessageMs: confirmedMs };
     this.#notifyListeners();
   }
@@ -205,7 +218,7 @@ export class WatchedService {
     this.rejection = rejection;
     if (this.revision < 0) {
       // This client was never allowed to read what the cache file has supplied.
-      this.#records.clear();
+      this.#clear();
       this.watchStatus = undefined;
     }
     this.#notifyListeners();
@@ -213,7 +226,14 @@ export class WatchedService {
 
   /** Drops an instance on probation after a failed request. */
   reportFailure({ id, probation }: Instance): void {
-    if (probation && this.#probations.delete(id)) this.#notifyListeners();
+    if (!probation || !this.#probations.delete(id)) return;
+    this.#changedIds.add(id);
+    this.#notifyListeners();
+  }
+
+  #clear(): void {
+    for (const id of this.#records.keys()) this.#changedIds.add(id);
+    this.#records.clear();
   }
 
   #put(record: Instance__Output, reason: string): void {
@@ -235,6 +255,7 @@ export class WatchedService {
     if (!isUnchanged && hasFailed && !missedHeartbeats && record.checks.length > 0)
       void this.#loadCheckOutput(instance, record);
     this.#probations.delete(id);
+    this.#changedIds.add(id);
   }
 
   /** Fetches the check output, which the watch does not carry. */
@@ -260,6 +281,7 @@ export class WatchedService {
     const before = this.#records.get(id);
     this.#records.delete(id);
     this.#probations.delete(id);
+    this.#changedIds.add(id);
     if (reason === FORGOTTEN) {
       if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
     } else if (!FAILURE_REASONS.has(reason)) this.#depart(before, hasCrashCode(reason));
@@ -285,17 +307,20 @@ export class WatchedService {
       // Insertion order is expiry order.
       await this.#runtime.sleep(Math.max(1, (next?.untilMs ?? nowMs) - nowMs), this.closed);
       if (this.#offlineAtMs !== undefined) break;
-      const before = this.#probations.size;
       for (const [id, { untilMs }] of this.#probations) {
-        if (untilMs <= this.#runtime.now()) this.#probations.delete(id);
+        if (untilMs > this.#runtime.now()) continue;
+        this.#probations.delete(id);
+        this.#changedIds.add(id);
       }
-      if (this.#probations.size < before) this.#notifyListeners();
+      if (this.#changedIds.size > 0) this.#notifyListeners();
     }
     this.#isExpiring = false;
   }
 
   #notifyListeners(): void {
-    for (const listener of this.#listeners) listener();
+    const changedIds = this.#changedIds;
+    this.#changedIds = new Set();
+    for (const listener of this.#listeners) listener(changedIds);
     this.departed = [];
   }
 }

@@ -1,13 +1,13 @@
 // Distinguishes an instance from a successor that has the same id or address.
-import type { Instance } from '../../client/index.ts';
+import type { Instance, ServiceCaller } from '../../client/index.ts';
 
-export const identityOf = ({ id, generation, registeredAtMs, host, port }: Instance): string =>
-  `${id} ${generation} ${registeredAtMs} ${host} ${port}`;
+export const isSameProcess = (one: Instance, other: Instance | undefined): boolean =>
+  one === other ||
+  (one.id === other?.id &&
+    one.generation === other.generation &&
+    one.registeredAtMs === other.registeredAtMs &&
+    one.host === other.host &&
+    one.port === other.port);
 
-/** Every connection looks itself up after each change, so a list is indexed once. */
-const indexes = new WeakMap<readonly Instance[], ReadonlySet<string>>();
-
-export function isListed(identity: string, instances: readonly Instance[]): boolean {
-  const index = indexes.getOrInsertComputed(instances, () => new Set(instances.map(identityOf)));
-  return index.has(identity);
-}
+export const isListed = (instance: Instance, picker: ServiceCaller['picker']): boolean =>
+  isSameProcess(instance, picker.instanceWith(instance.id));

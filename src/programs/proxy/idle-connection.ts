@@ -28,7 +28,7 @@ export function holdDrainWhileInUse(
   let timer: NodeJS.Timeout | undefined;
   const check = (): void => {
     clearTimeout(timer);
-    if (isIdle || picker.instances.length > 0) return;
+    if (isIdle || picker.size > 0) return;
     const isInUse = isAwaitingResponse || client.writableLength > 0 || isBusy?.() === true;
     const remainingMs = isInUse ? QUIET_MS : lastDataMs + QUIET_MS - performance.now();
     isIdle = remainingMs <= 0;

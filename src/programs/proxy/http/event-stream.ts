@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net';
 import type { Picked, ServiceCaller } from '../../../client/index.ts';
 import type { Message } from './parser.ts';
-import { identityOf, isListed } from '../identity.ts';
+import { isListed } from '../identity.ts';
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -32,12 +32,10 @@ export class EventStream {
     this.#isPlain =
       /^(?:identity)?$/i.test(fields.get('content-encoding') ?? '') &&
       /^(?:chunked)?$/i.test(fields.get('transfer-encoding') ?? '');
-    const identity = identityOf(picked.instance);
     const update = (): void => {
-      const { instances } = picker;
       // The client of a last instance has nowhere to move. Its stream stays, and delays no drain.
-      picked.setIdle(instances.length === 0);
-      this.#isReplaced = instances.length > 0 && !isListed(identity, instances);
+      picked.setIdle(picker.size === 0);
+      this.#isReplaced = picker.size > 0 && !isListed(picked.instance, picker);
       if (this.#isReplaced) queueMicrotask(notify);
     };
     instance.once('close', picker.subscribe(update));

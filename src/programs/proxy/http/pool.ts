@@ -2,7 +2,7 @@
 // HTTP/1.1 matches responses by their order, so a surplus response would reach the next client.
 import type { Instance, ServiceCaller } from '../../../client/index.ts';
 import type { Upstream } from './upstream.ts';
-import { identityOf } from '../identity.ts';
+import { isListed, isSameProcess } from '../identity.ts';
 
 /**
  * How long a connection stays in the pool: less than the 5 s after which Node and Apache close an
@@ -45,6 +45,7 @@ const discard = (idle: Idle): void => remove(idle).destroy();
 export const closeConnections = (owner: OwnConnections): void => owner.forEach(discard);
 
 interface Entry {
+  readonly instance: Instance;
   /** Most recently used last. */
   readonly idle: Set<Idle>;
   /**
@@ -56,15 +57,13 @@ interface Entry {
   learnedAtMs: number;
 }
 
-type InstanceList = Pick<ServiceCaller['picker'], 'instances' | 'subscribe'>;
+type InstanceList = ServiceCaller['picker'];
 
 export class Pool {
   readonly #list: () => InstanceList;
   readonly #now: () => number;
-  /** One entry for each current instance, by identity: a successor gets none of its connections. */
-  #entries: ReadonlyMap<string, Entry> = new Map();
-  /** The same by record, so that no request has to format and hash an identity. */
-  #byRecord: ReadonlyMap<Instance, Entry> = new Map();
+  /** The listed instances that have had a request, by id. A successor gets a new entry. */
+  readonly #entries = new Map<string, Entry>();
   #unsubscribe: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
@@ -97,7 +96,7 @@ export class Pool {
   release(instance: Instance, owner: OwnConnections, upstream: Upstream): void {
     const entry = this.#entryOf(instance);
     if (entry === undefined || owner.has(entry)) return upstream.destroy();
-    if (entry.idle.size >= Math.max(MIN_IDLE_PER_INSTANCE, MAX_IDLE / this.#entries.size)) {
+    if (entry.idle.size >= Math.max(MIN_IDLE_PER_INSTANCE, MAX_IDLE / this.#list().size)) {
       const [oldest] = entry.idle;
       if (oldest !== undefined) discard(oldest);
     }
@@ -122,37 +121,27 @@ export class Pool {
   close(): void {
     this.#isClosed = true;
     this.#unsubscribe?.();
-    this.#update([]);
+    for (const { idle } of this.#entries.values()) idle.forEach(discard);
+    this.#entries.clear();
   }
 
   #entryOf(instance: Instance): Entry | undefined {
-    if (this.#unsubscribe === undefined && !this.#isClosed) {
-      const list = this.#list();
-      this.#unsubscribe = list.subscribe((instances) => this.#update(instances));
-      this.#update(list.instances);
-    }
-    return this.#byRecord.get(instance) ?? this.#entries.get(identityOf(instance));
+    const known = this.#entries.get(instance.id);
+    if (known !== undefined) return isSameProcess(instance, known.instance) ? known : undefined;
+    if (this.#isClosed || !isListed(instance, this.#list())) return undefined;
+    this.#unsubscribe ??= this.#list().subscribe((changedIds) => this.#update(changedIds));
+    const entry = { instance, idle: new Set<Idle>(), safeIdleMs: SAFE_IDLE_MS, learnedAtMs: 0 };
+    this.#entries.set(instance.id, entry);
+    return entry;
   }
 
   /** Closes the idle connections of instances that have left, before their drains continue. */
-  #update(instances: readonly Instance[]): void {
-    const before = this.#entries;
-    const entries = new Map<string, Entry>();
-    const byRecord = new Map<Instance, Entry>();
-    for (const instance of instances) {
-      const identity = identityOf(instance);
-      const entry = before.get(identity) ?? {
-        idle: new Set<Idle>(),
-        safeIdleMs: SAFE_IDLE_MS,
-        learnedAtMs: 0,
-      };
-      entries.set(identity, entry);
-      byRecord.set(instance, entry);
-    }
-    this.#entries = entries;
-    this.#byRecord = byRecord;
-    for (const [identity, { idle }] of before) {
-      if (!entries.has(identity)) idle.forEach(discard);
+  #update(changedIds: readonly string[]): void {
+    for (const id of changedIds) {
+      const entry = this.#entries.get(id);
+      if (entry === undefined || isListed(entry.instance, this.#list())) continue;
+      this.#entries.delete(id);
+      entry.idle.forEach(discard);
     }
   }
 

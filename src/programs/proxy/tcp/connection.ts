@@ -5,7 +5,7 @@ import type { Instance } from '../../../client/index.ts';
 import { type DialResult, dial } from '../dial.ts';
 import { Hold } from '../hold.ts';
 import { HttpFollower, startsHttpRequest } from './http-follower.ts';
-import { identityOf, isListed } from '../identity.ts';
+import { isListed } from '../identity.ts';
 import { holdDrainWhileInUse } from '../idle-connection.ts';
 import type { Route } from '../route.ts';
 import { reset, splice } from '../splice.ts';
@@ -22,7 +22,7 @@ export interface TcpConnectionParts {
 /** A connection to an instance whose HTTP messages are followed. */
 interface Followed {
   readonly follower: HttpFollower;
-  readonly identity: string;
+  readonly instance: Instance;
   /** Closes the connection to the instance, and leaves the client's open. */
   readonly close: () => void;
 }
@@ -136,7 +136,7 @@ export class TcpConnection {
       follower.stop();
       socket.resume().destroySoon();
     };
-    const followed = { follower, identity: identityOf(instance), close };
+    const followed = { follower, instance, close };
     const detachIfLeft = (): void => {
       const isOpen = this.#client.readable && socket.readable;
       if (follower.isMovable && isOpen && this.#hasLeft(followed)) this.#detach(followed);
@@ -154,8 +154,8 @@ export class TcpConnection {
     this.#followed = followed;
   }
 
-  #hasLeft({ identity }: Followed): boolean {
-    return !isListed(identity, this.#parts.route.balancer.picker.instances);
+  #hasLeft({ instance }: Followed): boolean {
+    return !isListed(instance, this.#parts.route.balancer.picker);
   }
 
   #detach({ close }: Followed): void {

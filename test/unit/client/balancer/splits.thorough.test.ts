@@ -10,6 +10,7 @@ import { instanceFrom } from '../../../../src/client/discovery/instance.ts';
 import { FilteredView } from '../../../../src/client/discovery/filtered-view.ts';
 import { WatchedService } from '../../../../src/client/discovery/watched-service.ts';
 import { ManualClock } from '../../../../src/client/testing/manual-clock.ts';
+import { defined } from '../../../../src/shared/lib/assert.ts';
 import { seededRandom } from '../../../../src/shared/lib/random.ts';
 import { instanceMessage } from '../../../support/instance-message.ts';
 
@@ -200,4 +201,33 @@ test('a named subset stays one subset although its weights differ', () => {
     return new Endpoint(instanceFrom(record), 0);
   });
   expect(subsetsOf(endpoints, undefined).map(({ weight }) => weight)).toEqual([550, 1100]);
+});
+
+test('a change of one instance reads no other, unless it changes the shares', () => {
+  const runtime = new ManualClock();
+  const { service, view } = watched(runtime);
+  const records = splitRecords([...many(90, { version: 'v1' }), ...many(10, { version: 'v2' })]);
+  service.applySnapshot(1, records);
+  const picker = new Picker({ view, runtime, policy: 'random', zone: 'a' });
+  picker.pick();
+  const read = new Set<string>();
+  for (const instance of view.instances) {
+    const { id } = instance;
+    for (const [field, value] of Object.entries<unknown>({ ...instance })) {
+      Object.defineProperty(instance, field, { get: () => read.add(id) && value });
+    }
+  }
+  const change = (revision: number, fields: object): void => {
+    const first = defined(records[0], 'a record');
+    const instance = { ...first.instance, revision: String(revision), ...fields };
+    service.apply(revision, [{ ...first, instance }]);
+  };
+  change(200, { metadata: { build: '2' } });
+  picker.pick();
+  expect(read.size).toBeLessThanOrEqual(2);
+  expect(picker.instanceWith('0')?.metadata).toEqual({ build: '2' });
+  change(201, { status: 'DRAINING' });
+  expect(read.size).toBeLessThanOrEqual(2);
+  expect([picker.size, view.instances.length]).toEqual([99, 99]);
+  expect(Array.from({ length: 500 }, () => picker.pick()?.instance.id)).not.toContain('0');
 });
