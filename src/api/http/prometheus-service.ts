@@ -5,6 +5,7 @@ import { formatAddress } from '../../shared/net/address/address.ts';
 import { STANDBY_KEY } from '../../shared/model/election/election.ts';
 import { conditionOf } from '../../shared/model/health/condition.ts';
 import { isCopyId } from '../../shared/model/routing/copy-id.ts';
+import { unmappedHost } from '../../shared/model/routing/endpoint.ts';
 import { jsonText } from '../../shared/text/json-text.ts';
 import { mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';
 import { decodeInstance, type InstanceRecord } from '../../core/registry/index.ts';
@@ -148,9 +149,10 @@ function targetOf({ encoded }: InstanceRecord): string {
     tags: instance.tags.length === 0 ? '' : `,${instance.tags.join(',')},`,
   };
   for (const [name, number] of instance.ports) labels[`port_${name}`] = String(number);
+  // Keys are stored in byte order, so the last of those that share a label wins on every node.
   for (const [key, value] of instance.metadata) labels[`metadata_${key}`] = value;
   return jsonText({
-    targets: [formatAddress({ host, port })],
+    targets: [formatAddress({ host: unmappedHost(host), port })],
     labels: Object.fromEntries(
       Object.entries(labels).map(([name, value]) => [`__meta_rollcall_${labelName(name)}`, value]),
     ),

@@ -1,9 +1,11 @@
 // Encodes IP addresses as the RDATA of A and AAAA records.
 import { isIP } from 'node:net';
 import ipaddr from 'ipaddr.js';
+import { unmappedHost } from '../../shared/model/routing/endpoint.ts';
 
-/** Returns 4 or 16 bytes, or undefined for a host name. Ignores an IPv6 zone index. */
-export function addressBytes(host: string): Buffer | undefined {
+/** Returns 4 or 16 bytes, or undefined for a host name. Ignores an IPv4 mapping and a zone index. */
+export function addressBytes(text: string): Buffer | undefined {
+  const host = unmappedHost(text);
   // Validate with Node's isIP(), because ipaddr.js also accepts octal and short forms.
   const family = isIP(host);
   if (family === 0) return undefined;

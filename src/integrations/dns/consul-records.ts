@@ -1,5 +1,6 @@
 // The endpoints and the resource records of the `consul.` zone.
-import { identityOf } from '../../shared/model/consul/details.ts';
+import { identityOf, type TaggedAddresses } from '../../shared/model/consul/details.ts';
+import { plainHost } from '../consul/format/check-probe.ts';
 import { hasSplitWeight, serviceOf } from '../consul/format/entries.ts';
 import { MAX_LABEL_BYTES } from '../../shared/model/values/label.ts';
 import { decodeEndpoint, decodeInstance } from '../../core/registry/index.ts';
@@ -54,11 +55,19 @@ export function consulEndpoint(
   const tags = instance.tags.filter(({ length }) => length < MAX_NAME_BYTES);
   return {
     ...endpoint,
+    otherAddress: otherAddressOf(endpoint, identity?.details.taggedAddresses),
     healthy: endpoint.healthy && status === 'healthy' && !(onlyPassing && warningIds.has(id)),
     weight: Math.min(Math.max(weight, 0), MAX_SRV_WEIGHT),
     subset: hasSplitWeight(instance) ? decodeEndpoint(encoded).subset : undefined,
     tags: tags.map((tag) => tag.toLowerCase()),
   };
+}
+
+/** The tagged LAN address in the family that the endpoint's own IP address is not in. */
+function otherAddressOf({ address }: Endpoint, tagged: TaggedAddresses = {}): string | undefined {
+  const host = tagged[address.length === 4 ? 'lan_ipv6' : 'lan_ipv4']?.Address;
+  const other = address === '' || host === undefined ? '' : wireAddress(plainHost(host));
+  return other === '' || other.length === address.length ? undefined : other;
 }
 
 const records = new SectionWriter();

@@ -15,6 +15,8 @@ export interface Endpoint {
   readonly target: string;
   /** 4 or 16 bytes; '' if the host is not an IP address. */
   readonly address: string;
+  /** The address in the other family. Only endpoints of the `consul.` zone have one. */
+  readonly otherAddress?: string | undefined;
   readonly port: number;
   readonly ports: ReadonlyMap<string, number>;
   readonly weight: number;

@@ -1,6 +1,7 @@
 // Response rate limiting (RRL) per client network for UDP, where source addresses can be spoofed.
 import { isLoopback } from '../../shared/net/address/address-range.ts';
 import { addressBytes } from './address-bytes.ts';
+import { EDNS_UDP_BYTES } from './reply.ts';
 
 const RESPONSES_PER_SECOND = 1000;
 /** Every second response over the limit is sent with TC set, so real clients retry over TCP. */
@@ -19,25 +20,38 @@ export class ResponseRateLimiter {
   #windowEndMs = 0;
 
   actionFor(address: string, nowMs: number): RateLimitAction {
-    if (isLocalClient(address)) return 'answer';
+    const count = this.#add(address, 1, nowMs);
+    if (count <= RESPONSES_PER_SECOND) return 'answer';
+    return count % SLIP === 0 ? 'truncate' : 'drop';
+  }
+
+  /**
+   * Whether an admitted query may get a response of this size. A large one counts as several, so
+   * that it does not raise the bytes per second that an attacker can reflect.
+   */
+  allowsSize(address: string, sizeBytes: number, nowMs: number): boolean {
+    const extra = Math.ceil(sizeBytes / EDNS_UDP_BYTES) - 1;
+    return extra === 0 || this.#add(address, extra, nowMs) <= RESPONSES_PER_SECOND;
+  }
+
+  /** Returns the network's responses in this second. */
+  #add(address: string, responses: number, nowMs: number): number {
+    if (isLocalClient(address)) return 0;
     if (nowMs >= this.#windowEndMs) {
       this.#counts.clear();
       this.#windowEndMs = nowMs + SECOND_MS;
     }
     const network = this.#counts.size < MAX_NETWORKS ? networkOf(address) : '';
-    const count = (this.#counts.get(network) ?? 0) + 1;
+    const count = (this.#counts.get(network) ?? 0) + responses;
     this.#counts.set(network, count);
-    if (count <= RESPONSES_PER_SECOND) return 'answer';
-    return count % SLIP === 0 ? 'truncate' : 'drop';
+    return count;
   }
 }
 
 const isLocalClient = (address: string): boolean =>
   address.startsWith('127.') || isLoopback(address);
 
-/** The address may be IPv4-mapped, or an IPv6 address with a zone index. */
 function networkOf(address: string): string {
-  const [plain = ''] = address.replace(/^::ffff:(?=\d+\.)/i, '').split('%');
-  const bytes = addressBytes(plain);
+  const bytes = addressBytes(address);
   return bytes?.toString('hex', 0, bytes.length === 4 ? IPV4_BYTES : IPV6_BYTES) ?? '';
 }

@@ -130,9 +130,10 @@ export function addressRecords(
 ): Answer {
   const isSplit = hasSplit(endpoints);
   const weights = new Map<string, number>();
-  for (const { address, weight = 0 } of endpoints) {
+  for (const { address: main, otherAddress = '', weight = 0 } of endpoints) {
     if (records.full && !isSplit) break;
-    if (address === '' || (typeOf(address) !== type && type !== RR_TYPE.any)) continue;
+    const address = typeOf(main) === type || type === RR_TYPE.any ? main : otherAddress;
+    if (address === '') continue;
     if (!weights.has(address)) records.add(QNAME, typeOf(address), address, ttlSeconds);
     weights.set(address, (weights.get(address) ?? 0) + weight);
   }

@@ -19,7 +19,7 @@ import {
 import type { Zone } from './zone.ts';
 
 /** The EDNS payload size that avoids fragmentation. */
-const EDNS_UDP_BYTES = 1232;
+export const EDNS_UDP_BYTES = 1232;
 /** The UDP size limit without EDNS (RFC 1035, section 4.2.1). */
 const PLAIN_UDP_BYTES = 512;
 const OPT_RECORD_BYTES = 11;
@@ -55,6 +55,8 @@ export interface ReplyOptions {
   readonly serial: number;
   /** Selects the first record in this response. */
   readonly rotationOffset: number;
+  /** Like `rotationOffset`, but the same for every query of a client. */
+  readonly clientOffset: number;
 }
 
 interface Response {
@@ -68,9 +70,15 @@ interface ZonePolicy {
   readonly negativeTtlSeconds: number;
   /** Whether a TCP response that omits records has TC set. */
   readonly truncatesTcp: boolean;
+  /** The largest UDP response, for a client that accepts as much. */
+  readonly maxUdpBytes: number;
 }
 
-const NATIVE_POLICY: ZonePolicy = { negativeTtlSeconds: NEGATIVE_TTL_SECONDS, truncatesTcp: false };
+const NATIVE_POLICY: ZonePolicy = {
+  negativeTtlSeconds: NEGATIVE_TTL_SECONDS,
+  truncatesTcp: false,
+  maxUdpBytes: EDNS_UDP_BYTES,
+};
 
 const POINTER_BYTES = 2;
 const SOA_TIMES_BYTES = 20;
@@ -88,10 +96,11 @@ export class ReplyWriter {
   readonly #soa: Buffer;
   /** Offset in `#soa` of the zone name, which is the suffix of MNAME. */
   readonly #zoneOffset: number;
-  readonly #truncatesTcp: boolean;
+  readonly #policy: ZonePolicy;
 
-  constructor(zone: Zone, { negativeTtlSeconds, truncatesTcp } = NATIVE_POLICY) {
-    this.#truncatesTcp = truncatesTcp;
+  constructor(zone: Zone, policy = NATIVE_POLICY) {
+    const { negativeTtlSeconds } = policy;
+    this.#policy = policy;
     this.#zoneBytes = zone.name.length;
     const pointer = Buffer.alloc(POINTER_BYTES);
     const server = Buffer.from(zone.serverName, 'latin1');
@@ -110,7 +119,7 @@ export class ReplyWriter {
     question: Question,
     edns: EdnsOptions | undefined,
     reply: Reply,
-    { transport, serial, rotationOffset }: ReplyOptions,
+    { transport, serial, rotationOffset, clientOffset }: ReplyOptions,
   ): Response {
     const { end } = question;
     const { aliases = NO_ALIASES } = reply;
@@ -118,21 +127,23 @@ export class ReplyWriter {
     const { code, answer: complete, soa, zoneBytes = this.#zoneBytes } = reply;
     const optBytes = edns === undefined ? 0 : OPT_RECORD_BYTES;
     const soaBytes = soa === 'none' ? 0 : this.#soa.length;
-    const limit = transport === 'udp' ? udpLimit(edns) : MAX_MESSAGE_BYTES;
+    const limit = transport === 'udp' ? udpLimit(edns, this.#policy) : MAX_MESSAGE_BYTES;
     const capacity = limit - end - optBytes - soaBytes - chain.length;
     if (chain.length > 0 && capacity < 0)
       return { bytes: truncatedReply(message, { question, edns }), isPartial: true };
     const isPartial = complete.records.bytes.length > capacity;
     const usable = transport === 'tcp' ? capacity - FORWARDING_BYTES : capacity;
-    const answer =
-      isPartial && complete.sample ? complete.sample(usable, rotationOffset) : complete;
-    const first = firstRecord(answer, rotationOffset);
+    // Load balancers such as HAProxy, which use EDNS, ignore TC and remove the omitted instances.
+    const isSteady = isPartial && question.type === RR_TYPE.srv && edns !== undefined;
+    const offset = isSteady ? clientOffset : rotationOffset;
+    const answer = isPartial && complete.sample ? complete.sample(usable, offset) : complete;
+    const first = firstRecord(answer, offset);
     const records = countFitting(answer.records, isPartial ? usable : capacity, first);
     const recordBytes = lengthOf(answer.records, records, first);
     const additional = isPartial ? 0 : countFitting(answer.additional, usable - recordBytes);
     const additionalBytes = lengthOf(answer.additional, additional);
     // TC means "retry over TCP". Omitted additional records do not set it (RFC 2181, section 9).
-    const isTruncated = isPartial && (transport === 'udp' || this.#truncatesTcp);
+    const isTruncated = isPartial && (transport === 'udp' || this.#policy.truncatesTcp);
 
     const bytes = Buffer.allocUnsafe(
       end + chain.length + recordBytes + soaBytes + additionalBytes + optBytes,
@@ -215,9 +226,9 @@ export function truncatedReply(message: Buffer, query: ParsedQuery): Buffer {
   return reply;
 }
 
-function udpLimit(edns: EdnsOptions | undefined): number {
+function udpLimit(edns: EdnsOptions | undefined, { maxUdpBytes }: ZonePolicy): number {
   if (edns === undefined) return PLAIN_UDP_BYTES;
-  return Math.min(Math.max(edns.payloadBytes, PLAIN_UDP_BYTES), EDNS_UDP_BYTES);
+  return Math.min(Math.max(edns.payloadBytes, PLAIN_UDP_BYTES), maxUdpBytes);
 }
 
 /** Returns how many records fit in `capacity` bytes, starting at the index `first`. */

@@ -163,9 +163,7 @@ export class Resolver {
 /** The offset of the answer section in the response to a query for this name. */
 const answerOffset = (name: string): number => HEADER_BYTES + name.length + TYPE_AND_CLASS_BYTES;
 
-/** A dual-stack socket reports IPv4 addresses in IPv6 form, and link-local ones with a zone. */
-export const localAddressOf = ({ localAddress }: Query): string =>
-  wireAddress(localAddress.replace(/^::ffff:(?=\d+\.)/i, '').split('%')[0] ?? '');
+export const localAddressOf = ({ localAddress }: Query): string => wireAddress(localAddress);
 
 /**
  * The reply for a name outside the client's visible scope, or undefined if the name is visible. It

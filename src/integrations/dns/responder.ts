@@ -17,7 +17,7 @@ export interface QueryClient {
   readonly transport: 'udp' | 'tcp';
   /**
    * The offset by which address records are rotated for load balancing; constant per client
-   * address. The `consul.` zone does not use it.
+   * address. The `consul.` zone uses it only to choose the SRV records that fit.
    */
   readonly rotationOffset: number;
   /** The client exceeded the rate limit and must retry over TCP. */
@@ -78,7 +78,7 @@ export class Responder {
 
     const { clock, clients, counters, onPartial } = this.#context;
     const { name, type } = question;
-    const { transport, address, localAddress } = client;
+    const { transport, address, localAddress, rotationOffset: clientOffset } = client;
     const scope = clients.scopeOf(address);
     const request = { name, type, localAddress, address };
     // The native zone's result for a reverse name may expire while the query waits for a node.
@@ -95,8 +95,8 @@ export class Responder {
       return this.#reject(message, RCODE.serverFailure, query);
     if (reply === 'refused') return this.#reject(message, RCODE.refused, query);
     if ('lookup' in reply) return reply;
-    const rotationOffset = consul?.nextRotation() ?? client.rotationOffset;
-    const options = { transport, rotationOffset, serial: this.revision % SERIAL_MODULUS };
+    const rotationOffset = consul?.nextRotation() ?? clientOffset;
+    const options = { transport, rotationOffset, clientOffset, serial: this.revision % SERIAL_MODULUS };
     const writer = consul?.domainOf(name).writer ?? this.#writer;
     const { bytes, isPartial } = writer.write(message, question, edns, reply, options);
     counters.countResponse(type, reply.code);

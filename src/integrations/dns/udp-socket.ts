@@ -50,6 +50,10 @@ export async function openUdpSocket(
   const socket = await bind(address, port, reuseAddr);
   const localAddress = isWildcard(address) ? '' : address;
   let isOpen = true;
+  const reportLimited = (client: string): void => {
+    counters.countLimited();
+    warn('dns_rate_limited', client);
+  };
   const respond = (
     message: Buffer,
     sender: RemoteInfo,
@@ -69,18 +73,19 @@ export async function openUdpSocket(
     if (reply === undefined) return;
     if ('lookup' in reply)
       services.whenReady(reply.lookup, () => respond(message, sender, false, reply));
-    else socket.send(reply, sender.port, from);
+    else if (rateLimit.allowsSize(from, reply.length, clock.now()))
+      socket.send(reply, sender.port, from);
+    else {
+      reportLimited(from);
+      respond(message, sender, true);
+    }
   };
   socket.on('message', (message: Buffer, sender: RemoteInfo) => {
     // `send` throws for port 0.
     if (sender.port === 0) return;
     const action = rateLimit.actionFor(sender.address, clock.now());
-    if (action === 'answer') {
-      onQuery?.(message, sender);
-    } else {
-      counters.countLimited();
-      warn('dns_rate_limited', sender.address);
-    }
+    if (action === 'answer') onQuery?.(message, sender);
+    else reportLimited(sender.address);
     if (action !== 'drop') respond(message, sender, action === 'truncate');
   });
   const close = (): void => {

@@ -2,6 +2,7 @@
 // as Consul's node, service and checks.
 import { isIP } from 'node:net';
 import { parseCopyId } from '../../../shared/model/routing/copy-id.ts';
+import { unmappedHost } from '../../../shared/model/routing/endpoint.ts';
 import { SUBSET_KEY } from '../../../shared/model/mirror/mirror-status.ts';
 import {
   AGENT_EXPIRED,
@@ -67,11 +68,12 @@ export function healthEntry(
 
 /** Clients may connect to a tagged address, so its author needs a permission on the service. */
 function nodeFor(
-  { serviceName, host }: EntryInstance,
+  instance: EntryInstance,
   identity: ConsulIdentity | undefined,
   stored: ConsulNode,
 ): ConsulNode {
-  if (coversService(storedNodes.get(stored), serviceName)) return stored;
+  if (coversService(storedNodes.get(stored), instance.serviceName)) return stored;
+  const host = unmappedHost(instance.host);
   const own = identity?.details.node?.taggedAddresses;
   return { ...stored, TaggedAddresses: own ?? { lan: host, wan: host } };
 }
@@ -108,16 +110,21 @@ export function nodeRank(node: ConsulNode): number {
   return copiedNodes.has(node) ? 2 : 3;
 }
 
+/** A Consul registration reads back as it was written, even with an IPv4-mapped address. */
+const hostOf = ({ host }: EntryInstance, identity: ConsulIdentity | undefined): string =>
+  identity === undefined ? unmappedHost(host) : host;
+
 /** `identity` is `identityOf(instance)`. */
 export function nodeOf(
   instance: EntryInstance,
   datacenter: string,
   identity: ConsulIdentity | undefined,
 ): ConsulNode {
-  const agent = identity?.agent ?? instance.host;
+  const host = hostOf(instance, identity);
+  const agent = identity?.agent ?? host;
   const node = identity?.details.node;
   const name = node?.name ?? nodeName(agent);
-  const address = node?.address ?? impliedNodeAddress(agent, instance.host);
+  const address = node?.address ?? impliedNodeAddress(agent, host);
   const hasAgent =
     node === undefined || (instance.serviceName === NODE_SERVICE && isClientAgent(agent));
   const described = {
@@ -177,13 +184,13 @@ export function serviceOf(
   instance: EntryInstance,
   identity: ConsulIdentity | undefined,
 ): ConsulService {
-  const { host, port, tags, region, zone } = instance;
+  const { port, tags, region, zone } = instance;
   const details = identity?.details ?? {};
-  const address = details.address ?? host;
+  const address = details.address ?? hostOf(instance, identity);
   const tagged =
     identity === undefined || details.node !== undefined
       ? details.taggedAddresses
-      : withOwnAddress(details.taggedAddresses, address, port);
+      : withOwnAddress(details.taggedAddresses, unmappedHost(address), port);
   const ports = details.portNames?.map((Name) => ({
     Name,
     Port: instance.ports.get(serviceLabel(Name)) ?? 0,
@@ -222,8 +229,11 @@ function withOwnAddress(
 }
 
 function nativeMeta({ metadata, version, region, zone }: EntryInstance): TextMap {
-  const fields = Object.entries({ version, region, zone }).filter(([, value]) => value !== '');
-  return Object.fromEntries([...metadata, ...fields]);
+  const meta = Object.fromEntries(metadata);
+  if (version !== '') meta['version'] = version;
+  if (region !== '') meta['region'] = region;
+  if (zone !== '') meta['zone'] = zone;
+  return meta;
 }
 
 export function agentService(service: ConsulService): AgentService {

@@ -32,3 +32,9 @@ export function canonicalIp(host: string): string | undefined {
   const { address } = new SocketAddress({ family: 'ipv6', address: host });
   return address.replace(/^::ffff:(?=\d+\.)/, '');
 }
+
+/** The IPv4 address for an IPv4-mapped one, as a dual-stack socket reports it. Otherwise `host`. */
+export function unmappedHost(host: string): string {
+  const address = host.includes(':') && /ffff:/i.test(host) ? canonicalIp(host) : undefined;
+  return address === undefined || address.includes(':') ? host : address;
+}

@@ -101,6 +101,25 @@ test('Prometheus gets all instances in one response, regardless of the page size
   expect((await small.fetch('/v1/prometheus/sd?service=orders')).json).toEqual([]);
 });
 
+test('Prometheus gets IPv4 for a mapped address, and the last of the keys of a label', async () => {
+  await using own = await startHttpFixture();
+  const keys = ['app.name', 'app_name', 'app-name'];
+  const instances = [keys, keys.toReversed(), keys.toSorted()].map((order, at) => ({
+    service_name: 'payment',
+    instance_id: `i${at}`,
+    host: '::ffff:127.0.0.9',
+    port: 8080,
+    metadata: Object.fromEntries(order.map((key) => [key, key])),
+  }));
+  await own.send('POST', '/register/batch', instances);
+  expect((await own.fetch('/v1/prometheus/sd')).json).toMatchObject(
+    instances.map(() => ({
+      targets: ['127.0.0.9:8080'],
+      labels: { __meta_rollcall_metadata_app_name: 'app_name' },
+    })),
+  );
+});
+
 test('a route without parameters names the fix for an unexpected one', async () => {
   const { status, text } = await http.send('GET', '/metrics?x=1');
   expect(status).toBe(400);

@@ -15,7 +15,7 @@ import { put as putDefinition } from '../../core/registry/definitions/definition
 import { deregister, selectorOf } from '../../core/registry/fixtures.ts';
 import { fromAgent, startConsulFixture } from '../consul/api/consul-fixture.ts';
 import { newestLevel } from '../../api/grpc/server-fixture.ts';
-import { startDnsFixture } from './dns-fixture.ts';
+import { edns, startDnsFixture } from './dns-fixture.ts';
 
 const dns = disposeAfterAll(await startDnsFixture({ consulDatacenter: 'dc1' }));
 const { node } = dns.env;
@@ -217,6 +217,63 @@ test('a response that omits records has TC set, over UDP and TCP', async () => {
   // This node is listed after several pages of the scan.
   await dns.register('last', { serviceName: 'last', host: '127.0.0.41' });
   await becomes('ip-127-0-0-41.node.consul', 'A', 'A 127.0.0.41');
+});
+
+test('a load balancer gets all records that fit in 8192 bytes, and always the same', async () => {
+  const serviceName = 'wide';
+  const register = (port: number): Promise<void> =>
+    dns.register(`wide${port}`, { serviceName, host: `127.0.2.${port}`, port });
+  const name = `_${serviceName}._tcp.service.consul`;
+  const portsFor = async (udpPayloadSize: number): Promise<number[]> => {
+    const query = { ...queryOf(name, 'SRV'), additionals: edns({ udpPayloadSize }) };
+    const { answers = [] } = await dns.send(encode(query));
+    return answers.map((one) => (one.type === 'SRV' ? one.data.port : 0)).toSorted((a, b) => a - b);
+  };
+  await Promise.all(Array.from({ length: 40 }, (_, at) => register(1 + at)));
+  expect([(await portsFor(8192)).length, (await portsFor(1232)).length]).toEqual([40, 26]);
+  await Promise.all(Array.from({ length: 160 }, (_, at) => register(41 + at)));
+  const count = async (): Promise<number | undefined> =>
+    (await queryOverTcp(server, queryOf(name, 'SRV'), 5000)).answers?.length;
+  await pollUntil(async () => (await count()) === 200, { what: 'all instances' });
+  const first = await portsFor(8192);
+  expect(first).toHaveLength(184);
+  for (const size of [8192, 8192, 65_535]) expect(await portsFor(size)).toEqual(first);
+});
+
+test('an IPv4-mapped address is an IPv4 address', async () => {
+  await dns.register('mapped', { serviceName: 'mapped', host: '::ffff:127.0.0.91', port: 1 });
+  await becomes('mapped.service.consul', 'A', 'A 127.0.0.91');
+  await becomes('mapped.service.consul', 'SRV', 'SRV 1 1 1 7f00005b.addr.dc1.consul');
+  await becomes('ip-127-0-0-91.node.consul', 'A', 'A 127.0.0.91');
+  expect((await dns.query('mapped.service.consul', 'AAAA')).answers).toEqual([]);
+  const native = await dns.query('mapped.default.svc.cluster.local', 'SRV');
+  expect(native.additionals?.map(textOf)).toContain('A 127.0.0.91');
+  expect((await consul.fetch('/v1/catalog/service/mapped')).json).toMatchObject([
+    { Node: 'ip-127-0-0-91', Address: '127.0.0.91', ServiceAddress: '127.0.0.91' },
+  ]);
+
+  const Address = '::ffff:127.0.0.92';
+  await put('agent/service/register', { Name: 'stated', Address });
+  await becomes('stated.service.consul', 'A', 'A 127.0.0.92');
+  expect((await consul.fetch('/v1/catalog/service/stated')).json).toMatchObject([
+    { ServiceAddress: Address, ServiceTaggedAddresses: { lan_ipv4: { Address: '127.0.0.92' } } },
+  ]);
+  await put('catalog/register', { Node: 'dual-stack', Address });
+  await becomes('92.0.0.127.in-addr.arpa', 'PTR', 'PTR dual-stack.node.dc1.consul');
+});
+
+test.for([
+  ['four', '127.0.1.1', 'lan_ipv6', '::1', 'A 127.0.1.1', 'AAAA ::1'],
+  ['six-first', '::1', 'lan_ipv4', '127.0.1.1', 'A 127.0.1.1', 'AAAA ::1'],
+  ['wan-only', '127.0.1.1', 'wan_ipv6', '::1', 'A 127.0.1.1', ''],
+  ['wrong-family', '127.0.1.1', 'lan_ipv6', '127.0.1.2', 'A 127.0.1.1', ''],
+] as const)('%s: %s with the tagged address %s', async ([Name, Address, tag, other, a, aaaa]) => {
+  const TaggedAddresses = { [tag]: { Address: other, Port: 0 } };
+  await put('agent/service/register', { Name, Address, TaggedAddresses });
+  await becomes(`${Name}.service.consul`, 'A', a);
+  expect((await dns.query(`${Name}.service.consul`, 'AAAA')).answers?.map(textOf).join()).toBe(
+    aaaa,
+  );
 });
 
 test('a drain does not wait for answers with TTL 0', async () => {

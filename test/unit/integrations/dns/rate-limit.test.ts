@@ -31,3 +31,14 @@ test.for([
 test.for(['127.0.0.1', '127.9.9.9', '::1', '::ffff:127.0.0.1'])('%s has no limit', (address) => {
   expect(burst(new ResponseRateLimiter(), 5000, () => address).answer).toBe(5000);
 });
+
+test('large responses do not raise the bytes per second that a network receives', () => {
+  const limit = new ResponseRateLimiter();
+  const isSent = (): boolean =>
+    limit.actionFor('192.0.2.1', 0) === 'answer' && limit.allowsSize('192.0.2.1', 8192, 0);
+  const sent = Array.from({ length: 1000 }, isSent).filter(Boolean).length;
+  expect(sent).toBe(142);
+  expect(sent * 8192).toBeLessThan(1000 * 1232);
+  expect(limit.allowsSize('192.0.2.1', 1232, 0)).toBe(true);
+  expect(limit.allowsSize('127.0.0.1', 8192, 0)).toBe(true);
+});

@@ -22,6 +22,7 @@ import {
 } from '../../../../core/registry/index.ts';
 import { type Principal, viewOf } from '../../../../api/auth/principal.ts';
 import { parseNamespace } from '../../../../shared/model/values/text.ts';
+import { unmappedHost } from '../../../../shared/model/routing/endpoint.ts';
 import { badRequest } from '../errors.ts';
 import type { ConsulCall, ConsulContext } from '../route.ts';
 
@@ -93,7 +94,7 @@ export function rejectNative(
 ): void {
   const record = node.registry.get(namespace, serviceId);
   if (record === undefined || !isVisible(principal, record) || storedOf(record)) return;
-  if (agentOfNode(nodeName(decodeEndpoint(record.encoded).host)) !== agent) return;
+  if (agentOfNode(nodeName(unmappedHost(decodeEndpoint(record.encoded).host))) !== agent) return;
   throw badRequest('ServiceID: was registered through the native API: use rollcall deregister');
 }
 
