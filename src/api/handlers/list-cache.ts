@@ -3,6 +3,7 @@
 // after a cache miss would reveal that change.
 import type { Revision } from '../../shared/lib/ids.ts';
 import type { ServiceScope, Subscription, WatchHub } from '../../core/ports/watch-hub.ts';
+import type { Change } from '../../core/registry/index.ts';
 
 /** A complete list that fits in one page. */
 interface CachedPage {
@@ -56,7 +57,12 @@ export class ListCache<Page extends CachedPage> {
   }
 
   /** Starts tracking changes for a page that is built at the current revision, `builtAt`. */
-  beginBuild(key: string, builtAt: Revision, scope: ServiceScope): FinishBuild<Page> {
+  beginBuild(
+    key: string,
+    builtAt: Revision,
+    scope: ServiceScope,
+    isOutdatedBy: (change: Change) => boolean = () => true,
+  ): FinishBuild<Page> {
     let isStale = false;
     let isFinished = false;
     const invalidate = (): void => {
@@ -64,7 +70,9 @@ export class ListCache<Page extends CachedPage> {
       subscription.close();
       if (this.#entries.get(key)?.subscription === subscription) this.#drop(key);
     };
-    const subscription = this.#hub.subscribe(scope, { changed: invalidate, reset: invalidate });
+    const subscription = this.#hub.subscribe(scope, {
+      changed: (_, change) => (isOutdatedBy(change) ? invalidate() : undefined),
+      reset: invalidate });
     return (page) => {
       if (isFinished) return;
       isFinished = true;

@@ -74,6 +74,7 @@ export {
   type DecodedInstance,
   decodeEndpoint,
   decodeInstance,
+  decodeOrigin,
   decodeWithoutMetadata,
   encodeBody,
   type EndpointFields,

@@ -275,5 +275,5 @@ function readRegistryField(draft: Draft, reader: Reader, field: number): boolean
  * always fit a number.
  */
 function readLong(value: unknown): number {
-  return typeof value === 'number' ? value : Number(String(value));
+  return typeof value === 'number' ? value : (value as { toNumber(): number }).toNumber();
 }

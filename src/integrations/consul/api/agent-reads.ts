@@ -26,7 +26,6 @@ import { ownNode, selfRoutes } from './agent-self.ts';
 import type { BlockingQueries } from './blocking-queries.ts';
 import { forEachRecord } from './catalog-reader.ts';
 import { withNotes } from './check-notes.ts';
-import { visibleEntry } from './entry-cache.ts';
 import { consulError, PLAIN_TEXT } from './errors.ts';
 import { nodeEntry, withoutNodeDetails } from './joined-entry.ts';
 import { type JsonBody, memberRow, Rows, textBody } from './json-body.ts';
@@ -112,9 +111,10 @@ function agentOf(
   };
   const node = registry.agents.node(namespace, name);
   const visibleNode = node && canSeeInstance(view, node) ? node : undefined;
+  const { entryOf } = reader.entries.presenter(view, 1);
   const ownEntry = (record: InstanceRecord): HealthEntry | undefined =>
     isRegisteredBy(name, record)
-      ? withNotes(visibleEntry(reader.entries.get(record), view).entry, record, visibleNode)
+      ? withNotes(entryOf(record), record, visibleNode)
       : undefined;
   const hiddenNode = (record: InstanceRecord): HealthEntry | undefined =>
     isRegisteredBy(name, record) && canSeeAnyIn(view, namespace)

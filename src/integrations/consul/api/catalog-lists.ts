@@ -6,14 +6,19 @@ import { serviceLabel } from '../../../shared/model/consul/names.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import type { CatalogSource } from './catalog-reader.ts';
-import { type EntrySource, jsonOf } from './entry-cache.ts';
+import { type EntrySource, sortKey } from './entry-cache.ts';
 import { type JsonBody, memberRow, Rows, textBody } from './json-body.ts';
 
 /** What narrows a list. */
 interface Criteria {
-  /** Applies the path and the parameters other than `filter`. */
+  /** Applies the node of the path, and `node-meta`. */
   readonly accepts: (entry: HealthEntry) => boolean;
+  /** Applies `tag`. */
+  readonly acceptsTags: (tags: readonly string[]) => boolean;
+  readonly onlyPassing: boolean;
   readonly test: ItemTest;
+  /** Whether the request has `filter` or `node-meta`. */
+  readonly isNarrowed: boolean;
   /** Whether responses will start at different nodes. */
   readonly rotates?: boolean;
 }
@@ -23,16 +28,15 @@ export type ListBuilder = (source: CatalogSource, criteria: Criteria) => Steps<J
 type CheckView = (check: ConsulCheck) => ConsulCheck;
 const unchanged: CheckView = (check) => check;
 
-/** Consul orders by node, then by id, ignoring case. Ids that differ only in case stay distinct. */
-const sortKey = (node: string, id: string): string => `${`${node}\0${id}`.toLowerCase()}\0${id}`;
-
 // The encoders outlive a build, so they are created where they capture nothing else of it.
+const healthRows = ({ uncached: { rowOf } }: CatalogSource): Rows<EntrySource> =>
+  new Rows((source) => rowOf(source).json);
 const entryRows = (
-  { entryOf }: CatalogSource,
+  { uncached: { entryOf } }: CatalogSource,
   encode: (entry: HealthEntry) => string,
 ): Rows<EntrySource> => new Rows((source) => encode(entryOf(source)));
 const checkRows = (
-  { entryOf }: CatalogSource,
+  { uncached: { entryOf } }: CatalogSource,
   present: CheckView,
 ): Rows<{ from: EntrySource; at: number }> =>
   new Rows(({ from, at }) =>
@@ -45,29 +49,27 @@ const ENCODERS = {
   list: (entry) => JSON.stringify(entry.Service),
 } satisfies Record<string, (entry: HealthEntry) => string>;
 
-export const healthEntries: ListBuilder = function* (source, { accepts, test, rotates }) {
-  const rows = entryRows(source, JSON.stringify);
+/** Without `filter` and `node-meta`, an unchanged instance is not decoded. */
+export const healthEntries: ListBuilder = function* (source, criteria) {
+  const { accepts, acceptsTags, onlyPassing, test, isNarrowed, rotates } = criteria;
+  const rows = healthRows(source);
   if (rotates) rows.recordLayout();
-  yield* source.forEach(function* (item) {
-    const { entry } = item;
-    if (!accepts(entry) || !(yield* test(entry))) return;
-    rows.push(
-      {
-        key: sortKey(entry.Node.Node, entry.Service.ID),
-        json: jsonOf(item),
-      },
-      item.source,
-    );
+  yield* source.forEach(function* (from, { entryOf, rowOf }) {
+    const entry = isNarrowed ? entryOf(from) : undefined;
+    if (entry !== undefined && !(accepts(entry) && (yield* test(entry)))) return;
+    const row = rowOf(from, entry);
+    if ((row.isPassing || !onlyPassing) && acceptsTags(row.tags)) rows.push(row, from);
   });
   return yield* rows.join('[', ']');
 };
 
-export const catalogEntries: ListBuilder = function* (source, { accepts, test, rotates }) {
+export const catalogEntries: ListBuilder = function* (source, { accepts, acceptsTags, test, rotates }) {
   const rows = entryRows(source, ENCODERS.catalog);
   if (rotates) rows.recordLayout();
-  yield* source.forEach(function* ({ entry, source: from }) {
+  yield* source.forEach(function* (from, { entryOf }) {
+    const entry = entryOf(from);
     const flat = catalogEntry(entry);
-    if (!accepts(entry) || !(yield* test(flat))) return;
+    if (!accepts(entry) || !acceptsTags(flat.ServiceTags) || !(yield* test(flat))) return;
     rows.push(
       {
         key: sortKey(flat.Node, flat.ServiceID),
@@ -88,7 +90,8 @@ export const checkList = (
     const rows = checkRows(source, present);
     if (rotates) rows.recordLayout();
     const nodeChecks = new Set<string>();
-    yield* source.forEach(function* ({ entry, source: from }) {
+    yield* source.forEach(function* (from, { entryOf }) {
+    const entry = entryOf(from);
       if (!accepts(entry)) return;
       for (const [at, listed] of entry.Checks.entries()) {
         const check = present(listed);
@@ -101,17 +104,25 @@ export const checkList = (
     return yield* rows.join('[', ']');
   };
 
+/** A node list outlives most changes, so up to this size it keeps its JSON. */
+const MAX_RETAINED_CHARACTERS = 3_500_000;
+
 export const nodeList: ListBuilder = function* (source, { accepts, test, rotates }) {
-  const rows = entryRows(source, ENCODERS.node);
-  if (rotates) rows.recordLayout();
+  let characters = 0;
   const listed = new Map<string, { rank: number; json: string; from: EntrySource }>();
-  yield* source.forEach(function* ({ entry, source: from }) {
+  yield* source.forEach(function* (from, { entryOf }) {
+    const entry = entryOf(from);
     const key = entry.Node.Node.toLowerCase();
     const rank = nodeRank(entry.Node);
     if (rank <= (listed.get(key)?.rank ?? -1) || !accepts(entry) || !(yield* test(entry.Node)))
       return;
-    listed.set(key, { rank, json: ENCODERS.node(entry), from });
+    const json = ENCODERS.node(entry);
+    characters += json.length - (listed.get(key)?.json.length ?? 0);
+    listed.set(key, { rank, json, from });
   });
+  const rows =
+    characters > MAX_RETAINED_CHARACTERS ? entryRows(source, ENCODERS.node) : new Rows<EntrySource>();
+  if (rotates) rows.recordLayout();
   for (const [key, { json, from }] of listed) {
     rows.push({ key, json }, from);
     yield 1;
@@ -124,7 +135,8 @@ export const nodeServices = (form: 'map' | 'list'): ListBuilder =>
   function* (source, { accepts, test }) {
     const rows = entryRows(source, ENCODERS[form]);
     const found: { node?: ConsulNode } = {};
-    yield* source.forEach(function* ({ entry, source: from }) {
+    yield* source.forEach(function* (from, { entryOf }) {
+    const entry = entryOf(from);
       if (!accepts(entry)) return;
       if (found.node === undefined || nodeRank(entry.Node) > nodeRank(found.node))
         found.node = entry.Node;
@@ -164,8 +176,8 @@ class ServiceTags {
 /** Uses the registry's tag counts, so the cost does not grow with the number of instances. */
 export const allServices: ListBuilder = function* (source) {
   const services = new ServiceTags();
-  for (const { entry, tags } of yield* source.services()) {
-    services.add(entry.Service.Service, tags);
+  for (const { name, tags } of yield* source.services()) {
+    services.add(name, tags);
     yield 1 + tags.length;
   }
   return yield* services.encode();
@@ -173,7 +185,8 @@ export const allServices: ListBuilder = function* (source) {
 
 export const filteredServices: ListBuilder = function* (source, { accepts, test }) {
   const services = new ServiceTags();
-  yield* source.forEach(function* ({ entry }) {
+  yield* source.forEach(function* (from, { entryOf }) {
+    const entry = entryOf(from);
     if (accepts(entry) && (yield* test(catalogEntry(entry)))) {
       services.add(entry.Service.Service, entry.Service.Tags);
     }

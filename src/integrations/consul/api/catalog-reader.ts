@@ -1,25 +1,27 @@
 // Builds the responses of the Catalog and Health routes at a pinned revision. A response is cached
 // until its services change, and concurrent identical queries share one build.
-import type { HealthEntry } from '../format/entry-types.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { singleStep, type Steps } from '../../../shared/scheduling/time-slicing.ts';
+import { identityOf } from '../../../shared/model/consul/details.ts';
 import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
 import type { Member } from '../../../core/ports/peer-protocol.ts';
 import type { ServiceScope } from '../../../core/ports/watch-hub.ts';
 import {
   canSee,
+  canSeeAllIn,
   canSeeAnyIn,
   type Change,
+  decodeOrigin,
   type InstanceRecord,
   selectAll,
   type View,
 } from '../../../core/registry/index.ts';
 import { ListCache } from '../../../api/handlers/list-cache.ts';
 import { parseNamespace } from '../../../shared/model/values/text.ts';
-import { type CachedEntry, EntryCache, visibleEntry } from './entry-cache.ts';
-import { indexOf } from './entry-index.ts';
-import { joinedBytes } from './joined-entry.ts';
+import { EntryCache, type EntrySource, type Presenter } from './entry-cache.ts';
+import { indexOf, metaTerm } from './entry-index.ts';
+import { joinedBytes, nodeCheckOf } from './joined-entry.ts';
 import type { JsonBody } from './json-body.ts';
 import { MEMBER_SERVICE, memberEntry } from './members.ts';
 import { viewKey } from './read-barrier.ts';
@@ -35,6 +37,12 @@ export interface CatalogQuery {
   readonly service: string | undefined;
   /** Set if only the instances with this term in the EntryIndex can be in the result. */
   readonly term?: string | undefined;
+  /** For a query across services: a `key:value` pair that the node of every result has. */
+  readonly nodeMeta?: string | undefined;
+  /** Set if the result depends only on the nodes, so that one instance can stand for each. */
+  readonly isNodeList?: boolean;
+  /** Tests an undecoded record. False only if it cannot be in the result. */
+  readonly mayMatch?: ((record: InstanceRecord) => boolean) | undefined;
   /** Whether the result also covers stored nodes, which need not have a service. */
   readonly listsNodes?: boolean;
   /** Set if the result depends only on what is registered, and not on its health. */
@@ -46,11 +54,12 @@ export interface CatalogQuery {
 
 /** The part of the registry that a query covers and its client may see, at one revision. */
 export interface CatalogSource {
-  readonly entryOf: ReturnType<EntryCache['entriesFor']>;
+  /** For encoders that outlive the build. It adds nothing to the cache. */
+  readonly uncached: Presenter;
   /** Visits the instances and the members. */
-  forEach(visit: (item: CachedEntry) => Steps<void>): Steps<void>;
-  /** One entry of each service, with the tags of all its instances. */
-  services(): Steps<readonly { readonly entry: HealthEntry; readonly tags: readonly string[] }[]>;
+  forEach(visit: (source: EntrySource, presenter: Presenter) => Steps<void>): Steps<void>;
+  /** Each service's name as its first instance spells it, and the tags of all its instances. */
+  services(): Steps<readonly { readonly name: string; readonly tags: readonly string[] }[]>;
 }
 
 export interface CatalogResult {
@@ -72,8 +81,9 @@ const FIRST = { count: 1, bytes: Number.POSITIVE_INFINITY };
 /** The record bytes that one step presents. A small record counts as `MIN_RECORD_BYTES`. */
 const STEP_BYTES = 16 * 1024;
 const MIN_RECORD_BYTES = 512;
-const MAX_CACHED_RECORDS = 5000;
 const STEP_COST = 128;
+/** `mayMatch` is this much cheaper than presenting a record. */
+const TESTS_PER_RECORD = 16;
 const MAX_NAMESPACES = 10_000;
 
 const changesRegistration = ({ before, after }: Change): boolean =>
@@ -82,6 +92,17 @@ const changesRegistration = ({ before, after }: Change): boolean =>
 /** Whether a change in the query's scope can alter its result. */
 export const affects = (query: CatalogQuery, change: Change): boolean =>
   !query.ignoresHealth || changesRegistration(change);
+
+/** An instance follows a change of its stored node in a change of its own. */
+const changesNode = (change: Change): boolean =>
+  changesRegistration(change) ||
+  nodeCheckOf(change.before)?.result?.output !== nodeCheckOf(change.after)?.result?.output;
+
+/** The changes that outdate a cached result. Undefined means all. */
+function outdatingTest(query: CatalogQuery): ((change: Change) => boolean) | undefined {
+  if (query.isNodeList) return changesNode;
+  return query.ignoresHealth ? changesRegistration : undefined;
+}
 
 export const scopeOf = ({ namespace, service }: CatalogQuery, view?: View): ServiceScope => ({
   namespace,
@@ -160,9 +181,11 @@ export class CatalogReader {
     ) {
       return running.result.then(({ body }) => ({ body, changedAt, revision }));
     }
-    const finish = this.#cache.beginBuild(key, revision, scopeOf(query, view));
+    const isOutdatedBy = outdatingTest(query);
+    const finish = this.#cache.beginBuild(key, revision, scopeOf(query, view), isOutdatedBy);
     const end = (body?: JsonBody): void => {
-      finish(body && { ...body, items: { length: body.sizeBytes } });
+      // The cache counts items twice, but nothing holds a copy of a body.
+      finish(body && { ...body, items: { length: body.retainedBytes / 2 } });
       if (this.#building.get(key)?.result === result) this.#building.delete(key);
     };
     const source = this.#source(scopeOf(query, view), members, query);
@@ -190,7 +213,7 @@ export class CatalogReader {
   #source(
     scope: ServiceScope,
     members: readonly Member[],
-    { term, listsNodes }: CatalogQuery,
+    { term, nodeMeta, isNodeList, listsNodes, mayMatch }: CatalogQuery,
   ): CatalogSource {
     const { node, settings } = this.#context;
     const { entries } = this;
@@ -199,25 +222,29 @@ export class CatalogReader {
       'the current revision must be pinnable',
     );
     const queries = node.registry.at(pinned);
-    const isIndexed = term !== undefined && canSeeAnyIn(scope.view, scope.namespace);
-    const lookUp = () =>
-      isIndexed ? indexOf(node, scope.namespace).find(term, pinned, scope.view) : undefined;
+    const lookUp = (): Steps<InstanceRecord[] | undefined> | undefined => {
+      const { namespace, view } = scope;
+      const index = () => indexOf(node, namespace);
+      if (term !== undefined && canSeeAnyIn(view, namespace))
+        return index().find(term, pinned, view);
+      // The duration of these searches would reveal the number of hidden instances.
+      if (!canSeeAllIn(view, namespace)) return undefined;
+      if (isNodeList) return index().onePerNode(pinned);
+      return nodeMeta === undefined ? undefined : index().find(metaTerm(nodeMeta), pinned);
+    };
     const selector = { ...selectAll(scope.namespace), ...scope };
     const memberEntries = members.map((member) => memberEntry(member, settings.datacenter));
     return {
-      entryOf: entries.entriesFor(scope.view),
+      uncached: entries.presenter(scope.view, Infinity),
       *forEach(visit) {
-        for (const entry of memberEntries) yield* visit({ source: entry, entry, json: undefined });
         const search = lookUp();
-        const records =
+        const candidates =
           (search && (yield* search)) ??
           (yield* queries.list(selector, undefined, NO_LIMIT)).records;
-        // A long list would only evict the other entries, and slow down garbage collection.
-        const isCached = records.length <= MAX_CACHED_RECORDS;
-        const present = (record: InstanceRecord): Steps<void> =>
-          visit(
-            visibleEntry(isCached ? entries.get(record) : entries.uncached(record), scope.view),
-          );
+        const records = mayMatch ? yield* filterRecords(candidates, mayMatch) : candidates;
+        const presenter = entries.presenter(scope.view, records.length);
+        const present = (source: EntrySource): Steps<void> => visit(source, presenter);
+        for (const entry of memberEntries) yield* present(entry);
         const nodes: InstanceRecord[] = [];
         yield* forEachRecord(records, (record) =>
           record.serviceName === NODE_SERVICE
@@ -232,18 +259,37 @@ export class CatalogReader {
         const { services } = yield* queries.services(namespace, undefined, NO_LIMIT.count, view);
         const found = memberEntries
           .slice(0, 1)
-          .map((entry) => ({ entry, tags: entry.Service.Tags }));
+          .map(({ Service: service }) => ({ name: service.Service, tags: service.Tags }));
         for (const { serviceName, tags } of services) {
           if (serviceName === NODE_SERVICE) continue;
           const one = { ...selector, services: [serviceName] };
           const [record] = (yield* queries.list(one, undefined, FIRST)).records;
-          if (record !== undefined) found.push({ entry: entries.get(record).entry, tags });
+          if (record !== undefined) found.push({ name: consulNameOf(record), tags });
           yield 4;
         }
         return found;
       },
     };
   }
+}
+
+const consulNameOf = ({ serviceName, instanceId, encoded }: InstanceRecord): string =>
+  identityOf({ serviceName, instanceId, origin: decodeOrigin(encoded) })?.name ?? serviceName;
+
+function* filterRecords(
+  records: readonly InstanceRecord[],
+  test: (record: InstanceRecord) => boolean,
+): Steps<InstanceRecord[]> {
+  const matches: InstanceRecord[] = [];
+  let bytes = 0;
+  for (const record of records) {
+    if (test(record)) matches.push(record);
+    bytes += Math.max(MIN_RECORD_BYTES, record.encoded.length);
+    if (bytes < TESTS_PER_RECORD * STEP_BYTES) continue;
+    bytes = 0;
+    yield STEP_COST;
+  }
+  return matches;
 }
 
 /** Visits the records in steps of similar cost. */

@@ -22,7 +22,7 @@ import {
   nodeList,
   nodeServices,
 } from './catalog-lists.ts';
-import { Filters, hasNodeMeta, hasTags, nodeMetaOf, valuesOf } from './list-filters.ts';
+import { Filters, hasNodeMeta, hasTags, nodeMetaOf, recordTest, valuesOf } from './list-filters.ts';
 import { type ConsulContext, type ConsulRoute, jsonResponse } from './route.ts';
 
 interface ListRoute {
@@ -130,14 +130,16 @@ function listRoute(context: ConsulContext, list: ListRoute, queries: BlockingQue
       const filter = await filters.of(query);
       const accepts = (entry: HealthEntry): boolean =>
         (node === undefined || entry.Node.Node.toLowerCase() === node || entry.Node.ID === node) &&
-        (!onlyPassing || entry.Checks.every(({ Status: status }) => status === 'passing')) &&
-        hasTags(entry.Service, tags) &&
         hasNodeMeta(entry.Node, nodeMeta);
-      const build = list.builder(id, filterText !== '' || nodeMeta.length > 0);
+      const acceptsTags = (present: readonly string[]): boolean => hasTags(present, tags);
+      const isNarrowed = filterText !== '' || nodeMeta.length > 0;
+      const build = list.builder(id, isNarrowed);
       const listsServices = path === '/catalog/services';
       const origin = listsServices ? '' : query.get('near');
       const near = (origin === '_agent' ? ownNode(context, call).Node : origin).toLowerCase();
       const rotates = near !== '';
+      const criteria = { accepts, acceptsTags, onlyPassing, isNarrowed, rotates };
+      const state = list.id === 'check state' && id !== 'any' && id !== 'passing' ? id : undefined;
       const subject = service ?? node ?? id;
       return queries.serve(call, {
         key: JSON.stringify([
@@ -155,8 +157,11 @@ function listRoute(context: ConsulContext, list: ListRoute, queries: BlockingQue
         near,
         listsNodes: service === undefined && !listsServices,
         ignoresHealth: build === allServices,
-        term: list.id === 'check state' && id !== 'any' && id !== 'passing' ? id : node,
-        build: (source) => build(source, { accepts, test: filter(), rotates }),
+        isNodeList: build === nodeList,
+        term: state ?? node,
+        nodeMeta: service === undefined ? nodeMeta[0] : undefined,
+        mayMatch: recordTest(filterText),
+        build: (source) => build(source, { ...criteria, test: filter() }),
       });
     },
   };

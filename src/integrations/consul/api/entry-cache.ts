@@ -9,41 +9,52 @@ import {
   joinedEntry,
   withoutNodeDetails,
 } from './joined-entry.ts';
+import type { Row } from './json-body.ts';
 
 /** What an entry is made from. A member has no record. */
 export type EntrySource = InstanceRecord | HealthEntry;
 
-export interface CachedEntry {
-  readonly source: EntrySource;
-  readonly entry: HealthEntry;
-  /** The entry as JSON, once a response has needed it. */
-  json: string | undefined;
-  /** The entry for clients that may not read its stored node, once one has needed it. */
-  redacted?: CachedEntry;
+/** An entry as `health/service` lists it, with what that route selects by. */
+interface HealthRow extends Row {
+  readonly isPassing: boolean;
+  readonly tags: readonly string[];
 }
 
-/** Estimated memory of an entry and its JSON: a fixed part, and a multiple of the record's size. */
-const ENTRY_BYTES = 2048;
-const BYTES_PER_RECORD_BYTE = 6;
+/** Estimated memory of an entry: a fixed part, and a multiple of the record's size. */
+const ENTRY_BYTES = 1536;
+const BYTES_PER_RECORD_BYTE = 4;
+/** Estimated memory of a row besides its JSON. */
+const ROW_OVERHEAD_BYTES = 320;
+const TYPICAL_ROW_BYTES = 1280;
+/** A longer list would only evict the other entries, and slow down garbage collection. */
+const MAX_LISTED_ENTRIES = 5000;
 
-const estimatedBytes = (source: EntrySource): number =>
-  ENTRY_BYTES + ('encoded' in source ? BYTES_PER_RECORD_BYTE * joinedBytes(source) : 0);
+const entryBytes = (record: InstanceRecord): number =>
+  ENTRY_BYTES + BYTES_PER_RECORD_BYTE * joinedBytes(record);
 
-/** Keeps the JSON unless it exceeds the estimate, as it can when many checks repeat long tags. */
-export function jsonOf(item: CachedEntry): string {
-  const json = item.json ?? JSON.stringify(item.entry);
-  if (json.length <= estimatedBytes(item.source)) item.json = json;
-  return json;
-}
+/** Consul orders by node, then by id, ignoring case. Ids that differ only in case stay distinct. */
+export const sortKey = (node: string, id: string): string =>
+  `${`${node}\0${id}`.toLowerCase()}\0${id}`;
 
-/** The entry as a client with this view may see it. */
-export function visibleEntry(item: CachedEntry, view: View | undefined): CachedEntry {
-  const { source } = item;
-  if (!('encoded' in source) || !isOnHiddenNode(source, view)) return item;
-  if (item.redacted !== undefined) return item.redacted;
-  const entry = withoutNodeDetails(item.entry);
-  item.redacted = entry === item.entry ? item : { source, entry, json: undefined };
-  return item.redacted;
+const healthRow = (entry: HealthEntry): HealthRow => ({
+  key: sortKey(entry.Node.Node, entry.Service.ID),
+  json: JSON.stringify(entry),
+  isPassing: entry.Checks.every(({ Status: status }) => status === 'passing'),
+  tags: entry.Service.Tags,
+});
+
+const emptyGeneration = () => ({
+  entries: new WeakMap<InstanceRecord, HealthEntry>(),
+  rows: new WeakMap<InstanceRecord, HealthRow>(),
+  /** For clients that may not read the record's stored node. */
+  redactedRows: new WeakMap<InstanceRecord, HealthRow>(),
+});
+
+/** Presents records to one client. */
+export interface Presenter {
+  readonly entryOf: (source: EntrySource) => HealthEntry;
+  /** `entry` is `entryOf(source)`, if the caller has it. */
+  readonly rowOf: (source: EntrySource, entry?: HealthEntry) => HealthRow;
 }
 
 /** Holds two generations. When the newer one is full, the older one is dropped. */
@@ -51,8 +62,8 @@ export class EntryCache {
   readonly #registry: Registry;
   readonly #format: EntryFormat;
   readonly #maxBytes: number;
-  #newer = new WeakMap<InstanceRecord, CachedEntry>();
-  #older = new WeakMap<InstanceRecord, CachedEntry>();
+  #newer = emptyGeneration();
+  #older = emptyGeneration();
   #bytes = 0;
 
   constructor(registry: Registry, format: EntryFormat, maxBytes: number) {
@@ -61,39 +72,58 @@ export class EntryCache {
     this.#maxBytes = maxBytes;
   }
 
-  /** The returned function adds nothing to the cache. */
-  entriesFor(view: View | undefined): (source: EntrySource) => HealthEntry {
-    return (source) =>
-      'encoded' in source
-        ? visibleEntry(this.#newer.get(source) ?? this.uncached(source), view).entry
-        : source;
-  }
-
-  uncached(record: InstanceRecord): CachedEntry {
+  /** It adds to the cache only what fits for a list of `count` records. */
+  presenter(view: View | undefined, count: number): Presenter {
+    const keepsEntries = count <= MAX_LISTED_ENTRIES;
+    const keepsRows = count * TYPICAL_ROW_BYTES <= this.#maxBytes / 2;
     return {
-      source: record,
-      entry: joinedEntry(this.#registry, record, this.#format),
-      json: undefined,
+      entryOf: (source) => ('encoded' in source ? this.#entry(source, view, keepsEntries) : source),
+      rowOf: (source, entry) =>
+        'encoded' in source ? this.#row(source, entry, view, keepsRows) : healthRow(source),
     };
   }
 
   /** The watch ring keeps a removed record alive, and would keep its entry too. */
   delete(record: InstanceRecord): void {
-    this.#newer.delete(record);
-    this.#older.delete(record);
+    for (const { entries, rows, redactedRows } of [this.#newer, this.#older]) {
+      entries.delete(record);
+      rows.delete(record);
+      redactedRows.delete(record);
+    }
   }
 
-  get(record: InstanceRecord): CachedEntry {
-    const known = this.#newer.get(record);
-    if (known !== undefined) return known;
-    const cached = this.#older.get(record) ?? this.uncached(record);
-    this.#bytes += estimatedBytes(record);
-    this.#newer.set(record, cached);
-    if (this.#bytes > this.#maxBytes / 2) {
-      this.#older = this.#newer;
-      this.#newer = new WeakMap();
-      this.#bytes = 0;
+  #entry(record: InstanceRecord, view: View | undefined, keeps: boolean): HealthEntry {
+    let entry = this.#newer.entries.get(record);
+    if (entry === undefined) {
+      entry = this.#older.entries.get(record) ?? joinedEntry(this.#registry, record, this.#format);
+      if (keeps) this.#keep(this.#newer.entries, record, entry, entryBytes(record));
     }
-    return cached;
+    return isOnHiddenNode(this.#registry, record, view) ? withoutNodeDetails(entry) : entry;
+  }
+
+  #row(
+    record: InstanceRecord,
+    entry: HealthEntry | undefined,
+    view: View | undefined,
+    keeps: boolean,
+  ): HealthRow {
+    const table = isOnHiddenNode(this.#registry, record, view) ? 'redactedRows' : 'rows';
+    const known = this.#newer[table].get(record);
+    if (known !== undefined) return known;
+    const row =
+      this.#older[table].get(record) ?? healthRow(entry ?? this.#entry(record, view, false));
+    // The JSON can be far larger than the record, if many checks repeat long tags.
+    if (keeps && row.json.length <= 2 * entryBytes(record))
+      this.#keep(this.#newer[table], record, row, ROW_OVERHEAD_BYTES + row.json.length);
+    return row;
+  }
+
+  #keep<T>(table: WeakMap<InstanceRecord, T>, record: InstanceRecord, value: T, bytes: number): void {
+    table.set(record, value);
+    this.#bytes += bytes;
+    if (this.#bytes <= this.#maxBytes / 2) return;
+    this.#older = this.#newer;
+    this.#newer = emptyGeneration();
+    this.#bytes = 0;
   }
 }

@@ -6,6 +6,7 @@ import type { ConsulSettings } from '../../../shared/config/consul-settings.ts';
 import { NODE_CHECK } from '../../../shared/model/consul/stored-node.ts';
 import {
   canSeeInstance,
+  type CheckState,
   type InstanceRecord,
   type Registry,
   type View,
@@ -23,14 +24,19 @@ const nodeEntries = new WeakMap<InstanceRecord, WeakMap<EntryFormat, WeakRef<Hea
 /** The checks of stored nodes that have Notes or Output, mapped to their form without those. */
 const redactedChecks = new WeakMap<ConsulCheck, ConsulCheck>();
 
+/** Names the revision of the record's stored node. Undefined if it is on none. */
+export const nodeCheckOf = (record: InstanceRecord | undefined): CheckState | undefined =>
+  record?.health?.checks.find(({ name }) => name === NODE_CHECK);
+
+const storedNodeOf = (registry: Registry, record: InstanceRecord): InstanceRecord | undefined =>
+  nodeCheckOf(record) && nodes.getOrInsertComputed(record, () => registry.agents.nodeOf(record));
+
 export function joinedEntry(
   registry: Registry,
   record: InstanceRecord,
   format: EntryFormat,
 ): HealthEntry {
-  const isOnNode = record.health?.checks.some(({ name }) => name === NODE_CHECK) === true;
-  if (!isOnNode) return recordEntry(record, format.datacenter);
-  const node = nodes.getOrInsertComputed(record, () => registry.agents.nodeOf(record));
+  const node = storedNodeOf(registry, record);
   return recordEntry(record, format.datacenter, node && nodeEntry(node, format));
 }
 
@@ -49,8 +55,8 @@ export function nodeEntry(node: InstanceRecord, format: EntryFormat): HealthEntr
 }
 
 /** Whether the record's entry has checks of a stored node that is outside the view. */
-export function isOnHiddenNode(record: InstanceRecord, view: View | undefined): boolean {
-  const node = view && nodes.get(record);
+export function isOnHiddenNode(registry: Registry, record: InstanceRecord, view: View | undefined): boolean {
+  const node = view && storedNodeOf(registry, record);
   return node !== undefined && !canSeeInstance(view, node);
 }
 

@@ -43,6 +43,7 @@ const MAX_SORTED_ROWS = 5000;
 /** Further rows that wait for sorting are kept off the heap. */
 const MAX_PENDING_CHARACTERS = 6 << 20;
 const SOURCE_BYTES = 48;
+const BATCH_ROWS = 16;
 
 export function textBody(text: string): JsonBody {
   const chunk = Buffer.from(text);
@@ -92,9 +93,9 @@ export class Rows<Source = void> {
     } else {
       this.#pending.push({ key, json: this.#encode ? undefined : Buffer.from(json), source });
     }
-    // Two per call, so that the backlog shrinks without a long step.
-    if (++this.#count > MAX_SORTED_ROWS)
-      for (const row of this.#pending.splice(0, 2)) this.#append(row);
+    // The backlog shrinks in batches: without a long step, and without moving it for every row.
+    if (++this.#count > MAX_SORTED_ROWS && this.#count % BATCH_ROWS === 0)
+      for (const row of this.#pending.splice(0, 2 * BATCH_ROWS)) this.#append(row);
   }
 
   /** Joins the rows with commas between `open` and `close`. Call once. */

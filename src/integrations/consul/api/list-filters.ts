@@ -1,9 +1,10 @@
 // The query parameters that narrow a list: `filter`, `tag` and `node-meta`.
-import type { ConsulNode, ConsulService } from '../format/entry-types.ts';
+import type { ConsulNode } from '../format/entry-types.ts';
 import { compileFilter, type Filter, type ItemTest } from '../format/filter/filter.ts';
 import type { Shape } from '../format/filter/shapes.ts';
-import { FilterError } from '../format/filter/syntax.ts';
+import { type Expression, FilterError, parseFilter } from '../format/filter/syntax.ts';
 import { singleStep, type Slicer } from '../../../shared/scheduling/time-slicing.ts';
+import type { InstanceRecord } from '../../../core/registry/index.ts';
 import { badRequest } from './errors.ts';
 import type { Query } from './query.ts';
 
@@ -54,6 +55,36 @@ const withHttpErrors = (test: ItemTest): ItemTest =>
     }
   };
 
+const METADATA_VALUE = /^Service\.?Meta\./;
+const TAGS = /^Service\.?Tags$/;
+/** Stored unchanged, after a length of one byte. */
+const SHORT_ASCII = /^[ -~]{1,127}$/;
+
+/** The tags and metadata values that every matching instance has. */
+function requiredValues(expression: Expression): readonly string[] {
+  if (expression.kind === 'and') return expression.operands.flatMap(requiredValues);
+  if (expression.kind !== 'comparison' || expression.isNegated) return [];
+  const { selector, operator, value } = expression;
+  const path = selector.join('.');
+  const isRequired =
+    (operator === '==' && METADATA_VALUE.test(path)) || (operator === 'contains' && TAGS.test(path));
+  return isRequired && SHORT_ASCII.test(value) ? [value] : [];
+}
+
+/**
+ * Rules out most records that fail a valid filter, without decoding them: it searches their bytes
+ * for the values that the filter requires. Undefined if it requires none.
+ */
+export function recordTest(filter: string): ((record: InstanceRecord) => boolean) | undefined {
+  const values = filter === '' ? [] : requiredValues(parseFilter(filter));
+  if (values.length === 0) return undefined;
+  const needles = values.map((value) => Buffer.from(String.fromCharCode(value.length) + value));
+  return ({ encoded, bodyLength }) => {
+    const body = Buffer.from(encoded.buffer, encoded.byteOffset, bodyLength);
+    return needles.every((needle) => body.includes(needle));
+  };
+}
+
 export function valuesOf(query: Query, name: 'tag' | 'node-meta'): readonly string[] {
   const values = query.all(name);
   if (values.length <= MAX_VALUES) return values;
@@ -61,7 +92,7 @@ export function valuesOf(query: Query, name: 'tag' | 'node-meta'): readonly stri
 }
 
 /** The service must have every tag, in any case. */
-export function hasTags({ Tags: tags }: ConsulService, wanted: readonly string[]): boolean {
+export function hasTags(tags: readonly string[], wanted: readonly string[]): boolean {
   if (wanted.length === 0) return true;
   const present = new Set(tags.map((tag) => tag.toLowerCase()));
   return wanted.every((tag) => present.has(tag.toLowerCase()));

@@ -1,6 +1,6 @@
 // Maps Consul's names and ids, which may be any text, to Rollcall's restricted ones. The results
 // are stored, so these functions must not change between versions.
-import { createHash } from 'node:crypto';
+import { hash as digest } from 'node:crypto';
 import { isIP, isIPv4, isIPv6 } from 'node:net';
 import { LABEL, MAX_LABEL_BYTES } from '../values/label.ts';
 import { SHARED_AGENT } from './stored-node.ts';
@@ -14,7 +14,7 @@ export { SHARED_AGENT };
 const MAX_ID_BYTES = 128;
 const HASH_DIGITS = 12;
 
-const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
+const sha256 = (text: string): string => digest('sha256', text);
 
 /** Truncates `stem` and appends a hash of `original`, so that distinct originals stay distinct. */
 function withHash(stem: string, original: string, maxBytes: number): string {
