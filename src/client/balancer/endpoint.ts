@@ -34,6 +34,8 @@ export class Endpoint {
    */
   credit = 0;
   breaker = new Breaker();
+  /** Maintained by EndpointGroups. */
+  indexInGroup = 0;
   readonly #addedAtMs: number;
   /** The number of requests waiting for the start of a response. */
   #waiting = 0;

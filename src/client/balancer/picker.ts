@@ -5,6 +5,7 @@ import type { Instance } from '../discovery/instance.ts';
 import type { ListListener, ServiceView } from '../discovery/service-view.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { endpointFor } from './affinity.ts';
+import { EndpointGroups } from './endpoint-groups.ts';
 import { Endpoint, keyOf } from './endpoint.ts';
 import { type Failure, Picked } from './picked.ts';
 import {
@@ -41,10 +42,11 @@ export class Picker {
   readonly #random = (): number => this.#parts.runtime.random();
   /** By instance id. */
   readonly #endpoints = new Map<string, Endpoint>();
+  readonly #groups: EndpointGroups;
   /** For each endpoint whose drain this client delays, the function that ends the delay. */
   readonly #drainHolds = new Map<Endpoint, () => void>();
   #subsets: readonly BalancedSubset[] = [];
-  /** `#subsets` is rebuilt by the next pick, so that a burst of changes costs one pass. */
+  /** `#subsets` is rebuilt by the next pick, so that it is rebuilt once for a burst of changes. */
   #isOutdated = false;
   /** The credits within a subset must sum to zero, so they are reset if it may have lost one. */
   #mustResetCredits = false;
@@ -52,6 +54,7 @@ export class Picker {
 
   constructor(parts: PickerParts) {
     this.#parts = parts;
+    this.#groups = new EndpointGroups(parts.zone !== undefined);
     this.#applyChanges(parts.view.instances.map(({ id }) => id));
     parts.view.subscribe((changedIds) => this.#applyChanges(changedIds));
   }
@@ -140,7 +143,7 @@ export class Picker {
   };
 
   #wasLastUsable(endpoint: Endpoint): boolean {
-    return this.#all.includes(endpoint) && this.#openBreakers === this.#endpoints.size;
+    return this.#openBreakers === this.#endpoints.size && this.#all.includes(endpoint);
   }
 
   get #canEject(): boolean {
@@ -218,31 +221,38 @@ export class Picker {
       if (added === undefined) this.#endpoints.delete(id);
       else this.#endpoints.set(id, added);
       this.#isOutdated = true;
-      this.#mustResetCredits ||= known !== undefined;
-      if (known !== undefined) this.#updateHold(known);
+      if (known !== undefined) {
+        this.#groups.delete(known);
+        this.#mustResetCredits ||= known.credit !== 0;
+        this.#updateHold(known);
+      }
+      if (added !== undefined) this.#groups.add(added);
       if (added?.instance.probation) this.#updateHold(added);
     }
   }
 
   #updateEndpoint(endpoint: Endpoint, after: Instance): void {
     const before = endpoint.instance;
+    const isMoved = this.#groups.keyOf(before) !== this.#groups.keyOf(after);
+    if (isMoved) this.#groups.delete(endpoint);
     endpoint.update(after);
+    if (isMoved) this.#groups.add(endpoint);
     this.#updateHold(endpoint);
-    const [wasSplit, isSplit] = [before.registeredWeight > 0, after.registeredWeight > 0];
-    const hasOtherShare = before.weight !== after.weight || before.subset !== after.subset;
+    const isSplit = before.registeredWeight > 0 || after.registeredWeight > 0;
     const mayHaveChangedSubset =
-      (wasSplit || isSplit) && (hasOtherShare || before.version !== after.version);
+      isSplit &&
+      (before.weight !== after.weight ||
+        before.version !== after.version ||
+        before.subset !== after.subset);
     this.#mustResetCredits ||= mayHaveChangedSubset;
-    this.#isOutdated ||=
-      mayHaveChangedSubset || hasOtherShare || wasSplit !== isSplit || before.zone !== after.zone;
+    this.#isOutdated ||= isMoved || mayHaveChangedSubset;
   }
 
   #currentSubsets(): readonly BalancedSubset[] {
     if (!this.#isOutdated) return this.#subsets;
     const { zone, policy } = this.#parts;
-    const endpoints = [...this.#endpoints.values()];
-    if (this.#mustResetCredits) for (const endpoint of endpoints) endpoint.credit = 0;
-    this.#subsets = subsetsOf(endpoints, zone).map((subset, at) =>
+    if (this.#mustResetCredits) for (const one of this.#endpoints.values()) one.credit = 0;
+    this.#subsets = subsetsOf(this.#groups.all, zone).map((subset, at) =>
       Object.assign(subset, {
         localPolicy: this.#subsets[at]?.localPolicy ?? createPolicy(policy),
         remotePolicy: this.#subsets[at]?.remotePolicy ?? createPolicy(policy),
@@ -255,9 +265,8 @@ export class Picker {
   }
 
   get #all(): readonly Endpoint[] {
-    const lists = this.#currentSubsets().map(({ all }) => all.endpoints);
-    // Many times faster than `flat`.
-    return (this.#allOfSubsets ??= Array.of<Endpoint>().concat(...lists));
+    const subsets = this.#currentSubsets();
+    return (this.#allOfSubsets ??= subsets.flatMap(({ all }) => all.endpoints));
   }
 }
 

@@ -148,10 +148,10 @@ function usableAt(
   position: number,
   excluded: Endpoint | undefined,
 ): Endpoint | undefined {
-  const { size, endpoints } = table;
+  const { size } = table;
   const start = table.indexAt(position);
   for (let step = 0; step < Math.min(size, MAX_SCAN_STEPS); step += 1) {
-    const endpoint = endpoints[(start + step) % size];
+    const endpoint = table.get((start + step) % size);
     if (endpoint !== undefined && endpoint !== excluded && mayUse(endpoint)) return endpoint;
   }
   return undefined;

@@ -1,6 +1,6 @@
 // Traffic splits. A request first draws a subset by weight, and only then an instance within it, so
 // that latency, load, zones and slow start cannot shift traffic between subsets.
-import type { Endpoint } from './endpoint.ts';
+import type { EndpointGroup } from './endpoint-groups.ts';
 import { splitByZone, type ZoneTables } from './zones.ts';
 
 export interface Subset extends ZoneTables {
@@ -9,19 +9,18 @@ export interface Subset extends ZoneTables {
 }
 
 /** Without a split, all endpoints form one subset. */
-export function subsetsOf(endpoints: readonly Endpoint[], zone: string | undefined): Subset[] {
-  const isSplit = endpoints.some(({ instance }) => instance.registeredWeight > 0);
-  return (isSplit ? groupBySubset(endpoints) : [endpoints]).map((group) =>
-    Object.assign(splitByZone(group, zone), {
-      weight: group.reduce((sum, { weight }) => sum + weight, 0),
+export function subsetsOf(groups: readonly EndpointGroup[], zone: string | undefined): Subset[] {
+  return (groups.some(({ isSplit }) => isSplit) ? bySubset(groups) : [groups]).map((members) =>
+    Object.assign(splitByZone(members, zone), {
+      weight: members.reduce((sum, one) => sum + Math.max(1, one.weight) * one.endpoints.length, 0),
     }),
   );
 }
 
 /** Sorted by name, because the state of each subset's policy is kept by position. */
-function groupBySubset(endpoints: readonly Endpoint[]): Endpoint[][] {
-  const groups = Map.groupBy(endpoints, ({ instance }) => instance.subset ?? '');
-  return [...groups].toSorted(([one], [other]) => (one < other ? -1 : 1)).map(([, group]) => group);
+function bySubset(groups: readonly EndpointGroup[]): EndpointGroup[][] {
+  const subsets = Map.groupBy(groups, ({ subset }) => subset);
+  return [...subsets].toSorted(([one], [other]) => (one < other ? -1 : 1)).map(([, list]) => list);
 }
 
 /** Maps `position`, in [0, 1), to a subset by cumulative weight. */

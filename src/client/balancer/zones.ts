@@ -1,5 +1,5 @@
 // Divides a subset's endpoints into those of the client's zone and those that take its excess.
-import type { Endpoint } from './endpoint.ts';
+import type { EndpointGroup } from './endpoint-groups.ts';
 import { WeightTable } from './weight-table.ts';
 import { zoneShares } from '../../shared/model/routing/zone-shares.ts';
 
@@ -12,25 +12,23 @@ export interface ZoneTables {
   readonly all: WeightTable;
 }
 
-const weightOf = ({ instance }: Endpoint): number => instance.weight;
+const weightOf = ({ weight }: EndpointGroup): number => weight;
 
 export function splitByZone(
-  endpoints: readonly Endpoint[],
+  groups: readonly EndpointGroup[],
   ownZone: string | undefined,
 ): ZoneTables {
-  const all = new WeightTable(endpoints, weightOf);
-  const total = all.totalWeight;
-  if (ownZone === undefined || total === 0) return { local: all, localShare: 1, remote: all, all };
+  const all = new WeightTable(groups, weightOf);
   const weights = new Map<string, number>();
-  const local: Endpoint[] = [];
-  const remote: Endpoint[] = [];
-  for (const endpoint of endpoints) {
-    const { zone, weight } = endpoint.instance;
-    weights.set(zone, (weights.get(zone) ?? 0) + weight);
-    (zone === ownZone ? local : remote).push(endpoint);
-  }
+  for (const { zone, weight, endpoints } of groups)
+    weights.set(zone, (weights.get(zone) ?? 0) + weight * endpoints.length);
+  const total = weights.values().reduce((sum, weight) => sum + weight, 0);
+  if (ownZone === undefined || total === 0) return { local: all, localShare: 1, remote: all, all };
   const shares = zoneShares(weights, ownZone);
-  const spareCapacity = ({ instance: { zone, weight } }: Endpoint): number =>
+  const { local = [], remote = [] } = Object.groupBy(groups, ({ zone }) =>
+    zone === ownZone ? 'local' : 'remote',
+  );
+  const spareCapacity = ({ zone, weight }: EndpointGroup): number =>
     (weight * total * (shares.get(zone) ?? 0)) / (weights.get(zone) || 1);
   return {
     local: new WeightTable(local, weightOf),

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { Picked } from '../../../../src/client/balancer/picked.ts';
 import { Picker } from '../../../../src/client/balancer/picker.ts';
 import { type PolicyName, policyNames } from '../../../../src/client/balancer/policies.ts';
+import { EndpointGroups } from '../../../../src/client/balancer/endpoint-groups.ts';
 import { Endpoint } from '../../../../src/client/balancer/endpoint.ts';
 import { subsetsOf } from '../../../../src/client/balancer/subsets.ts';
 import { instanceFrom } from '../../../../src/client/discovery/instance.ts';
@@ -200,10 +201,12 @@ test('a named subset stays one subset although its weights differ', () => {
     const record = instanceMessage({ subset, weight: 500 + 50 * at, registered_weight: 100 });
     return new Endpoint(instanceFrom(record), 0);
   });
-  expect(subsetsOf(endpoints, undefined).map(({ weight }) => weight)).toEqual([550, 1100]);
+  const groups = new EndpointGroups(false);
+  for (const endpoint of endpoints) groups.add(endpoint);
+  expect(subsetsOf(groups.all, undefined).map(({ weight }) => weight)).toEqual([550, 1100]);
 });
 
-test('a change of one instance reads no other, unless it changes the shares', () => {
+test('a change of one instance reads no other than those picked', () => {
   const runtime = new ManualClock();
   const { service, view } = watched(runtime);
   const records = splitRecords([...many(90, { version: 'v1' }), ...many(10, { version: 'v2' })]);
@@ -227,7 +230,37 @@ test('a change of one instance reads no other, unless it changes the shares', ()
   expect(read.size).toBeLessThanOrEqual(2);
   expect(picker.instanceWith('0')?.metadata).toEqual({ build: '2' });
   change(201, { status: 'DRAINING' });
-  expect(read.size).toBeLessThanOrEqual(2);
+  picker.pick();
+  expect(read.size).toBeLessThanOrEqual(3);
   expect([picker.size, view.instances.length]).toEqual([99, 99]);
   expect(Array.from({ length: 500 }, () => picker.pick()?.instance.id)).not.toContain('0');
+});
+
+test('after any series of changes, each instance gets its share by weight', () => {
+  const runtime = new ManualClock();
+  const { service, view } = watched(runtime);
+  const picker = new Picker({ view, runtime, policy: 'round-robin', zone: undefined });
+  const random = seededRandom(7);
+  let nowMs = 0;
+  runtime.now = () => nowMs;
+  for (let revision = 1; revision <= 300; revision++) {
+    const instance = instanceMessage({
+      instance_id: String(random.integer(0, 11)),
+      port: random.integer(1, 2),
+      weight: random.integer(1, 3),
+      revision: String(revision),
+    });
+    const kind = random.next() < 0.3 ? 'REMOVE' : 'PUT';
+    service.apply(revision, [{ kind, instance, reason: '', actor: '' }]);
+    if (revision % 10 !== 0) continue;
+    // Slow start ends.
+    nowMs += 10_000;
+    const total = view.instances.reduce((sum, { weight }) => sum + weight, 0);
+    const picks = Array.from({ length: 50 * total }, () => picker.pick()?.instance);
+    expect(new Set(picks)).toEqual(new Set(view.instances));
+    for (const one of view.instances) {
+      const count = picks.filter((picked) => picked === one).length;
+      expect(Math.abs(count - 50 * one.weight)).toBeLessThan(10);
+    }
+  }
 });
