@@ -72,7 +72,8 @@ export class ListCache<Page extends CachedPage> {
     };
     const subscription = this.#hub.subscribe(scope, {
       changed: (_, change) => (isOutdatedBy(change) ? invalidate() : undefined),
-      reset: invalidate });
+      reset: invalidate,
+    });
     return (page) => {
       if (isFinished) return;
       isFinished = true;

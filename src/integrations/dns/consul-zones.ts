@@ -20,7 +20,11 @@ interface Domain {
 
 /** HAProxy's usual configuration for Consul accepts this much, and does not retry over TCP. */
 const MAX_UDP_BYTES = 8192;
-const POLICY = { negativeTtlSeconds: CONSUL_TTL_SECONDS, truncatesTcp: true, maxUdpBytes: MAX_UDP_BYTES };
+const POLICY = {
+  negativeTtlSeconds: CONSUL_TTL_SECONDS,
+  truncatesTcp: true,
+  maxUdpBytes: MAX_UDP_BYTES,
+};
 const MAX_ROTATION = 2 ** 30;
 const MAX_ALIASES = 4;
 

@@ -96,7 +96,12 @@ export class Responder {
     if (reply === 'refused') return this.#reject(message, RCODE.refused, query);
     if ('lookup' in reply) return reply;
     const rotationOffset = consul?.nextRotation() ?? clientOffset;
-    const options = { transport, rotationOffset, clientOffset, serial: this.revision % SERIAL_MODULUS };
+    const options = {
+      transport,
+      rotationOffset,
+      clientOffset,
+      serial: this.revision % SERIAL_MODULUS,
+    };
     const writer = consul?.domainOf(name).writer ?? this.#writer;
     const { bytes, isPartial } = writer.write(message, question, edns, reply, options);
     counters.countResponse(type, reply.code);

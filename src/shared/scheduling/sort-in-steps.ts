@@ -14,7 +14,7 @@ export function* sortInSteps<T extends object>(
   yield STEP_COST;
   const right = yield* sortInSteps(items.slice(left.length), compare);
   const merged: T[] = [];
-  for (let [l, r] = [0, 0]; ; ) {
+  for (let [l, r] = [0, 0]; ;) {
     if (merged.length % ITEMS_PER_STEP === 0) yield STEP_COST;
     const a = left[l];
     const b = right[r];

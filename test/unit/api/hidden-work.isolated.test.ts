@@ -171,7 +171,13 @@ const requests: Readonly<Record<string, (name: Name) => Promise<unknown>>> = {
       limits: { ...context.limits, listCacheBytes: 0 },
       settings: consulSettings,
     });
-    const criteria = { accepts: () => true, acceptsTags: () => true, onlyPassing: false, isNarrowed: false, test: () => singleStep(() => true) };
+    const criteria = {
+      accepts: () => true,
+      acceptsTags: () => true,
+      onlyPassing: false,
+      isNarrowed: false,
+      test: () => singleStep(() => true),
+    };
     const build = (source: CatalogSource) => healthEntries(source, criteria);
     return reader.read(
       { key: '', namespace, service, build },

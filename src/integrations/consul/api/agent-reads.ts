@@ -113,9 +113,7 @@ function agentOf(
   const visibleNode = node && canSeeInstance(view, node) ? node : undefined;
   const { entryOf } = reader.entries.presenter(view, 1);
   const ownEntry = (record: InstanceRecord): HealthEntry | undefined =>
-    isRegisteredBy(name, record)
-      ? withNotes(entryOf(record), record, visibleNode)
-      : undefined;
+    isRegisteredBy(name, record) ? withNotes(entryOf(record), record, visibleNode) : undefined;
   const hiddenNode = (record: InstanceRecord): HealthEntry | undefined =>
     isRegisteredBy(name, record) && canSeeAnyIn(view, namespace)
       ? withoutNodeDetails(nodeEntry(record, context.settings))

@@ -63,7 +63,10 @@ export const healthEntries: ListBuilder = function* (source, criteria) {
   return yield* rows.join('[', ']');
 };
 
-export const catalogEntries: ListBuilder = function* (source, { accepts, acceptsTags, test, rotates }) {
+export const catalogEntries: ListBuilder = function* (
+  source,
+  { accepts, acceptsTags, test, rotates },
+) {
   const rows = entryRows(source, ENCODERS.catalog);
   if (rotates) rows.recordLayout();
   yield* source.forEach(function* (from, { entryOf }) {
@@ -91,7 +94,7 @@ export const checkList = (
     if (rotates) rows.recordLayout();
     const nodeChecks = new Set<string>();
     yield* source.forEach(function* (from, { entryOf }) {
-    const entry = entryOf(from);
+      const entry = entryOf(from);
       if (!accepts(entry)) return;
       for (const [at, listed] of entry.Checks.entries()) {
         const check = present(listed);
@@ -121,7 +124,9 @@ export const nodeList: ListBuilder = function* (source, { accepts, test, rotates
     listed.set(key, { rank, json, from });
   });
   const rows =
-    characters > MAX_RETAINED_CHARACTERS ? entryRows(source, ENCODERS.node) : new Rows<EntrySource>();
+    characters > MAX_RETAINED_CHARACTERS
+      ? entryRows(source, ENCODERS.node)
+      : new Rows<EntrySource>();
   if (rotates) rows.recordLayout();
   for (const [key, { json, from }] of listed) {
     rows.push({ key, json }, from);
@@ -136,7 +141,7 @@ export const nodeServices = (form: 'map' | 'list'): ListBuilder =>
     const rows = entryRows(source, ENCODERS[form]);
     const found: { node?: ConsulNode } = {};
     yield* source.forEach(function* (from, { entryOf }) {
-    const entry = entryOf(from);
+      const entry = entryOf(from);
       if (!accepts(entry)) return;
       if (found.node === undefined || nodeRank(entry.Node) > nodeRank(found.node))
         found.node = entry.Node;

@@ -118,7 +118,12 @@ export class EntryCache {
     return row;
   }
 
-  #keep<T>(table: WeakMap<InstanceRecord, T>, record: InstanceRecord, value: T, bytes: number): void {
+  #keep<T>(
+    table: WeakMap<InstanceRecord, T>,
+    record: InstanceRecord,
+    value: T,
+    bytes: number,
+  ): void {
     table.set(record, value);
     this.#bytes += bytes;
     if (this.#bytes <= this.#maxBytes / 2) return;

@@ -197,7 +197,11 @@ export class EntryIndex {
   }
 
   /** The pinned records with these ids, and all that have changed since. */
-  *#recordsAt(pinned: PinnedRevision, ids: readonly string[], view?: View): Steps<InstanceRecord[]> {
+  *#recordsAt(
+    pinned: PinnedRevision,
+    ids: readonly string[],
+    view?: View,
+  ): Steps<InstanceRecord[]> {
     const { namespace } = this.#selector;
     const records = new Map<string, InstanceRecord>();
     const add = (record: InstanceRecord | undefined): void => {

@@ -55,7 +55,11 @@ export function nodeEntry(node: InstanceRecord, format: EntryFormat): HealthEntr
 }
 
 /** Whether the record's entry has checks of a stored node that is outside the view. */
-export function isOnHiddenNode(registry: Registry, record: InstanceRecord, view: View | undefined): boolean {
+export function isOnHiddenNode(
+  registry: Registry,
+  record: InstanceRecord,
+  view: View | undefined,
+): boolean {
   const node = view && storedNodeOf(registry, record);
   return node !== undefined && !canSeeInstance(view, node);
 }

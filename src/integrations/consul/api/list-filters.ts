@@ -67,7 +67,8 @@ function requiredValues(expression: Expression): readonly string[] {
   const { selector, operator, value } = expression;
   const path = selector.join('.');
   const isRequired =
-    (operator === '==' && METADATA_VALUE.test(path)) || (operator === 'contains' && TAGS.test(path));
+    (operator === '==' && METADATA_VALUE.test(path)) ||
+    (operator === 'contains' && TAGS.test(path));
   return isRequired && SHORT_ASCII.test(value) ? [value] : [];
 }
 
