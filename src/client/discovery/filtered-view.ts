@@ -62,7 +62,12 @@ export class FilteredView implements ServiceView {
   }
 
   get instances(): readonly Instance[] {
-    return (this.#instances ??= [...this.#listed.values()]);
+    if (this.#instances !== undefined) return this.#instances;
+    const instances = [...this.#listed.values()];
+    // Instances on probation come last.
+    if (this.#healthyCount < instances.length)
+      instances.sort((a, b) => Number(isHealthy(b)) - Number(isHealthy(a)));
+    return (this.#instances = instances);
   }
 
   instanceWith(id: string): Instance | undefined {
