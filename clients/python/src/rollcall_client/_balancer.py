@@ -166,7 +166,7 @@ def pick(view: View, tried: Collection[str] = ()) -> Picked | None:
             if is_usable(first)
             else _draw_near(view, first, is_usable) or _draw_near(view, first, is_untried)
         )
-        return drawn and Picked(view, _balance(view, drawn, is_untried))
+        return Picked(view, _balance(view, drawn, is_untried)) if drawn else None
 
 
 def _draw(view: View, is_eligible: _Test) -> Instance | None:
