@@ -6,6 +6,7 @@ import { checkFirstInstances } from '../../shared/input/instance-count.ts';
 import { decodeFile } from '../../shared/input/text-file.ts';
 import { parseHcl } from './hcl.ts';
 import { protoName } from '../../shared/input/named-fields.ts';
+import { NestingError } from '../../shared/input/nesting.ts';
 import {
   isRawMap,
   parseRawDocuments,
@@ -61,6 +62,7 @@ function parseDocuments(text: string): readonly RawValue[] {
   try {
     return parseRawDocuments(text);
   } catch (error) {
+    if (error instanceof NestingError) throw error;
     const document = withLastValues(text);
     if (!isConsul(document)) throw error;
     return [document];

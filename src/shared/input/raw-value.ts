@@ -3,6 +3,7 @@
 import { LosslessNumber, parse as parseJson, stringify } from 'lossless-json';
 import { messageOf } from '../lib/errors.ts';
 import { withLineFeeds } from './decode-text.ts';
+import { checkDepth, NestingError, TOO_DEEP } from './nesting.ts';
 import { parseYamlDocuments, type SkipsType } from './yaml-documents.ts';
 import type { RawValue } from '../model/values/fields.ts';
 
@@ -39,10 +40,15 @@ function jsonDocument(text: string): readonly RawValue[] | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   try {
     return [toRaw(parseJson(text, null, keepText))];
-  } catch {
+  } catch (error) {
+    if (isTooDeep(error)) throw new NestingError();
     return undefined;
   }
 }
+
+/** The JSON parser is recursive, and overflows the stack far beyond the limit. */
+const isTooDeep = (error: unknown): boolean =>
+  error instanceof RangeError || error instanceof NestingError;
 
 /**
  * Parses JSON only, for API input: a YAML parser is too permissive, and slow on some input. Throws
@@ -72,7 +78,7 @@ function withPosition(parse: () => RawValue, positionOf = (at: number): number =
   try {
     return parse();
   } catch (cause) {
-    if (cause instanceof RangeError) throw new Error('is nested too deeply', { cause });
+    if (isTooDeep(cause)) throw new Error(TOO_DEEP, { cause });
     const message = messageOf(cause)
       .replaceAll(/\s+/g, ' ')
       .replace(/(?<=at position )\d+$/, (at) => String(positionOf(Number(at))));
@@ -84,6 +90,7 @@ function yamlDocuments(text: string, skips: SkipsType | undefined): readonly Raw
   try {
     return parseYamlDocuments(text, false, skips);
   } catch (cause) {
+    if (cause instanceof NestingError) throw cause;
     const lines = text.split('\n');
     const hints = HINTS.flatMap(([pattern, hint]) => {
       const line = lines.findIndex((one) => pattern.test(one)) + 1;
@@ -100,15 +107,16 @@ const HINTS = [
 ] as const;
 
 /** Converts in place: copying a mapping with thousands of keys is slower than parsing it. */
-function toRaw(value: unknown): RawValue {
+function toRaw(value: unknown, depth = 1): RawValue {
   if (value === null || value === undefined) return null;
   if (typeof value === 'string') return value.toWellFormed();
   if (typeof value === 'boolean') return String(value);
-  if (Array.isArray(value)) return value.map(toRaw);
+  checkDepth(depth);
+  if (Array.isArray(value)) return value.map((item) => toRaw(item, depth + 1));
   if (Object.getPrototypeOf(value) !== Object.prototype) throw new Error('it holds binary data');
   const mapping = value as Record<string, RawValue>;
   for (const key of Object.keys(mapping)) {
-    mapping[key.toWellFormed()] = toRaw(mapping[key]);
+    mapping[key.toWellFormed()] = toRaw(mapping[key], depth + 1);
     if (!key.isWellFormed()) delete mapping[key];
   }
   return mapping;

@@ -1,7 +1,8 @@
 // Reads YAML in linear time, with every scalar as text. The library builds the syntax tree. Aliases
 // and duplicate keys are handled here, because its own handling is quadratic and counts aliases
 // instead of their size.
-import type { Alias, Document, LineCounter, ParsedNode, YAMLError, YAMLMap } from 'yaml';
+import type { Alias, CST, Document, LineCounter, ParsedNode, YAMLError, YAMLMap } from 'yaml';
+import { checkDepth } from './nesting.ts';
 import { yamlLibrary } from './yaml-library.ts';
 
 export type YamlValue =
@@ -33,7 +34,7 @@ const plainTags = ['int', 'float', 'bool'].map((name) => ({
 }));
 
 /**
- * Throws a YamlError. Unless `isLenient`, a warning such as an unknown tag is an error, because the
+ * Throws a YamlError or a NestingError. Unless `isLenient`, a warning such as an unknown tag is an error, because the
  * value would be misread. An alias shares the value of its anchor. A document that the
  * caller `skips` is reduced to its type.
  */
@@ -46,7 +47,7 @@ export const parseYamlDocuments = (
     ({ errors, warnings }) => errors[0] ?? (isLenient ? undefined : warnings[0]),
   );
 
-/** What the parser recovers from text that is cut off. Throws a YamlError for aliases and keys. */
+/** What the parser recovers from text that is cut off. Throws for nesting, aliases and keys. */
 export const parseYamlStart = (text: string): readonly YamlValue[] =>
   new YamlReader(text, undefined).documents(() => undefined);
 
@@ -54,6 +55,8 @@ interface Anchor {
   /** Undefined until the end of the anchored node. */
   value?: YamlValue;
   size: number;
+  /** The levels of nesting within the value. */
+  height: number;
 }
 
 class YamlReader {
@@ -65,6 +68,9 @@ class YamlReader {
   #size = 0;
   /** The part of `#size` that comes from aliases. */
   #expanded = 0;
+  /** The collections around the current node, and the most that its content has reached. */
+  #depth = 0;
+  #deepest = 0;
   readonly #skips: SkipsType | undefined;
   /** True within a skipped object, which may be an item of a List. */
   #allowsDuplicates = false;
@@ -75,17 +81,15 @@ class YamlReader {
   }
 
   documents(problemOf: (document: Document.Parsed) => YAMLError | undefined): readonly YamlValue[] {
-    const parsed = this.#yaml.parseAllDocuments(this.#text, {
+    const composer = new this.#yaml.Composer({
       schema: 'failsafe',
       customTags: ['null', ...plainTags],
       resolveKnownTags: false,
       merge: true,
       uniqueKeys: false,
-      prettyErrors: false,
-      lineCounter: this.#lines,
       logLevel: 'silent',
     });
-    return parsed.map((document) => {
+    return Array.from(composer.compose(this.#tokens()), (document) => {
       const { contents, range } = document;
       const problem = problemOf(document);
       this.#anchors.clear();
@@ -97,6 +101,20 @@ class YamlReader {
       if (problem) throw this.#error(problem.message.split('\n')[0] ?? '', problem.pos[0]);
       return this.#read(contents);
     });
+  }
+
+  /** Checks the depth while it parses, because the tree of a deep text can exhaust the heap. */
+  *#tokens(): Generator<CST.Token> {
+    const { CST, Lexer, Parser } = this.#yaml;
+    const parser = new Parser(this.#lines.addNewLine);
+    this.#lines.addNewLine(0);
+    for (const lexeme of new Lexer().lex(this.#text)) {
+      yield* parser.next(lexeme);
+      // The stack begins with the document, and may end with a scalar.
+      const { stack } = parser;
+      checkDepth(stack.length - (CST.isCollection(stack.at(-1)) ? 1 : 2));
+    }
+    yield* parser.end();
   }
 
   /** A repeated `kind` is never skipped: it indicates two objects without `---` between them. */
@@ -115,9 +133,11 @@ class YamlReader {
   #read(node: ParsedNode | null): YamlValue {
     if (node === null) return null;
     if (this.#yaml.isAlias(node)) return this.#resolve(node);
-    const anchor: Anchor = { size: 0 };
+    const anchor: Anchor = { size: 0, height: 0 };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, anchor);
-    const sizeBefore = this.#size;
+    const [sizeBefore, depth, deepestBefore] = [this.#size, this.#depth, this.#deepest];
+    if (this.#yaml.isCollection(node)) this.#depth += 1;
+    this.#deepest = this.#depth;
     if (this.#yaml.isMap(node)) anchor.value = this.#readMapping(node);
     else if (this.#yaml.isSeq(node)) anchor.value = node.items.map((item) => this.#read(item));
     else {
@@ -126,6 +146,9 @@ class YamlReader {
     }
     this.#size += 1;
     anchor.size = this.#size - sizeBefore;
+    anchor.height = this.#deepest - depth;
+    this.#depth = depth;
+    this.#deepest = Math.max(this.#deepest, deepestBefore);
     return anchor.value;
   }
 
@@ -134,6 +157,8 @@ class YamlReader {
     if (anchor?.value === undefined) {
       throw this.#error(`the alias *${source} needs a complete anchor before it`, offset);
     }
+    checkDepth(this.#depth + anchor.height);
+    this.#deepest = Math.max(this.#deepest, this.#depth + anchor.height);
     this.#size += anchor.size;
     this.#expand(anchor.size, offset);
     return anchor.value;

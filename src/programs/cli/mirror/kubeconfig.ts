@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { ConfigError } from '../../../shared/config/config-error.ts';
 import { readTextFile } from '../../../shared/input/text-file.ts';
+import { NestingError } from '../../../shared/input/nesting.ts';
 import { parseYamlDocuments, YamlError } from '../../../shared/input/yaml-documents.ts';
 import { messageOf } from '../../../shared/lib/errors.ts';
 
@@ -81,6 +82,8 @@ function readFile(path: string): KubeconfigFile {
     const documents = parseYamlDocuments(text, true);
     content = documents.length > 1 ? undefined : (documents[0] ?? {});
   } catch (error) {
+    if (error instanceof NestingError)
+      throw new ConfigError(`kubeconfig ${path}: ${error.message}`);
     const line = error instanceof YamlError ? error.line : undefined;
     throw new ConfigError(`kubeconfig ${path}: invalid YAML${line ? ` in line ${line}` : ''}`);
   }

@@ -1,4 +1,5 @@
 // Recognizes which command a file is meant for, by its field names.
+import { NestingError } from '../../../shared/input/nesting.ts';
 import { fields } from '../../../shared/config/fields.ts';
 import { countFirstInstances, MAX_FILE_INSTANCES } from '../../../shared/input/instance-count.ts';
 import { INSTANCE_READERS } from '../../../shared/input/instance-definition.ts';
@@ -26,6 +27,7 @@ export function detectFileType(text: string): FileType | undefined {
   try {
     documents = parseRawDocuments(text);
   } catch (error) {
+    if (error instanceof NestingError) throw error;
     // Only `define` reads JSON Lines, and recognizes templates.
     if (/\}\r?\n\{|\{\{/.test(text)) return 'definitions';
     throw error;

@@ -130,7 +130,7 @@ describe('invalid input is rejected with the field name and a remedy', () => {
       'body: is not valid JSON: Quoted object key expected but got',
     ],
     [`'{"a":1}'`, 'body', "body: begins with ', which"],
-    ['['.repeat(50_000), 'body', 'body: is nested too deeply'],
+    ['['.repeat(50_000), 'body', 'body: is nested too deeply, limit 128 levels'],
     [new Uint8Array([0x7b, 0xff, 0x7d]), 'body', 'body: line 1 is not UTF-8'],
     [[plain, plain], 'body', 'body: has 2 instances: send one, or use /v1/register/batch'],
     ['"payment"', 'body', 'body: is not an instance'],

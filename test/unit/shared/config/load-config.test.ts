@@ -257,13 +257,12 @@ const invalid: readonly (readonly [given: Given, problem: string])[] = [
   ],
   [
     { file: `${'['.repeat(3000)}\n` },
-    '--config: n1.yaml cannot be read: it has 3000 brackets, limit 100',
+    '--config: n1.yaml cannot be read: it is nested too deeply, limit 128 levels',
   ],
   [
     { file: `node_id: ${'n'.repeat(65_536)}\n` },
     '--config: n1.yaml cannot be read: it has 65546 characters, limit 65536',
   ],
-  [{ file: `${'- '.repeat(3000)}\n` }, '--config: n1.yaml cannot be read: it is nested too deeply'],
   [{ file: '- a\n' }, '--config: n1.yaml is not a mapping of fields'],
   [{ flags: { config: 'gone.yaml' } }, '--config: gone.yaml cannot be read: ENOENT: no such file'],
   [

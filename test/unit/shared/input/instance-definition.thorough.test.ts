@@ -140,7 +140,9 @@ describe('an instance', () => {
   });
 
   test('in a file that would overwhelm the parser is rejected immediately', () => {
-    expect(() => readInstanceDefinitions('['.repeat(5000))).toThrow('Maximum call stack size');
+    expect(() => readInstanceDefinitions('['.repeat(5000))).toThrow(
+      'is nested too deeply, limit 128 levels',
+    );
     const long = `- ${'x'.repeat(8 * 1024 * 1024)}`;
     expect(() => readInstanceDefinitions(long)).toThrow('it has 8388610 characters, limit 8388608');
   });

@@ -90,7 +90,7 @@ describe('agent/service/register', () => {
   const http = { HTTP: 'http://localhost:1/', Interval: '1h' };
   test.each([
     [undefined, 'body: must be a JSON object'],
-    ['['.repeat(60_000), 'body: is nested too deeply'],
+    ['['.repeat(60_000), 'body: is nested too deeply, limit 128 levels'],
     [{ Name: 'x', Meta: { a: 'v'.repeat(513) } }, 'Meta: '],
     [{ Name: 'x', Tags: ['t'.repeat(1025)] }, 'Tags: '],
     [{ Name: 'x', Checks: ttlChecks('c', 9) }, 'Checks: 9 checks, limit 8'],
