@@ -83,7 +83,14 @@ export {
 export { lifecycleOfStatus, parseInstance } from './commands/register-item.ts';
 export { withValidText } from './instance/valid-text.ts';
 export { BLOCK_CHANGES } from './state/journal.ts';
-export { instanceBefore, type JournalEntry, loadBlockEntries } from './codec/journal-codec.ts';
+export {
+  instanceBefore,
+  instanceHash,
+  type JournalEntry,
+  loadBlockEntries,
+} from './codec/journal-codec.ts';
+export { machineNamesOf } from './instance/machine-names.ts';
+export { cursorFrom, insert, sortedList } from './catalog/sorted-list.ts';
 export { createRegistry, type Registry, registryDefaults } from './registry.ts';
 export { createRegistryLoader } from './registry-loader.ts';
 export { resultCodec } from './codec/result-codec.ts';

@@ -26,6 +26,7 @@ import type {
 } from './catalog/contract.ts';
 import { type DefinitionTable, definitionTable } from './queries/definition-table.ts';
 import { findRecord, isUnchanged } from './commands/dry-run.ts';
+import { visitMachineNames } from './queries/indexed-search.ts';
 import { journalIndex } from './queries/journal-search.ts';
 import { markOpenBlockDirty } from './state/journal.ts';
 import { type LimitUse, nearLimits } from './queries/limit-use.ts';
@@ -114,6 +115,8 @@ export interface Registry extends StateMachine {
   get(namespace: string, instanceId: string): InstanceRecord | undefined;
   /** The names visible in `view`, or all names without one. */
   names(view: View | undefined): Names;
+  /** Visits the hosts and agents of the namespaces that `view` covers, unordered, with repeats. */
+  visitMachineNames(view: View | undefined, visit: (name: string) => void): Steps<void>;
   /** All instance records except copies, unordered. Used to build the lease table at startup. */
   records(): Iterable<InstanceRecord>;
   /**
@@ -224,6 +227,7 @@ export function createRegistry(
     get: (namespace, instanceId) => findInstance(state.catalog, namespace, instanceId)?.record,
     names: (view) =>
       view === undefined ? namesIn(state.catalog) : visibleNames(state.catalog, view),
+    visitMachineNames: (view, visit) => visitMachineNames(state, view, visit),
     journal: journalIndex(state),
     records: () => allRecords(state),
     list: (selector, after, limit, undo) =>

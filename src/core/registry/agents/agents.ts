@@ -6,7 +6,7 @@ import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
 import { STORED_NODES_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { AGENT_MAINTENANCE } from '../../../shared/model/health/condition.ts';
 import { findFlag, storeFlag } from './agent-flags.ts';
-import { instancesOfAgent } from '../catalog/catalog.ts';
+import { instancesOfAgent } from '../catalog/traversal.ts';
 import { agentOf } from '../instance/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';
 import type {

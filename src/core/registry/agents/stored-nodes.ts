@@ -16,7 +16,8 @@ import {
   NODE_SERVICE,
   nodeRecordId,
 } from '../../../shared/model/consul/stored-node.ts';
-import { findInstance, instancesOfAgent } from '../catalog/catalog.ts';
+import { findInstance } from '../catalog/catalog.ts';
+import { instancesOfAgent } from '../catalog/traversal.ts';
 import { agentOf } from '../instance/origin-codec.ts';
 import { agentKey, parseKey } from '../codec/record-codec.ts';
 import type { FollowNode } from '../model/command.ts';

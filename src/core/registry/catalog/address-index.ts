@@ -2,13 +2,12 @@
 // their own, so callers must compare the addresses.
 import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
 import { allPortsOf, type Body, hasNamedPorts } from '../instance/body-scan.ts';
-
-type Table<Entry> = Map<number, Entry | Set<Entry>>;
+import { add, type EntryTable, find, remove } from './entry-table.ts';
 
 /** Named ports are apart, because commands below level 21 count only the main ones. */
 export interface AddressIndex<Entry> {
-  readonly main: Table<Entry>;
-  readonly named: Table<Entry>;
+  readonly main: EntryTable<number, Entry>;
+  readonly named: EntryTable<number, Entry>;
 }
 
 const FNV_PRIME = 0x01_00_01_93;
@@ -44,23 +43,6 @@ const namedHashes = (body: Body): readonly number[] =>
         .slice(1)
         .map((port) => addressHash(body, port))
     : NONE;
-
-function add<Entry>(table: Table<Entry>, hash: number, entry: Entry): void {
-  const found = table.get(hash);
-  if (found instanceof Set) found.add(entry);
-  else table.set(hash, found === undefined ? entry : new Set([found, entry]));
-}
-
-function remove<Entry>(table: Table<Entry>, hash: number, entry: Entry): void {
-  const found = table.get(hash);
-  if (found instanceof Set) found.delete(entry);
-  if (found === entry || (found instanceof Set && found.size === 0)) table.delete(hash);
-}
-
-function find<Entry extends object>(table: Table<Entry>, hash: number): ReadonlySet<Entry> {
-  const found = table.get(hash);
-  return found instanceof Set ? found : new Set(found && [found]);
-}
 
 /** Adds the entry under the addresses of `body`, or removes it. */
 export function indexAddress<Entry extends object>(

@@ -10,7 +10,9 @@ import { agentOf } from '../instance/origin-codec.ts';
 import { readCondition } from '../instance/routing-fields.ts';
 import { candidateUntilMs, failureOf } from '../instance/instance-state.ts';
 import { maintenanceKey } from '../model/holder.ts';
+import { type FieldIndex, indexFields } from './field-index.ts';
 import type { RecordHash } from './record-tracker.ts';
+import { type Grouping, groupRecord } from './service-groups.ts';
 import { cursorFrom, insert, remove, type SortedList, sortedList } from './sorted-list.ts';
 import { addTags, type TagCounts } from '../instance/tag-counts.ts';
 import type { InstanceRecord, Status } from '../instance/types.ts';
@@ -48,6 +50,8 @@ export interface ServiceEntry {
   lastRemoval: (RecordHash & { revision: Revision }) | undefined;
   /** Counted in steps when the service is first listed (query.ts), then kept up to date. */
   tags: TagCounts | undefined;
+  /** Only a large defined service has any (routing/cohorts.ts). */
+  groupings: readonly Grouping[] | undefined;
 }
 
 interface NamespaceEntry {
@@ -61,6 +65,7 @@ interface NamespaceEntry {
   readonly agents: Map<string, SortedList<InstanceEntry>>;
   /** By the id of their original. The order differs between nodes. */
   readonly copies: Map<string, Set<InstanceEntry>>;
+  readonly fieldIndexes: Map<string, FieldIndex<InstanceEntry>>;
   copyCost: number;
   /** As in Catalog. */
   instanceCount: number;
@@ -159,6 +164,7 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
       registeredServices: new Set(),
       agents: new Map(),
       copies: new Map(),
+      fieldIndexes: new Map(),
       copyCost: 0,
       instanceCount: 0,
       instanceCost: 0,
@@ -167,6 +173,7 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
     insert(catalog.sortedNamespaces, namespace);
   }
   namespace.instances.set(instanceId, entry);
+  indexFields(namespace, entry, entry.record, 1);
   indexMaintenance(catalog, entry, entry.record);
   moveToAgent(namespace, entry, '', agentOf(entry.record));
   const service = addToService(namespace, entry);
@@ -183,6 +190,7 @@ export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
     'the namespace of a registered instance must exist',
   );
   namespace.instances.delete(record.instanceId);
+  indexFields(namespace, entry, record, -1);
   if (isCopyId(record.instanceId)) indexCopy(catalog, namespace, entry, -1);
   else indexOriginal(catalog, namespace, entry, -1);
   unindexMaintenance(catalog, entry);
@@ -218,6 +226,8 @@ export function replaceInstance(
     indexAddress(catalog.byAddress, entry, entry.record, -1);
     indexAddress(catalog.byAddress, entry, record, 1);
   }
+  indexFields(namespace, entry, entry.record, -1);
+  indexFields(namespace, entry, record, 1);
   indexHealth(catalog, entry, entry.record, -1);
   indexHealth(catalog, entry, record, 1);
   moveToAgent(namespace, entry, agentOf(entry.record), agentOf(record));
@@ -362,6 +372,7 @@ function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceE
       revision: revision(0),
       lastRemoval: undefined,
       tags: undefined,
+      groupings: undefined,
     };
     namespace.services.set(name, service);
     insert(namespace.sortedServices, service);
@@ -410,7 +421,8 @@ function countRecord(service: ServiceEntry, record: InstanceRecord, difference: 
   else if (record.status === 'healthy' && !isCopyId(record.instanceId))
     service.ownHealthy += difference;
   if (failureOf(record) !== undefined) service.failures += difference;
-  const { tags } = service;
+  const { tags, groupings } = service;
+  if (groupings) for (const grouping of groupings) groupRecord(grouping, record, difference);
   if (tags === undefined || record.instanceId > tags.lastId) return;
   addTags(tags.counts, record, difference);
 }
@@ -426,17 +438,4 @@ export function* entriesOf(
     const next = cursorFrom(list, undefined, false);
     for (let entry = next(); entry !== undefined; entry = next()) yield entry;
   }
-}
-
-/** Yields the instances of an agent in id order, optionally only those after `afterId`. */
-export function* instancesOfAgent(
-  catalog: Catalog,
-  namespace: string,
-  agent: string,
-  afterId?: string,
-): Generator<InstanceRecord> {
-  const list = catalog.namespaces.get(namespace)?.agents.get(agent);
-  if (list === undefined) return;
-  const next = cursorFrom(list, afterId, true);
-  for (let entry = next(); entry !== undefined; entry = next()) yield entry.record;
 }

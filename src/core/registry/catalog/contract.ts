@@ -154,6 +154,8 @@ export interface JournalQuery {
   readonly serviceName: string;
   /** '' matches any. */
   readonly instanceId: string;
+  /** Matches only the instances whose id has one of these `instanceHash`es. Absent: any. */
+  readonly instanceHashes?: ReadonlySet<number> | undefined;
   /** Unix time; 0 matches all. */
   readonly sinceMs: number;
   /** The client's visible scope; undefined means everything. */

@@ -3,7 +3,7 @@ import { prefixOf, coversName } from '../../../shared/model/access/name-pattern.
 import type { NamePattern } from '../model/access-rule.ts';
 import type { UndoOverlay, OverlayService } from './pinned-revision.ts';
 import { type Catalog, findService, type InstanceEntry, type ServiceEntry } from './catalog.ts';
-import type { ServicePosition } from './contract.ts';
+import type { ListPosition, ServicePosition } from './contract.ts';
 import { type Cursor, cursorFrom, type SortedList } from './sorted-list.ts';
 import type { InstanceRecord, Status } from '../instance/types.ts';
 import { NODE_SERVICE } from '../../../shared/model/consul/stored-node.ts';
@@ -31,6 +31,16 @@ export interface Scope {
   readonly services: readonly string[];
   /** The client's visible scope; absent means everything. */
   readonly view?: View | undefined;
+}
+
+/** Sorts after every instance id, because ids are ASCII. */
+export const AFTER_ALL_IDS = '\uffff';
+
+/** The order of lists. Names and ids are ASCII, so `<` gives byte order. */
+export function compareListed(one: ListPosition, other: ListPosition): number {
+  for (const part of ['namespace', 'serviceName', 'instanceId'] as const)
+    if (one[part] !== other[part]) return one[part] < other[part] ? -1 : 1;
+  return 0;
 }
 
 /**
@@ -205,4 +215,17 @@ function mergedById(sources: readonly Cursor<InstanceRecord>[]): Cursor<Instance
     if (lowest !== undefined) heads[first] = sources[first]?.();
     return lowest;
   };
+}
+
+/** Yields the instances of an agent in id order, optionally only those after `afterId`. */
+export function* instancesOfAgent(
+  catalog: Catalog,
+  namespace: string,
+  agent: string,
+  afterId?: string,
+): Generator<InstanceRecord> {
+  const list = catalog.namespaces.get(namespace)?.agents.get(agent);
+  if (list === undefined) return;
+  const next = cursorFrom(list, afterId, true);
+  for (let entry = next(); entry !== undefined; entry = next()) yield entry.record;
 }

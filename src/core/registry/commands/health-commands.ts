@@ -31,7 +31,7 @@ import type { Revision } from '../../../shared/lib/ids.ts';
 import { deniedResult, denyChange, isHidden } from '../access/authorize.ts';
 import { allowsAllOf } from '../model/grant.ts';
 import { setAgentMaintenance as setAgentFlag, checkAgentMaintenance } from '../agents/agents.ts';
-import { instancesOfAgent } from '../catalog/catalog.ts';
+import { instancesOfAgent } from '../catalog/traversal.ts';
 import { setHealth } from '../health/apply-health.ts';
 import {
   checkResultLayout,

@@ -7,6 +7,7 @@ import { findLastResort, resolvable } from '../state/protection-state.ts';
 import { endRestoreIfDue, isRestoreDue } from '../protection/restore.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { hasCapacity } from '../routing/capacity.ts';
+import { prepareCohorts } from '../routing/cohorts.ts';
 import { findDefined, saveDefinition } from '../state/defined-services.ts';
 import { continueMarking } from './incomplete-marks.ts';
 import { DEFINITION_CHANGED, type RecordWriter } from '../routing/record-writer.ts';
@@ -55,6 +56,8 @@ export function* prepareFollowUp(
   let scanned = 0;
   for (const { stored } of state.definitions.queue.first(MAX_SERVICES)) {
     const { definition, version, incomplete } = stored;
+    if (findDefined(state.definitions, definition.namespace, definition.name))
+      yield* prepareCohorts(state, definition);
     const scan = incomplete
       ? yield* scanNamespace(state, definition, { onlyMissing: true })
       : undefined;

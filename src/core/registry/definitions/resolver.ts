@@ -11,8 +11,16 @@ import {
   lastResortView,
 } from '../protection/last-resort.ts';
 import type { RegistryState } from '../state/registry-state.ts';
-import { type DefinedService, dropDefinition, saveDefinition } from '../state/defined-services.ts';
+import {
+  type DefinedService,
+  dropDefinition,
+  findDefined,
+  saveDefinition,
+} from '../state/defined-services.ts';
 import type { Scan } from '../model/definition.ts';
+import { activeLastResort } from '../state/protection-state.ts';
+import { planCohorts } from '../routing/cohort-plan.ts';
+import { type Cohort, sufficientCohorts } from '../routing/cohorts.ts';
 import { FailoverSources } from '../routing/failover-sources.ts';
 import { isMarked } from './incomplete-marks.ts';
 import { Membership } from '../routing/membership.ts';
@@ -95,6 +103,11 @@ export class Resolver {
     const { service, scan, reason } = task;
     const { stored } = service;
     const { definition } = stored;
+    const isStored =
+      findDefined(state.definitions, definition.namespace, definition.name) === service;
+    const cohorts =
+      isStored && !activeLastResort(state, definition) && sufficientCohorts(state, definition);
+    if (cohorts) return this.#resolveCohorts(task, cohorts, allowance);
     const membershipWith = (
       entries: readonly InstanceEntry[],
       sources = this.#sources,
@@ -132,7 +145,27 @@ export class Resolver {
     });
     // At the limit, another scan is of no use until capacity is free or the service changes.
     const needsScan = hasUnknown && !(scan && membership.isLimited);
-    if (isDeferred || membership.isDeferred || needsScan) return false;
+    return !isDeferred && !membership.isDeferred && !needsScan && this.#finish(service, stored);
+  }
+
+  #resolveCohorts(
+    { service, reason }: Task,
+    cohorts: readonly Cohort[],
+    allowance: number,
+  ): boolean {
+    const { stored } = service;
+    const { writes, scale, isDeferred, examined } = planCohorts(stored, cohorts, allowance);
+    this.#budget -= 1 + examined / MEMBERS_PER_WRITE;
+    this.#urgent.spend(stored.definition.namespace, 1 + examined / MEMBERS_PER_WRITE);
+    for (const write of writes) this.#write(write, reason);
+    const restore = this.#restoreOf(stored, { isSuspended: false, isEmpty: false });
+    this.#save(service, { scale, incomplete: false, waitsFor: undefined, restore });
+    return !isDeferred && this.#finish(service, stored);
+  }
+
+  /** Called once the records are as they should be. Returns whether the service is done. */
+  #finish(service: DefinedService, stored: StoredDefinition): boolean {
+    const state = this.#state;
     // Staying in the queue makes the leader propose the entries that store the remaining marks.
     if (stored.marksNamespace) return false;
     if (stored.isDeleted) dropDefinition(state, service);
@@ -166,7 +199,10 @@ export class Resolver {
   }
 
   /** A restored split is confirmed if it works once the instances have had time to register. */
-  #restoreOf({ restore }: StoredDefinition, membership: Membership): StoredDefinition['restore'] {
+  #restoreOf(
+    { restore }: StoredDefinition,
+    membership: Pick<Membership, 'isSuspended' | 'isEmpty'>,
+  ): StoredDefinition['restore'] {
     if (membership.isSuspended) return 'suspended';
     const isInDoubt = membership.isEmpty || this.#state.protection.settings.restore !== undefined;
     return restore && isInDoubt ? 'unconfirmed' : undefined;

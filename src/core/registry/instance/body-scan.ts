@@ -147,6 +147,7 @@ function textOf(record: InstanceRecord, wanted: number): string {
   return text;
 }
 
+export const hostOf = (record: InstanceRecord): string => textOf(record, FIELD.host);
 export const versionOf = (record: InstanceRecord): string => textOf(record, FIELD.version);
 export const zoneOf = (record: InstanceRecord): string => textOf(record, FIELD.zone);
 
@@ -198,6 +199,13 @@ export function utf8(text: string): Uint8Array {
   const bytes = new Uint8Array(protobuf.util.utf8.length(text));
   protobuf.util.utf8.write(text.toWellFormed(), bytes, 0);
   return bytes;
+}
+
+/** FNV-1a of a field's content. */
+export function hashField(field: number, bytes: Uint8Array, start = 0, end = bytes.length): number {
+  let hash = 0x811c9dc5 ^ field;
+  for (let at = start; at < end; at++) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);
+  return hash >>> 2;
 }
 
 /** Up to this length, a loop avoids the cost of a view and a native call. */

@@ -21,6 +21,8 @@ export interface Selector {
   readonly version: string;
   /** The instance must have one of these statuses. Empty means any status. */
   readonly statuses: readonly Status[];
+  /** For lists only: one of the instance's `machineNamesOf` must be among these. Absent: any. */
+  readonly hosts?: readonly string[] | undefined;
   /** The client's visible scope; absent means everything. Set by the node, never by the client. */
   readonly view?: View | undefined;
 }
@@ -124,6 +126,7 @@ export function canonicalSelector(selector: Selector): string {
     selector.zone,
     selector.region,
     selector.version,
+    ...(selector.hosts === undefined ? [] : [distinct(selector.hosts)]),
     ...(selector.view === undefined ? [] : [selector.view.key]),
   ]);
 }

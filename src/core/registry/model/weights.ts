@@ -37,29 +37,48 @@ export interface WeightedSubset {
   readonly isUniform: boolean;
 }
 
+/** Members of a subset that have the same registered weight and the same current one. */
+interface WeightedCohort {
+  readonly size: number;
+  readonly registered: number;
+  readonly current: number;
+}
+
+interface SubsetTotals extends Pick<WeightedSubset, 'percent' | 'isUniform'> {
+  readonly size: number;
+  /** The sum of the registered weights, and the highest. */
+  readonly weight: number;
+  readonly heaviest: number;
+}
+
+/** New weights for the first `count` members of a cohort. */
+interface Reweight<T> {
+  readonly cohort: T;
+  readonly count: number;
+  readonly weightAt: (at: number) => number;
+}
+
 export const sum = (numbers: readonly number[]): number =>
   numbers.reduce((all, one) => all + one, 0);
-const highest = (numbers: readonly number[]): number =>
+export const highest = (numbers: readonly number[]): number =>
   numbers.reduce((all, one) => Math.max(all, one), 0);
 const clamp = (weight: number): number => Math.max(1, Math.min(MAX_WEIGHT, weight));
 
 /** The total weight of one percent. A new scale rewrites all members, so it leaves room to grow. */
-export function chooseScale(subsets: readonly WeightedSubset[], current: number): number {
+export function chooseScale(subsets: readonly SubsetTotals[], current: number): number {
   if (subsets.length === 0) return current;
-  const members = sum(subsets.map(({ registered }) => registered.length));
+  const members = sum(subsets.map(({ size }) => size));
   const uniform = sum(
-    subsets.map(({ registered: { length }, isUniform }) =>
-      isUniform && length > MAX_EXACT ? length : 0,
-    ),
+    subsets.map(({ size, isUniform }) => (isUniform && size > MAX_EXACT ? size : 0)),
   );
   const minTotal = Math.max(MIN_MEAN_WEIGHT * members, UNIFORM_MEAN_WEIGHT * uniform);
   let min = minTotal / sum(subsets.map(({ percent }) => percent));
   let roomy = 1.25 * min;
   let max = Number.POSITIVE_INFINITY;
-  for (const { percent, registered } of subsets) {
-    min = Math.max(min, registered.length / percent);
-    roomy = Math.max(roomy, (2 * registered.length) / percent);
-    max = Math.min(max, (MAX_WEIGHT * sum(registered)) / (percent * highest(registered)));
+  for (const { percent, size, weight, heaviest } of subsets) {
+    min = Math.max(min, size / percent);
+    roomy = Math.max(roomy, (2 * size) / percent);
+    max = Math.min(max, (MAX_WEIGHT * weight) / (percent * heaviest));
   }
   if (min <= DEFAULT_SCALE / 2) return DEFAULT_SCALE;
   if (min <= current && current <= max) return current;
@@ -103,13 +122,17 @@ function uniformWeights(
 }
 
 /** Divides the total by registered weight. The others make up for members that are raised to 1. */
-function fairWeights(registered: readonly number[], total: number): readonly number[] {
-  let factor = total / sum(registered);
+function fairWeights(
+  registered: readonly number[],
+  total: number,
+  sizeAt: (at: number) => number = () => 1,
+): readonly number[] {
+  let factor = total / registered.reduce((all, weight, at) => all + weight * sizeAt(at), 0);
   for (let raised = 0; ;) {
     let [count, others] = [0, 0];
-    for (const weight of registered) {
-      if (weight * factor < 1) count += 1;
-      else others += weight;
+    for (const [at, weight] of registered.entries()) {
+      if (weight * factor < 1) count += sizeAt(at);
+      else others += weight * sizeAt(at);
     }
     if (count <= raised || others === 0) break;
     raised = count;
@@ -118,13 +141,19 @@ function fairWeights(registered: readonly number[], total: number): readonly num
   return registered.map((weight) => clamp(weight * factor));
 }
 
+const isTolerable = (weight: number, exact: number): boolean =>
+  weight > 0 && Math.abs(weight - exact) < Math.max(1, MEMBER_TOLERANCE * exact);
+
+/** The furthest weight that a member is moved to in the direction `sign`. */
+const boundOf = (exact: number, sign: number, overshoot = OVERSHOOT): number =>
+  clamp(sign * Math.max(Math.ceil(sign * exact), Math.floor(sign * exact + overshoot * exact)));
+
 /** Carries each rounding error over to the next member, so that the errors do not add up. */
 function resetOutliers(fair: readonly number[], current: readonly number[]): number[] {
   let error = 0;
   return fair.map((exact, at) => {
     const weight = current[at] ?? 0;
-    if (weight > 0 && Math.abs(weight - exact) < Math.max(1, MEMBER_TOLERANCE * exact))
-      return weight;
+    if (isTolerable(weight, exact)) return weight;
     const rounded = clamp(Math.round(exact + error));
     error += exact - rounded;
     return rounded;
@@ -138,11 +167,10 @@ function distribute(
   fair: readonly number[],
 ): readonly number[] {
   const sign = Math.sign(missing);
-  const steps = fair.map((exact, at) => {
-    const bound =
-      sign * Math.max(Math.ceil(sign * exact), Math.floor(sign * exact + OVERSHOOT * exact));
-    return { at, size: sign * (clamp(bound) - (weights[at] ?? 0)) };
-  });
+  const steps = fair.map((exact, at) => ({
+    at,
+    size: sign * (boundOf(exact, sign) - (weights[at] ?? 0)),
+  }));
   let remaining = Math.abs(missing);
   for (const { at, size } of steps.toSorted((one, other) => other.size - one.size)) {
     const step = Math.min(size, remaining);
@@ -151,4 +179,50 @@ function distribute(
     remaining -= step;
   }
   return weights;
+}
+
+/** The tolerances of `assignWeights` for a subset of over MAX_UNIFORM members, by cohort. */
+export function reweightCohorts<T extends WeightedCohort>(
+  cohorts: readonly T[],
+  total: number,
+): readonly Reweight<T>[] {
+  const registered = cohorts.map((cohort) => cohort.registered);
+  const fair = fairWeights(registered, total, (at) => cohorts[at]?.size ?? 0);
+  const reweights: Reweight<T>[] = [];
+  const tolerable: { readonly cohort: T; readonly exact: number }[] = [];
+  let [fairTotal, keptTotal, resetTotal] = [0, 0, 0];
+  for (const [position, cohort] of cohorts.entries()) {
+    const exact = fair[position] ?? 1;
+    fairTotal += cohort.size * exact;
+    if (isTolerable(cohort.current, exact)) {
+      keptTotal += cohort.size * cohort.current;
+      tolerable.push({ cohort, exact });
+      continue;
+    }
+    // Rounding the running total keeps the errors from adding up.
+    const start = resetTotal;
+    const totalAt = (at: number): number => Math.round(start + at * exact);
+    const weightAt = (at: number): number =>
+      Math.min(Math.ceil(exact), Math.max(Math.floor(exact), totalAt(at + 1) - totalAt(at)));
+    reweights.push({ cohort, count: cohort.size, weightAt });
+    resetTotal += cohort.size * exact;
+  }
+  const missing = Math.round(fairTotal) - keptTotal - Math.round(resetTotal);
+  let remaining = Math.abs(missing);
+  if (remaining <= TOTAL_TOLERANCE * fairTotal) return reweights;
+  const sign = Math.sign(missing);
+  const overshoot = remaining > RESET_DEVIATION * fairTotal ? 0 : OVERSHOOT;
+  const steps = tolerable.map(({ cohort, exact }) => ({
+    cohort,
+    step: sign * (boundOf(exact, sign, overshoot) - cohort.current),
+  }));
+  for (const { cohort, step } of steps.toSorted((one, other) => other.step - one.step)) {
+    const amount = Math.min(remaining, cohort.size * step);
+    if (amount <= 0) break;
+    const weightAt = (at: number): number =>
+      cohort.current + sign * Math.min(step, amount - at * step);
+    reweights.push({ cohort, count: Math.ceil(amount / step), weightAt });
+    remaining -= amount;
+  }
+  return reweights;
 }

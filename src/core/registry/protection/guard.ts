@@ -15,6 +15,7 @@ import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { ApplyResult, EmptiedService } from '../model/command.ts';
 import { dependentsOf, findStored } from '../state/defined-services.ts';
 import type { Definition, Scan } from '../model/definition.ts';
+import { sufficientCohorts } from '../routing/cohorts.ts';
 import { FailoverSources } from '../routing/failover-sources.ts';
 import type { StatusView } from '../routing/members.ts';
 import { Membership } from '../routing/membership.ts';
@@ -114,7 +115,7 @@ export function guardDefinition(
     revision,
     service: describe(service),
   });
-  const own = guarded(name);
+  const own = sufficientCohorts(state, definition) ? undefined : guarded(name);
   const selected = own === undefined ? [] : selectedEntries(catalog, definition, scan);
   const added = selected.filter((one) => lacksCopy(catalog, definition, one));
   if (own !== undefined && wouldBeEmpty(stored, added)) return rejection(own);

@@ -24,6 +24,7 @@ import {
   findStored,
   sortedServices,
 } from '../state/defined-services.ts';
+import { prepareCohorts } from '../routing/cohorts.ts';
 import { currentStatus, isLimited } from '../routing/definition-status.ts';
 import { type Scan, type Definition, type DefinitionStatus, selects } from '../model/definition.ts';
 import { needsFollowUp, prepareFollowUp } from '../definitions/follow-up.ts';
@@ -132,6 +133,7 @@ export function definitionTable(state: RegistryState): DefinitionTable {
     *scan(definition, grant, limit) {
       // If this node's grants are outdated and the put is permitted, `apply` examines every record.
       if (!mayDefine(state, definition, grant)) return { revision: revision(0), instanceIds: [] };
+      yield* prepareCohorts(state, definition);
       return yield* scanNamespace(state, definition, { limit });
     },
     needsFollowUp: (memberLimit, nowMs = state.registryTimeMs) =>

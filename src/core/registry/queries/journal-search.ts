@@ -95,6 +95,7 @@ function findChanges(
 function queryFilter({
   namespace,
   instanceId,
+  instanceHashes,
   serviceName,
   view,
 }: JournalQuery): (instance: number, service: number) => boolean {
@@ -104,6 +105,7 @@ function queryFilter({
   const isVisible = scopeFilter(view);
   return (instance, service) => {
     if (instanceId !== '' && instance !== id) return false;
+    if (instanceHashes?.has(instance) === false) return false;
     const svcHash = service % NAMESPACE_UNIT;
     if (namespace !== '*' && service - svcHash !== nsHash) return false;
     if (serviceName !== '' && svcHash !== 0 && svcHash !== wanted % NAMESPACE_UNIT) return false;
@@ -141,25 +143,38 @@ function scopeFilter(view: View | undefined): (service: number) => boolean {
  */
 function nextChanges(journal: Journal, positions: readonly number[]): ReadonlyMap<number, number> {
   const next = new Map<number, number>();
-  const wanted = new Set(positions);
-  const first = Math.min(...positions);
+  const wanted = [...new Set(positions)].toSorted((one, other) => other - one);
   /** The requested positions whose next change has not been found yet, by instance hash. */
   const waiting = new Map<number, number>();
+  /** A Bloom filter of their instances, which spares most changes a lookup. */
+  const mayWait = new Uint8Array(FILTER_SIZE);
   const scan = ({ number, instances, services }: BlockIndex): void => {
-    if (positionOf(number, instances.length) <= first) return;
+    const first = positionOf(number, 0);
+    // Evicted changes have no successor.
+    while ((wanted.at(-1) ?? Infinity) < first) wanted.pop();
+    let start = (wanted.at(-1) ?? Infinity) - first;
+    if (waiting.size === 0 && start >= instances.length) return;
     for (let at = 0; at < instances.length; at++) {
-      const position = positionOf(number, at);
-      const key = instanceKeyOf(instances[at] ?? 0, services[at] ?? 0);
+      const instance = instances[at] ?? 0;
+      if (at !== start && mayWait[instance & (FILTER_SIZE - 1)] === 0) continue;
+      const key = instanceKeyOf(instance, services[at] ?? 0);
       const before = waiting.get(key);
-      if (before !== undefined) next.set(before, position);
-      if (wanted.has(position)) waiting.set(key, position);
-      else if (before !== undefined) waiting.delete(key);
+      if (before !== undefined) next.set(before, first + at);
+      waiting.delete(key);
+      if (at !== start) continue;
+      waiting.set(key, first + at);
+      mayWait[instance & (FILTER_SIZE - 1)] = 1;
+      wanted.pop();
+      start = (wanted.at(-1) ?? Infinity) - first;
     }
   };
   for (const block of closedBlocks(journal)) scan(block);
   scan(openIndex(journal));
   return next;
 }
+
+/** A power of two. */
+const FILTER_SIZE = 8192;
 
 /** Combines the instance and namespace hashes into a small integer, which is a fast Map key. */
 const instanceKeyOf = (instance: number, service: number): number =>

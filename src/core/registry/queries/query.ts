@@ -24,7 +24,11 @@ import {
 } from '../model/selector.ts';
 import type { InstanceRecord, Status } from '../instance/types.ts';
 import { findVirtualAddress } from './virtual-address-table.ts';
+import { machineNamesOf } from '../instance/machine-names.ts';
+import { indexedCandidates } from './indexed-search.ts';
 import {
+  AFTER_ALL_IDS,
+  compareListed,
   recordCursor,
   type Scope,
   type ServiceAtRevision,
@@ -40,8 +44,6 @@ export interface ServicePage {
 
 /** Number of records and services that one step visits. */
 const STEP = 256;
-/** Sorts after every instance id, because ids are ASCII. */
-const AFTER_ALL_IDS = '\uffff';
 const NOT_HEALTHY: readonly Status[] = STATUSES.filter((status) => status !== 'healthy');
 const NO_REVISION = revision(0);
 
@@ -52,6 +54,11 @@ interface Search {
   readonly isLast: (record: InstanceRecord) => boolean;
 }
 
+const isMatch = (selector: Selector, record: InstanceRecord): boolean =>
+  matchesAttributes(selector, record) &&
+  (selector.hosts === undefined ||
+    machineNamesOf(record).some((name) => selector.hosts?.includes(name)));
+
 /** Returns whether `isLast` ended the search. */
 function* search(
   state: State,
@@ -59,6 +66,16 @@ function* search(
   query: Search,
   after?: ListPosition,
 ): Steps<boolean> {
+  const candidates = yield* indexedCandidates(state, pinned, query.selector);
+  if (candidates !== undefined) {
+    return candidates.some(
+      (record) =>
+        (after === undefined || compareListed(after, record) < 0) &&
+        query.statuses.includes(record.status) &&
+        isMatch(query.selector, record) &&
+        query.isLast(record),
+    );
+  }
   for (let position = after; ;) {
     const result = searchStep(state, yield* pinned.undoOverlay(), query, position);
     if (typeof result === 'boolean') return result;
@@ -80,7 +97,7 @@ function searchStep(
     const isFirst = namespace === after?.namespace && serviceName === after.serviceName;
     const next = recordCursor(view, statuses, isFirst ? after.instanceId : undefined, overlay);
     for (let record = next(); record !== undefined; record = next()) {
-      if (matchesAttributes(selector, record) && isLast(record)) return true;
+      if (isMatch(selector, record) && isLast(record)) return true;
       if (++visited >= STEP) return record;
     }
     if (++visited >= STEP) return { namespace, serviceName, instanceId: AFTER_ALL_IDS };

@@ -6,7 +6,8 @@ import { hasRouting } from '../instance/routing-fields.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { hasCapacity } from './capacity.ts';
 import { findStored } from '../state/defined-services.ts';
-import type { Scan, DefinitionStatus } from '../model/definition.ts';
+import { type DefinitionStatus, type Scan, sharesOf } from '../model/definition.ts';
+import { type Cohort, cohortsOf, sizeOf, sufficientCohorts } from './cohorts.ts';
 import { FailoverSources } from './failover-sources.ts';
 import { isServing, type Member, membersOf, type StatusView } from './members.ts';
 import { Membership } from './membership.ts';
@@ -40,12 +41,12 @@ export function currentStatus(
   const stored = findStored(state.definitions, namespace, name);
   if (stored === undefined) return { ...counts, ...NO_DEFINITION };
   const { definition } = stored;
-  const members = entry?.copies || definition.split.length > 0 ? membersOf(state, definition) : [];
-  return {
-    ...counts,
-    ...summarize(stored, members, hasShare),
-    incomplete: isLimited(state, stored),
-  };
+  const hasDetails = Boolean(entry?.copies) || definition.split.length > 0;
+  const cohorts = hasDetails ? cohortsOf(state, definition) : [];
+  const details = cohorts
+    ? summarizeCohorts(stored, cohorts, hasShare)
+    : summarize(stored, membersOf(state, definition), hasShare);
+  return { ...counts, ...details, incomplete: isLimited(state, stored) };
 }
 
 /** `scan` must name every selected instance. */
@@ -69,6 +70,17 @@ export function previewStatus(
   stored: StoredDefinition,
   scan: Scan,
 ): DefinitionStatus {
+  const cohorts = sufficientCohorts(state, stored.definition);
+  if (cohorts !== undefined) {
+    const stated = sharesOf(stored.definition);
+    const serves = (member: Member): boolean => isServing(member, stated);
+    return {
+      healthy: sizeOf(cohorts.filter(({ sample }) => serves(sample))),
+      total: sizeOf(cohorts),
+      ...summarizeCohorts(stored, cohorts, serves),
+      incomplete: false,
+    };
+  }
   const membership = previewMembership(state, stored, scan);
   const { members, shares } = membership;
   const getsTraffic = (member: Member): boolean => isServing(member, shares);
@@ -80,10 +92,22 @@ export function previewStatus(
   };
 }
 
+const summarizeCohorts = (
+  stored: StoredDefinition,
+  cohorts: readonly Cohort[],
+  isHealthy: (member: Member) => boolean,
+): ReturnType<typeof summarize> =>
+  summarize(
+    stored,
+    cohorts.map(({ sample, size }) => ({ ...sample, size })),
+    (member) => (isHealthy(member) ? member.size : 0),
+  );
+
+/** `isHealthy` may return the number of healthy members that an item stands for. */
 export function summarize<T extends Pick<Member, 'role' | 'subset' | 'original'>>(
   { definition, updatedAtMs, updatedBy }: StoredDefinition,
   members: readonly T[],
-  isHealthy: (member: T) => boolean,
+  isHealthy: (member: T) => boolean | number,
 ): Omit<DefinitionStatus, 'healthy' | 'total' | 'incomplete'> {
   const { split, failover } = definition;
   const splitHealthy = split.length === 0 ? [] : [0, ...split.map(() => 0)];
@@ -93,8 +117,8 @@ export function summarize<T extends Pick<Member, 'role' | 'subset' | 'original'>
     const { role, subset, original } = member;
     if (role !== 'own') copies += 1;
     if (role === 'failover') active.add(original.record.serviceName);
-    if (split.length > 0 && isHealthy(member))
-      splitHealthy[subset] = (splitHealthy[subset] ?? 0) + 1;
+    if (split.length > 0)
+      splitHealthy[subset] = (splitHealthy[subset] ?? 0) + Number(isHealthy(member));
   }
   const activeFailover = failover.filter((name) => active.has(name));
   return { copies, activeFailover, splitHealthy, updatedAtMs, updatedBy };

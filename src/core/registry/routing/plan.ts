@@ -15,7 +15,14 @@ import {
   unweightedListing,
 } from './members.ts';
 import type { Membership } from './membership.ts';
-import { assignWeights, chooseScale, DEFAULT_SCALE, MAX_UNIFORM, sum } from '../model/weights.ts';
+import {
+  assignWeights,
+  chooseScale,
+  DEFAULT_SCALE,
+  highest,
+  MAX_UNIFORM,
+  sum,
+} from '../model/weights.ts';
 
 export interface Write {
   readonly member: Member;
@@ -23,7 +30,7 @@ export interface Write {
   readonly listing: Listing | undefined;
 }
 
-interface Plan {
+export interface Plan {
   readonly writes: readonly Write[];
   /** Writes remain for a later log entry. */
   readonly isDeferred: boolean;
@@ -56,29 +63,43 @@ export function planWrites(membership: Membership, allowance: number): Plan {
     const writes = writesFor(subsets[0] ?? [], unweightedListing);
     return { ...takeShare([withdrawals, writes], allowance), scale: DEFAULT_SCALE };
   }
-  const weighted = groups.map((group) => ({
-    group,
-    percent: group.percent,
-    isUniform: group.members.length <= MAX_UNIFORM && spansZones(group.members),
-    registered: group.members.map(({ registeredWeight }) => registeredWeight),
-    current: group.members.map(({ listing }) =>
-      listing?.status === 'healthy' && listing.subset === group.name ? listing.weight : 0,
-    ),
-  }));
+  const weighted = groups.map(weigh);
   const scale = chooseScale(weighted, stored.scale);
-  const lists = weighted.map((subset) => {
-    const { group, isUniform } = subset;
-    let weights = assignWeights(subset, scale);
-    // The next resolution reads the common factor from the rounded weights, so round as it will.
-    if (isUniform && group.members.some(({ level }) => level >= STABLE_WEIGHTS_LEVEL))
-      weights = assignWeights({ ...subset, current: weights }, scale);
-    return writesFor(group.members, (_, at) => ({
-      status: 'healthy',
-      weight: weights[at] ?? 1,
-      subset: group.name,
-    }));
-  });
+  const lists = weighted.map((subset) => weightWrites(subset, scale));
   return { ...takeShare([withdrawals, ...lists], allowance), scale };
+}
+
+/** The member's weight in the group, or 0 if it has none yet. */
+export const currentWeight = ({ listing }: Member, group: string): number =>
+  listing?.status === 'healthy' && listing.subset === group ? listing.weight : 0;
+
+/** What the weights of a group are computed from. */
+export function weigh(group: Group) {
+  const { members, percent, name } = group;
+  const registered = members.map(({ registeredWeight }) => registeredWeight);
+  return {
+    group,
+    percent,
+    isUniform: members.length <= MAX_UNIFORM && spansZones(members),
+    registered,
+    current: members.map((member) => currentWeight(member, name)),
+    size: members.length,
+    weight: sum(registered),
+    heaviest: highest(registered),
+  };
+}
+
+export function weightWrites(subset: ReturnType<typeof weigh>, scale: number): readonly Write[] {
+  const { group, isUniform } = subset;
+  let weights = assignWeights(subset, scale);
+  // The next resolution reads the common factor from the rounded weights, so round as it will.
+  if (isUniform && group.members.some(({ level }) => level >= STABLE_WEIGHTS_LEVEL))
+    weights = assignWeights({ ...subset, current: weights }, scale);
+  return writesFor(group.members, (_, at) => ({
+    status: 'healthy',
+    weight: weights[at] ?? 1,
+    subset: group.name,
+  }));
 }
 
 const spansZones = (members: readonly Member[]): boolean =>

@@ -11,9 +11,11 @@ import {
   type InstanceEntry,
   type ServiceEntry,
 } from '../catalog/catalog.ts';
+import { buildIndex, candidatesOf, lookupsOf } from '../catalog/field-index.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { STATUSES } from '../model/selector.ts';
 import { cursorFrom } from '../catalog/sorted-list.ts';
+import { compareListed } from '../catalog/traversal.ts';
 import { ownStatus } from '../instance/status.ts';
 import { type Scan, type Definition, selects, subsetOf } from '../model/definition.ts';
 
@@ -41,8 +43,7 @@ export function* scanNamespace(
 ): Steps<Scan> {
   const healthy = Array.from({ length: definition.split.length + 1 }, (): string[] => []);
   const others: string[] = [];
-  const { namespace, selector } = definition;
-  for (const page of pagesOf(selector ? servicesOf(catalog, namespace, selector.services) : [])) {
+  for (const page of yield* candidatePages(catalog, definition)) {
     for (const entry of page) {
       const { record } = entry;
       if (!selects(definition, record) || (onlyMissing && !lacksCopy(catalog, definition, entry)))
@@ -53,6 +54,23 @@ export function* scanNamespace(
     yield page.length;
   }
   return { revision, instanceIds: [...roundRobin<string>(healthy), ...others].slice(0, limit) };
+}
+
+/** A superset of the matches: from an index if a condition is rare, and else whole services. */
+function* candidatePages(
+  catalog: Catalog,
+  { namespace: name, selector }: Definition,
+): Steps<Iterable<readonly InstanceEntry[]>> {
+  const namespace = catalog.namespaces.get(name);
+  if (selector === undefined || namespace === undefined) return [];
+  // The author of a selector with services may not be allowed to read the others.
+  for (const lookup of selector.services.length === 0 ? lookupsOf(selector) : []) {
+    yield* buildIndex(namespace, lookup.dimension);
+    const entries = candidatesOf(namespace, lookup);
+    if (entries !== undefined)
+      return [entries.toSorted((one, other) => compareListed(one.record, other.record))];
+  }
+  return pagesOf(servicesOf(catalog, name, selector.services));
 }
 
 /** The services may change between pages. */

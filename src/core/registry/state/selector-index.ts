@@ -3,20 +3,13 @@
 // the record, because it decides which definition gets the last free capacity.
 import { DATACENTER_KEY } from '../../../shared/model/mirror/mirror-status.ts';
 import { INSTANCE_FIELD as FIELD } from '../../../shared/model/instance/instance-fields.ts';
-import { hasMetadataKey, scanBody, utf8 } from '../instance/body-scan.ts';
+import { hashField, hasMetadataKey, scanBody, utf8 } from '../instance/body-scan.ts';
 import { compileSelector } from '../model/selector.ts';
 import type { InstanceRecord } from '../instance/types.ts';
 import { type Definition, skipsRemote } from '../model/definition.ts';
 
 /** The hash of the condition that an instance is not from another data centre. */
 const LOCAL = -1;
-
-/** FNV-1a of a field's content. */
-function hashField(field: number, bytes: Uint8Array, start = 0, end = bytes.length): number {
-  let hash = 0x811c9dc5 ^ field;
-  for (let at = start; at < end; at++) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);
-  return hash >>> 2;
-}
 
 /** The hashes of a selector's conditions. A record needs one of `anyOf`, if any, and `allOf`. */
 export interface Conditions {

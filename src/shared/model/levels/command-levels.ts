@@ -23,6 +23,8 @@ export const CONNECTION_LEVEL = 23;
 export const DEFAULT_PROTECTION_LEVEL = 23;
 /** An empty service at a copy limit also searches for an instance that its own split has at 0%. */
 export const STANDBY_SEARCH_LEVEL = 23;
+/** The weights of a large service without copies are planned by cohort. */
+export const COHORT_LEVEL = 23;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 23;

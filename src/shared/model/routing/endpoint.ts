@@ -38,3 +38,7 @@ export function unmappedHost(host: string): string {
   const address = host.includes(':') && /ffff:/i.test(host) ? canonicalIp(host) : undefined;
   return address === undefined || address.includes(':') ? host : address;
 }
+
+/** One spelling for each host: a name in lower case, or the `canonicalIp` without an IPv6 zone. */
+export const canonicalHost = (host: string): string =>
+  canonicalIp(host.replace(/%.*/, '')) ?? host.toLowerCase();

@@ -37,7 +37,10 @@ const OVERLOAD_FACTOR = 5;
 /** A subset keeps its percentage while it shrinks, as it does during a rolling replacement. */
 export function overloadWarnings(definition: Split): readonly string[] {
   const healthy = definition.status?.healthy ?? 0;
-  return splitTraffic(definition)
+  const subsets = splitTraffic(definition);
+  // While follow-up entries apply a new split, the subsets count only some of their members.
+  if (subsets.reduce((all, { size }) => all + size, 0) < healthy) return [];
+  return subsets
     .filter(({ share, size }) => size > 0 && share >= (OVERLOAD_FACTOR * size) / healthy)
     .map(
       ({ subset, share, size }) =>
