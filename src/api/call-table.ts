@@ -21,6 +21,7 @@ import { rotateGrant } from './handlers/grant-rotation.ts';
 import { listGrants } from './handlers/grant-list.ts';
 import { bootstrap, changeGrant, createGrant, revokeGrant } from './handlers/grants.ts';
 import { history } from './handlers/history.ts';
+import { listHostNames } from './handlers/hosts.ts';
 import { getInstance } from './handlers/instance.ts';
 import { addMember, promoteMember, removeMember, transferLeadership } from './handlers/members.ts';
 import { type StatusContext, statusFor } from './handlers/node-status.ts';
@@ -101,6 +102,7 @@ export const unaryCalls: readonly UnaryCall[] = [
   row(registry, 'ListCallers', listCallers, {
     'GET /callers': 'Lists the clients that have looked services up.',
   }),
+  row(registry, 'ListHostNames', listHostNames),
   row(registry, 'ListAgentMaintenance', listAgentMaintenance, {
     'GET /agents/maintenance': 'Lists the agents that are in maintenance mode.',
   }),

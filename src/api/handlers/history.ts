@@ -19,9 +19,15 @@ import type { MessageOf } from '../../shared/schema/messages.ts';
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { requireReadable } from '../auth/read-denial.ts';
+import { maintainedOn } from './hosts.ts';
 import { countFitting, readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
-import { parsePageSize, parseCurrentRead, parseNamespaceOrAll } from '../validation/request.ts';
+import {
+  parseHosts,
+  parsePageSize,
+  parseCurrentRead,
+  parseNamespaceOrAll,
+} from '../validation/request.ts';
 import { checkInstanceOrCopyId, checkLabel } from '../../shared/model/values/text.ts';
 
 export const DEFAULT_PAGE_SIZE = 100;
@@ -38,13 +44,7 @@ export async function history(
 ): Promise<MessageOf<'HistoryResponse'>> {
   const { node, limits } = context;
   const { serviceName, instanceId, sinceMs, pageToken } = input;
-  const namespace = parseNamespaceOrAll('namespace', input.namespace, limits);
-  if (serviceName !== '') checkLabel('service_name', serviceName, limits.labelBytes);
-  if (instanceId !== '') checkInstanceOrCopyId('instance_id', instanceId, limits.instanceIdBytes);
-  const pageSize = parsePageSize(
-    input.pageSize || Math.min(DEFAULT_PAGE_SIZE, limits.pageSize),
-    limits,
-  );
+  const { namespace, hosts, pageSize } = parseFilters(input, limits);
   const { principal } = await authorizeRead(
     context,
     readOptions(parseCurrentRead(input.read), caller),
@@ -54,7 +54,8 @@ export async function history(
   const view = viewOf(principal);
   const { registry } = node;
   const { revision } = registry;
-  const query = { namespace, serviceName, instanceId, sinceMs, view };
+  const instanceHashes = hosts && (await maintainedOn(context, hosts, principal, caller));
+  const query = { namespace, serviceName, instanceId, instanceHashes, sinceMs, view };
   const tokenScope = {
     clusterUuid: node.status().clusterUuid,
     // Excludes `sinceMs`: a relative time such as 10m resolves differently for each page.
@@ -104,6 +105,19 @@ export async function history(
   };
 }
 
+function parseFilters(input: InputOf<'HistoryRequest'>, limits: CallContext['limits']) {
+  const { serviceName, instanceId } = input;
+  const namespace = parseNamespaceOrAll('namespace', input.namespace, limits);
+  if (serviceName !== '') checkLabel('service_name', serviceName, limits.labelBytes);
+  if (instanceId !== '') checkInstanceOrCopyId('instance_id', instanceId, limits.instanceIdBytes);
+  const hosts = parseHosts('maintenance_hosts', input.maintenanceHosts);
+  const pageSize = parsePageSize(
+    input.pageSize || Math.min(DEFAULT_PAGE_SIZE, limits.pageSize),
+    limits,
+  );
+  return { namespace, hosts, pageSize };
+}
+
 type Item = PastChange | DefinitionChange;
 
 const isDefinitionChange = (item: Item): item is DefinitionChange => 'definition' in item;
@@ -138,7 +152,7 @@ function parseCursor(text: string | undefined): Cursor {
 /** The matching changes to definitions that are older than the cursor. */
 function definitionChangesFor(
   { definitions }: Registry,
-  { namespace, serviceName, instanceId, sinceMs, view }: JournalQuery,
+  { namespace, serviceName, instanceId, instanceHashes, sinceMs, view }: JournalQuery,
   cursor: Cursor,
 ): readonly DefinitionChange[] {
   const isWanted = ({ definition, position, sequence, atMs }: DefinitionChange): boolean =>
@@ -147,7 +161,7 @@ function definitionChangesFor(
     (namespace === '*' || namespace === definition.namespace) &&
     (serviceName === '' || serviceName === definition.name) &&
     canSee(view, definition.namespace, definition.name);
-  return instanceId === '' ? definitions.changes().filter(isWanted) : [];
+  return instanceId === '' && !instanceHashes ? definitions.changes().filter(isWanted) : [];
 }
 
 function definitionChangeOf(

@@ -31,6 +31,7 @@ import { requireConfirmedAddresses } from './known-services.ts';
 import { defaultSelector, type InputOf, type ReadInput } from '../validation/request-types.ts';
 import {
   type ParsedRead,
+  parseHosts,
   parsePageSize,
   parseRead,
   parseSelector,
@@ -113,9 +114,14 @@ interface Listing<T> {
 /** Returns a summary's encoded size in the API's format, limited to `maxBytes` bytes. */
 export type SummaryBytes = (summary: ServiceSummary, maxBytes: number) => number;
 
+/** Only gRPC has `hosts`. */
+type InstanceListInput = Omit<InputOf<'ListInstancesRequest'>, 'hosts'> & {
+  readonly hosts?: readonly string[];
+};
+
 export const openInstanceList = (
   context: CallContext,
-  input: InputOf<'ListInstancesRequest'>,
+  input: InstanceListInput,
   caller: Caller,
 ): Promise<AuthorizedList<InstanceRecord>> => prepareInstanceList(context, input)(caller);
 
@@ -123,11 +129,10 @@ export const openInstanceList = (
 export type PreparedList = (caller: Caller) => Promise<AuthorizedList<InstanceRecord>>;
 
 /** Validates the request. The result serves any number of calls, of any clients. */
-export function prepareInstanceList(
-  context: CallContext,
-  input: InputOf<'ListInstancesRequest'>,
-): PreparedList {
-  const selector = parseSelector(input.selector ?? defaultSelector, context.limits);
+export function prepareInstanceList(context: CallContext, input: InstanceListInput): PreparedList {
+  const conditions = parseSelector(input.selector ?? defaultSelector, context.limits);
+  const hosts = parseHosts('hosts', input.hosts);
+  const selector = hosts === undefined ? conditions : { ...conditions, hosts };
   const pageSize = parsePageSize(input.pageSize, context.limits);
   // Mirrors read the current revision in this way, with any token.
   const isRevisionProbe = pageSize === 1 && selector.services.join() === MIRROR_SERVICE;

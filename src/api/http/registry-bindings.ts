@@ -94,6 +94,10 @@ const HISTORY = {
   ...NAMESPACE,
   service: [readName, 'Only changes to instances of this service. Default: all services.'],
   id: [readName, 'Only changes to this instance. Default: all instances.'],
+  maintenance_host: [
+    readText,
+    'Only changes to instances that are or were in maintenance mode on this host. Default: all instances.',
+  ],
   ...HISTORY_PAGE,
   ...READ_OPTIONS,
 } as const;
@@ -160,6 +164,7 @@ export const registryBindings: Bindings = {
         return invoke(call, {
           service_name: query.service,
           instance_id: query.id,
+          maintenance_hosts: query.maintenance_host ? [query.maintenance_host] : [],
           since_ms,
           ...query,
         });

@@ -2,6 +2,7 @@
 // a new field needs no decoding code.
 import protobuf from 'protobufjs';
 import { defined } from '../../shared/lib/assert.ts';
+import { MAX_HOSTS } from '../../shared/model/lifecycle/host-maintenance.ts';
 import { MAX_IN_USE } from '../../shared/model/protocol/instances-in-use.ts';
 import type { Protos } from '../../shared/schema/messages.ts';
 import { publicSchema } from '../../shared/schema/protos.ts';
@@ -74,6 +75,8 @@ const LIMITS: Readonly<Record<string, keyof ApiLimits | number>> = {
   'Selector.tags': 'selectorTags',
   'Selector.metadata': 'selectorMetadata',
   'Selector.statuses': 4,
+  'ListInstancesRequest.hosts': MAX_HOSTS,
+  'HistoryRequest.maintenance_hosts': MAX_HOSTS,
   'PartialAcknowledgement.in_use': MAX_IN_USE,
   'Definition.ports': MAX_PORT_MAPS,
   'Definition.split': MAX_SUBSETS,

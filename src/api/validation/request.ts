@@ -1,4 +1,6 @@
 // Validation of commands, heartbeats, selectors, read options and page sizes.
+import { MAX_HOST_BYTES, MAX_HOSTS } from '../../shared/model/lifecycle/host-maintenance.ts';
+import { canonicalHost } from '../../shared/model/routing/endpoint.ts';
 import { type Revision, revision } from '../../shared/lib/ids.ts';
 import { DEFAULT_NAMESPACE } from '../../shared/model/values/label.ts';
 import { invalidArgument } from '../../shared/model/protocol/registry-error.ts';
@@ -237,4 +239,14 @@ export function parsePageSize(pageSize: number, limits: ApiLimits): number {
   if (pageSize > limits.pageSize)
     throw invalidArgument('page_size', `is ${pageSize}`, limits.pageSize);
   return pageSize === 0 ? limits.pageSize : pageSize;
+}
+
+/** Returns each host's `canonicalHost`, or undefined for an empty list, which means any host. */
+export function parseHosts(
+  path: string,
+  hosts: readonly string[] = [],
+): readonly string[] | undefined {
+  checkCount(path, hosts.length, 'hosts', MAX_HOSTS);
+  for (const [at, host] of hosts.entries()) checkText(`${path}[${at}]`, host, MAX_HOST_BYTES);
+  return hosts.length === 0 ? undefined : hosts.map(canonicalHost);
 }

@@ -93,6 +93,7 @@ export class RegistryClient {
   readonly listEmptyServices = this.#withFailover((service) => service.ListEmptyServices);
   readonly retireService = this.#withFailover((service) => service.RetireService);
   readonly listCallers = this.#withFailover((service) => service.ListCallers);
+  readonly listHostNames = this.#withFailover((service) => service.ListHostNames);
   readonly listAgentMaintenance = this.#withFailover((service) => service.ListAgentMaintenance);
   readonly endAgentMaintenance = this.#withFailover((service) => service.EndAgentMaintenance);
 

@@ -123,6 +123,10 @@ class Node implements RegistryNode {
     return this.#parts.history.read(query, beforePosition, max, team);
   }
 
+  pastMaintenance(team?: string): ReturnType<RegistryNode['pastMaintenance']> {
+    return this.#parts.history.pastMaintenance(team);
+  }
+
   pinFromJournal(at: Revision, scope: PinScope, team?: string): Promise<PinnedRevision> {
     return this.#parts.history.pin(at, scope, team);
   }

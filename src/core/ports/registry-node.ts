@@ -253,6 +253,15 @@ export interface ReadBarrierResult {
   readonly ageMs: number;
 }
 
+/** An instance that was in maintenance mode before one of the journal's changes. */
+export interface PastMaintenance {
+  readonly namespace: string;
+  readonly serviceName: string;
+  readonly instanceHash: number;
+  /** See `machineNamesOf`. */
+  readonly machineNames: readonly string[];
+}
+
 export interface HistoryPage {
   /** Newest first. */
   readonly changes: readonly PastChange[];
@@ -432,6 +441,8 @@ export interface RegistryNode {
     max: number,
     team?: string,
   ): Promise<HistoryPage>;
+  /** In groups of at most one journal block, whatever the client may see. Rejects like `history`. */
+  pastMaintenance(team?: string): Promise<readonly (readonly PastMaintenance[])[]>;
   /**
    * Like `WatchHub.pin`, for a revision that is too old for the watch ring buffer but still in the
    * journal. Rejects with `resourceExhausted` if too much has changed since that revision, or with

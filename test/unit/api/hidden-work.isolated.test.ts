@@ -204,6 +204,7 @@ const unfiltered = {
   serviceName: '',
   instanceId: '',
   sinceMs: 0,
+  maintenanceHosts: [],
   pageSize: 0,
   pageToken: '',
 };

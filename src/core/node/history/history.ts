@@ -23,7 +23,8 @@ import {
   canSeeAnyIn,
   type View,
 } from '../../registry/index.ts';
-import type { HistoryPage } from '../../ports/registry-node.ts';
+import type { HistoryPage, PastMaintenance } from '../../ports/registry-node.ts';
+import { JournalMaintenance } from './journal-maintenance.ts';
 import { JournalServices } from './journal-services.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { StateFlusher } from '../state/state-flusher.ts';
@@ -53,11 +54,18 @@ interface FoundEntry {
 export class History {
   readonly #node: Context;
   readonly #services: JournalServices;
+  readonly #maintenance: JournalMaintenance;
   readonly #reads = new ThresholdLimit(MAX_CONCURRENT);
 
   constructor(node: Context) {
     this.#node = node;
     this.#services = new JournalServices(node.registry, (positions) => this.#load(positions));
+    this.#maintenance = new JournalMaintenance(node.registry, (positions) => this.#load(positions));
+  }
+
+  /** See RegistryNode.pastMaintenance. */
+  pastMaintenance(team = ''): Promise<readonly (readonly PastMaintenance[])[]> {
+    return this.#withReadLimit(team, () => this.#maintenance.blocks());
   }
 
   /**

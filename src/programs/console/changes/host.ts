@@ -107,7 +107,10 @@ async function drain(
 
 export async function previewReturn(session: Session, host: string): Promise<Preview> {
   const registered = instancesOn(session, host);
-  const inMaintenance = await readOwnership((token) => readHistory(session, token), registered);
+  const inMaintenance = await readOwnership(
+    (token) => readHistory(session, host, token),
+    registered,
+  );
   const { ended, kept } = selectEnded(
     inMaintenance,
     registered,
@@ -130,8 +133,8 @@ export async function previewReturn(session: Session, host: string): Promise<Pre
   };
 }
 
-function readHistory(session: Session, page_token: string): Promise<HistoryPage> {
-  const path = `history?${new URLSearchParams({ namespace: '*', page_token })}`;
+function readHistory(session: Session, host: string, page_token: string): Promise<HistoryPage> {
+  const path = `history?${new URLSearchParams({ namespace: '*', maintenance_host: host, page_token })}`;
   // A node may have a lower limit.
   return session.get<HistoryPage>(`${path}&page_size=1000`).catch(() => session.get(path));
 }

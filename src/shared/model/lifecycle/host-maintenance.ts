@@ -5,6 +5,10 @@ import { isCopyId } from '../routing/copy-id.ts';
 import { hasCode, HOST_REASON, SEPARATE_REASON, withCode } from './maintenance-reason.ts';
 import { coversName } from '../access/name-pattern.ts';
 
+/** The number of hosts that a list or the audit log can be limited to, and the size of each. */
+export const MAX_HOSTS = 64;
+export const MAX_HOST_BYTES = 1024;
+
 export const hostReason = (reason: string): string => withCode(HOST_REASON, reason);
 
 /** Lists omit what the client may not read, so a partial view would look like a drained machine. */
@@ -65,7 +69,7 @@ export interface HistoryPage {
 
 type ReadPage = (token: string) => Promise<HistoryPage>;
 
-/** Newest first. Keeps few fields, because the log has 100,000 entries or more. */
+/** Newest first. Keeps few fields, because a node of 0.7.0 returns its whole log. */
 async function readEntries(readPage: ReadPage): Promise<readonly Entry[]> {
   const entries: Entry[] = [];
   let token = '';

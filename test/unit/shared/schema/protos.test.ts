@@ -48,6 +48,7 @@ describe('the proto folder', () => {
       'stream Watch stream',
       'Explain',
       'History',
+      'ListHostNames',
       'ListAgentMaintenance',
       'EndAgentMaintenance',
       'ListEmptyServices',
