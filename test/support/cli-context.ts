@@ -131,6 +131,17 @@ export class FakeContext implements CliContext {
     this.err.push(text);
   }
 
+  /** Each text that a progress line could have shown. */
+  readonly steps: string[] = [];
+
+  progress(label: string): ReturnType<CliContext['progress']> {
+    this.steps.push(label);
+    return {
+      update: (detail) => void this.steps.push(`${label}: ${detail}`),
+      [Symbol.dispose]: () => undefined,
+    };
+  }
+
   readText(path: string): string {
     const text = this.files.get(path);
     if (text === undefined) throw new Error('ENOENT: no such file');

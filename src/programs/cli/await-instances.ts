@@ -35,6 +35,7 @@ export async function awaitInstances(
   const { runtime } = context;
   const untilMs = runtime.now() + waitMs;
   let problems: readonly string[] = [];
+  using _ = context.progress('waiting for an instance');
   for (;;) {
     try {
       const found = await findProblems(

@@ -11,7 +11,7 @@ import { EXIT } from '../../shared/lib/exit-codes.ts';
 import { plural } from '../../shared/text/plural.ts';
 import type { Drain } from '../../shared/schema/gen/rollcall/v1/Drain.ts';
 import { bestEffort } from './best-effort.ts';
-import { CommandFailed } from './context.ts';
+import { type CliContext, CommandFailed } from './context.ts';
 import { withFlagName } from './output/field-names.ts';
 import { blockersOf } from '../../shared/model/callers/blockers-text.ts';
 
@@ -53,11 +53,14 @@ export const hasFailed = ({ outcome }: Outcome): boolean =>
  * outage, the remaining calls are not attempted.
  */
 export async function changeAll<T extends Target>(
+  context: CliContext,
   targets: readonly T[],
   change: (target: T) => Promise<string>,
 ): Promise<readonly Outcome[]> {
   const outcomes = new Map<T, Outcome>();
+  using progress = context.progress('applying changes');
   const failure = await runBounded(targets, CONCURRENCY, async (target) => {
+    progress.update(`${outcomes.size} of ${targets.length}`);
     try {
       outcomes.set(target, outcomeOf(target, await change(target)));
     } catch (error) {
@@ -79,12 +82,14 @@ export async function changeAll<T extends Target>(
  */
 export async function drainAll(
   client: RegistryClient,
+  context: CliContext,
   outcomes: readonly Outcome[],
   untilMs: number,
   repeat: (target: Target, drain: Drain, call: CallContext) => Promise<DrainResult>,
 ): Promise<readonly Outcome[]> {
   const pending = new Map<Outcome, DrainResult>();
   let hasTimedOut = false;
+  using progress = context.progress('waiting for watchers');
   await runBounded(outcomes, CONCURRENCY, async (target) => {
     // Each further call would wait for the shortest drain that a node accepts.
     if (hasTimedOut) return;
@@ -96,6 +101,7 @@ export async function drainAll(
       }),
     );
     if (response !== undefined) pending.set(target, response);
+    progress.update(`${pending.size} of ${plural(outcomes.length, 'instance')}`);
     hasTimedOut ||= response?.watchers_pending !== 0 && client.runtime.now() >= untilMs;
   });
   return outcomes.map((one) => ({

@@ -1,6 +1,7 @@
 // The environment and I/O available to a command. main.ts builds it from the process; tests build
 // it from strings.
 import type { ClientRuntime } from '../../client/index.ts';
+import type { Progress } from './output/progress.ts';
 import type { ProgramHost } from './run/program-host.ts';
 import type { Screen, ScreenEvents } from './top/screen.ts';
 
@@ -24,6 +25,8 @@ export interface CliContext {
   streamBytes(path: string): AsyncIterable<Uint8Array>;
   /** Writes one line to standard error. */
   warn(text: string): void;
+  /** Begins a step that may take long. It is shown only if standard error is a terminal. */
+  progress(label: string): Progress;
   /** Reads a file, or standard input for `-`. Throws if it is unreadable or not valid text. */
   readText(path: string): string;
   /** Prompts the operator and resolves with the line entered, or '' if stdin is closed. */

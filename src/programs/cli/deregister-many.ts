@@ -168,12 +168,13 @@ async function deregisterAll(
     keep_last: isBulk(targets) && force !== true,
     request_id: requestIds.get(keyOf(target)) ?? '',
   });
-  const outcomes = await changeAll(targets, async (target) =>
+  const outcomes = await changeAll(context, targets, async (target) =>
     (await client.deregister(requestOf(target))).existed ? 'deregistered' : 'not_registered',
   );
   if (drainMs === 0) return outcomes;
   const drained = await drainAll(
     client,
+    context,
     outcomes.filter((one) => !hasFailed(one)),
     client.runtime.now() + drainMs,
     (target, drain, call) => client.deregister({ ...requestOf(target), drain }, call),

@@ -35,7 +35,7 @@ export async function drainAndReport(
   const [drained] =
     drainMs === 0
       ? []
-      : await drainAll(client, [outcomeOf(target, '')], untilMs, (_, drain, call) =>
+      : await drainAll(client, context, [outcomeOf(target, '')], untilMs, (_, drain, call) =>
           repeat(drain, call),
         );
   const { watchers_pending: pending, blockers = [] } = drained ?? response;

@@ -68,10 +68,12 @@ export async function fetchHistory<Entry>(
   const entries: Entry[] = [];
   let page: Page<Entry>;
   let page_token = '';
+  using progress = context.progress('reading the history');
   do {
     const page_size = Math.min(MAX_PAGE_SIZE, limit - entries.length);
     page = await fetchPage({ since_ms, page_size, page_token });
     entries.push(...page.entries);
+    progress.update(`${entries.length} changes`);
     page_token = page.next_page_token;
   } while (page_token !== '' && entries.length < limit);
   // A --since in the future is only a warning: it may have been copied from a response, and the

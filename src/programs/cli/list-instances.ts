@@ -7,9 +7,10 @@ import type { Selector } from '../../shared/schema/gen/rollcall/v1/Selector.ts';
 export async function listAllInstances(
   client: RegistryClient,
   selector: Selector,
+  hosts: readonly string[] = [],
 ): Promise<readonly Instance__Output[]> {
   const { pages } = await fetchAllPages((page_token) =>
-    client.listInstances({ selector, page_token }),
+    client.listInstances({ selector, hosts: [...hosts], page_token }),
   );
   return pages.flatMap((page) => page.instances);
 }

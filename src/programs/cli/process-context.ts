@@ -11,12 +11,14 @@ import { launchCommand } from './launch-command.ts';
 import { EXIT } from '../../shared/lib/exit-codes.ts';
 import { processHost } from './run/process-host.ts';
 import { onOutputClosed } from './output/closed-pipe.ts';
+import { ProgressLine } from './output/progress.ts';
 import { systemRuntime } from '../server/system-clock.ts';
 import { openScreen } from './top/screen.ts';
 
 const SIGNAL_NUMBERS = { SIGINT: 2, SIGTERM: 15 } as const;
 /** npm forwards signals, so one Ctrl-C arrives twice. Repeats within this window are ignored. */
 const REPEAT_WINDOW_MS = 500;
+const NO_TERMINAL = { write: () => undefined };
 
 export function processContext(): CliContext {
   let interruption: AbortSignal | undefined;
@@ -27,6 +29,11 @@ export function processContext(): CliContext {
   });
   // Errors on stderr cannot be reported anywhere.
   process.stderr.on('error', () => undefined);
+  const progress = new ProgressLine(process.env['TERM'] === 'dumb' ? NO_TERMINAL : process.stderr);
+  const writeLine = (stream: NodeJS.WriteStream, text: string): void => {
+    progress.erase();
+    stream.write(`${text}\n`);
+  };
   return {
     environment: process.env,
     platform: process.platform,
@@ -35,10 +42,11 @@ export function processContext(): CliContext {
     command: launchCommand(process.argv[1] ?? 'rollcall', process.env['PATH']),
     host: processHost,
     openScreen,
-    print: (text) => process.stdout.write(`${text}\n`),
+    print: (text) => writeLine(process.stdout, text),
     writeBytes,
     streamBytes: (path) => (path === '-' ? process.stdin : createReadStream(path)),
-    warn: (text) => process.stderr.write(`${maskTokens(text)}\n`),
+    warn: (text) => writeLine(process.stderr, maskTokens(text)),
+    progress: (label) => progress.start(label),
     readText: (path) => readTextFile(path === '-' ? 0 : cleanPath(path)),
     prompt,
     lookupHost: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),

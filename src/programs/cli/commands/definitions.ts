@@ -2,7 +2,6 @@
 import type { Command } from 'commander';
 import {
   ClientError,
-  fetchAllPages,
   type RegistryClient,
   updateDefinition,
   type UpdateResult,
@@ -12,6 +11,7 @@ import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { printable } from '../../../shared/text/printable.ts';
 import type { Definition__Output } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
+import { listPages } from '../list-pages.ts';
 import { timeText } from '../history-pages.ts';
 import {
   addClientOptions,
@@ -244,7 +244,7 @@ export function addDefinitions(program: Command, context: CliContext): void {
           const corrected = await definitionHealth(client, scope.read, context);
           return context.print(definitionDetails(corrected(definition), lastChange(definition)));
         }
-        const { pages, last } = await fetchAllPages((page_token) =>
+        const { pages, last } = await listPages(context, 'definitions', (page_token) =>
           client.definitions.list({ ...scope, page_token }),
         );
         const definitions = pages.flatMap((page) => page.definitions);
@@ -272,12 +272,16 @@ export async function applyUpdates(
 ): Promise<void> {
   const { dryRun = false, force = false } = flags;
   await withClient(flags, context, 'write', async (client) => {
+    using progress = context.progress('updating definitions');
     // Definitions are written one at a time, so validate all of them first.
     if (!dryRun && updates.length > 1) {
-      for (const update of updates)
+      for (const [at, update] of updates.entries()) {
+        progress.update(`validating ${at + 1} of ${updates.length}`);
         await sendUpdate(client, update, { dryRun: true, force }, context);
+      }
     }
-    for (const update of updates) {
+    for (const [at, update] of updates.entries()) {
+      progress.update(`${at + 1} of ${updates.length}`);
       const result = await sendUpdate(client, update, { dryRun, force }, context);
       context.print(
         flags.json === true ? jsonLine(result.response) : resultText(update, result, dryRun),

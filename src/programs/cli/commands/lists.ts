@@ -9,7 +9,6 @@ import {
   serviceState,
 } from '../../../shared/model/health/service-state.ts';
 import { type Command, Option } from 'commander';
-import { fetchAllPages } from '../../../client/index.ts';
 import type { CheckResult__Output } from '../../../shared/schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
 import { type ServiceHealth, withHealth } from '../service-health.ts';
@@ -30,6 +29,7 @@ import type { Status } from '../../../shared/schema/gen/rollcall/v1/Status.ts';
 import { metadataPair } from '../options/metadata-option.ts';
 import { ID_HELP } from '../options/qualified-id.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
+import { listPages } from '../list-pages.ts';
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { explainNotFound, warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
@@ -65,7 +65,7 @@ export function addServices(program: Command, context: CliContext): void {
     .addOption(revisionOption());
   addClientOptions(command, { namespace: 'all' }).action(async (flags: ReadFlags) => {
     await withReadClient(flags, context, async (client) => {
-      const result = await fetchAllPages((page_token) =>
+      const result = await listPages(context, 'services', (page_token) =>
         client.listServices({
           namespace: flags.namespace ?? '',
           read: readOptions(flags),
@@ -206,7 +206,7 @@ export function addInstances(program: Command, context: CliContext): void {
       await withReadClient(flags, context, async (client) => {
         if (flags.wait !== undefined)
           await awaitInstances(client, { selector, read: readOptions(flags) }, flags.wait, context);
-        const result = await fetchAllPages((page_token) =>
+        const result = await listPages(context, 'instances', (page_token) =>
           client.listInstances({ selector, read: readOptions(flags), page_token }),
         );
         const instances = result.pages.flatMap((page) => page.instances);

@@ -1,9 +1,9 @@
 // `rollcall namespaces`: a namespace exists as long as it has an instance, so the list is derived
 // from the services.
 import type { Command } from 'commander';
-import { fetchAllPages } from '../../../client/index.ts';
 import type { ServiceSummary__Output } from '../../../shared/schema/gen/rollcall/v1/ServiceSummary.ts';
 import type { CliContext } from '../context.ts';
+import { listPages } from '../list-pages.ts';
 import { addClientOptions } from '../options/client-options.ts';
 import {
   consistencyOption,
@@ -31,7 +31,7 @@ export function addNamespaces(program: Command, context: CliContext): void {
     .addOption(consistencyOption());
   addClientOptions(command, { namespace: false }).action((flags: ReadFlags) =>
     withReadClient(flags, context, async (client) => {
-      const { pages, last } = await fetchAllPages((page_token) =>
+      const { pages, last } = await listPages(context, 'services', (page_token) =>
         client.listServices({ namespace: '*', read: readOptions(flags), page_token }),
       );
       const services = pages.flatMap((page) => page.services);

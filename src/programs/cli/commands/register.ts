@@ -100,7 +100,10 @@ async function register(flags: RegisterFlags, context: CliContext): Promise<void
         ifAbsent,
         onRegistered,
       });
-    } else onRegistered(await registerOnce(client, instances, newRequestId(context), { ifAbsent }));
+    } else {
+      using _ = context.progress('registering');
+      onRegistered(await registerOnce(client, instances, newRequestId(context), { ifAbsent }));
+    }
   });
 }
 

@@ -156,15 +156,23 @@ function routingReport(
   ].filter((line) => typeof line === 'string');
 }
 
-const backupParts = (
+async function* backupParts(
   client: RegistryClient,
   signal: AbortSignal,
   { stale }: SaveFlags,
   context: CliContext,
-): AsyncIterable<Uint8Array> =>
-  takeBackup(client, signal, { stale: stale === true }, (endpoint) =>
+): AsyncGenerator<Uint8Array, void, undefined> {
+  using progress = context.progress('saving the backup');
+  const parts = takeBackup(client, signal, { stale: stale === true }, (endpoint) =>
     context.warn(printable(`rollcall: ${endpoint} is writing another backup: waiting for it`)),
   );
+  let bytes = 0;
+  for await (const part of parts) {
+    bytes += part.length;
+    progress.update(formatBytes(bytes));
+    yield part;
+  }
+}
 
 async function saveSnapshot(file: string, flags: SaveFlags, context: CliContext): Promise<void> {
   const path = expandPath('file', file, context.environment['HOME']);
@@ -232,7 +240,8 @@ async function readBackup<T>(
 ): Promise<T> {
   const { CompressedBackupError } = await import('../../../core/storage/offline/backup-file.ts');
   const name = inputName(path);
-  return runOffline(() =>
+  using _ = context.progress(`${verb === 'restore' ? 'restoring' : 'reading'} ${name}`);
+  return await runOffline(() =>
     read(name).catch((error: unknown) => {
       if (error instanceof CompressedBackupError) {
         const source = path === '-' ? '… | gunzip' : `gunzip < ${shellWord(path)}`;

@@ -49,7 +49,7 @@ export async function endAgentFlags(job: HostJob, force: boolean): Promise<reado
   await machine.resolve(all);
   const own = all.filter((one) => machine.includes(one));
   if (!force) return own.map((one) => outcomeOf(one, 'kept', 'set separately; use --force'));
-  return changeAll(own, ({ namespace, host: agent }) =>
+  return changeAll(job.context, own, ({ namespace, host: agent }) =>
     client.endAgentMaintenance({ namespace, agent }).then(() => 'off'),
   );
 }

@@ -77,6 +77,7 @@ export async function maintainHost(
   const namespace = flags.namespace || '*';
   // The outcomes report the errors of the writes, so any other error is that of a read.
   await withClient(flags, context, 'idempotent', async (client) => {
+    using _ = context.progress(`finding the instances on ${machine.name}`);
     await requireVisibility(client, namespace);
     const job = { client, context, machine, namespace, reason };
     const agents = mode === 'on' ? [] : await endAgentFlags(job, force);

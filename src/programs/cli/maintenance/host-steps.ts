@@ -1,5 +1,10 @@
 // The calls that start and end the maintenance of a machine (ADR 0055).
-import { type CallContext, ClientError, type RegistryClient } from '../../../client/index.ts';
+import {
+  type CallContext,
+  ClientError,
+  fetchAllPages,
+  type RegistryClient,
+} from '../../../client/index.ts';
 import { isActiveLease, withoutHandovers } from '../../../shared/model/election/election.ts';
 import type { Drain } from '../../../shared/schema/gen/rollcall/v1/Drain.ts';
 import type { Instance__Output } from '../../../shared/schema/gen/rollcall/v1/Instance.ts';
@@ -36,7 +41,7 @@ export interface HostJob {
 
 export interface HostResult {
   readonly outcomes: readonly Outcome[];
-  /** All registered instances that the client can see, on any machine and in any namespace. */
+  /** At least the instances on the machine and on similar hosts, in any visible namespace. */
   readonly registered: readonly Instance__Output[];
   /** Why the command must fail although no change did, or ''. */
   readonly problem: string;
@@ -64,10 +69,41 @@ async function outcomeAfter(call: Promise<unknown>, outcome: string): Promise<st
   }
 }
 
-async function listRegistered({ client, machine }: HostJob): Promise<readonly Instance__Output[]> {
-  const registered = (await listAllInstances(client, { namespace: '*' })).filter(isOriginal);
+/** The hosts to limit a read to, or none if it must cover all. */
+async function relatedHosts(
+  { client, machine }: HostJob,
+  with_past_maintenance = false,
+): Promise<readonly string[]> {
+  try {
+    const { pages } = await fetchAllPages((page_token) =>
+      client.listHostNames({ with_past_maintenance, page_token }),
+    );
+    return await machine.relatedHosts(pages.flatMap(({ names }) => names));
+  } catch (error) {
+    // A node of 0.7.0 lacks the call, and ignores the hosts of a read.
+    if (error instanceof ClientError && error.status === 'UNIMPLEMENTED') return [];
+    throw error;
+  }
+}
+
+async function listRegistered(
+  { client, machine }: HostJob,
+  hosts: readonly string[],
+): Promise<readonly Instance__Output[]> {
+  const registered = (await listAllInstances(client, { namespace: '*' }, hosts)).filter(isOriginal);
   await machine.resolve(registered);
   return registered;
+}
+
+/** The instances on other machines that are in the services of these leases. */
+async function listRivals(
+  { client, machine }: HostJob,
+  leases: readonly Instance__Output[],
+): Promise<readonly Instance__Output[]> {
+  const rivals: (readonly Instance__Output[])[] = [];
+  for (const { namespace, service_name: name } of leases)
+    rivals.push(await listAllInstances(client, { namespace, services: [name] }));
+  return rivals.flat().filter((one) => isOriginal(one) && !machine.includes(one));
 }
 
 /** Repeats until a list shows no instance on the machine that has not been drained. */
@@ -78,7 +114,7 @@ export async function startMaintenance(
 ): Promise<HostResult> {
   const { client, machine } = job;
   const outcomes = new Map<string, Outcome>();
-  let registered = await listRegistered(job);
+  let registered = await listRegistered(job, await relatedHosts(job));
   const untilMs = client.runtime.now() + drainMs;
   const result = (problem = ''): HostResult => ({
     outcomes: [...outcomes.values()],
@@ -94,7 +130,7 @@ export async function startMaintenance(
     );
     if (remaining.length === 0) return result();
     if (pass === 0) {
-      const elsewhere = registered.filter((one) => !machine.includes(one));
+      const elsewhere = await listRivals(job, remaining.filter(isActiveLease));
       await checkRemoval(client, withoutHandovers(remaining, elsewhere), force, job.context);
     }
     const drained = await drainInstances(job, remaining, { untilMs, force });
@@ -113,7 +149,7 @@ export async function startMaintenance(
         if (!(await isReleasedBy(client, lease, untilMs)))
           return result(`${keyOf(lease)} is still stopping: repeat the command to keep waiting`);
       }
-      registered = await listRegistered(job);
+      registered = await listRegistered(job, await relatedHosts(job));
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       return result(`the check for new instances failed: ${error.message}`);
@@ -165,7 +201,7 @@ async function drainInstances(
       },
       call,
     );
-  const outcomes = await changeAll(instances, (one) =>
+  const outcomes = await changeAll(context, instances, (one) =>
     outcomeAfter(
       send(one),
       isActiveLease(one) ? 'resigned' : one.maintenance ? 'already_on' : 'on',
@@ -174,7 +210,7 @@ async function drainInstances(
   if (outcomes.some(hasFailed)) return outcomes;
   const removed = outcomes.filter(({ outcome }) => outcome === 'not_registered');
   const present = outcomes.filter((one) => !removed.includes(one));
-  return [...(await drainAll(client, present, untilMs, send)), ...removed];
+  return [...(await drainAll(client, context, present, untilMs, send)), ...removed];
 }
 
 /**
@@ -183,9 +219,10 @@ async function drainInstances(
  */
 export async function endMaintenance(job: HostJob, force: boolean): Promise<HostResult> {
   const { client, context, machine, reason } = job;
-  const registered = await listRegistered(job);
+  const hosts = await relatedHosts(job, true);
+  const registered = await listRegistered(job, hosts);
   const inMaintenance = await readOwnership(
-    historyReader(job),
+    historyReader(job, hosts),
     registered.filter((one) => isInScope(job, one)),
   );
   await machine.resolve(
@@ -194,7 +231,7 @@ export async function endMaintenance(job: HostJob, force: boolean): Promise<Host
     ),
   );
   const selected = selectEnded(inMaintenance, registered, machine, force);
-  const ended = await changeAll(selected.ended, ({ namespace, instance_id }) => {
+  const ended = await changeAll(context, selected.ended, ({ namespace, instance_id }) => {
     const request = { namespace, instance_id, reason, request_id: newRequestId(context) };
     return outcomeAfter(client.setStatus({ ...request, maintenance: 'OFF' }), 'off');
   });
@@ -209,13 +246,17 @@ export async function endMaintenance(job: HostJob, force: boolean): Promise<Host
   return { outcomes, registered, problem };
 }
 
-function historyReader({ client, namespace }: HostJob): (token: string) => Promise<HistoryPage> {
+function historyReader(
+  { client, namespace }: HostJob,
+  hosts: readonly string[],
+): (token: string) => Promise<HistoryPage> {
+  const scope = { namespace, maintenance_hosts: [...hosts] };
   let size = HISTORY_PAGE_SIZE;
   return (page_token) =>
-    client.history({ namespace, page_token, page_size: size }).catch((error: unknown) => {
+    client.history({ ...scope, page_token, page_size: size }).catch((error: unknown) => {
       // A node may have a lower limit.
       if (!(error instanceof ClientError) || error.field !== 'page_size') throw error;
       size = 0;
-      return client.history({ namespace, page_token });
+      return client.history({ ...scope, page_token });
     });
 }

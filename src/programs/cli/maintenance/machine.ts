@@ -1,9 +1,13 @@
 // Decides which instances run on the machine that --host names. One machine may be registered under
 // several names and addresses.
-import { canonicalIp } from '../../../shared/model/routing/endpoint.ts';
+import { canonicalHost } from '../../../shared/model/routing/endpoint.ts';
 import { isIP } from 'node:net';
 import { parseCopyId } from '../../../shared/model/routing/copy-id.ts';
-import { type Location, namesOf } from '../../../shared/model/lifecycle/host-maintenance.ts';
+import {
+  type Location,
+  MAX_HOSTS,
+  namesOf,
+} from '../../../shared/model/lifecycle/host-maintenance.ts';
 import { errorCode } from '../../../shared/lib/errors.ts';
 import { nearestWord } from '../../../shared/text/nearest-word.ts';
 import { plural } from '../../../shared/text/plural.ts';
@@ -17,12 +21,7 @@ const LOOKUP_CONCURRENCY = 4;
 /** Any other error leaves the addresses of the name unknown. */
 const NO_SUCH_NAME = new Set(['ENOTFOUND', 'ENODATA', 'EINVAL']);
 
-/** One spelling for each address: compressed IPv6, and IPv4 instead of an IPv4-mapped address. */
-function canonical(host: string): string {
-  return canonicalIp(host.replace(/%.*/, '')) ?? host.toLowerCase();
-}
-
-const spellingsOf = (location: Location): readonly string[] => namesOf(location).map(canonical);
+const spellingsOf = (location: Location): readonly string[] => namesOf(location).map(canonicalHost);
 
 const firstLabel = (name: string): string => (isIP(name) === 0 ? name.replace(/\..*/, '') : name);
 
@@ -41,7 +40,7 @@ export class Machine {
   readonly #addresses = new Map<string, readonly string[] | undefined>();
 
   constructor(names: readonly string[], usesDns: boolean, context: CliContext) {
-    this.#names = names.map(canonical);
+    this.#names = names.map(canonicalHost);
     this.#usesDns = usesDns;
     this.#context = context;
   }
@@ -77,7 +76,7 @@ export class Machine {
   async #lookUp(name: string): Promise<void> {
     try {
       const addresses = await this.#context.lookupHost(name);
-      this.#addresses.set(name, [...new Set(addresses.map(canonical))]);
+      this.#addresses.set(name, [...new Set(addresses.map(canonicalHost))]);
     } catch (error) {
       if (NO_SUCH_NAME.has(errorCode(error) ?? '')) this.#addresses.set(name, []);
     }
@@ -98,16 +97,39 @@ export class Machine {
     );
   }
 
+  /** Whether the host is a form of one of the machine's names, or shares an address with one. */
+  #isSimilar(host: string): boolean {
+    const addresses = this.#addresses.get(host) ?? [];
+    return this.#names.some(
+      (name) =>
+        isShortOrLongForm(name, host) ||
+        this.#addresses.get(name)?.some((address) => addresses.includes(address)),
+    );
+  }
+
+  /**
+   * Given the host names in use, returns the hosts whose instances the other methods need to see.
+   * Empty if they need all.
+   */
+  async relatedHosts(names: readonly string[]): Promise<readonly string[]> {
+    await this.resolve(names.map((host) => ({ host })));
+    const unresolved = [...this.#names, ...names].some((one) => !this.#addresses.get(one));
+    const [first = ''] = this.#names;
+    const related = new Set([
+      ...this.#names.flatMap((name) => [name, ...(this.#addresses.get(name) ?? [])]),
+      ...names.filter((name) => this.#isSimilar(name)),
+      // For the suggestion.
+      (isIP(first) === 0 && nearestWord(first, names)) || first,
+    ]);
+    return unresolved || related.size > MAX_HOSTS ? [] : [...related];
+  }
+
   /** Warnings about instances that are not included, but may run on this machine. */
   warnings(locations: readonly Location[]): readonly string[] {
     const excluded = locations.filter((one) => !this.includes(one));
-    const hosts = [...new Set(excluded.map(({ host }) => canonical(host)))];
-    const own = this.#names.flatMap((name) => this.#addresses.get(name) ?? []);
-    const isSimilar = (host: string): boolean =>
-      this.#names.some((name) => isShortOrLongForm(name, host)) ||
-      (this.#addresses.get(host) ?? []).some((address) => own.includes(address));
+    const hosts = [...new Set(excluded.map(({ host }) => canonicalHost(host)))];
     return hosts
-      .filter(isSimilar)
+      .filter((host) => this.#isSimilar(host))
       .map(
         (host) =>
           `instances on ${host} are not included: if it is this machine, add --host ${host}`,
@@ -124,7 +146,7 @@ export class Machine {
       );
     const alias = locations
       .filter((one) => !this.includes(one))
-      .map(({ host }) => canonical(host))
+      .map(({ host }) => canonicalHost(host))
       .find((host) =>
         this.#names.some(
           (name) => isShortOrLongForm(name, host) && !(isLocated(name) && isLocated(host)),

@@ -236,3 +236,29 @@ test('on fails while an unresolvable short name may be the same machine', async 
   expect((await env.cli(`${line} --host web-3`)).exitCode).toBe(0);
   expect(await env.inMaintenance()).toEqual(['named', 'short']);
 });
+
+test('the reads of a machine omit other machines, and cover a name that only the audit log has', async () => {
+  await using env = await setup();
+  await env.put('named', 'web-3.example');
+  await env.put('idle', '127.0.0.5');
+  await env.put('other', '127.0.0.4');
+  await env.cli('maintenance on --host 127.0.0.3');
+  await env.cli('maintenance on --host 127.0.0.4');
+  await env.client.deregister({ instance_id: 'named' });
+  const { client } = env;
+  const { instances } = await client.listInstances({ hosts: ['::ffff:7f00:4'] });
+  expect(instances.map((one) => one.instance_id)).toEqual(['other']);
+  expect((await client.listHostNames({})).names).toEqual([]);
+  expect((await client.listHostNames({ with_past_maintenance: true })).names).toEqual([
+    'web-3.example',
+  ]);
+  const { entries } = await client.history({ maintenance_hosts: ['WEB-3.example', '127.0.0.5'] });
+  expect(entries.map(({ change }) => change?.instance?.instance_id)).toEqual([
+    'named',
+    'named',
+    'named',
+  ]);
+  await env.cli('maintenance off --host 127.0.0.3');
+  await env.put('named', 'web-3.example');
+  expect(await env.inMaintenance()).toEqual(['other']);
+});
