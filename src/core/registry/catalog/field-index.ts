@@ -13,6 +13,7 @@ import { add, type EntryTable, find, remove } from './entry-table.ts';
 const MAX_INDEXES = 4;
 /** A query sorts its candidates in one step. With more of them, it scans instead. */
 export const MAX_CANDIDATES = 2048;
+const MAX_HASHED_BYTES = 64;
 const INSTANCES_PER_STEP = 256;
 
 type Key = string | number;
@@ -48,6 +49,10 @@ interface IndexedNamespace<Entry> {
 
 export const BY_MACHINE: Dimension = { name: 'machine', keysOf: machineNamesOf };
 
+/** Hashes only the end of a long value, because every write of a record updates the indexes. */
+const keyOf = (field: number, bytes: Uint8Array, start: number, end: number): Key =>
+  hashField(field, bytes, Math.max(start, end - MAX_HASHED_BYTES), end);
+
 /** The values of a field that begin with `prefix`. */
 function byField(field: number, prefix: Uint8Array): Dimension {
   const keysOf = (record: InstanceRecord): readonly Key[] => {
@@ -55,7 +60,7 @@ function byField(field: number, prefix: Uint8Array): Dimension {
     const keys: Key[] = [];
     const visit: Visit = (at, start, end) => {
       if (at === field && sameBytes(encoded, start, start + prefix.length, prefix))
-        keys.push(hashField(field, encoded, start, end));
+        keys.push(keyOf(field, encoded, start, end));
       return at <= field;
     };
     scanBody(record, visit, field);
@@ -73,7 +78,7 @@ export function lookupsOf(selector: Selector): readonly IndexLookup[] {
       // Each metadata key has its own index. A pair begins with a tag, a length and the key.
       const prefixLength = field === FIELD.metadata ? 2 + Math.min(content[1] ?? 0, 0x7f) : 0;
       const dimension = byField(field, content.subarray(0, prefixLength));
-      return { dimension, keys: [hashField(field, content)] };
+      return { dimension, keys: [keyOf(field, content, 0, content.length)] };
     });
 }
 

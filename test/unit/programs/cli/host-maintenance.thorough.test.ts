@@ -1,6 +1,8 @@
 // `rollcall maintenance on|off --host` against a real node.
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { watch } from '../../../../src/client/index.ts';
+import { TokenSource } from '../../../../src/client/core/connection/token-source.ts';
 import type { Instance__Output } from '../../../../src/shared/schema/gen/rollcall/v1/Instance.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { startTokenFixture } from '../../../support/token-fixture.ts';
@@ -261,4 +263,37 @@ test('the reads of a machine omit other machines, and cover a name that only the
   await env.cli('maintenance off --host 127.0.0.3');
   await env.put('named', 'web-3.example');
   expect(await env.inMaintenance()).toEqual(['other']);
+});
+
+test('the reads of a machine reveal nothing outside the visible scope', async () => {
+  await using env = await startTokenFixture();
+  for (const [namespace, service_name] of [
+    ['default', 'pay'],
+    ['shop', 'web'],
+    ['shop', 'hidden'],
+    ['hidden', 'hidden'],
+  ] as const) {
+    const target = { namespace, instance_id: service_name };
+    const host = `${namespace}-${service_name}.invalid`;
+    await env.admin.register({
+      instance: { ...target, service_name, host, port: 80, permanent: true },
+    });
+    await env.admin.setStatus({ ...target, maintenance: 'ON', force: true });
+    await env.admin.setStatus({ ...target, maintenance: 'OFF' });
+  }
+  await env.issue('team', 'read:default/*,read:shop/web');
+  const token = new TokenSource(
+    { sourceName: 'token', from: readFileSync(env.file, 'utf8') },
+    () => 0,
+  );
+  using client = clientFor([env.address], { token });
+  const { names } = await client.listHostNames({ with_past_maintenance: true });
+  expect(names).toEqual(['default-pay.invalid']);
+  const hosts = ['shop-web.invalid', 'shop-hidden.invalid', 'hidden-hidden.invalid'];
+  const { instances } = await client.listInstances({ selector: { namespace: '*' }, hosts });
+  expect(instances.map((one) => one.instance_id)).toEqual(['web']);
+  const { entries } = await client.history({ namespace: '*', maintenance_hosts: hosts });
+  expect(new Set(entries.map(({ change }) => change?.instance?.instance_id))).toEqual(
+    new Set(['web']),
+  );
 });
