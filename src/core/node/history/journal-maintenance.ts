@@ -27,7 +27,9 @@ export class JournalMaintenance {
   readonly #blocks: BlockSummaries<readonly PastMaintenance[]>;
 
   constructor(registry: Pick<Registry, 'journal'>, load: Load) {
-    this.#blocks = new BlockSummaries(registry, load, summarize);
+    const loadRelevant: Load = (positions) =>
+      load(positions.filter((at) => registry.journal.block(at)?.lacksMaintenance !== true));
+    this.#blocks = new BlockSummaries(registry, loadRelevant, summarize);
   }
 
   /** See RegistryNode.pastMaintenance. */

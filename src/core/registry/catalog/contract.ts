@@ -179,6 +179,11 @@ export interface JournalBlock {
   readonly hash: Hash64;
   /** Position of the block's first change. */
   readonly first: number;
+  /**
+   * No instance was in maintenance mode before its change. A hint that a node has only for the full
+   * blocks that it has written since it loaded its state.
+   */
+  readonly lacksMaintenance?: boolean | undefined;
 }
 
 /**

@@ -54,6 +54,8 @@ interface OpenBlock {
     | { readonly namespace: string; readonly serviceName: string; readonly hash: number }
     | undefined;
   newestMs: number;
+  /** See `JournalBlock`. */
+  lacksMaintenance: boolean;
   /** Total size of the stored instances in the entries. */
   bytes: number;
   /** The encoded record, computed lazily. */
@@ -82,6 +84,7 @@ const emptyBlock = (): OpenBlock => ({
   reweights: undefined,
   last: undefined,
   newestMs: 0,
+  lacksMaintenance: true,
   bytes: 0,
   stored: undefined,
   isFlushed: true,
@@ -129,6 +132,7 @@ export function appendToJournal(
       before: stored,
     };
     add(journal.open, entry, instanceHash(instanceId), cachedHash(journal.open, record, before));
+    if (before?.maintenance) journal.open.lacksMaintenance = false;
     journal.open.stored = undefined;
     journal.open.isFlushed = false;
     if (isFull(journal.open)) closeBlock(state, state.level);
@@ -175,6 +179,7 @@ function closeBlock({ journal, tracker }: JournalState, level: number): void {
     ...head,
     instances: Uint32Array.from(head.instances),
     services: Uint32Array.from(head.services),
+    lacksMaintenance: open.lacksMaintenance,
     ...addHashed(tracker, blockKey(number), value, hash),
   };
   blocks.push(closed);
@@ -265,7 +270,8 @@ export function findBlock(
   }
   const block = blocks[number - (blocks[0]?.number ?? 0)] ?? journal.reserved.blocks.get(number);
   if (block === undefined) return undefined;
-  return { key, cached: tracker.dirty.get(key), hash: { a: block.hashA, b: block.hashB }, first };
+  const { hashA: a, hashB: b, lacksMaintenance } = block;
+  return { key, cached: tracker.dirty.get(key), hash: { a, b }, first, lacksMaintenance };
 }
 
 /** The position that the next change will have. */
@@ -325,6 +331,7 @@ function reopenBlock({ journal, tracker }: JournalState, entries: readonly Journ
   journal.blocks.pop();
   count(journal, newest, -1);
   open.reweights = newest.reweights?.slice();
+  open.lacksMaintenance = false;
   journal.number = newest.number;
   journal.open = open;
 }

@@ -9,6 +9,8 @@ const MAX_BLOCKS = 2048;
 
 export interface Block extends BlockHead, RecordHash {
   readonly number: number;
+  /** See `JournalBlock`. */
+  readonly lacksMaintenance?: boolean;
 }
 
 const namespaceOf = (serviceHash: number): number => Math.floor(serviceHash / NAMESPACE_UNIT);

@@ -289,11 +289,28 @@ test('the reads of a machine reveal nothing outside the visible scope', async ()
   using client = clientFor([env.address], { token });
   const { names } = await client.listHostNames({ with_past_maintenance: true });
   expect(names).toEqual(['default-pay.invalid']);
-  const hosts = ['shop-web.invalid', 'shop-hidden.invalid', 'hidden-hidden.invalid'];
-  const { instances } = await client.listInstances({ selector: { namespace: '*' }, hosts });
+  const wanted = ['shop-web.invalid', 'shop-hidden.invalid', 'hidden-hidden.invalid'];
+  const { instances } = await client.listInstances({ selector: { namespace: '*' }, hosts: wanted });
   expect(instances.map((one) => one.instance_id)).toEqual(['web']);
-  const { entries } = await client.history({ namespace: '*', maintenance_hosts: hosts });
+  const { entries } = await client.history({ namespace: '*', maintenance_hosts: wanted });
   expect(new Set(entries.map(({ change }) => change?.instance?.instance_id))).toEqual(
     new Set(['web']),
+  );
+});
+
+test('off finds a removed instance whose changes are in full blocks of the audit log', async () => {
+  await using env = await setup();
+  await env.put('gone');
+  await env.cli('maintenance on --host 127.0.0.3');
+  await env.client.deregister({ instance_id: 'gone' });
+  const instances = Array.from({ length: 200 }, (_, at) => ({
+    service_name: 'other',
+    instance_id: `other-${at}`,
+    host: '127.0.0.4',
+    port: 1000 + at,
+  }));
+  await env.client.registerBatch({ instances, request_id: 'others' });
+  expect((await env.cli('maintenance off --host 127.0.0.3')).out).toContain(
+    'default/gone: maintenance is off',
   );
 });
