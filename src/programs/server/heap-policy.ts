@@ -2,6 +2,8 @@
 
 /** Compaction slows the node down, so an old generation up to this size is left alone. */
 const SMALL_OLD_BYTES = 80 << 20;
+/** A starting node keeps most of what it loads, so frequent collections would only delay it. */
+const STARTING_BYTES = 256 << 20;
 /** The used fraction below which the old generation is fragmented, not just newly collected. */
 const MIN_USED = 0.85;
 /** The used fraction at which compaction ends. */
@@ -48,8 +50,7 @@ export const V8_POLICY: HeapPolicy = {
 export function nextHeapPolicy(previous: HeapPolicy, sample: HeapSample): HeapPolicy {
   const { elapsedMs, utilization, oldBytes, oldUsedBytes, youngBytes, expectedBytes } = sample;
   const saturatedMs = utilization < SATURATED ? 0 : previous.saturatedMs + elapsedMs;
-  const isBounded =
-    expectedBytes === undefined || (saturatedMs < SUSTAINED_MS && oldBytes > expectedBytes);
+  const isBounded = saturatedMs < SUSTAINED_MS && oldBytes > (expectedBytes ?? STARTING_BYTES);
   const minUsed = previous.isCompacting ? COMPACT_USED : MIN_USED;
   return {
     isBounded,

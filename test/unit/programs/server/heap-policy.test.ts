@@ -22,7 +22,12 @@ const fragmented = { expectedBytes: 10 * MB, oldUsedBytes: 50 * MB };
 
 test.for([
   ['a heap that follows the live data is left alone', {}, {}],
-  ['a starting node is bounded', { expectedBytes: undefined }, { isBounded: true }],
+  ['a starting node is left alone', { expectedBytes: undefined }, {}],
+  [
+    'a starting node with a large heap is bounded',
+    { expectedBytes: undefined, oldBytes: 300 * MB, oldUsedBytes: 300 * MB },
+    { isBounded: true },
+  ],
   ['a heap far above the live data is bounded', { expectedBytes: 10 * MB }, { isBounded: true }],
   ['a fragmented heap is compacted', fragmented, { isBounded: true, isCompacting: true }],
   ['a small heap is not compacted', { ...fragmented, oldBytes: 80 * MB }, { isBounded: true }],
