@@ -239,6 +239,10 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     about: 'released builds upgraded node by node under load',
     variables: 'UPGRADE_TO, the dist/cli/main.js to upgrade to instead of this build',
   },
+  width: {
+    file: '../bench/width/run.js',
+    about: 'the cost of every command and route at 1,000 to 100,000 instances',
+  },
   'xds-clients': {
     scenarios: 'interop/xds/xds.e2e.ts',
     about: 'gRPC clients in four languages and Envoy against the xDS server',

@@ -38,7 +38,7 @@ if (message !== undefined) {
   // Remove the name, so that the suite sees its options as a standalone program would.
   process.argv.splice(2, 1);
   // Benchmarks measure the default settings, so they register only loopback addresses.
-  if (name !== 'bench') Object.assign(process.env, LOOPBACK_TARGETS);
+  if (!['bench', 'width'].includes(name)) Object.assign(process.env, LOOPBACK_TARGETS);
   if ('file' in suite) await import(new URL(suite.file, import.meta.url).href);
   else process.exitCode = await runScenarios(name, suite);
 }

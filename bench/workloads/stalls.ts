@@ -1,13 +1,12 @@
 // The event-loop budget: the longest stall of the leader's main thread for each RPC, HTTP route and
 // DNS, on a large catalogue that keeps changing. The limit is 50 ms of CPU, garbage collection aside.
-import { openSync, readFileSync, readSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { systemRuntime } from '../../src/programs/server/system-clock.ts';
 import { RegistryClient, TokenSource } from '../../src/client/index.ts';
 import { defined } from '../../src/shared/lib/assert.ts';
 import { clientToken } from '../../test/support/client-credentials.ts';
 import { fill, instanceAt, profiles, RING_CHANGES } from '../stalls/catalogue.ts';
-import { traceFlag } from '../stalls/gc-trace.ts';
 import {
   consulRequests,
   consulWrites,
@@ -16,34 +15,16 @@ import {
   httpRequests,
   type Request,
 } from '../stalls/requests.ts';
+import { BUDGET_MS, followStalls, probeFlags } from '../stalls/stall-log.ts';
 import { xdsRequests } from '../stalls/xds-requests.ts';
 import { createGrant } from '../targets/grants.ts';
 import type { Target } from '../targets/target.ts';
 import { figure, type Workload } from './workload.ts';
 
-const BUDGET_MS = 50;
 const WRITE_EVERY_MS = 100;
 /** Wait after a response, so that the probe can log the iteration that sent it. */
 const SETTLE_MS = 15;
 const TAKEOVER_MS = 3000;
-
-/** Makes a node log its stalls. */
-const probeFlags = [
-  traceFlag,
-  '--import',
-  new URL('../stalls/programs/probe.js', import.meta.url).href,
-];
-
-/** Each call returns the longest stall that the probe has logged since the previous call. */
-function followStalls(logFile: string): () => number {
-  const file = openSync(logFile, 'r');
-  const buffer = Buffer.alloc(64 << 20);
-  return () => {
-    const text = buffer.toString('latin1', 0, readSync(file, buffer));
-    const stalls = [...text.matchAll(/"event":"stall","cpu_ms":([\d.]+)/g)];
-    return stalls.reduce((longest, [, ms]) => Math.max(longest, Number(ms)), 0);
-  };
-}
 
 /** A resume token for all instances, from the first event of a watch whose state is empty. */
 async function resumeToken(http: string, token: string): Promise<string> {
@@ -111,7 +92,7 @@ export const stalls: Workload = {
     '--listen-consul=127.0.0.1:0',
     `--limit-ring-changes=${RING_CHANGES}`,
   ],
-  nodeFlags: probeFlags,
+  nodeFlags: probeFlags(1),
   peers: [],
   tokens: true,
   async run(target, { round }) {

@@ -80,6 +80,12 @@ export class Certificates implements Disposable {
     writeFileSync(this.path(`${file}.key`), key);
   }
 
+  /** Writes ca.key, so that `rollcall certs` can use the directory. */
+  writeCaKey(): void {
+    const pem = this.#ca.key.export({ type: 'pkcs8', format: 'pem' });
+    writeFileSync(this.path('ca.key'), pem, { mode: 0o600 });
+  }
+
   /** Turns ca.crt into an intermediate CA, whose root nobody has. */
   makeIntermediate(): void {
     using other = new Certificates();

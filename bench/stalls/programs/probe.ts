@@ -8,6 +8,8 @@ import { traceCollections } from '../gc-trace.ts';
 /** Shorter iterations include their collections, because reading the trace waits for a write. */
 const TRACED_FROM_MS = 10;
 
+const everyMs = Number(new URL(import.meta.url).search.slice(1));
+
 const nowUs = (): number => Number(process.hrtime.bigint() / 1000n);
 
 if (isMainThread) {
@@ -26,5 +28,5 @@ if (isMainThread) {
     }
     [startUs, startCpuMs] = [nowUs(), endCpuMs];
     if (ms > 1) writeSync(2, `{"event":"stall","cpu_ms":${ms.toFixed(1)}}\n`);
-  }, 1).unref();
+  }, everyMs).unref();
 }

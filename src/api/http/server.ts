@@ -12,7 +12,7 @@ import { openApiRoute } from './openapi.ts';
 import { originRules } from './origins.ts';
 import { metricsRoute, prometheusRoutes } from './prometheus-service.ts';
 import { readBody } from './read-body.ts';
-import { createRouting } from './routing.ts';
+import { createRouting, type RoutingOptions } from './routing.ts';
 import { toHttpFailure, malformedRequestResponse } from './status.ts';
 import { tableRoutes } from './table-routes.ts';
 import { watchRoutes } from './watch-service.ts';
@@ -24,8 +24,11 @@ export interface HttpListenerOptions extends HandlerContext, ListenerOptions {
   readonly hosts?: readonly string[] | undefined;
 }
 
-export async function createHttpServer(options: HttpListenerOptions): Promise<Listener> {
-  const streams = new OpenStreams();
+/** The route table. `routes` are below /v1, and `rootRoutes` are not. */
+export function httpRoutes(
+  options: HandlerContext,
+  streams: OpenStreams,
+): Pick<RoutingOptions, 'routes' | 'rootRoutes'> {
   const routes = [
     ...tableRoutes(options),
     ...heartbeatRoutes(options),
@@ -34,6 +37,17 @@ export async function createHttpServer(options: HttpListenerOptions): Promise<Li
     hourStatsRoute(options),
     ...prometheusRoutes(options),
   ];
+  const rootRoutes = [
+    ...consoleRoutes(options),
+    openApiRoute(routes, options.version),
+    metricsRoute(options),
+    ...healthRoutes(options, 'probe'),
+  ];
+  return { routes, rootRoutes };
+}
+
+export async function createHttpServer(options: HttpListenerOptions): Promise<Listener> {
+  const streams = new OpenStreams();
   const onRequest = await createRouting({
     api: 'http',
     context: options,
@@ -52,13 +66,7 @@ export async function createHttpServer(options: HttpListenerOptions): Promise<Li
     },
     tokenOf: (request) => headerOf(request, 'authorization'),
     timeoutMs: 10_000,
-    routes,
-    rootRoutes: [
-      ...consoleRoutes(options),
-      openApiRoute(routes, options.version),
-      metricsRoute(options),
-      ...healthRoutes(options, 'probe'),
-    ],
+    ...httpRoutes(options, streams),
   });
   return createListener(
     options,

@@ -17,7 +17,7 @@ import {
 import { pollUntil, until } from '../../../support/poll.ts';
 import { runAt } from '../../programs/cli/live-cli.ts';
 import { record, startSite } from '../mirror/mirror-fixture.ts';
-import { ApiStandIn, respond } from './api-stand-in.ts';
+import { ApiStandIn, respond } from '../../../support/kubernetes-stand-in.ts';
 
 const SETTLE_MS = 150;
 const vm = (n: number, service = 'payment') =>

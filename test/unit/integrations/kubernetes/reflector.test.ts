@@ -7,7 +7,7 @@ import { importedServices } from '../../../../src/integrations/kubernetes/scope.
 import { systemRuntime as runtime } from '../../../../src/programs/server/system-clock.ts';
 import { IMPORTED, serviceObject } from '../../../support/kubernetes-objects.ts';
 import { until } from '../../../support/poll.ts';
-import { ApiStandIn, respond } from './api-stand-in.ts';
+import { ApiStandIn, respond } from '../../../support/kubernetes-stand-in.ts';
 
 function follow(server: ApiStandIn, watchSeconds = 60) {
   const api = new KubernetesClient({ url: server.url, token: () => 'secret' });

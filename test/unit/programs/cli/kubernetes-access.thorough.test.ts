@@ -19,7 +19,7 @@ import {
   sliceObject,
 } from '../../../support/kubernetes-objects.ts';
 import { until } from '../../../support/poll.ts';
-import { ApiStandIn, respond } from '../../integrations/kubernetes/api-stand-in.ts';
+import { ApiStandIn, respond } from '../../../support/kubernetes-stand-in.ts';
 import { record, startSite } from '../../integrations/mirror/mirror-fixture.ts';
 import { runAt } from './live-cli.ts';
 

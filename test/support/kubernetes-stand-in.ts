@@ -2,8 +2,8 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer, type ServerOptions } from 'node:https';
 import { json } from 'node:stream/consumers';
-import { listenLocally } from '../../../support/free-ports.ts';
-import { endpointsText, type SliceJson } from '../../../support/kubernetes-objects.ts';
+import { listenLocally } from './free-ports.ts';
+import { endpointsText, type SliceJson } from './kubernetes-objects.ts';
 
 interface ApiObject {
   readonly kind: string;

@@ -1,0 +1,100 @@
+// Measures what an operation costs the nodes, from /proc and from the log of their stalls.
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ProcessCluster, ProcessNode } from '../../test/support/process-cluster.ts';
+import { followStalls } from '../stalls/stall-log.ts';
+import type { Usage } from './sample.ts';
+
+/** Of the node with the highest value. */
+export interface NodeCost extends Usage {
+  readonly blockMs: number;
+}
+
+/** Longer than the pause between two follow-up entries. */
+const QUIET_MS = 40;
+/** The share of a core below which a process counts as idle. */
+const QUIET_LOAD = 0.1;
+const MAX_SETTLE_MS = 180_000;
+const IDLE_SAMPLES = 5;
+const IDLE_SAMPLE_MS = 200;
+
+/** V8's threads compile and collect garbage at times of their own, so they do not count. */
+export function cpuMsOf(pid: number): number {
+  let nanoseconds = 0;
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    const read = (file: string): string =>
+      readFileSync(`/proc/${pid}/task/${thread}/${file}`, 'latin1');
+    try {
+      if (!read('comm').includes('V8Worker')) nanoseconds += Number.parseInt(read('schedstat'), 10);
+    } catch {
+      // The thread has just ended.
+    }
+  }
+  return nanoseconds / 1e6;
+}
+
+export const peakMegabytesOf = (pid: number): number =>
+  Number(/^VmHWM:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1]) / 1024;
+
+/** Resets the peak to the current resident size (proc_pid_clear_refs(5)). */
+const resetPeak = (pid: number): void => writeFileSync(`/proc/${pid}/clear_refs`, '5');
+
+const mainThreadMsOf = (pid: number): number =>
+  Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, 'latin1'), 10) / 1e6;
+
+/** The highest share of a core that one of the main threads uses during the next `ms`. */
+async function loadOf(pids: readonly number[], ms: number): Promise<number> {
+  const [before, beganMs] = [pids.map(mainThreadMsOf), performance.now()];
+  await sleep(ms);
+  const used = pids.map((pid, at) => mainThreadMsOf(pid) - (before[at] ?? 0));
+  return Math.max(...used) / (performance.now() - beganMs);
+}
+
+/** Resolves when the processes have finished the work that follows an operation. */
+export async function untilIdle(pids: readonly number[]): Promise<void> {
+  const deadlineMs = performance.now() + MAX_SETTLE_MS;
+  while ((await loadOf(pids, QUIET_MS)) > QUIET_LOAD)
+    if (performance.now() > deadlineMs) throw new Error('the processes do not become idle');
+}
+
+export class Meter {
+  readonly #cluster: ProcessCluster;
+  /** The share of a core that an idle node uses, mostly for the probe's timer. */
+  readonly #idleLoad: number;
+  readonly #stalls = new Map<string, () => number>();
+
+  private constructor(cluster: ProcessCluster, idleLoad: number) {
+    this.#cluster = cluster;
+    this.#idleLoad = idleLoad;
+  }
+
+  static async calibrate(cluster: ProcessCluster): Promise<Meter> {
+    await untilIdle(cluster.pids());
+    const loads: number[] = [];
+    while (loads.length < IDLE_SAMPLES) loads.push(await loadOf(cluster.pids(), IDLE_SAMPLE_MS));
+    return new Meter(cluster, Math.min(...loads));
+  }
+
+  /** The cost includes the work that the nodes do after `operation` has resolved. */
+  async measure<T>(operation: () => Promise<T>): Promise<readonly [T, NodeCost]> {
+    const nodes = this.#cluster.nodes.filter(({ running }) => running);
+    const pids = nodes.map(({ pid }) => pid);
+    await untilIdle(pids);
+    this.#longestBlockMs(nodes);
+    pids.forEach(resetPeak);
+    const [before, beganMs] = [pids.map(cpuMsOf), performance.now()];
+    const result = await operation();
+    await untilIdle(pids);
+    const idleMs = this.#idleLoad * (performance.now() - beganMs);
+    const cpuMs = Math.max(0, ...pids.map((pid, at) => cpuMsOf(pid) - (before[at] ?? 0) - idleMs));
+    const peakMegabytes = Math.max(...pids.map(peakMegabytesOf));
+    return [result, { cpuMs, peakMegabytes, blockMs: this.#longestBlockMs(nodes) }];
+  }
+
+  #longestBlockMs(nodes: readonly ProcessNode[]): number {
+    const followers = nodes.map(({ logFile }) =>
+      this.#stalls.getOrInsertComputed(logFile, followStalls),
+    );
+    return Math.max(...followers.map((longestStall) => longestStall()));
+  }
+}
