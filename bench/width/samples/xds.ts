@@ -4,7 +4,7 @@ import { defined } from '../../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../../test/support/poll.ts';
 import { openConnection } from '../../load/grpc-connection.ts';
 import { openXdsStream } from '../../load/xds-stream.ts';
-import type { Fixture } from '../fixture.ts';
+import { type Fixture, tokenOf } from '../fixture.ts';
 import type { Outcome, Sample } from '../sample.ts';
 import { setStatus } from './steps.ts';
 
@@ -13,8 +13,10 @@ interface Subscription extends Disposable {
   next(): Promise<Outcome>;
 }
 
+/** Without names, the client is the reader, because the admin's wildcard exceeds its limit. */
 function subscribe(fixture: Fixture, type: ResourceType, names: readonly string[]): Subscription {
-  const connection = openConnection(fixture.node.clientAddress);
+  const token = tokenOf(fixture, names.length === 0 ? 'reader' : 'token');
+  const connection = openConnection(fixture.node.clientAddress, token);
   let bytes = 0;
   let failure: Error | undefined;
   openXdsStream(connection, [type], names, {
@@ -34,7 +36,7 @@ function subscribe(fixture: Fixture, type: ResourceType, names: readonly string[
 }
 
 const firstResponse = (type: ResourceType, names: readonly string[]): Sample => ({
-  label: `xDS ${type} ${names.join(' ') || '*'}`,
+  label: `xDS ${type} ${names.join(' ') || '* as reader'}`,
   async run(fixture) {
     using subscription = subscribe(fixture, type, names);
     return await subscription.next();
