@@ -10,7 +10,9 @@ import { compileSelector, type Selector } from '../model/selector.ts';
 import { add, type EntryTable, find, remove } from './entry-table.ts';
 
 /** The indexes of one namespace. A further one replaces the least recently used. */
-const MAX_INDEXES = 4;
+const MAX_INDEXES = 8;
+/** The conditions of one selector that may use an index. */
+const MAX_LOOKUPS = 3;
 /** A query sorts its candidates in one step. With more of them, it scans instead. */
 export const MAX_CANDIDATES = 2048;
 const MAX_HASHED_BYTES = 64;
@@ -25,6 +27,8 @@ interface Indexed {
 /** What an index files instances under. */
 interface Dimension {
   readonly name: string;
+  /** An instance has one or two keys, so the index is small enough for any reader to request. */
+  readonly isCompact: boolean;
   readonly keysOf: (record: InstanceRecord) => readonly Key[];
 }
 
@@ -47,7 +51,7 @@ interface IndexedNamespace<Entry> {
   readonly fieldIndexes: Map<string, FieldIndex<Entry>>;
 }
 
-export const BY_MACHINE: Dimension = { name: 'machine', keysOf: machineNamesOf };
+export const BY_MACHINE: Dimension = { name: 'machine', isCompact: true, keysOf: machineNamesOf };
 
 /** Hashes only the end of a long value, because every write of a record updates the indexes. */
 const keyOf = (field: number, bytes: Uint8Array, start: number, end: number): Key =>
@@ -66,14 +70,14 @@ function byField(field: number, prefix: Uint8Array): Dimension {
     scanBody(record, visit, field);
     return keys;
   };
-  return { name: `${field}/${prefix.join()}`, keysOf };
+  return { name: `${field}/${prefix.join()}`, isCompact: field !== FIELD.tags, keysOf };
 }
 
 /** The lookups that can narrow a search, of which any one finds all matches. */
 export function lookupsOf(selector: Selector): readonly IndexLookup[] {
   if (selector.hosts !== undefined) return [{ dimension: BY_MACHINE, keys: selector.hosts }];
   return compileSelector(selector)
-    .slice(0, MAX_INDEXES - 1)
+    .slice(0, MAX_LOOKUPS)
     .map(({ field, content }) => {
       // Each metadata key has its own index. A pair begins with a tag, a length and the key.
       const prefixLength = field === FIELD.metadata ? 2 + Math.min(content[1] ?? 0, 0x7f) : 0;

@@ -27,8 +27,8 @@ const namespacesOf = (catalog: Catalog, scope: Scope) =>
 
 /**
  * A superset of the selector's matches at the pinned revision, within its scope and in the order of
- * lists. Undefined if no index narrows the search. Only a query by host builds an index: any reader
- * could otherwise displace those of the definitions.
+ * lists. Undefined if no index narrows the search. It builds the indexes that it needs, except
+ * that of tags, which only a definition does.
  */
 export function* indexedCandidates(
   state: State,
@@ -37,8 +37,11 @@ export function* indexedCandidates(
 ): Steps<readonly InstanceRecord[] | undefined> {
   const lookups = selector.services.length === 0 ? lookupsOf(selector) : [];
   if (lookups.length === 0) return undefined;
-  for (const namespace of selector.hosts ? namespacesOf(state.catalog, selector) : [])
-    if (canSeeAllIn(selector.view, namespace.name)) yield* buildIndex(namespace, BY_MACHINE);
+  const compact = lookups.filter(({ dimension }) => dimension.isCompact);
+  for (const namespace of compact.length > 0 ? namespacesOf(state.catalog, selector) : []) {
+    if (!canSeeAllIn(selector.view, namespace.name)) return undefined;
+    for (const { dimension } of compact) yield* buildIndex(namespace, dimension);
+  }
   const overlay = yield* pinned.undoOverlay();
   if ((overlay?.size ?? 0) > MAX_CANDIDATES) return undefined;
   const records = overlay === undefined ? [] : formerRecords(overlay, selector);

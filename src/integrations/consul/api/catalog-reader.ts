@@ -41,6 +41,8 @@ export interface CatalogQuery {
   readonly nodeMeta?: string | undefined;
   /** Set if the result depends only on the nodes, so that one instance can stand for each. */
   readonly isNodeList?: boolean;
+  /** Pairs that every instance in the result has. */
+  readonly metadata?: ReadonlyMap<string, string>;
   /** Tests an undecoded record. False only if it cannot be in the result. */
   readonly mayMatch?: ((record: InstanceRecord) => boolean) | undefined;
   /** Whether the result also covers stored nodes, which need not have a service. */
@@ -213,7 +215,7 @@ export class CatalogReader {
   #source(
     scope: ServiceScope,
     members: readonly Member[],
-    { term, nodeMeta, isNodeList, listsNodes, mayMatch }: CatalogQuery,
+    { term, nodeMeta, isNodeList, listsNodes, metadata, mayMatch }: CatalogQuery,
   ): CatalogSource {
     const { node, settings } = this.#context;
     const { entries } = this;
@@ -232,7 +234,7 @@ export class CatalogReader {
       if (isNodeList) return index().onePerNode(pinned);
       return nodeMeta === undefined ? undefined : index().find(metaTerm(nodeMeta), pinned);
     };
-    const selector = { ...selectAll(scope.namespace), ...scope };
+    const selector = { ...selectAll(scope.namespace), ...scope, ...(metadata && { metadata }) };
     const memberEntries = members.map((member) => memberEntry(member, settings.datacenter));
     return {
       uncached: entries.presenter(scope.view, Infinity),

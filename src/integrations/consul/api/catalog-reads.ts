@@ -22,7 +22,14 @@ import {
   nodeList,
   nodeServices,
 } from './catalog-lists.ts';
-import { Filters, hasNodeMeta, hasTags, nodeMetaOf, recordTest, valuesOf } from './list-filters.ts';
+import {
+  Filters,
+  hasNodeMeta,
+  hasTags,
+  narrowingOf,
+  nodeMetaOf,
+  valuesOf,
+} from './list-filters.ts';
 import { type ConsulContext, type ConsulRoute, jsonResponse } from './route.ts';
 
 interface ListRoute {
@@ -160,7 +167,7 @@ function listRoute(context: ConsulContext, list: ListRoute, queries: BlockingQue
         isNodeList: build === nodeList,
         term: state ?? node,
         nodeMeta: service === undefined ? nodeMeta[0] : undefined,
-        mayMatch: recordTest(filterText),
+        ...narrowingOf(filterText),
         build: (source) => build(source, { ...criteria, test: filter() }),
       });
     },

@@ -4,7 +4,7 @@ import { compileFilter, type Filter, type ItemTest } from '../format/filter/filt
 import type { Shape } from '../format/filter/shapes.ts';
 import { type Expression, FilterError, parseFilter } from '../format/filter/syntax.ts';
 import { singleStep, type Slicer } from '../../../shared/scheduling/time-slicing.ts';
-import type { InstanceRecord } from '../../../core/registry/index.ts';
+import type { CatalogQuery } from './catalog-reader.ts';
 import { badRequest } from './errors.ts';
 import type { Query } from './query.ts';
 
@@ -55,34 +55,48 @@ const withHttpErrors = (test: ItemTest): ItemTest =>
     }
   };
 
-const METADATA_VALUE = /^Service\.?Meta\./;
+const METADATA_VALUE = /^Service\.?Meta\.(.+)$/;
 const TAGS = /^Service\.?Tags$/;
 /** Stored unchanged, after a length of one byte. */
 const SHORT_ASCII = /^[ -~]{1,127}$/;
+/** The Meta of a native instance also shows these fields. */
+const NATIVE_FIELDS: ReadonlySet<string> = new Set(['version', 'region', 'zone']);
+
+/** A tag, or with `key` a value of Meta. */
+interface RequiredValue {
+  readonly key: string | undefined;
+  readonly value: string;
+}
 
 /** The tags and metadata values that every matching instance has. */
-function requiredValues(expression: Expression): readonly string[] {
+function requiredValues(expression: Expression): readonly RequiredValue[] {
   if (expression.kind === 'and') return expression.operands.flatMap(requiredValues);
   if (expression.kind !== 'comparison' || expression.isNegated) return [];
   const { selector, operator, value } = expression;
   const path = selector.join('.');
+  const [, key] = METADATA_VALUE.exec(path) ?? [];
   const isRequired =
-    (operator === '==' && METADATA_VALUE.test(path)) ||
-    (operator === 'contains' && TAGS.test(path));
-  return isRequired && SHORT_ASCII.test(value) ? [value] : [];
+    key === undefined ? operator === 'contains' && TAGS.test(path) : operator === '==';
+  return isRequired && SHORT_ASCII.test(value) ? [{ key, value }] : [];
 }
 
 /**
- * Rules out most records that fail a valid filter, without decoding them: it searches their bytes
- * for the values that the filter requires. Undefined if it requires none.
+ * Rules out most records that fail a valid filter, without decoding them. The registry's index
+ * finds those with the required `metadata`, and `mayMatch` searches their bytes for all values.
  */
-export function recordTest(filter: string): ((record: InstanceRecord) => boolean) | undefined {
+export function narrowingOf(filter: string): Pick<CatalogQuery, 'metadata' | 'mayMatch'> {
   const values = filter === '' ? [] : requiredValues(parseFilter(filter));
-  if (values.length === 0) return undefined;
-  const needles = values.map((value) => Buffer.from(String.fromCharCode(value.length) + value));
-  return ({ encoded, bodyLength }) => {
-    const body = Buffer.from(encoded.buffer, encoded.byteOffset, bodyLength);
-    return needles.every((needle) => body.includes(needle));
+  if (values.length === 0) return {};
+  const pairs = values.flatMap(({ key = '', value }) =>
+    SHORT_ASCII.test(key) && !NATIVE_FIELDS.has(key) ? [[key, value] as const] : [],
+  );
+  const needles = values.map(({ value }) => Buffer.from(String.fromCharCode(value.length) + value));
+  return {
+    metadata: new Map(pairs),
+    mayMatch({ encoded, bodyLength }) {
+      const body = Buffer.from(encoded.buffer, encoded.byteOffset, bodyLength);
+      return needles.every((needle) => body.includes(needle));
+    },
   };
 }
 

@@ -41,6 +41,15 @@ test('only the first definition on a metadata key reads the namespace', () => {
   expect(withCost(list)).toMatchObject({ result: { records: { length: 3 } }, cost: 0 });
 });
 
+test('only the first list by a metadata key reads the namespace', () => {
+  const { registry, apply } = fleet();
+  const list = (value: string) =>
+    withCost(registry.at(pinFromChanges()).list(selectorOf(label(value)), undefined, NO_LIMIT));
+  expect(list('a-0').cost).toBeGreaterThan(2000);
+  apply(deregister('i-5'));
+  expect(list('a-1')).toMatchObject({ result: { records: { length: 3 } }, cost: 0 });
+});
+
 test('a list by host follows changes, also at an older revision and in pages', () => {
   const { registry, apply, groups } = fleet();
   const selector: Selector = selectorOf({ namespace: '*', hosts: ['host-1'] });

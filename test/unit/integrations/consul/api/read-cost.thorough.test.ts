@@ -5,7 +5,7 @@ import { EntryCache } from '../../../../../src/integrations/consul/api/entry-cac
 import { EntryIndex } from '../../../../../src/integrations/consul/api/entry-index.ts';
 import { joinedEntry } from '../../../../../src/integrations/consul/api/joined-entry.ts';
 import { textBody } from '../../../../../src/integrations/consul/api/json-body.ts';
-import { recordTest } from '../../../../../src/integrations/consul/api/list-filters.ts';
+import { narrowingOf } from '../../../../../src/integrations/consul/api/list-filters.ts';
 import { scanAgent } from '../../../../../src/integrations/consul/api/writes/lookup.ts';
 import { defaultLimits } from '../../../../../src/shared/config/limits.ts';
 import { defined } from '../../../../../src/shared/lib/assert.ts';
@@ -159,9 +159,36 @@ test.for([
       metadata: new Map([['team', team]]),
     })),
   );
-  const mayMatch = recordTest(filter);
+  const { mayMatch } = narrowingOf(filter);
   const passes = (id: string) => mayMatch?.(defined(node.registry.get('teams', id), id));
   expect(mayMatch && teams.filter(passes)).toEqual(expected);
+});
+
+test.for([
+  ['ServiceMeta.team == "red"', { team: 'red' }, ['squad-red']],
+  ['ServiceMeta["a.b"] == "red" and ServicePort != 0', { 'a.b': 'red' }, ['squad-blue']],
+  ['ServiceMeta.version == "v7"', {}, ['squad-blue', 'squad-red']],
+] as const)('the filter %s looks up the pairs %j', async ([filter, pairs, services]) => {
+  const common = { namespace: 'squads', version: 'v7' };
+  await put(
+    consul,
+    {
+      ...common,
+      instanceId: 'red',
+      serviceName: 'squad-red',
+      metadata: new Map([['team', 'red']]),
+    },
+    {
+      ...common,
+      instanceId: 'blue',
+      serviceName: 'squad-blue',
+      metadata: new Map([['a.b', 'red']]),
+    },
+  );
+  expect(Object.fromEntries(narrowingOf(filter).metadata ?? [])).toEqual(pairs);
+  const query = new URLSearchParams({ ns: 'squads', filter }).toString();
+  const { json } = await consul.fetch(`/v1/catalog/services?${query}`);
+  expect(Object.keys(json as object)).toEqual(services);
 });
 
 test('the instances of a stored node share one decoded node', async () => {
