@@ -67,6 +67,10 @@ async function requireEmptyNode(
 ): Promise<void> {
   const [response] = await queryNodes(client, [address], client.timeoutMs, client.timeoutMs);
   const status = response?.status;
+  if (response?.unreachable === false) {
+    const problem = `${id} did not return its status, so it was not replaced: ${response.problem}`;
+    throw new CommandFailed(problem, EXIT.failed);
+  }
   if (status?.node_id !== id) {
     throw new CommandFailed(
       `${id} does not respond at ${address}, so it was not replaced: start it with an empty data directory and --join`,

@@ -190,13 +190,15 @@ describe('rollcall status', () => {
   });
 });
 
-/** Replaces the voter n2. `node` is the status that its address returns. */
+/** Replaces the voter n2, which returns the status `node`. `failures` is by method, or for `n2`. */
 async function replace(
   node: object,
   member: object = {},
   failures: Readonly<Record<string, Reply>> = {},
 ) {
-  await using n2 = await ScriptedRegistry.start(() => ok({ node_id: 'n2', ...node }));
+  await using n2 = await ScriptedRegistry.start(
+    () => failures['n2'] ?? ok({ node_id: 'n2', ...node }),
+  );
   const members = [voter, { ...voter, node_id: 'n2', client_address: n2.endpoint, ...member }];
   const result = await runCli(
     'member replace n2',
@@ -219,6 +221,15 @@ describe('rollcall member replace', () => {
     expect(await replace({}, { learner: true })).toMatchObject({
       exitCode: 0,
       methods: ['PromoteMember'],
+    });
+  });
+
+  test('gives the reason if the node rejects the request for its status', async () => {
+    const n2 = error(status.UNAUTHENTICATED, 'this node requires a client certificate');
+    expect(await replace({}, {}, { n2 })).toMatchObject({
+      exitCode: 1,
+      methods: [],
+      err: expect.stringMatching(/n2 did not return its status.*requires a client certificate/),
     });
   });
 
