@@ -90,6 +90,8 @@ export async function startFixture(population: Population): Promise<Fixture> {
   const environment = {
     ROLLCALL_ENDPOINTS: node.clientAddress,
     ROLLCALL_TLS_CA: certificates.path('ca.crt'),
+    ROLLCALL_TLS_CERT: certificates.path('caller.crt'),
+    ROLLCALL_TLS_KEY: certificates.path('caller.key'),
     ROLLCALL_TOKEN_FILE: join(directory, 'token'),
   };
   const owned = resources.move();

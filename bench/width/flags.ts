@@ -8,6 +8,8 @@ export interface Measurement {
   readonly result: number;
   readonly unit: 'bytes' | 'records';
   readonly nodeMs: number;
+  /** Includes any index that the node builds on first use. */
+  readonly firstNodeMs: number;
   readonly blockMs: number;
   readonly nodeMegabytes: number;
   readonly clientMs: number | undefined;

@@ -8,8 +8,6 @@ import { changeOfHealth } from './samples/steps.ts';
 
 const MAX_RUNS = 3;
 const COLD_MS = 5;
-/** Noise cannot explain a cost of this size, so such a sample is not repeated. */
-const CERTAIN_MS = 3000;
 
 async function runOnce(fixture: Fixture, meter: Meter, sample: Sample): Promise<Measurement> {
   const { population } = fixture;
@@ -29,6 +27,7 @@ async function runOnce(fixture: Fixture, meter: Meter, sample: Sample): Promise<
       ? { result: resultBytes, unit: 'bytes' }
       : { result: recordCounts(population)[sample.covers], unit: 'records' }),
     nodeMs: node.cpuMs,
+    firstNodeMs: node.cpuMs,
     blockMs: node.blockMs,
     nodeMegabytes: node.peakMegabytes,
     clientMs: client?.cpuMs,
@@ -60,7 +59,7 @@ export async function measure(
   smaller: readonly Measurement[],
 ): Promise<Measurement> {
   let best = await runOnce(fixture, meter, sample);
-  for (let runs = 1; runs < MAX_RUNS && best.nodeMs < CERTAIN_MS; runs++) {
+  for (let runs = 1; runs < MAX_RUNS; runs++) {
     // The first run compiles the node's code. For a small job in the smallest population, that
     // would hide later growth.
     const isCold =

@@ -20,6 +20,7 @@ export const flagsOfRow = ({ measurements, errors }: Row): readonly string[] => 
 const COLUMNS = {
   result: 'result',
   nodeMs: 'node CPU, ms',
+  firstNodeMs: 'the same in the first run',
   blockMs: 'longest block, ms',
   nodeMegabytes: 'node peak, MB',
   clientMs: 'client CPU, ms',

@@ -7,6 +7,7 @@ const smaller: Measurement = {
   result: 100_000,
   unit: 'bytes',
   nodeMs: 10,
+  firstNodeMs: 30,
   blockMs: 2,
   nodeMegabytes: 100,
   clientMs: 200,

@@ -6,7 +6,7 @@ import { openConnection } from '../../load/grpc-connection.ts';
 import { openXdsStream } from '../../load/xds-stream.ts';
 import { type Fixture, tokenOf } from '../fixture.ts';
 import type { Outcome, Sample } from '../sample.ts';
-import { setStatus } from './steps.ts';
+import { addExtra, remove, setStatus } from './steps.ts';
 
 interface Subscription extends Disposable {
   /** Waits for a response. The result is all that has arrived since the previous call. */
@@ -47,12 +47,16 @@ function changeOfEndpoints(): Sample {
   let subscription: Subscription | undefined;
   return {
     label: 'xDS eds web, one change',
-    before: [(fixture) => (subscription = subscribe(fixture, 'eds', ['web'])).next()],
+    // An assignment has only the first instances of a very large service.
+    before: [
+      addExtra({ instance_id: 'first' }),
+      (fixture) => (subscription = subscribe(fixture, 'eds', ['web'])).next(),
+    ],
     async run(fixture) {
-      await setStatus('subject', 'draining').run(fixture);
+      await setStatus('first', 'draining').run(fixture);
       return defined(subscription, 'a subscription').next();
     },
-    after: [() => subscription?.[Symbol.dispose](), setStatus('subject', 'healthy')],
+    after: [() => subscription?.[Symbol.dispose](), remove('first')],
   };
 }
 
