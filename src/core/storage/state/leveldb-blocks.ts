@@ -46,11 +46,15 @@ const SNAPPY = 1;
 /** Larger than any block that LevelDB writes. */
 const MAX_BLOCK_BYTES = 1 << 30;
 
+/** LevelDB writes the footer last. */
+export const hasFooter = (table: Buffer): boolean =>
+  table.length >= FOOTER_BYTES && table.subarray(-MAGIC.length).equals(MAGIC);
+
 /** Describes the table's corruption for an error message, or returns undefined if it is intact. */
 export function tableCorruption(table: Buffer): string | undefined {
   try {
     const footerAt = table.length - FOOTER_BYTES;
-    if (footerAt < 0 || !table.subarray(-MAGIC.length).equals(MAGIC)) return 'corrupt footer';
+    if (!hasFooter(table)) return 'corrupt footer';
     const footer = new Cursor(table.subarray(footerAt, -MAGIC.length));
     const [metaindex, index] = [footer.handle(), footer.handle()];
     if (footer.rest().some((byte) => byte !== 0)) return 'corrupt footer';
@@ -65,7 +69,7 @@ export function tableCorruption(table: Buffer): string | undefined {
   }
 }
 
-class BlockError extends Error {}
+export class BlockError extends Error {}
 
 /** Verifies a block and returns its uncompressed contents. */
 function blockAt(table: Buffer, { offset, size }: BlockHandle): Buffer {
@@ -121,7 +125,7 @@ function decompress(packed: Buffer): Buffer {
 }
 
 /** A sequential reader. Throws RangeError or BlockError past the end. */
-class Cursor {
+export class Cursor {
   readonly #bytes: Buffer;
   #at = 0;
 

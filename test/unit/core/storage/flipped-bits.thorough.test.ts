@@ -1,7 +1,7 @@
 // check-data detects a flipped bit in every kind of data file and reports it in the exit code. A
 // directory without node data also fails the check.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { runProgram } from '../../../../src/programs/cli/program.ts';
 import { stateHasher } from '../../../../src/core/registry/index.ts';
@@ -91,6 +91,20 @@ describe('a flipped bit is detected', () => {
     expect(text).toMatch(/damaged +state +state\/\d+\.log is corrupt: the record at/);
     expect(text).toMatch(/ is corrupt\.$/);
     expect(code).toBe(11);
+  });
+
+  test('in the footer of a table in use, but not in one that a compaction has abandoned', async () => {
+    const directory = copyDataDir(reopened, root);
+    const state = join(directory, 'state');
+    const table = fileOf(state, /\.ldb$/);
+    const unfinished = readFileSync(table).subarray(0, -100);
+    writeFileSync(join(state, '000099.ldb'), unfinished);
+    writeFileSync(join(state, '000100.ldb'), '');
+    expect(await check(directory)).toMatchObject({ code: 0 });
+    writeFileSync(table, unfinished);
+    expect(await findCorruptFiles(state)).toEqual([
+      { name: basename(table), reason: 'corrupt footer' },
+    ]);
   });
 
   test('with no false positives for intact files or a truncated last write', async () => {
