@@ -11,7 +11,7 @@ export interface Outcome {
   /** The size of the response, or of the output. */
   readonly resultBytes: number;
   /** What the command or the library's program used. A plain request has none. */
-  readonly client?: Usage;
+  readonly client?: Pick<Usage, 'cpuMs'> & Partial<Usage>;
 }
 
 export interface Action {

@@ -4,7 +4,7 @@ import { clusterCommands } from './cluster-commands.ts';
 import { consulRequests } from './consul.ts';
 import { dnsQueries } from './dns.ts';
 import { httpRequests } from './http.ts';
-import { libraryChanges } from './libraries.ts';
+import { libraryUses } from './libraries.ts';
 import { mirrorCommands } from './mirror-commands.ts';
 import { serviceCommands } from './service-commands.ts';
 import { xdsStreams } from './xds.ts';
@@ -15,7 +15,7 @@ export const samples: readonly Sample[] = [
   ...mirrorCommands,
   ...httpRequests,
   ...consulRequests,
-  ...libraryChanges,
+  ...libraryUses,
   ...xdsStreams,
   ...dnsQueries,
   ...clusterCommands,

@@ -68,6 +68,7 @@ const promoteMember: Action = {
     const node = await startEmptyNode(fixture);
     await pollUntil(async () => (await node.status()).current, {
       what: 'n4 to join',
+      timeoutMs: 300_000,
       everyMs: 100,
     });
     return promote.run(fixture);

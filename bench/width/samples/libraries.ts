@@ -1,4 +1,4 @@
-// The samples of the client libraries: what one change of a watched service costs an application.
+// The samples of the client libraries: what a watched service and its changes cost an application.
 import { defined } from '../../../src/shared/lib/assert.ts';
 import { Driver } from '../../../test/e2e/interop/clients/driver.ts';
 import { type Installation, install } from '../../../test/e2e/interop/clients/installation.ts';
@@ -7,7 +7,7 @@ import { pollUntil } from '../../../test/support/poll.ts';
 import type { Fixture } from '../fixture.ts';
 import { cpuMsOf, peakMegabytesOf, untilIdle } from '../meter.ts';
 import { http } from '../request.ts';
-import type { Sample, Step } from '../sample.ts';
+import type { Sample } from '../sample.ts';
 import { setStatus, splitWeb, undefine } from './steps.ts';
 
 const LIBRARIES = ['node', 'go', 'python', 'java'] as const;
@@ -36,45 +36,61 @@ async function drainAndPick(fixture: Fixture, driver: Driver, id: string): Promi
   await untilIdle([driver.program.pid]);
 }
 
+/** Resolves once the library can pick an instance of `web`. */
+async function startDriver(fixture: Fixture, library: string): Promise<Driver> {
+  const program = defined((await installed()).drivers[library], `the driver of ${library}`);
+  using resources = new DisposableStack();
+  const driver = resources.use(new Driver(library, program, fixture.environment));
+  await driver.send('watch', { service: 'web' });
+  await pollUntil(() => pick(driver), { what: `the list of ${library}`, everyMs: 100 });
+  resources.move();
+  return driver;
+}
+
+const firstList = (library: string): Sample => ({
+  label: `library ${library}: the first list and a pick`,
+  covers: 'service',
+  before: [installed],
+  async run(fixture) {
+    using driver = await startDriver(fixture, library);
+    const { pid } = driver.program;
+    const client = { cpuMs: cpuMsOf(pid), peakMegabytes: peakMegabytesOf(pid) };
+    await driver.send('close');
+    return { resultBytes: 0, client };
+  },
+});
+
 /** These instances are drained first, so that the library's code is compiled. */
 const WARM_UP = ['web-1', 'web-2', 'web-3'];
 
-function change(
-  library: string,
-  variant: string,
-  { before, after }: Record<'before' | 'after', readonly Step[]>,
-): Sample {
+function change(library: string, hasSplit = false): Sample {
   let driver: Driver | undefined;
   async function start(fixture: Fixture): Promise<void> {
-    const program = defined((await installed()).drivers[library], `the driver of ${library}`);
-    const started = (driver = new Driver(library, program, fixture.environment));
-    await started.send('watch', { service: 'web' });
-    await pollUntil(() => pick(started), { what: `the list of ${library}`, everyMs: 100 });
-    for (const id of WARM_UP) await drainAndPick(fixture, started, id);
+    driver = await startDriver(fixture, library);
+    for (const id of WARM_UP) await drainAndPick(fixture, driver, id);
+  }
+  async function stop(): Promise<void> {
+    using started = defined(driver, 'a driver');
+    await started.send('close');
   }
   return {
-    label: `library ${library}: one change and a pick${variant}`,
-    before: [...before, start],
+    label: `library ${library}: one change and a pick${hasSplit ? ', with a split' : ''}`,
+    before: hasSplit ? [splitWeb, start] : [start],
     async run(fixture) {
       const started = defined(driver, 'a driver');
-      const { pid } = started.program;
-      const beforeMs = cpuMsOf(pid);
+      const beforeMs = cpuMsOf(started.program.pid);
       await drainAndPick(fixture, started, 'subject');
-      const client = { cpuMs: cpuMsOf(pid) - beforeMs, peakMegabytes: peakMegabytesOf(pid) };
-      return { resultBytes: 0, client };
+      return { resultBytes: 0, client: { cpuMs: cpuMsOf(started.program.pid) - beforeMs } };
     },
     after: [
-      async () => {
-        await driver?.send('close');
-        driver?.[Symbol.dispose]();
-      },
-      ...after,
+      stop,
+      ...(hasSplit ? [undefine('web')] : []),
       ...[...WARM_UP, 'subject'].map((id) => setStatus(id, 'healthy')),
     ],
   };
 }
 
-export const libraryChanges: readonly Sample[] = [
-  ...LIBRARIES.map((library) => change(library, '', { before: [], after: [] })),
-  change('node', ', with a split', { before: [splitWeb], after: [undefine('web')] }),
+export const libraryUses: readonly Sample[] = [
+  ...LIBRARIES.flatMap((library) => [firstList(library), change(library)]),
+  change('node', true),
 ];
