@@ -28,11 +28,15 @@ export interface Answer {
 /** Its multiples spread evenly, so neighbouring offsets get different records. */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
+/** Maps neighbouring offsets to distant positions between 0 and `size`. */
+export const spread = (offset: number, size: number): number =>
+  ((offset * GOLDEN_RATIO) % 1) * size;
+
 /** The index of the record to send first, which is the only one that many programs use. */
 export function firstRecord(answer: Answer, offset: number): number {
   const { rotates, weightSums } = answer;
   if (weightSums === undefined) return rotates ? offset % (answer.records.ends.length || 1) : 0;
-  const position = ((offset * GOLDEN_RATIO) % 1) * (weightSums.at(-1) ?? 0);
+  const position = spread(offset, weightSums.at(-1) ?? 0);
   let low = 0;
   for (let high = weightSums.length - 1; low < high;) {
     const middle = (low + high) >>> 1;

@@ -3,6 +3,7 @@ import type { EdnsOptions, ParsedQuery, Question } from './query.ts';
 import {
   type Answer,
   firstRecord,
+  spread,
   MAX_MESSAGE_BYTES,
   NO_RECORDS,
   type Section,
@@ -135,7 +136,10 @@ export class ReplyWriter {
     const usable = transport === 'tcp' ? capacity - FORWARDING_BYTES : capacity;
     // Load balancers such as HAProxy, which use EDNS, ignore TC and remove the omitted instances.
     const isSteady = isPartial && question.type === RR_TYPE.srv && edns !== undefined;
-    const offset = isSteady ? clientOffset : rotationOffset;
+    // Together, a few of them then cover the service, and a change moves each one's part by little.
+    const offset = isSteady
+      ? Math.floor(spread(clientOffset, complete.records.ends.length))
+      : rotationOffset;
     const answer = isPartial && complete.sample ? complete.sample(usable, offset) : complete;
     const first = firstRecord(answer, offset);
     const records = countFitting(answer.records, isPartial ? usable : capacity, first);

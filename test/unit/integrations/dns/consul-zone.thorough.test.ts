@@ -9,6 +9,7 @@ import {
   queryOverUdp,
 } from '../../../support/dns-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
+import { hasLoopbackRange } from '../../../support/loopback-range.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { makeGrant } from '../../core/registry/access-fixture.ts';
 import { put as putDefinition } from '../../core/registry/definitions/definition-fixture.ts';
@@ -224,9 +225,9 @@ test('a load balancer gets all records that fit in 8192 bytes, and always the sa
   const register = (port: number): Promise<void> =>
     dns.register(`wide${port}`, { serviceName, host: `127.0.2.${port}`, port });
   const name = `_${serviceName}._tcp.service.consul`;
-  const portsFor = async (udpPayloadSize: number): Promise<number[]> => {
+  const portsFor = async (udpPayloadSize: number, from?: string): Promise<number[]> => {
     const query = { ...queryOf(name, 'SRV'), additionals: edns({ udpPayloadSize }) };
-    const { answers = [] } = await dns.send(encode(query));
+    const { answers = [] } = await queryOverUdp(server, [encode(query)], 5000, from);
     return answers.map((one) => (one.type === 'SRV' ? one.data.port : 0)).toSorted((a, b) => a - b);
   };
   await Promise.all(Array.from({ length: 40 }, (_, at) => register(1 + at)));
@@ -238,6 +239,9 @@ test('a load balancer gets all records that fit in 8192 bytes, and always the sa
   const first = await portsFor(8192);
   expect(first).toHaveLength(184);
   for (const size of [8192, 8192, 65_535]) expect(await portsFor(size)).toEqual(first);
+  if (!hasLoopbackRange) return;
+  // Two neighbouring load balancers omit different instances.
+  expect(new Set([...first, ...(await portsFor(8192, '127.0.0.2'))]).size).toBe(200);
 });
 
 test('an IPv4-mapped address is an IPv4 address', async () => {
