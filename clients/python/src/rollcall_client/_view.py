@@ -111,8 +111,8 @@ class View:
         # Built on demand, so that a burst of changes costs one pass.
         if self._changed_ids:
             self._sort() if len(self._changed_ids) > _MAX_EDITS else self._merge_changes()
-            self._changed_ids.clear()
             self.cumulative_weights = list(accumulate(self._weights))
+            self._changed_ids.clear()
         return self._sorted
 
     @property
@@ -228,15 +228,16 @@ class View:
         self._weights = [one.weight for one in self._sorted]
 
     def _merge_changes(self) -> None:
-        listed = list(self._sorted)
+        # On copies, because a signal handler may raise in the caller's thread.
+        listed, weights = list(self._sorted), self._weights.copy()
         for key in self._changed_ids:
             start = bisect_left(listed, key, key=_ID)
             end = start + (start < len(listed) and listed[start].id == key)
             record = self.healthy.get(key) or self._probations.get(key)
             current = [record.instance] if record and record.instance else []
             listed[start:end] = current
-            self._weights[start:end] = [one.weight for one in current]
-        self._sorted = tuple(listed)
+            weights[start:end] = [one.weight for one in current]
+        self._sorted, self._weights = tuple(listed), weights
 
     def _publish(self) -> None:
         self.version += 1
