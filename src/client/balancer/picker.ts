@@ -45,6 +45,8 @@ export class Picker {
   readonly #groups: EndpointGroups;
   /** For each endpoint whose drain this client delays, the function that ends the delay. */
   readonly #drainHolds = new Map<Endpoint, () => void>();
+  /** The listed endpoints whose breaker has opened. It may have closed since. */
+  readonly #opened = new Set<Endpoint>();
   #subsets: readonly BalancedSubset[] = [];
   /** `#subsets` is rebuilt by the next pick, so that it is rebuilt once for a burst of changes. */
   #isOutdated = false;
@@ -136,6 +138,8 @@ export class Picker {
       // instances, since a shared dependency may be at fault.
       const opens = breaker.isOpen ? wasProbe : refused || (isOverThreshold && this.#canEject);
       if (opens) breaker.open(nowMs, ejectionMs);
+      if (opens && this.#endpoints.get(endpoint.instance.id) === endpoint)
+        this.#opened.add(endpoint);
       if (connectError === 'ECONNREFUSED' && !endpoint.hasRefused && this.#wasLastUsable(endpoint))
         this.#parts.view.bridge(endpoint.instance);
       if (refused) endpoint.hasRefused = true;
@@ -143,7 +147,11 @@ export class Picker {
   };
 
   #wasLastUsable(endpoint: Endpoint): boolean {
-    return this.#openBreakers === this.#endpoints.size && this.#all.includes(endpoint);
+    const { size } = this.#endpoints;
+    // The first test spares each failure in a large outage a count of the open breakers.
+    return (
+      this.#opened.size === size && this.#openBreakers === size && this.#all.includes(endpoint)
+    );
   }
 
   get #canEject(): boolean {
@@ -151,9 +159,8 @@ export class Picker {
   }
 
   get #openBreakers(): number {
-    let open = 0;
-    for (const { breaker } of this.#endpoints.values()) if (breaker.isOpen) open += 1;
-    return open;
+    for (const one of this.#opened) if (!one.breaker.isOpen) this.#opened.delete(one);
+    return this.#opened.size;
   }
 
   #choose(
@@ -223,6 +230,7 @@ export class Picker {
       this.#isOutdated = true;
       if (known !== undefined) {
         this.#groups.delete(known);
+        this.#opened.delete(known);
         this.#mustResetCredits ||= known.credit !== 0;
         this.#updateHold(known);
       }
