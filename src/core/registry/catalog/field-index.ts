@@ -116,7 +116,9 @@ export function* buildIndex<Entry extends Indexed>(
     const entry = index.unread.next().value;
     if (entry === undefined) index.unread = undefined;
     else for (const key of dimension.keysOf(entry.record)) add(index.table, key, entry);
-    if (read % INSTANCES_PER_STEP === 0) yield INSTANCES_PER_STEP;
+    // Also at the end, because a query may index many small namespaces.
+    if (read % INSTANCES_PER_STEP === 0 || entry === undefined)
+      yield ((read - 1) % INSTANCES_PER_STEP) + 1;
   }
   return index;
 }

@@ -50,6 +50,17 @@ test('only the first list by a metadata key reads the namespace', () => {
   expect(list('a-1')).toMatchObject({ result: { records: { length: 3 } }, cost: 0 });
 });
 
+test('the indexes of many small namespaces are built in many steps', () => {
+  const { registry, apply } = newSession();
+  const fields = Array.from({ length: 1000 }, (_, at) => ({
+    ...fieldsOf(at),
+    namespace: `n-${at % 10}`,
+  }));
+  apply(registerBatch(...fields));
+  const selector = selectorOf({ namespace: '*', ...label('a-1') });
+  expect([...registry.at(pinFromChanges()).list(selector, undefined, NO_LIMIT)]).toHaveLength(10);
+});
+
 test('a list by host follows changes, also at an older revision and in pages', () => {
   const { registry, apply, groups } = fleet();
   const selector: Selector = selectorOf({ namespace: '*', hosts: ['host-1'] });
