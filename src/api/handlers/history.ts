@@ -54,7 +54,8 @@ export async function history(
   const view = viewOf(principal);
   const { registry } = node;
   const { revision } = registry;
-  const instanceHashes = hosts && (await maintainedOn(context, hosts, principal, caller));
+  const instanceHashes =
+    hosts && (await maintainedOn(context, { namespace, hosts }, principal, caller));
   const query = { namespace, serviceName, instanceId, instanceHashes, sinceMs, view };
   const tokenScope = {
     clusterUuid: node.status().clusterUuid,

@@ -73,13 +73,13 @@ export async function listHostNames(
 /** The `instanceHash` of each visible instance that is or was in maintenance mode on the hosts. */
 export async function maintainedOn(
   context: CallContext,
-  hosts: readonly string[],
+  { namespace, hosts }: { readonly namespace: string; readonly hosts: readonly string[] },
   principal: Principal,
   caller: Caller,
 ): Promise<ReadonlySet<number>> {
   const { node } = context;
   const view = viewOf(principal);
-  const selector = { ...selectAll('*'), hosts, view };
+  const selector = { ...selectAll(namespace), hosts, view };
   const hashes = new Set<number>();
   const pinned = defined(
     node.watches.pin(node.registry.revision, selector),
@@ -100,7 +100,9 @@ export async function maintainedOn(
     mapInSteps(await node.pastMaintenance(teamOf(principal.grant)), (block) => {
       for (const one of block) {
         const isOnHost = one.machineNames.some((name) => hosts.includes(name));
-        if (isOnHost && canSee(view, one.namespace, one.serviceName)) hashes.add(one.instanceHash);
+        const isInScope = namespace === '*' || one.namespace === namespace;
+        if (isOnHost && isInScope && canSee(view, one.namespace, one.serviceName))
+          hashes.add(one.instanceHash);
       }
     }),
   );

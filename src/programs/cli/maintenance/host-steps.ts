@@ -80,8 +80,9 @@ async function relatedHosts(
     );
     return await machine.relatedHosts(pages.flatMap(({ names }) => names));
   } catch (error) {
-    // A node of 0.7.0 lacks the call, and ignores the hosts of a read.
-    if (error instanceof ClientError && error.status === 'UNIMPLEMENTED') return [];
+    // A node of 0.7.0 lacks the call, and ignores the hosts of a read. The call then fails with
+    // another error if a further endpoint hangs. A read of all hosts is right in every case.
+    if (error instanceof ClientError) return [];
     throw error;
   }
 }

@@ -134,9 +134,10 @@ export async function previewReturn(session: Session, host: string): Promise<Pre
 }
 
 function readHistory(session: Session, host: string, page_token: string): Promise<HistoryPage> {
-  const path = `history?${new URLSearchParams({ namespace: '*', maintenance_host: host, page_token })}`;
-  // A node may have a lower limit.
-  return session.get<HistoryPage>(`${path}&page_size=1000`).catch(() => session.get(path));
+  const path = `history?${new URLSearchParams({ namespace: '*', page_token })}`;
+  const narrowed = new URLSearchParams({ maintenance_host: host, page_size: '1000' });
+  // A node may have a lower limit, and one of 0.7.0 rejects the host.
+  return session.get<HistoryPage>(`${path}&${narrowed}`).catch(() => session.get(path));
 }
 
 /** A rejection does not stop the other changes. An outage or a drain timeout does. */
