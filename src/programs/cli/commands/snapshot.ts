@@ -240,7 +240,11 @@ async function readBackup<T>(
 ): Promise<T> {
   const { CompressedBackupError } = await import('../../../core/storage/offline/backup-file.ts');
   const name = inputName(path);
-  using _ = context.progress(`${verb === 'restore' ? 'restoring' : 'reading'} ${name}`);
+  // The line would erase the password prompt of a program that writes to the pipe, such as ssh.
+  using _ =
+    path === '-'
+      ? undefined
+      : context.progress(`${verb === 'restore' ? 'restoring' : 'reading'} ${name}`);
   return await runOffline(() =>
     read(name).catch((error: unknown) => {
       if (error instanceof CompressedBackupError) {
