@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { freePorts } from '../../../test/support/free-ports.ts';
 import { command, jsonFile } from '../command.ts';
 import { expand, type Fixture } from '../fixture.ts';
-import type { Action, Sample } from '../sample.ts';
+import type { Sample } from '../sample.ts';
 import * as steps from './steps.ts';
 
 const { addExtra, remove, setStatus, undefine } = steps;
@@ -18,15 +18,6 @@ const DEFINITIONS = Array.from({ length: 10 }, (_, at) => ({
 async function choosePort({ variables }: Fixture): Promise<void> {
   variables.set('PORT', String(await freePorts(1)));
 }
-
-/** The proxy responds once it has the instances, although none of them listens. */
-const proxiedRequest: Action = {
-  label: 'a request through the proxy',
-  async run(fixture) {
-    const response = await fetch(expand(fixture, 'http://127.0.0.1:$PORT'));
-    return { resultBytes: (await response.text()).length };
-  },
-};
 
 /** A program that listens for half a second. */
 function writeServer(fixture: Fixture): void {
@@ -54,7 +45,7 @@ const lookups: readonly Sample[] = [
   command('active web', { exitCode: 1 }),
   command('xds bootstrap --token-file reader'),
   {
-    ...command('proxy --http --service web --listen 127.0.0.1:$PORT', { until: proxiedRequest }),
+    ...command('proxy --http --service web --listen 127.0.0.1:$PORT', { until: 'ready' }),
     before: [choosePort],
     covers: 'service',
   },
