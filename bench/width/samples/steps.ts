@@ -29,7 +29,7 @@ export const removeBatch = BATCH.map(({ instance_id: id }) => remove(id));
 /** Leaves the service `gone` without instances. */
 export const emptyService: readonly Step[] = [addExtra({ service_name: 'gone' }), remove('extra')];
 
-export const define = (name: string, body: object): Action =>
+const define = (name: string, body: object): Action =>
   http(`PUT /v1/definitions/${name}`, { body });
 export const undefine = (name: string): Action => http(`DELETE /v1/definitions/${name}?force=true`);
 export const splitWeb = define('web', { split: [{ selector: { version: 'v2' }, percent: 10 }] });
