@@ -76,6 +76,8 @@ function extensionOf(
   const { kind, atMs, windowMs } = failure;
   const service = findService(state.catalog, namespace, name);
   if (kind !== 'failed' || service === undefined) return undefined;
+  // Spares the scan while a minority has failed, such as one instance of a large service.
+  if (!isMostOf(service.failures, service.ownHealthy)) return undefined;
   const { lastMs, isMost, running } = lastIncidentOf(service);
   if (!isMost || atMs + windowMs < lastMs) return undefined;
   if (state.level >= CONNECTION_LEVEL) {
