@@ -109,6 +109,8 @@ export class RaftLoop {
     this.#accountedMs = clock.now();
     rounds.applied(applier.index);
     this.#runner = new ReadyRunner({ ...this.#node, loop: this });
+    // The applier may still have to build the indexes of the loaded state.
+    this.#hasBacklog = true;
     this.#node.core.wake();
   }
 

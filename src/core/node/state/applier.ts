@@ -2,8 +2,9 @@
 // hub, the leases and the proposers.
 import { assert } from '../../../shared/lib/assert.ts';
 import { type LogIndex, type Term, term } from '../../../shared/lib/ids.ts';
+import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { type Configuration, type LogEntry, UNCOMPACTED } from '../../raft/index.ts';
-import type { RevisionChanges, ApplyOutcome, CommandBody } from '../../registry/index.ts';
+import type { RevisionChanges, ApplyOutcome, Command, CommandBody } from '../../registry/index.ts';
 import { EntryQueue } from './entry-queue.ts';
 import { HASH_INTERVAL } from './hash-comparison.ts';
 import {
@@ -96,6 +97,10 @@ export class Applier {
   #term: Term;
   #configuration: Configuration;
   #isSuspended = false;
+  /** Builds indexes in steps, so that `apply` need not do it at once. The next entry waits for it. */
+  #preparation: Steps<void> | undefined;
+  /** The last entry whose preparation has started. */
+  #preparedIndex: LogIndex | undefined;
   /** When the last slice ended, if it left a backlog. */
   #sliceEndedMs: number | undefined;
 
@@ -143,6 +148,7 @@ export class Applier {
     this.#term = point.term;
     this.#configuration = point.configuration;
     this.#queue.skipTo(point.index);
+    this.#preparation = this.#node.registry.definitions.prepareStored();
     this.#isSuspended = false;
   }
 
@@ -164,19 +170,23 @@ export class Applier {
     if (!this.#isSuspended) this.#queue.refill();
   }
 
-  /** Applies up to `count` entries. Returns true if more are ready to be applied. */
+  /** Applies up to `count` entries or steps of a preparation. Returns true if more are ready. */
   run(count: number): boolean {
     if (this.#isSuspended) return false;
     for (let left = count; left > 0; left--) {
-      const entry = this.#queue.take();
+      if (this.#continuePreparation()) continue;
+      const entry = this.#queue.peek();
       if (entry === undefined) return false;
       try {
-        this.#apply(entry);
+        const command = entryCommand(entry);
+        if (command !== undefined && this.#startPreparation(entry, command)) continue;
+        this.#queue.take();
+        this.#apply(entry, command);
       } catch (error) {
         throw applyFailure(entry, error);
       }
     }
-    return this.#queue.ready > 0;
+    return this.#preparation !== undefined || this.#queue.ready > 0;
   }
 
   /** Applies one iteration's slice. Returns the same as `run`. */
@@ -198,7 +208,21 @@ export class Applier {
     return more;
   }
 
-  #apply(entry: LogEntry): void {
+  /** Returns whether the entry must wait. */
+  #startPreparation({ index }: LogEntry, command: Command): boolean {
+    if (index === this.#preparedIndex) return false;
+    this.#preparedIndex = index;
+    this.#preparation = this.#node.registry.definitions.prepareCommand(command);
+    return this.#continuePreparation();
+  }
+
+  /** Runs one step. Returns whether more remain. */
+  #continuePreparation(): boolean {
+    if (this.#preparation?.next().done) this.#preparation = undefined;
+    return this.#preparation !== undefined;
+  }
+
+  #apply(entry: LogEntry, command: Command | undefined): void {
     assert(entry.index === this.#index + 1, 'entries are applied in order, each once');
     this.#index = entry.index;
     this.#term = entry.term;
@@ -207,7 +231,6 @@ export class Applier {
     }
     const { registry, grantEvents, loop, hashes } = this.#node;
     registry.raiseLevel(entryLevel(entry));
-    const command = entryCommand(entry);
     const applied = command === undefined ? undefined : registry.apply(command);
     grantEvents.poll();
     if (command && applied?.group) loop.publish(applied.group, command.header.unixTimeMs);

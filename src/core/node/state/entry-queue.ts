@@ -62,8 +62,12 @@ export class EntryQueue {
     }
   }
 
+  peek(): LogEntry | undefined {
+    return this.#entries[this.#next];
+  }
+
   take(): LogEntry | undefined {
-    const entry = this.#entries[this.#next];
+    const entry = this.peek();
     if (entry === undefined) return undefined;
     this.#next++;
     this.#bytes -= bytesOf(entry);

@@ -8,6 +8,7 @@ import { copiesOf, findInstance, findService, recordCost } from '../catalog/cata
 import type { DefinitionChange } from '../codec/definition-codec.ts';
 import type {
   ApplyResult,
+  Command,
   CommandHeader,
   PutDefinition,
   ResolveDefinitions,
@@ -19,6 +20,7 @@ import type { InstanceRecord } from '../instance/types.ts';
 import { previewPut, previewTraffic } from '../definitions/apply-definition.ts';
 import { type Usage, usageOf } from '../routing/capacity.ts';
 import {
+  definedServices,
   dependentsOf,
   findDefined,
   findStored,
@@ -26,7 +28,13 @@ import {
 } from '../state/defined-services.ts';
 import { prepareCohorts } from '../routing/cohorts.ts';
 import { currentStatus, isLimited } from '../routing/definition-status.ts';
-import { type Scan, type Definition, type DefinitionStatus, selects } from '../model/definition.ts';
+import {
+  type Scan,
+  type Definition,
+  type DefinitionStatus,
+  selects,
+  withoutRules,
+} from '../model/definition.ts';
 import { needsFollowUp, prepareFollowUp } from '../definitions/follow-up.ts';
 import { ENTRY_BUDGET } from '../definitions/resolver.ts';
 import { scanNamespace } from '../routing/selection.ts';
@@ -69,6 +77,13 @@ export interface DefinitionTable {
    * may not put the definition, so that its duration reveals nothing.
    */
   scan(definition: Definition, grant?: Revision, limit?: number): Steps<Scan>;
+  /**
+   * Builds the indexes that `apply` would otherwise build at once for this command. It cannot change
+   * a result. Undefined if the command needs only those of `prepareStored`.
+   */
+  prepareCommand(command: Command): Steps<void> | undefined;
+  /** The same for all stored definitions, after the state has been loaded. */
+  prepareStored(): Steps<void>;
   /**
    * Whether the leader must propose a follow-up entry. `memberLimit` is its setting, and `nowMs` its
    * registry time. Default: that of the last entry.
@@ -136,6 +151,8 @@ export function definitionTable(state: RegistryState): DefinitionTable {
       yield* prepareCohorts(state, definition);
       return yield* scanNamespace(state, definition, { limit });
     },
+    prepareCommand: (command) => prepareCommand(state, command),
+    prepareStored: () => prepareStored(state),
     needsFollowUp: (memberLimit, nowMs = state.registryTimeMs) =>
       needsFollowUp(state, memberLimit, nowMs),
     prepareFollowUp: (memberLimit) => prepareFollowUp(state, memberLimit),
@@ -161,6 +178,18 @@ export function definitionTable(state: RegistryState): DefinitionTable {
     findResumed: (next, grant) =>
       mayDefine(state, next, grant) ? findResumed(state, next) : undefined,
   };
+}
+
+function prepareCommand(state: RegistryState, { header, body }: Command): Steps<void> | undefined {
+  if (body.kind !== 'putDefinition' && body.kind !== 'deleteDefinition') return undefined;
+  if (checkAccess(state, body, header.grant) !== undefined) return undefined;
+  // A deleted definition is resolved as one without rules.
+  return prepareCohorts(state, 'definition' in body ? body.definition : withoutRules(body));
+}
+
+function* prepareStored(state: RegistryState): Steps<void> {
+  for (const { stored } of definedServices(state.definitions))
+    yield* prepareCohorts(state, stored.definition);
 }
 
 function list(

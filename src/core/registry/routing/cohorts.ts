@@ -14,6 +14,7 @@ import type { InstanceRecord } from '../instance/types.ts';
 import { type Definition, sharesOf, subsetOf } from '../model/definition.ts';
 import { canonicalSelector, STATUSES } from '../model/selector.ts';
 import { sum } from '../model/weights.ts';
+import { findDefined } from '../state/defined-services.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { isServing, listingOf, type Member, memberOf } from './members.ts';
 
@@ -50,9 +51,17 @@ function keyOf(definition: Definition, record: InstanceRecord): string {
   return `${role} ${status} ${weight} ${subset} ${own} ${versionOf(record)}`;
 }
 
-/** The service may change between steps. Splits that differ only in percentages share a grouping. */
-function* buildGrouping(service: ServiceEntry, definition: Definition): Steps<Grouping> {
-  const name = definition.split.map(({ selector }) => canonicalSelector(selector)).join();
+/** Splits that differ only in percentages share a grouping. */
+const groupingName = ({ split }: Definition): string =>
+  split.map(({ selector }) => canonicalSelector(selector)).join();
+
+/** The service may change between steps. */
+function* buildGrouping(
+  { definitions }: RegistryState,
+  service: ServiceEntry,
+  definition: Definition,
+): Steps<Grouping> {
+  const name = groupingName(definition);
   const known = service.groupings ?? [];
   const grouping = known.find((one) => one.name === name) ?? {
     name,
@@ -60,7 +69,12 @@ function* buildGrouping(service: ServiceEntry, definition: Definition): Steps<Gr
     groups: new Map(),
     lastId: '',
   };
-  const others = known.filter((one) => one !== grouping);
+  // Previews must not evict the grouping that each write to the service needs.
+  const stored = findDefined(definitions, service.namespace, service.name)?.stored.definition;
+  const storedName = stored && groupingName(stored);
+  const others = known
+    .filter((one) => one !== grouping)
+    .toSorted((one, other) => Number(other.name === storedName) - Number(one.name === storedName));
   service.groupings = [grouping, ...others].slice(0, MAX_GROUPINGS);
   const view = { ...service, entry: service, past: undefined };
   while (grouping.lastId !== AFTER_ALL_IDS && service.groupings.includes(grouping)) {
@@ -79,7 +93,7 @@ function* buildGrouping(service: ServiceEntry, definition: Definition): Steps<Gr
 /** Builds the index in time slices, so that `cohortsOf` need not do it in one. */
 export function* prepareCohorts(state: RegistryState, definition: Definition): Steps<void> {
   const service = largeService(state, definition);
-  if (service !== undefined) yield* buildGrouping(service, definition);
+  if (service !== undefined) yield* buildGrouping(state, service, definition);
 }
 
 /** In the same order on all nodes. Undefined for a small service, and for one with copies. */
@@ -93,7 +107,7 @@ export function cohortsOf(
     const entry = record && findInstance(state.catalog, record.namespace, record.instanceId);
     return memberOf(state, definition, defined(entry, 'a grouped instance exists'));
   };
-  return [...runSteps(buildGrouping(service, definition)).groups]
+  return [...runSteps(buildGrouping(state, service, definition)).groups]
     .toSorted(([one], [other]) => (one < other ? -1 : 1))
     .map(([, records]) => ({
       sample: asMember(firstItem(records)),

@@ -1,0 +1,21 @@
+// Measures work by the records that it examines.
+import type { Registry } from '../../../../src/core/registry/index.ts';
+
+/** Returns a function that counts how many of the current records `work` examines. */
+export function recordReads(registry: Registry): (work: () => unknown) => number {
+  const read = new Set<string>();
+  for (const record of registry.records()) {
+    const { instanceId, health } = record;
+    Object.defineProperty(record, 'health', {
+      get() {
+        read.add(instanceId);
+        return health;
+      },
+    });
+  }
+  return (work) => {
+    read.clear();
+    work();
+    return read.size;
+  };
+}
