@@ -19,7 +19,7 @@ jobs:
         stage: [
           seeds, definitions, tests, chaos, damage, traffic, election, upgrade, upgrade-releases,
           mutants-raft, mutants-storage, mutants-reads, mutants-state, mutants-api,
-          deploy, matrix, operations, consul, clients, spring, eureka, proxies, containers, package, bench,
+          deploy, matrix, operations, consul, clients, spring, eureka, proxies, containers, package, bench, width,
           soak, overload]
     steps:
       - uses: actions/checkout@v7

@@ -10,10 +10,11 @@ export interface NodeCost extends Usage {
   readonly blockMs: number;
 }
 
-/** Longer than the pause between two follow-up entries. */
-const QUIET_MS = 40;
-/** The share of a core below which a process counts as idle. */
-const QUIET_LOAD = 0.1;
+/** Together, the windows are longer than the pause between two follow-up entries. */
+const WINDOW_MS = 30;
+const QUIET_WINDOWS = 2;
+/** Below both, a process counts as idle. On a busy host, one that has work mostly waits. */
+const QUIET: Load = { running: 0.15, waiting: 0.5 };
 const MAX_SETTLE_MS = 180_000;
 const IDLE_SAMPLES = 5;
 const IDLE_SAMPLE_MS = 200;
@@ -39,22 +40,37 @@ export const peakMegabytesOf = (pid: number): number =>
 /** Resets the peak to the current resident size (proc_pid_clear_refs(5)). */
 const resetPeak = (pid: number): void => writeFileSync(`/proc/${pid}/clear_refs`, '5');
 
-const mainThreadMsOf = (pid: number): number =>
-  Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, 'latin1'), 10) / 1e6;
+/** Shares of the elapsed time. */
+interface Load {
+  readonly running: number;
+  /** Waiting for a core. */
+  readonly waiting: number;
+}
 
-/** The highest share of a core that one of the main threads uses during the next `ms`. */
-async function loadOf(pids: readonly number[], ms: number): Promise<number> {
-  const [before, beganMs] = [pids.map(mainThreadMsOf), performance.now()];
+const schedulerMsOf = (pid: number): readonly number[] =>
+  readFileSync(`/proc/${pid}/schedstat`, 'latin1')
+    .split(' ')
+    .map((ns) => Number(ns) / 1e6);
+
+/** The highest load of one of the main threads during the next `ms`. */
+async function loadOf(pids: readonly number[], ms: number): Promise<Load> {
+  const [before, beganMs] = [pids.map(schedulerMsOf), performance.now()];
   await sleep(ms);
-  const used = pids.map((pid, at) => mainThreadMsOf(pid) - (before[at] ?? 0));
-  return Math.max(...used) / (performance.now() - beganMs);
+  const after = pids.map(schedulerMsOf);
+  const shareOf = (field: number): number =>
+    Math.max(...after.map((one, at) => (one[field] ?? 0) - (before[at]?.[field] ?? 0))) /
+    (performance.now() - beganMs);
+  return { running: shareOf(0), waiting: shareOf(1) };
 }
 
 /** Resolves when the processes have finished the work that follows an operation. */
 export async function untilIdle(pids: readonly number[]): Promise<void> {
   const deadlineMs = performance.now() + MAX_SETTLE_MS;
-  while ((await loadOf(pids, QUIET_MS)) > QUIET_LOAD)
+  for (let windows = 0; windows < QUIET_WINDOWS;) {
+    const { running, waiting } = await loadOf(pids, WINDOW_MS);
+    windows = running < QUIET.running && waiting < QUIET.waiting ? windows + 1 : 0;
     if (performance.now() > deadlineMs) throw new Error('the processes do not become idle');
+  }
 }
 
 export class Meter {
@@ -71,7 +87,8 @@ export class Meter {
   static async calibrate(cluster: ProcessCluster): Promise<Meter> {
     await untilIdle(cluster.pids());
     const loads: number[] = [];
-    while (loads.length < IDLE_SAMPLES) loads.push(await loadOf(cluster.pids(), IDLE_SAMPLE_MS));
+    while (loads.length < IDLE_SAMPLES)
+      loads.push((await loadOf(cluster.pids(), IDLE_SAMPLE_MS)).running);
     return new Meter(cluster, Math.min(...loads));
   }
 
