@@ -11,7 +11,7 @@ import type { Instance__Output as Instance } from '../../../shared/schema/gen/ro
 import { bestEffort } from '../best-effort.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { timeText } from '../history-pages.ts';
-import { listAllInstances } from '../list-instances.ts';
+import { listElection } from '../list-election.ts';
 import {
   addClientOptions,
   type ClientFlags,
@@ -45,7 +45,7 @@ export function addActive(program: Command, context: CliContext): void {
   addClientOptions(command, { namespace: true }).action((name: string, flags: ActiveFlags) =>
     withClient(flags, context, flags.resign ? 'write' : 'idempotent', async (client) => {
       const { namespace = '' } = flags;
-      const all = await listAllInstances(client, { namespace, services: [name] });
+      const all = await listElection(client, namespace, name);
       const lease = all.find(isActiveLease);
       if (!flags.resign) show(all, await findProblems(client, namespace, name), flags, context);
       if (lease === undefined) {
