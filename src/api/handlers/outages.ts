@@ -25,7 +25,7 @@ export function* findOutages(
   const outages: MessageOf<'ServiceOutage'>[] = [];
   const diagnoses: MessageOf<'ServiceDiagnosis'>[] = [];
   let moreOutages = 0;
-  const services: readonly CountedService[] = (yield* registry.countServices(Infinity)).services;
+  const services: readonly CountedService[] = (yield* registry.impairedServices()).services;
   for (const service of services) {
     const { namespace, serviceName: name, healthy, lastInstance } = service;
     yield 1;

@@ -26,6 +26,7 @@ import type {
 } from './catalog/contract.ts';
 import { type DefinitionTable, definitionTable } from './queries/definition-table.ts';
 import { findRecord, isUnchanged } from './commands/dry-run.ts';
+import { servicesAt, type ServicesByHost } from './queries/host-services.ts';
 import { visitMachineNames } from './queries/indexed-search.ts';
 import { journalIndex } from './queries/journal-search.ts';
 import { markOpenBlockDirty } from './state/journal.ts';
@@ -42,6 +43,7 @@ import { scrubber } from './scrub.ts';
 import type { Selector } from './model/selector.ts';
 import {
   countServices,
+  isImpaired,
   type EmptyServiceCount,
   listEmptyServices,
   type ServiceCounts,
@@ -105,6 +107,8 @@ export interface Registry extends StateMachine {
   electionLeases(): readonly InstanceRecord[];
   /** Instance counts by status for up to `limit` services, including recently emptied ones. */
   countServices(limit: number): Steps<ServiceCounts>;
+  /** The part of `countServices` that has no instances, or any that is out of rotation. */
+  impairedServices(): Steps<ServiceCounts>;
   /** The part of `countServices` that has no instances. */
   emptyServices(
     limit: number,
@@ -117,6 +121,8 @@ export interface Registry extends StateMachine {
   names(view: View | undefined): Names;
   /** Visits the hosts and agents of the namespaces that `view` covers, unordered, with repeats. */
   visitMachineNames(view: View | undefined, visit: (name: string) => void): Steps<void>;
+  /** The visible service that is registered at each of these canonical IP addresses. */
+  servicesAt(addresses: ReadonlySet<string>, view: View | undefined): Steps<ServicesByHost>;
   /** All instance records except copies, unordered. Used to build the lease table at startup. */
   records(): Iterable<InstanceRecord>;
   /**
@@ -222,12 +228,13 @@ export function createRegistry(
     hasHealthy: (namespace, name) => hasHealthy(findService(state.catalog, namespace, name)),
     electionLeases: () => Array.from(state.catalog.electionLeases, ({ record }) => record),
     countServices: (limit) => countServices(state, limit),
+    impairedServices: () => countServices(state, Infinity, isImpaired),
     emptyServices: (limit, isWanted) => listEmptyServices(state, limit, isWanted),
     revisionOf: (namespace, name) => findService(state.catalog, namespace, name)?.revision,
     get: (namespace, instanceId) => findInstance(state.catalog, namespace, instanceId)?.record,
-    names: (view) =>
-      view === undefined ? namesIn(state.catalog) : visibleNames(state.catalog, view),
+    names: (view) => (view ? visibleNames(state.catalog, view) : namesIn(state.catalog)),
     visitMachineNames: (view, visit) => visitMachineNames(state, view, visit),
+    servicesAt: (addresses, view) => servicesAt(state, addresses, view),
     journal: journalIndex(state),
     records: () => allRecords(state),
     list: (selector, after, limit, undo) =>

@@ -17,11 +17,10 @@ import { PeerRequests } from '../peers/peer-requests.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
-import { viewOfScopes } from '../../registry/index.ts';
-import { HostServices } from './host-services.ts';
 import { type BlockerSources, localBlockers, MAX_BLOCKERS } from './local-blockers.ts';
 import { LocalCallers } from './local-callers.ts';
 import { RowPage } from './row-page.ts';
+import { stepsUntil } from './steps-until.ts';
 
 interface Context extends BlockerSources, Pick<Environment, 'slicer' | 'firstId'> {
   readonly peers: Peers;
@@ -37,14 +36,12 @@ const TIMEOUT_MS = 2500;
 
 export class CallerSearch implements CallerFinder, Component {
   readonly #node: Context;
-  readonly #hosts: HostServices;
   readonly #pages: PeerRequests<CallersPage>;
   readonly #blockers: PeerRequests<readonly string[]>;
   #isStopped = false;
 
   constructor(node: Context) {
     this.#node = node;
-    this.#hosts = new HostServices(node);
     this.#pages = new PeerRequests(node.firstId);
     this.#blockers = new PeerRequests(node.firstId);
   }
@@ -85,13 +82,7 @@ export class CallerSearch implements CallerFinder, Component {
         return blockers && reply({ kind: 'blockersResponse', id, blockers });
       }
       case 'callersRequest': {
-        const page = await this.#run(
-          new LocalCallers(
-            this.#node,
-            frame,
-            await this.#hosts.get(viewOfScopes(frame.mayRead)),
-          ).read(),
-        );
+        const page = await this.#run(new LocalCallers(this.#node, frame).read());
         return page && reply({ kind: 'callersResponse', id, ...page });
       }
       case 'blockersResponse':
@@ -146,15 +137,7 @@ export class CallerSearch implements CallerFinder, Component {
   #run<Result>(steps: Steps<Result>): Promise<Result | undefined> {
     const { clock, slicer } = this.#node;
     const untilMs = clock.now() + TIMEOUT_MS;
-    function* bounded(): Steps<Result | undefined> {
-      while (clock.now() < untilMs) {
-        const step = steps.next();
-        if (step.done === true) return step.value;
-        yield step.value;
-      }
-      return undefined;
-    }
-    return slicer.run(bounded());
+    return slicer.run(stepsUntil(steps, clock, untilMs));
   }
 }
 

@@ -19,9 +19,9 @@ import {
 import type { Environment } from '../runtime/environment.ts';
 import type { StateHolder, StateHolders } from '../watches/holders.ts';
 import type { NodeWatchHub } from '../watches/watch-publisher.ts';
-import type { ServicesByHost } from './host-services.ts';
 import { ENTRIES_PER_STEP, type LookupTable } from './lookup-table.ts';
 import { MAX_IN_USE_SHOWN, RowPage } from './row-page.ts';
+import { stepsUntil } from './steps-until.ts';
 
 export interface CallerSources extends Pick<Environment, 'clock' | 'registry'> {
   readonly hub: NodeWatchHub;
@@ -31,20 +31,24 @@ export interface CallerSources extends Pick<Environment, 'clock' | 'registry'> {
 
 type Usage = Pick<CallerRow, 'streams' | 'drainsWait' | 'behindMs' | 'inUse' | 'idleMs'>;
 
+/** Leaves time to respond if the index by machine is not built yet. The next search continues it. */
+const GUESS_TIMEOUT_MS = 1000;
+
 export class LocalCallers {
   readonly #node: CallerSources;
   readonly #query: CallersQuery;
-  readonly #hosts: ServicesByHost;
   readonly #operable: View | undefined;
   readonly #readable: View | undefined;
   readonly #page: RowPage;
+  /** The rows that wait for a guess, with their keys. */
+  readonly #unnamed: (readonly [string, CallerRow])[] = [];
+  readonly #unnamedAddresses = new Set<string>();
   readonly #nowMs: number;
   #visited = 0;
 
-  constructor(node: CallerSources, query: CallersQuery, hosts: ServicesByHost) {
+  constructor(node: CallerSources, query: CallersQuery) {
     this.#node = node;
     this.#query = query;
-    this.#hosts = hosts;
     this.#operable = viewOfScopes(query.mayOperate);
     this.#readable = viewOfScopes(query.mayRead);
     this.#page = new RowPage(query);
@@ -65,6 +69,7 @@ export class LocalCallers {
       const [drainsWait, idleMs] = [client.api === 'dns', this.#ageOf(seenMs)];
       this.#add(entry, client, { streams: 0, drainsWait, behindMs: 0, inUse: [], idleMs });
     }
+    yield* this.#addUnnamed();
     const evicted = lookups.hasEvicted(this.#query);
     return { rows: this.#page.rows(), observedMs: lookups.observedMs, evicted };
   }
@@ -122,13 +127,9 @@ export class LocalCallers {
 
   #add({ namespace, service }: RuleScope, client: KeyedClient, usage: Usage): void {
     const { name, principal, address, api, software } = client;
-    const only = name === '' && software === '' ? this.#hosts.get(address) : undefined;
-    const guess = only?.service ?? '';
-    const { caller } = this.#query;
-    if (caller !== '' && ![name, guess, principal, address].includes(caller)) return;
     const key = rowKey({ namespace, service }, client.key);
     if (!this.#page.accepts(key)) return;
-    this.#page.add(key, {
+    const row = {
       namespace,
       service,
       name,
@@ -136,9 +137,32 @@ export class LocalCallers {
       address,
       api,
       software,
-      guess,
+      guess: '',
       ...usage,
-    });
+    };
+    if (name === '' && software === '') {
+      this.#unnamed.push([key, row]);
+      this.#unnamedAddresses.add(address);
+    } else this.#addIfWanted(key, row);
+  }
+
+  *#addUnnamed(): Steps<void> {
+    const { registry, clock } = this.#node;
+    // A filter by caller would omit rows if their guesses were missing.
+    const untilMs = this.#query.caller === '' ? this.#nowMs + GUESS_TIMEOUT_MS : Infinity;
+    const search = registry.servicesAt(this.#unnamedAddresses, this.#readable);
+    const services = yield* stepsUntil(search, clock, untilMs);
+    for (const [key, row] of this.#unnamed) {
+      if (++this.#visited % ENTRIES_PER_STEP === 0) yield ENTRIES_PER_STEP;
+      this.#addIfWanted(key, { ...row, guess: services?.get(row.address)?.service ?? '' });
+    }
+  }
+
+  #addIfWanted(key: string, row: CallerRow): void {
+    const { caller } = this.#query;
+    if (caller !== '' && ![row.name, row.guess, row.principal, row.address].includes(caller))
+      return;
+    if (this.#page.accepts(key)) this.#page.add(key, row);
   }
 
   #ageOf(sinceMs: number | undefined): number {

@@ -54,7 +54,7 @@ export interface ServiceEntry {
   groupings: readonly Grouping[] | undefined;
 }
 
-interface NamespaceEntry {
+export interface NamespaceEntry {
   readonly name: string;
   readonly instances: Map<string, InstanceEntry>;
   readonly services: Map<string, ServiceEntry>;

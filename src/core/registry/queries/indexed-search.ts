@@ -1,7 +1,7 @@
 // Answers queries across services from the secondary indexes. They are used only for namespaces that
 // the client may read completely, so hidden instances cannot leak through timing.
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
-import type { Catalog } from '../catalog/catalog.ts';
+import type { Catalog, NamespaceEntry } from '../catalog/catalog.ts';
 import {
   BY_MACHINE,
   buildIndex,
@@ -20,7 +20,7 @@ type State = Pick<RegistryState, 'catalog'>;
 
 const NAMES_PER_STEP = 256;
 
-const namespacesOf = (catalog: Catalog, scope: Scope) =>
+export const namespacesOf = (catalog: Catalog, scope: Scope): readonly NamespaceEntry[] =>
   [...namespacesInScope(catalog, scope, undefined, undefined)].flatMap(
     (name) => catalog.namespaces.get(name) ?? [],
   );

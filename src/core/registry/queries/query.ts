@@ -60,7 +60,7 @@ const isMatch = (selector: Selector, record: InstanceRecord): boolean =>
     machineNamesOf(record).some((name) => selector.hosts?.includes(name)));
 
 /** Returns whether `isLast` ended the search. */
-function* search(
+export function* search(
   state: State,
   pinned: PinnedRevision,
   query: Search,

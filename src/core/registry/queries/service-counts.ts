@@ -2,13 +2,12 @@
 // ones without a healthy instance are selected first.
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { vacantAllocations } from '../state/virtual-addresses.ts';
-import { countByStatus, findService } from '../catalog/catalog.ts';
+import { countByStatus, findService, type ServiceEntry } from '../catalog/catalog.ts';
 import { addressKey, type LastInstance, parseKey } from '../codec/record-codec.ts';
 import type { ServicePosition } from '../catalog/contract.ts';
 import { definedServices } from '../state/defined-services.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { cursorFrom, insert, sortedList } from '../catalog/sorted-list.ts';
-import { serviceViews } from '../catalog/traversal.ts';
 import type { Status } from '../instance/types.ts';
 
 type State = Pick<RegistryState, 'catalog' | 'addresses' | 'definitions'>;
@@ -26,15 +25,19 @@ export interface ServiceCounts<Service = ServiceCount> {
 
 /** The number of services that one step visits. */
 const STEP = 256;
-const ALL = { namespace: '*', services: [] };
 const NO_INSTANCES = { starting: 0, healthy: 0, unhealthy: 0, draining: 0 };
 
 /**
  * Selects up to `limit` services, in this order: those whose instances are all out of rotation, by
  * name; those without instances, most recently emptied first; the others, by name. The catalogue
- * may change between steps, so the result is not of a single revision.
+ * may change between steps, so the result is not of a single revision. `isWanted` filters the services
+ * that have instances.
  */
-export function* countServices(state: State, limit: number): Steps<ServiceCounts> {
+export function* countServices(
+  state: State,
+  limit: number,
+  isWanted: (service: ServiceEntry) => boolean = () => true,
+): Steps<ServiceCounts> {
   const down: ServiceCount[] = [];
   const up: ServiceCount[] = [];
   const selected = new Set<string>();
@@ -44,13 +47,15 @@ export function* countServices(state: State, limit: number): Steps<ServiceCounts
     page.length > 0;
     page = pageAfter(state, page.at(-1))
   ) {
-    for (const service of page) {
-      const group = service.healthy === 0 ? down : up;
+    for (const entry of page) {
+      if (!isWanted(entry)) continue;
+      total++;
+      const group = inRotation(entry) === 0 ? down : up;
       if (group.length >= limit) continue;
+      const service = countsByStatus(entry);
       group.push(service);
       selected.add(keyOf(service));
     }
-    total += page.length;
     yield STEP;
   }
   // A service that lost its last instance after it was counted must not appear twice.
@@ -95,25 +100,30 @@ function countsOf({ key, lastInstance }: EmptyService): EmptyServiceCount {
 const keyOf = ({ namespace, serviceName }: ServicePosition): string =>
   addressKey(namespace, serviceName);
 
-/** Counts the next STEP services that have instances. */
-function pageAfter(
-  { catalog }: State,
-  after: ServicePosition | undefined,
-): readonly ServiceCount[] {
-  const page: ServiceCount[] = [];
-  for (const { namespace, name, entry } of serviceViews(catalog, ALL, after, undefined)) {
-    if (entry === undefined || (namespace === after?.namespace && name === after.serviceName))
-      continue;
-    page.push({
-      namespace,
-      serviceName: name,
-      starting: countByStatus(entry, 'starting'),
-      // A last resort is listed as healthy only so that callers use it.
-      healthy: countByStatus(entry, 'healthy') - entry.lastResorts,
-      unhealthy: countByStatus(entry, 'unhealthy') + entry.lastResorts,
-      draining: countByStatus(entry, 'draining'),
-    });
-    if (page.length === STEP) break;
+/** A last resort is listed as healthy only so that callers use it. */
+const inRotation = (entry: ServiceEntry): number =>
+  countByStatus(entry, 'healthy') - entry.lastResorts;
+
+export const isImpaired = (entry: ServiceEntry): boolean => inRotation(entry) < entry.total;
+
+const countsByStatus = (entry: ServiceEntry): ServiceCount => ({
+  namespace: entry.namespace,
+  serviceName: entry.name,
+  starting: countByStatus(entry, 'starting'),
+  healthy: inRotation(entry),
+  unhealthy: countByStatus(entry, 'unhealthy') + entry.lastResorts,
+  draining: countByStatus(entry, 'draining'),
+});
+
+/** The next STEP services that have instances. */
+function pageAfter({ catalog }: State, after: ServiceEntry | undefined): readonly ServiceEntry[] {
+  const page: ServiceEntry[] = [];
+  const nextNamespace = cursorFrom(catalog.sortedNamespaces, after?.namespace, false);
+  for (let namespace = nextNamespace(); namespace !== undefined; namespace = nextNamespace()) {
+    const afterName = namespace.name === after?.namespace ? after.name : undefined;
+    const next = cursorFrom(namespace.sortedServices, afterName, true);
+    for (let entry = next(); entry !== undefined; entry = next())
+      if (page.push(entry) === STEP) return page;
   }
   return page;
 }

@@ -5,10 +5,11 @@ import { CAMPAIGN_KEY, STANDBY_KEY } from '../../../../src/shared/model/election
 import { record, startSite } from '../../integrations/mirror/mirror-fixture.ts';
 import { runAt } from './live-cli.ts';
 
+const standby = (id: string, port: number) =>
+  record(id, { port, lifecycle: 'STARTING', metadata: { [STANDBY_KEY]: id } });
+
 test('finds the lease and the standbys beyond the first page of a large service', async () => {
   await using site = await startSite();
-  const standby = (id: string, port: number) =>
-    record(id, { port, lifecycle: 'STARTING', metadata: { [STANDBY_KEY]: id } });
   await site.put(
     ...Array.from({ length: 600 }, (_, at) => record(`b-${at}`, { port: 10 + at })),
     standby('a', 2),

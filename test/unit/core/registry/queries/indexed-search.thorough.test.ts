@@ -1,10 +1,10 @@
 // Queries by host and by a definition's selector visit their matches, not the namespace.
 import { expect, test } from 'vitest';
-import type { Steps } from '../../../../../src/shared/scheduling/time-slicing.ts';
 import { pinFromChanges } from '../../../../../src/core/registry/catalog/pinned-revision.ts';
 import type { Selector } from '../../../../../src/core/registry/index.ts';
 import { definitionOf, label, newSession } from '../definitions/definition-fixture.ts';
 import { deregister, NO_LIMIT, register, registerBatch, selectorOf } from '../fixtures.ts';
+import { withCost } from './with-cost.ts';
 
 const fieldsOf = (at: number) => ({
   instanceId: `i-${at}`,
@@ -18,14 +18,6 @@ function fleet() {
   const session = newSession();
   session.apply(registerBatch(...Array.from({ length: 3000 }, (_, at) => fieldsOf(at))));
   return session;
-}
-
-function withCost<T>(steps: Steps<T>): { readonly result: T; readonly cost: number } {
-  for (let cost = 0; ;) {
-    const step = steps.next();
-    if (step.done) return { result: step.value, cost };
-    cost += step.value;
-  }
 }
 
 test('only the first definition on a metadata key reads the namespace', () => {

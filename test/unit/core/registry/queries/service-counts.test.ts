@@ -73,3 +73,11 @@ test.for([
   const { services } = runSteps(registry.emptyServices(1, () => true));
   expect(services.map(({ lastInstance }) => lastInstance?.reason)).toEqual([reason]);
 });
+
+test('a diagnosis gets only the impaired services, across namespaces and steps', () => {
+  const { registry, apply } = registryWith(Array.from({ length: 600 }, (_, at) => `s${1000 + at}`));
+  apply(register({ serviceName: 's1256', instanceId: 'new', lifecycle: 'starting' }));
+  apply(register({ namespace: 'shop', serviceName: 'a', instanceId: 'a', lifecycle: 'starting' }));
+  apply(deregister('s1001'));
+  expect(namesOf(runSteps(registry.impairedServices()))).toBe('a s1001 s1256');
+});
