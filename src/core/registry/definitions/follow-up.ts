@@ -1,18 +1,21 @@
 // Follow-up entries, with which the leader continues the work that earlier entries have deferred.
 import { FOLLOW_UP_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
+import { findInstance, findService } from '../catalog/catalog.ts';
 import type { ResolveDefinitions } from '../model/command.ts';
+import { type Definition, type Scan, selects } from '../model/definition.ts';
 import { dueMs } from '../protection/last-resort.ts';
 import { findLastResort, resolvable } from '../state/protection-state.ts';
 import { endRestoreIfDue, isRestoreDue } from '../protection/restore.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { hasCapacity } from '../routing/capacity.ts';
 import { prepareCohorts } from '../routing/cohorts.ts';
+import { IDS_PER_MEMBER } from '../routing/excerpt.ts';
 import { findDefined, saveDefinition } from '../state/defined-services.ts';
 import { continueMarking } from './incomplete-marks.ts';
 import { DEFINITION_CHANGED, type RecordWriter } from '../routing/record-writer.ts';
 import { MAX_SERVICES, Resolver, type Task } from './resolver.ts';
-import { MAX_SCAN_IDS, scanNamespace } from '../routing/selection.ts';
+import { lacksCopy, MAX_SCAN_IDS, scanNamespace } from '../routing/selection.ts';
 
 /**
  * While a time limit runs, an entry records the registry time at least this often. A new leader
@@ -58,14 +61,37 @@ export function* prepareFollowUp(
     const { definition, version, incomplete } = stored;
     if (findDefined(state.definitions, definition.namespace, definition.name))
       yield* prepareCohorts(state, definition);
-    const scan = incomplete
-      ? yield* scanNamespace(state, definition, { onlyMissing: true })
-      : undefined;
+    const scan = incomplete ? yield* scanMissing(state, definition) : undefined;
     services.push({ namespace: definition.namespace, name: definition.name, version, scan });
     scanned += scan?.instanceIds.length ?? 0;
     if (scanned >= MAX_SCAN_IDS) break;
   }
   return { kind: 'resolveDefinitions', memberLimit, services };
+}
+
+/**
+ * For a large service, one scan supplies many entries. Their lists exceed MAX_SCAN_IDS, so none
+ * claims to be complete, and the last entry has a scan of its own.
+ */
+function* scanMissing(state: RegistryState, definition: Definition): Steps<Scan> {
+  const { catalog, definitions, revision } = state;
+  const { namespace, name } = definition;
+  const index = definitions.namespaces.get(namespace)?.indexes.get(name);
+  if (index?.definition !== definition)
+    return yield* scanNamespace(state, definition, { onlyMissing: true });
+  const instanceIds: string[] = [];
+  while (instanceIds.length <= MAX_SCAN_IDS && index.backlog.length > 0) {
+    const entry = findInstance(catalog, namespace, index.backlog.pop() ?? '');
+    if (entry && selects(definition, entry.record) && lacksCopy(catalog, definition, entry))
+      instanceIds.push(entry.record.instanceId);
+  }
+  index.backlog.push(...instanceIds.toReversed());
+  if (instanceIds.length > MAX_SCAN_IDS) return { revision, instanceIds };
+  const members = findService(catalog, namespace, name)?.total ?? 0;
+  const limit = Math.max(MAX_SCAN_IDS + 1, IDS_PER_MEMBER * members);
+  const scan = yield* scanNamespace(state, definition, { onlyMissing: true, limit });
+  index.backlog = scan.instanceIds.toReversed();
+  return { ...scan, instanceIds: scan.instanceIds.slice(0, MAX_SCAN_IDS + 1) };
 }
 
 export function applyFollowUp(

@@ -21,9 +21,10 @@ import type { Scan } from '../model/definition.ts';
 import { activeLastResort } from '../state/protection-state.ts';
 import { planCohorts } from '../routing/cohort-plan.ts';
 import { type Cohort, sufficientCohorts } from '../routing/cohorts.ts';
+import { type Excerpt, excerptOf, isWeighted } from '../routing/excerpt.ts';
 import { FailoverSources } from '../routing/failover-sources.ts';
 import { isMarked } from './incomplete-marks.ts';
-import { Membership } from '../routing/membership.ts';
+import { Membership, type MembershipInput } from '../routing/membership.ts';
 import { planWrites, type Write } from '../routing/plan.ts';
 import { NO_LONGER_MATCHES, type RecordWriter } from '../routing/record-writer.ts';
 import { Search } from './search.ts';
@@ -105,17 +106,19 @@ export class Resolver {
     const { definition } = stored;
     const isStored =
       findDefined(state.definitions, definition.namespace, definition.name) === service;
+    const excerpt = isStored ? excerptOf(state, service, ENTRY_BUDGET) : undefined;
     const cohorts =
       isStored && !activeLastResort(state, definition) && sufficientCohorts(state, definition);
     if (cohorts) return this.#resolveCohorts(task, cohorts, allowance);
-    const membershipWith = (
-      entries: readonly InstanceEntry[],
-      sources = this.#sources,
-    ): Membership => this.#membership(service, entries, { sources, allowance });
+    const membershipWith = (entries: readonly InstanceEntry[]): Membership =>
+      (excerpt && this.#fromExcerpt(service, entries, excerpt, allowance)) ??
+      this.#membership(service, entries, { sources: this.#sources, allowance });
     const hasUnknown = scan
       ? scan.instanceIds.length > MAX_SCAN_IDS
       : isMarked(state, service) && definition.selector !== undefined;
-    let entries = scan ? selectedEntries(state.catalog, definition, scan) : [];
+    // Another scan follows a partial one, so a large source need not be searched for later writes.
+    const known = scan && excerpt && hasUnknown ? { ...scan, revision: state.revision } : scan;
+    let entries = known ? selectedEntries(state.catalog, definition, known) : [];
     let healthy = membershipWith(entries);
     if (
       hasUnknown &&
@@ -127,7 +130,7 @@ export class Resolver {
       healthy = membershipWith(entries);
     }
     const membership = decideLastResort(state, service, healthy, (candidates) =>
-      membershipWith(entries, this.#sourcesWith(candidates)),
+      this.#membership(service, entries, { sources: this.#sourcesWith(candidates), allowance }),
     );
     const { writes, scale, isDeferred } = planWrites(membership, allowance);
     this.#budget -= 1 + membership.examined / MEMBERS_PER_WRITE;
@@ -173,16 +176,32 @@ export class Resolver {
     return true;
   }
 
+  /** Undefined if the result depends on the omitted instances. */
+  #fromExcerpt(
+    service: DefinedService,
+    entries: readonly InstanceEntry[],
+    excerpt: Excerpt,
+    allowance: number,
+  ): Membership | undefined {
+    if (excerpt.members.some(isWeighted)) return undefined;
+    const sources = new FailoverSources(this.#state, undefined, undefined, excerpt.instancesOf);
+    const membership = this.#membership(service, entries, { sources, allowance, excerpt });
+    // Scarce capacity must go to the instances that are healthy when it is freed.
+    if (membership.isLimited) excerpt.index.backlog = [];
+    return membership.isLimited || membership.members.some(isWeighted) ? undefined : membership;
+  }
+
   #membership(
     service: DefinedService,
     entries: readonly InstanceEntry[],
-    { sources, allowance }: { readonly sources: FailoverSources; readonly allowance: number },
+    input: Omit<MembershipInput, 'stored' | 'isBrief'>,
   ): Membership {
     const { stored } = service;
+    const { sources } = input;
     const collected = sources.examined;
     const membership = new Membership(
       this.#state,
-      { stored, sources, allowance, isBrief: this.#isBrief },
+      { ...input, stored, isBrief: this.#isBrief },
       entries.filter((one) => lacksCopy(this.#state.catalog, stored.definition, one)),
     );
     const examined = complexityOf(service) * membership.examined + sources.examined - collected;

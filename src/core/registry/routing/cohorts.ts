@@ -19,7 +19,7 @@ import type { RegistryState } from '../state/registry-state.ts';
 import { isServing, listingOf, type Member, memberOf } from './members.ts';
 
 /** Up to this size, each member is examined. Changing it requires a new command level. */
-const MAX_SMALL_SERVICE = 2000;
+export const MAX_SMALL_SERVICE = 2000;
 /** Room for the stored split and for two that are previewed. */
 const MAX_GROUPINGS = 3;
 const INSTANCES_PER_STEP = 256;

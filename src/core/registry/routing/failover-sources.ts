@@ -19,6 +19,8 @@ export interface Source {
   readonly shares: readonly number[];
 }
 
+export type InstancesOf = (service: string) => readonly InstanceEntry[];
+
 const UNDEFINED = withoutRules({ namespace: '', name: '' });
 
 export class FailoverSources {
@@ -28,10 +30,20 @@ export class FailoverSources {
   examined = 0;
   readonly #state: RegistryState;
   readonly #proposed: Definition | undefined;
+  readonly #only: InstancesOf | undefined;
   readonly #sources = new Map<string, Source>();
 
-  /** `proposed` replaces the stored definition of its service. */
-  constructor(state: RegistryState, view: StatusView = () => undefined, proposed?: Definition) {
+  /**
+   * `proposed` replaces the stored definition of its service. `only` limits each source to some
+   * of its instances.
+   */
+  constructor(
+    state: RegistryState,
+    view: StatusView = () => undefined,
+    proposed?: Definition,
+    only?: InstancesOf,
+  ) {
+    this.#only = only;
     this.#proposed = proposed;
     this.view = view;
     this.#state = state;
@@ -47,10 +59,11 @@ export class FailoverSources {
     const stored = findDefined(definitions, namespace, name)?.stored.definition ?? UNDEFINED;
     const definition = this.#proposed?.name === name ? this.#proposed : stored;
     const service = findService(catalog, namespace, name);
-    this.examined += service?.total ?? 0;
+    const part = this.#only?.(name);
+    this.examined += part?.length ?? service?.total ?? 0;
     const stated = sharesOf(definition);
     const healthy = stated.map((): InstanceEntry[] => []);
-    for (const entry of entriesOf(service, STATUSES)) {
+    for (const entry of part ?? entriesOf(service, STATUSES)) {
       const { record } = entry;
       if (service?.copies && isCopyId(record.instanceId)) continue;
       if ((this.view(entry) ?? ownStatus(record)) !== 'healthy') continue;

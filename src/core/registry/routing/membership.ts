@@ -5,6 +5,7 @@ import type { StoredDefinition } from '../codec/definition-codec.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { capacityOf, freeFanOut } from './capacity.ts';
 import { type Definition, fallbackShares, selects, sharesOf } from '../model/definition.ts';
+import type { Excerpt } from './excerpt.ts';
 import { copyOrder, type FailoverSources, type Source, subsetIn } from './failover-sources.ts';
 import {
   type Eligibility,
@@ -16,13 +17,15 @@ import {
   newMember,
 } from './members.ts';
 
-interface MembershipInput {
+export interface MembershipInput {
   readonly stored: StoredDefinition;
   readonly sources: FailoverSources;
   /** The cost that new copies may have in this log entry. */
   readonly allowance: number;
   /** Leaves the rest of a failover source to a follow-up entry once a limit is reached. */
   readonly isBrief?: boolean;
+  /** Stands for all members. `sources` must be limited to its instances. */
+  readonly excerpt?: Excerpt;
 }
 
 export class Membership {
@@ -56,7 +59,7 @@ export class Membership {
   /** `candidates` are instances that the selector matches and that have no copy. */
   constructor(
     state: RegistryState,
-    { stored, sources, allowance, isBrief = false }: MembershipInput,
+    { stored, sources, allowance, isBrief = false, excerpt }: MembershipInput,
     candidates: readonly InstanceEntry[],
   ) {
     const { definition } = stored;
@@ -70,13 +73,15 @@ export class Membership {
     this.#capacity = free;
     this.#reserve = reserve;
     this.shares = sharesOf(definition);
-    for (const current of membersOf(state, definition)) {
+    for (const current of excerpt?.members ?? membersOf(state, definition)) {
       const member = this.#view(current);
       if (member.role === 'failover' || !this.#mayGrow(member))
         this.obsolete.set(member.original, member);
       else this.members.push(member);
     }
     this.examined = this.members.length + this.obsolete.size + candidates.length;
+    // The entry may have to index them all.
+    this.examined += excerpt?.omitted ?? 0;
     if (candidates.length > 0) this.#select(candidates);
     this.#failOver(sources);
     if (this.isEmpty && this.shares.at(-1) === 0) {

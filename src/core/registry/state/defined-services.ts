@@ -19,6 +19,7 @@ import type { DefinitionLog } from './definition-log.ts';
 import { type Definition, withoutRules } from '../model/definition.ts';
 import { DeletedVersions } from './deleted-versions.ts';
 import type { Member } from './legacy-member.ts';
+import type { MemberIndex } from './member-index.ts';
 import { type Conditions, conditionsOf, SelectorIndex } from './selector-index.ts';
 import { WaitingServices } from './waiting-services.ts';
 import { DEFAULT_SCALE } from '../model/weights.ts';
@@ -40,6 +41,8 @@ export interface DefinedNamespace {
   readonly memberships: Map<string, readonly DefinedService[]>;
   /** By service name, the services that fail over to it. */
   readonly dependents: Map<string, Dependents>;
+  /** By service name. Only a large service with a selector or copies has one. */
+  readonly indexes: Map<string, MemberIndex>;
   /** The total `rulesSize`. */
   size: number;
   /** The service with `marksNamespace`. */
@@ -187,6 +190,7 @@ function addService(
     services: new Map(),
     memberships: new Map(),
     dependents: new Map(),
+    indexes: new Map(),
     size: 0,
     flagged: undefined,
     sorted: undefined,
@@ -270,6 +274,7 @@ export function dropDefinition({ definitions, tracker }: State, service: Defined
   const namespace = namespaceOf(definitions, service);
   reindex(definitions, service, definition, withoutRules(definition));
   namespace.services.delete(definition.name);
+  namespace.indexes.delete(definition.name);
   namespace.sorted = undefined;
   if (namespace.services.size === 0) definitions.namespaces.delete(definition.namespace);
   definitions.count -= 1;

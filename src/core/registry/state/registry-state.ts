@@ -16,6 +16,7 @@ import {
 import type { DeduplicationTable } from './deduplication.ts';
 import type { Grants } from './grants.ts';
 import { type Journal, openBlockHash } from './journal.ts';
+import { noteChange } from './member-index.ts';
 import type { Overrides } from './overrides.ts';
 import {
   instanceKey,
@@ -147,6 +148,8 @@ export function putRecord(
   }
   if (oldService !== undefined) recordRemoval(state, oldService, after.revision);
   newService.revision = after.revision;
+  if (before !== undefined && oldService !== undefined) updateIndexes(state, before);
+  updateIndexes(state, after);
   const { reason, actor } = cause;
   return { before, after, reason, actor, beforeServiceRevision, afterServiceRevision };
 }
@@ -167,7 +170,13 @@ export function removeRecord(
   deleteRecord(tracker, instanceKey(namespace, instanceId), entry, storedBytes(entry.record));
   removeInstance(catalog, entry);
   recordRemoval(state, service, at);
+  updateIndexes(state, before);
   return { before, after: undefined, reason, actor, beforeServiceRevision };
+}
+
+function updateIndexes({ catalog, definitions }: RegistryState, record: InstanceRecord): void {
+  const indexes = definitions.namespaces.get(record.namespace)?.indexes;
+  if (indexes?.size) noteChange(catalog, indexes, record);
 }
 
 /**

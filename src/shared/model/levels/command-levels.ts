@@ -23,7 +23,7 @@ export const CONNECTION_LEVEL = 23;
 export const DEFAULT_PROTECTION_LEVEL = 23;
 /** An empty service at a copy limit also searches for an instance that its own split has at 0%. */
 export const STANDBY_SEARCH_LEVEL = 23;
-/** The weights of a large service without copies are planned by cohort. */
+/** A large service is planned by cohort, or from an excerpt if it has copies. */
 export const COHORT_LEVEL = 23;
 
 /** The highest level that this version supports. */
