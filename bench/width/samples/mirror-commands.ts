@@ -33,15 +33,17 @@ const mirrorWest = command('mirror rollcall --name west --from $OTHER', {
 const purgeWest = command('mirror purge west');
 const SOURCE = '--from $ENDPOINT --from-tls-ca $CERTS/ca.crt --from-token-file token';
 
+/** A mirror first reads the whole cluster, so that its records replace none of the cluster's own. */
+const starts: readonly Sample[] = [
+  { ...mirrorWest, after: [purgeWest] },
+  localCommand(`mirror rollcall --name east ${SOURCE} --endpoints $OTHER --dry-run`),
+  besideConsul(command('mirror consul $CONSUL --dry-run')),
+  besideKubernetes(command('mirror kubernetes --name pods --from $KUBERNETES --dry-run')),
+].map((sample) => ({ ...sample, covers: 'registry' }));
+
 export const mirrorCommands: readonly Sample[] = [
   command('mirrors'),
   command('mirror list'),
-  { ...mirrorWest, after: [purgeWest] },
   { ...purgeWest, before: [mirrorWest] },
-  {
-    ...localCommand(`mirror rollcall --name east ${SOURCE} --endpoints $OTHER --dry-run`),
-    covers: 'registry',
-  },
-  besideConsul(command('mirror consul $CONSUL --dry-run')),
-  besideKubernetes(command('mirror kubernetes --name pods --from $KUBERNETES --dry-run')),
+  ...starts,
 ];

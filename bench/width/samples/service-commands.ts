@@ -27,7 +27,6 @@ function writeServer(fixture: Fixture): void {
 
 const lookups: readonly Sample[] = [
   command('services'),
-  command('namespaces'),
   command('instances'),
   command('instances web'),
   command('instances zoo'),
@@ -39,7 +38,9 @@ const lookups: readonly Sample[] = [
   command('history --service zoo'),
   command('callers'),
   command('callers web'),
-  command('top'),
+  // These print totals of all instances.
+  { ...command('namespaces'), covers: 'registry' },
+  { ...command('top'), covers: 'registry' },
   command('watch zoo', { until: 'zoo-9' }),
   command('watch web', { until: 'web-8' }),
   command('active web', { exitCode: 1 }),
@@ -97,6 +98,8 @@ const routing: readonly Sample[] = [
     before: [jsonFile('definitions.json', DEFINITIONS)],
     after: DEFINITIONS.map(({ name }) => undefine(name)),
   },
+  { ...command('define alias --from web'), after: [undefine('alias')], covers: 'service' },
+  { ...command('failover empty web'), after: [undefine('empty')], covers: 'service' },
   { ...command('definitions'), before: [steps.defineAlias], after: [undefine('alias')] },
   { ...command('undefine alias --force'), before: [steps.defineAlias] },
   { ...command('split web v2=10'), after: [undefine('web')], covers: 'service' },
