@@ -1,7 +1,7 @@
 // Measures what an operation costs the nodes, from /proc and from the log of their stalls.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ProcessCluster, ProcessNode } from '../../test/support/process-cluster.ts';
+import type { ProcessCluster } from '../../test/support/process-cluster.ts';
 import { followStalls } from '../stalls/stall-log.ts';
 import type { Usage } from './sample.ts';
 
@@ -73,14 +73,16 @@ export async function untilIdle(pids: readonly number[]): Promise<void> {
   }
 }
 
+/** Measures the nodes that the cluster has at first. One that joins later serves no client. */
 export class Meter {
-  readonly #cluster: ProcessCluster;
+  readonly #pids: readonly number[];
+  readonly #stallLogs: readonly (() => number)[];
   /** The share of a core that an idle node uses, mostly for the probe's timer. */
   readonly #idleLoad: number;
-  readonly #stalls = new Map<string, () => number>();
 
   private constructor(cluster: ProcessCluster, idleLoad: number) {
-    this.#cluster = cluster;
+    this.#pids = cluster.pids();
+    this.#stallLogs = cluster.nodes.map(({ logFile }) => followStalls(logFile));
     this.#idleLoad = idleLoad;
   }
 
@@ -94,10 +96,9 @@ export class Meter {
 
   /** The cost includes the work that the nodes do after `operation` has resolved. */
   async measure<T>(operation: () => Promise<T>): Promise<readonly [T, NodeCost]> {
-    const nodes = this.#cluster.nodes.filter(({ running }) => running);
-    const pids = nodes.map(({ pid }) => pid);
+    const pids = this.#pids;
     await untilIdle(pids);
-    this.#longestBlockMs(nodes);
+    this.#longestBlockMs();
     pids.forEach(resetPeak);
     const [before, beganMs] = [pids.map(cpuMsOf), performance.now()];
     const result = await operation();
@@ -105,13 +106,10 @@ export class Meter {
     const idleMs = this.#idleLoad * (performance.now() - beganMs);
     const cpuMs = Math.max(0, ...pids.map((pid, at) => cpuMsOf(pid) - (before[at] ?? 0) - idleMs));
     const peakMegabytes = Math.max(...pids.map(peakMegabytesOf));
-    return [result, { cpuMs, peakMegabytes, blockMs: this.#longestBlockMs(nodes) }];
+    return [result, { cpuMs, peakMegabytes, blockMs: this.#longestBlockMs() }];
   }
 
-  #longestBlockMs(nodes: readonly ProcessNode[]): number {
-    const followers = nodes.map(({ logFile }) =>
-      this.#stalls.getOrInsertComputed(logFile, followStalls),
-    );
-    return Math.max(...followers.map((longestStall) => longestStall()));
+  #longestBlockMs(): number {
+    return Math.max(...this.#stallLogs.map((longestStall) => longestStall()));
   }
 }
