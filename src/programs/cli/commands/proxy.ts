@@ -34,6 +34,7 @@ import {
 } from '../options/client-options.ts';
 import { groupOptions, PROXY_GROUPS } from '../options/help-groups.ts';
 import { addRemovedOptions } from '../options/removed-options.ts';
+import { bestEffort } from '../best-effort.ts';
 import type { CliContext } from '../context.ts';
 import { explainNoPort, explainEmptyList } from '../output/empty-list-hint.ts';
 import { checkListeners } from '../../server/listen-check.ts';
@@ -301,8 +302,14 @@ async function missingWarnings(
   const services = new Map(names.map(({ namespace, service }) => [service, namespace]));
   for (const [service, namespace] of services) {
     const ports = names.flatMap((name) => (name.service === service ? (name.port ?? []) : []));
+    const read = { consistency: 'STALE' } as const;
+    // The explanation reads all services.
+    const first = await bestEffort(() =>
+      registry.listInstances({ selector: { namespace, services: [service] }, page_size: 1, read }),
+    );
     const reason =
-      (await explainEmptyList(registry, { namespace, service, read: { consistency: 'STALE' } })) ||
+      (!first?.instances.length &&
+        (await explainEmptyList(registry, { namespace, service, read }))) ||
       (await explainNoPort(registry, { namespace, service, ports }));
     if (reason !== '') reasons.push(reason);
   }
