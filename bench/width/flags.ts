@@ -4,9 +4,10 @@ import { BUDGET_MS } from '../stalls/stall-log.ts';
 /** One sample in one population. */
 export interface Measurement {
   readonly size: number;
-  /** Bytes of the response, or the records that the sample covers. */
+  /** Bytes of the response, or the instances that the sample covers. */
   readonly result: number;
-  readonly unit: 'bytes' | 'records';
+  readonly unit: 'bytes' | 'instances';
+  readonly elapsedMs: number;
   readonly nodeMs: number;
   /** Includes any index that the node builds on first use. */
   readonly firstNodeMs: number;
@@ -20,6 +21,8 @@ export interface Measurement {
 const TOLERANCE = 2;
 /** Differences below these are noise. */
 const SLACK = { nodeMs: 20, clientMs: 20, clientMegabytes: 20 } as const;
+/** An idle node verifies its state, which takes a varying share of a core. */
+const BACKGROUND_LOAD = 0.01;
 const NAMES = { nodeMs: 'node CPU', clientMs: 'client CPU', clientMegabytes: 'client memory' };
 /**
  * The history is full at every size, so a scan of it does not grow. This bound finds it. A command
@@ -27,15 +30,14 @@ const NAMES = { nodeMs: 'node CPU', clientMs: 'client CPU', clientMegabytes: 'cl
  */
 const SMALL_RESULT = { bytes: 16_384, requestMs: 50, commandMs: 250 } as const;
 
-/** `smaller` has the same sample in the smaller populations of the same shape. */
-export function flagsOf(own: Measurement, smaller: readonly Measurement[]): readonly string[] {
+/** `smaller` is the same sample in the next smaller population, if growth is to be judged. */
+export function flagsOf(own: Measurement, smaller?: Measurement): readonly string[] {
   const flags: string[] = [];
+  const slack = { ...SLACK, nodeMs: SLACK.nodeMs + BACKGROUND_LOAD * own.elapsedMs };
+  const growth = Math.max(1, own.result / Math.max(1, smaller?.result ?? 0));
   for (const cost of ['nodeMs', 'clientMs', 'clientMegabytes'] as const) {
-    const outgrown = smaller.find((other) => {
-      const growth = Math.max(1, own.result / Math.max(1, other.result));
-      return (own[cost] ?? 0) > (other[cost] ?? 0) * growth * TOLERANCE + SLACK[cost];
-    });
-    if (outgrown) flags.push(`${NAMES[cost]} grows faster than the result from ${outgrown.size}`);
+    if ((own[cost] ?? 0) > (smaller?.[cost] ?? Infinity) * growth * TOLERANCE + slack[cost])
+      flags.push(`${NAMES[cost]} grows faster than the result`);
   }
   const limitMs = own.clientMs === undefined ? SMALL_RESULT.requestMs : SMALL_RESULT.commandMs;
   if (own.unit === 'bytes' && own.result < SMALL_RESULT.bytes && own.nodeMs > limitMs)

@@ -2,12 +2,13 @@
 import type { Fixture } from './fixture.ts';
 import { flagsOf, type Measurement } from './flags.ts';
 import type { Meter } from './meter.ts';
-import { recordCounts } from './population.ts';
+import { instanceCounts } from './population.ts';
 import { runSteps, type Sample } from './sample.ts';
 import { changeOfHealth } from './samples/steps.ts';
 
 const MAX_RUNS = 3;
 const COLD_MS = 5;
+const COLD_BYTES = 1 << 20;
 
 async function runOnce(fixture: Fixture, meter: Meter, sample: Sample): Promise<Measurement> {
   const { population } = fixture;
@@ -25,7 +26,8 @@ async function runOnce(fixture: Fixture, meter: Meter, sample: Sample): Promise<
     size: population.size,
     ...(sample.covers === undefined
       ? { result: resultBytes, unit: 'bytes' }
-      : { result: recordCounts(population)[sample.covers], unit: 'records' }),
+      : { result: instanceCounts(population)[sample.covers], unit: 'instances' }),
+    elapsedMs: node.elapsedMs,
     nodeMs: node.cpuMs,
     firstNodeMs: node.cpuMs,
     blockMs: node.blockMs,
@@ -51,19 +53,18 @@ const combined = (one: Measurement, other: Measurement): Measurement => ({
   clientMegabytes: lower(one.clientMegabytes, other.clientMegabytes),
 });
 
-/** `smaller` has the sample's measurements in the smaller populations of the same shape. */
+/** `smaller` is the sample's measurement in the next smaller population of the same shape. */
 export async function measure(
   fixture: Fixture,
   meter: Meter,
   sample: Sample,
-  smaller: readonly Measurement[],
+  smaller: Measurement | undefined,
 ): Promise<Measurement> {
   let best = await runOnce(fixture, meter, sample);
   for (let runs = 1; runs < MAX_RUNS; runs++) {
-    // The first run compiles the node's code. For a small job in the smallest population, that
-    // would hide later growth.
+    // The first run compiles the node's code. For a small job, that would hide later growth.
     const isCold =
-      runs === 1 && smaller.length === 0 && best.unit === 'bytes' && best.nodeMs > COLD_MS;
+      runs === 1 && best.unit === 'bytes' && best.nodeMs > COLD_MS && best.result < COLD_BYTES;
     if (!isCold && flagsOf({ ...best, blockMs: 0 }, smaller).length === 0) break;
     best = combined(best, await runOnce(fixture, meter, sample));
   }

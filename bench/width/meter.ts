@@ -8,6 +8,7 @@ import type { Usage } from './sample.ts';
 /** Of the node with the highest value. */
 export interface NodeCost extends Usage {
   readonly blockMs: number;
+  readonly elapsedMs: number;
 }
 
 /** Together, the windows are longer than the pause between two follow-up entries. */
@@ -103,10 +104,11 @@ export class Meter {
     const [before, beganMs] = [pids.map(cpuMsOf), performance.now()];
     const result = await operation();
     await untilIdle(pids);
-    const idleMs = this.#idleLoad * (performance.now() - beganMs);
+    const elapsedMs = performance.now() - beganMs;
+    const idleMs = this.#idleLoad * elapsedMs;
     const cpuMs = Math.max(0, ...pids.map((pid, at) => cpuMsOf(pid) - (before[at] ?? 0) - idleMs));
     const peakMegabytes = Math.max(...pids.map(peakMegabytesOf));
-    return [result, { cpuMs, peakMegabytes, blockMs: this.#longestBlockMs() }];
+    return [result, { cpuMs, peakMegabytes, elapsedMs, blockMs: this.#longestBlockMs() }];
   }
 
   #longestBlockMs(): number {

@@ -17,11 +17,10 @@ const TEAMS = 100;
 /** The capacity of the journal, and of the ring of recent changes. */
 const HISTORY_CHANGES = 100_000;
 
-/** The number of records in the service `web`, in the registry, and in that with its history. */
-export const recordCounts = ({ shape, size }: Population) => ({
+/** The number of instances in the service `web`, and in the registry. */
+export const instanceCounts = ({ shape, size }: Population) => ({
   service: shape === 'large' ? size : SMALL_SERVICE,
   registry: size,
-  data: size + HISTORY_CHANGES,
 });
 
 /**

@@ -9,11 +9,16 @@ export interface Row {
   readonly errors: string[];
 }
 
-/** A failed sample is flagged too, because its cost is unknown. */
+/**
+ * A failed sample is flagged too, because its cost is unknown. Only the last step counts as growth:
+ * an earlier one may just exceed a cache, which raises the cost of each item once.
+ */
 export const flagsOfRow = ({ measurements, errors }: Row): readonly string[] => [
   ...errors,
-  ...measurements.flatMap((one, at) =>
-    flagsOf(one, measurements.slice(0, at)).map((flag) => `at ${one.size}: ${flag}`),
+  ...measurements.flatMap((one) =>
+    flagsOf(one, one === measurements.at(-1) ? measurements.at(-2) : undefined).map(
+      (flag) => `at ${one.size}: ${flag}`,
+    ),
   ),
 ];
 

@@ -31,8 +31,8 @@ async function measureAll(population: Population, rows: ReadonlyMap<Sample, Row>
   for (const [sample, { measurements, errors }] of rows) {
     if (interruption.signal.aborted) return;
     try {
-      const own = await measure(fixture, meter, sample, measurements);
-      const notes = [`${own.nodeMs.toFixed(0)} ms`, ...flagsOf(own, measurements)];
+      const own = await measure(fixture, meter, sample, measurements.at(-1));
+      const notes = [`${own.nodeMs.toFixed(0)} ms`, ...flagsOf(own, measurements.at(-1))];
       measurements.push(own);
       process.stderr.write(`${name}: ${sample.label}: ${notes.join('; ')}\n`);
     } catch (error) {

@@ -1,6 +1,6 @@
 // A sample: one way to use a command, route or library, with the steps around it.
 import type { Fixture } from './fixture.ts';
-import type { recordCounts } from './population.ts';
+import type { instanceCounts } from './population.ts';
 
 export interface Usage {
   readonly cpuMs: number;
@@ -29,10 +29,10 @@ export interface Sample extends Action {
   /** Restores the population, so that samples are independent and can be repeated. */
   readonly after?: readonly Step[];
   /**
-   * Set if the result is not the response, but as large as the service `web`, as all instances, or
-   * as those and their history. Examples are new weights and a backup.
+   * Set if the result is not the response, but as large as the service `web` or as the registry.
+   * Examples are new weights and a backup.
    */
-  readonly covers?: keyof ReturnType<typeof recordCounts>;
+  readonly covers?: keyof ReturnType<typeof instanceCounts>;
 }
 
 export async function runSteps(fixture: Fixture, steps: readonly Step[] = []): Promise<void> {

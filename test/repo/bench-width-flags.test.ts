@@ -6,6 +6,7 @@ const smaller: Measurement = {
   size: 1000,
   result: 100_000,
   unit: 'bytes',
+  elapsedMs: 100,
   nodeMs: 10,
   firstNodeMs: 30,
   blockMs: 2,
@@ -23,12 +24,12 @@ test.each<[string, Partial<Measurement>, RegExp | undefined]>([
   ['a client that keeps all instances', { clientMegabytes: 400 }, /^client memory grows/],
   ['a long block', { blockMs: 51 }, /^blocks/],
 ])('%s', (_, larger, flag) => {
-  const flags = flagsOf({ ...smaller, size: 100_000, ...larger }, [smaller]);
+  const flags = flagsOf({ ...smaller, size: 100_000, ...larger }, smaller);
   expect(flags).toEqual(flag === undefined ? [] : [expect.stringMatching(flag)]);
 });
 
 test('a scan of the history is flagged, although it has the same cost at every size', () => {
   const scan = { ...smaller, result: 300, nodeMs: 90, clientMs: undefined };
-  expect(flagsOf(scan, [scan])).toEqual(['a small result takes more than 50 ms']);
-  expect(flagsOf({ ...scan, unit: 'records' }, [])).toEqual([]);
+  expect(flagsOf(scan, scan)).toEqual(['a small result takes more than 50 ms']);
+  expect(flagsOf({ ...scan, unit: 'instances' })).toEqual([]);
 });

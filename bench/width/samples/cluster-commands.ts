@@ -3,7 +3,7 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { defined } from '../../../src/shared/lib/assert.ts';
 import { setClientCertFor, setTokenFor } from '../../../test/support/client-credentials.ts';
-import { freePorts } from '../../../test/support/free-ports.ts';
+import { freeBasePort } from '../../../test/support/free-ports.ts';
 import { listenerAddress } from '../../../test/support/listener-address.ts';
 import { pollUntil } from '../../../test/support/poll.ts';
 import {
@@ -81,12 +81,12 @@ const membership: readonly Sample[] = [
   command('member list'),
   { ...addMember, before: [chooseAddresses], after: [removeMember] },
   { ...removeMember, before: announced },
-  { ...promoteMember, before: announced, after: [stopNewNode, removeMember], covers: 'data' },
+  { ...promoteMember, before: announced, after: [stopNewNode, removeMember], covers: 'registry' },
   {
     ...command('member replace n4'),
     before: [...announced, promoteMember, stopNewNode, startEmptyNode],
     after: [stopNewNode, removeMember],
-    covers: 'data',
+    covers: 'registry',
   },
   // The new leader starts the TTL of every instance.
   { ...command('transfer-leader'), after: [command('transfer-leader $NODE')], covers: 'registry' },
@@ -145,10 +145,10 @@ const data: readonly Sample[] = [
     localCommand('recover --data-dir data --yes-i-accept-data-loss'),
     localCommand(`server --data-dir data ${NODE_FLAGS}`, { until: '"event":"ready"' }),
   ].map((action) => ({ ...action, before: [needData] })),
-].map((sample) => ({ ...sample, covers: 'data' }));
+].map((sample) => ({ ...sample, covers: 'registry' }));
 
 async function chooseBasePort({ variables }: Fixture): Promise<void> {
-  variables.set('BASE_PORT', String(await freePorts(1)));
+  variables.set('BASE_PORT', String(await freeBasePort()));
 }
 
 const initCerts = localCommand('certs init --dir scratch/certs');
