@@ -132,6 +132,8 @@ export class Resolver {
     const membership = decideLastResort(state, service, healthy, (candidates) =>
       this.#membership(service, entries, { sources: this.#sourcesWith(candidates), allowance }),
     );
+    // Scarce capacity must go to the instances that are healthy when it is freed.
+    if (excerpt && membership.isLimited) excerpt.index.backlog = [];
     const { writes, scale, isDeferred } = planWrites(membership, allowance);
     this.#budget -= 1 + membership.examined / MEMBERS_PER_WRITE;
     this.#urgent.spend(definition.namespace, 1);
@@ -186,8 +188,6 @@ export class Resolver {
     if (excerpt.members.some(isWeighted)) return undefined;
     const sources = new FailoverSources(this.#state, undefined, undefined, excerpt.instancesOf);
     const membership = this.#membership(service, entries, { sources, allowance, excerpt });
-    // Scarce capacity must go to the instances that are healthy when it is freed.
-    if (membership.isLimited) excerpt.index.backlog = [];
     return membership.isLimited || membership.members.some(isWeighted) ? undefined : membership;
   }
 
