@@ -207,7 +207,7 @@ export function createRegistry(
       return takeDirtyRecords(state.tracker);
     },
     get dirtyCount() {
-      return state.tracker.dirty.size;
+      return state.tracker.dirty.size + state.tracker.dirtyInstanceCount;
     },
     raiseLevel: (level) => raiseLevel(state, level),
     meta: () => ({ ...metaWithoutHash(state), hash: currentHash(state) }),

@@ -70,8 +70,8 @@ export const stateMutants: readonly Mutant[] = [
     'deleted records return after a restart',
     simulation,
     'core/registry/catalog/record-tracker.ts',
-    'tracker.dirty.set(key, undefined);',
-    'tracker.dirty.delete(key);',
+    'markDirty(tracker, key, undefined, instance);',
+    '',
   ),
   hash(
     'deduplication entries are loaded out of order',

@@ -1,7 +1,7 @@
 // Bookkeeping for replicated records: the set of dirty records since the last flush to the state
 // store, and the running sum of record hashes.
 import { addHash, type Hash64, hashRecord } from '../model/state-hash.ts';
-import type { StoredRecord } from '../instance/types.ts';
+import type { InstanceRecord, StoredRecord } from '../instance/types.ts';
 
 /**
  * The hash of a record's key and bytes when last verified. The two halves of the Hash64 are stored
@@ -12,9 +12,18 @@ export interface RecordHash {
   hashB: number;
 }
 
+/** Every write of an instance's record must name the instance. */
+type InstanceName = Pick<InstanceRecord, 'namespace' | 'instanceId'>;
+
 export interface RecordTracker {
-  /** Latest value by key; undefined means deleted. */
+  /** Latest value by key, of all records but instances; undefined means deleted. */
   dirty: Map<string, Uint8Array | undefined>;
+  /**
+   * By namespace and id, not by key: V8 interns each new string that a Map is given, which is slow,
+   * and the catalogue's maps have already interned these.
+   */
+  dirtyInstances: Map<string, Map<string, StoredRecord>>;
+  dirtyInstanceCount: number;
   /** Sum of the record hashes. */
   sum: Hash64;
   /**
@@ -28,7 +37,25 @@ export interface RecordTracker {
 const ZERO: Hash64 = { a: 0, b: 0 };
 
 export function emptyTracker(): RecordTracker {
-  return { dirty: new Map(), sum: ZERO, corruption: ZERO };
+  return {
+    dirty: new Map(),
+    dirtyInstances: new Map(),
+    dirtyInstanceCount: 0,
+    sum: ZERO,
+    corruption: ZERO,
+  };
+}
+
+function markDirty(
+  tracker: RecordTracker,
+  key: string,
+  value: Uint8Array | undefined,
+  instance: InstanceName | undefined,
+): void {
+  if (instance === undefined) return void tracker.dirty.set(key, value);
+  const records = tracker.dirtyInstances.getOrInsertComputed(instance.namespace, () => new Map());
+  const { size } = records;
+  tracker.dirtyInstanceCount += records.set(instance.instanceId, { key, value }).size - size;
 }
 
 /** Adds a record that is already in the state store. */
@@ -43,8 +70,13 @@ export function hashLoadedRecord(
 }
 
 /** Adds a new record and marks it dirty. */
-export function addRecord(tracker: RecordTracker, key: string, stored: Uint8Array): RecordHash {
-  return addHashed(tracker, key, stored, hashRecord(key, stored));
+export function addRecord(
+  tracker: RecordTracker,
+  key: string,
+  stored: Uint8Array,
+  instance?: InstanceName,
+): RecordHash {
+  return addHashed(tracker, key, stored, hashRecord(key, stored), instance);
 }
 
 /** Like `addRecord`, with a precomputed hash. */
@@ -53,8 +85,9 @@ export function addHashed(
   key: string,
   stored: Uint8Array,
   hash: Hash64,
+  instance?: InstanceName,
 ): RecordHash {
-  tracker.dirty.set(key, stored);
+  markDirty(tracker, key, stored, instance);
   tracker.sum = addHash(tracker.sum, hash);
   return { hashA: hash.a, hashB: hash.b };
 }
@@ -66,11 +99,12 @@ export function replaceRecord(
   lastHash: RecordHash,
   before: Uint8Array,
   after: Uint8Array,
+  instance?: InstanceName,
 ): void {
   verifyAndSubtract(tracker, key, lastHash, before);
   setHash(lastHash, hashRecord(key, after));
   tracker.sum = addHash(tracker.sum, { a: lastHash.hashA, b: lastHash.hashB });
-  tracker.dirty.set(key, after);
+  markDirty(tracker, key, after, instance);
 }
 
 /** Verifies and deletes a record. */
@@ -79,15 +113,21 @@ export function deleteRecord(
   key: string,
   lastHash: RecordHash,
   stored: Uint8Array,
+  instance?: InstanceName,
 ): void {
   verifyRecord(tracker, key, lastHash, stored);
-  deleteUnverified(tracker, key, lastHash);
+  deleteUnverified(tracker, key, lastHash, instance);
 }
 
 /** Deletes a record whose bytes are not in memory. The disk scrubber verifies such records. */
-export function deleteUnverified(tracker: RecordTracker, key: string, lastHash: RecordHash): void {
+export function deleteUnverified(
+  tracker: RecordTracker,
+  key: string,
+  lastHash: RecordHash,
+  instance?: InstanceName,
+): void {
   subtractHash(tracker, lastHash);
-  tracker.dirty.set(key, undefined);
+  markDirty(tracker, key, undefined, instance);
 }
 
 /** Subtracts a record from the sum without deleting it from the state store. */
@@ -131,6 +171,9 @@ function setHash(lastHash: RecordHash, hash: Hash64): void {
 export function takeDirtyRecords(tracker: RecordTracker): readonly StoredRecord[] {
   const records: StoredRecord[] = [];
   tracker.dirty.forEach((value, key) => records.push({ key, value }));
+  for (const byId of tracker.dirtyInstances.values()) byId.forEach((one) => records.push(one));
   tracker.dirty = new Map();
+  tracker.dirtyInstances = new Map();
+  tracker.dirtyInstanceCount = 0;
   return records;
 }

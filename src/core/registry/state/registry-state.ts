@@ -140,10 +140,10 @@ export function putRecord(
   const { after, stored } = storeInstance(record, body, routing, condition);
   let newService: ServiceEntry;
   if (entry === undefined) {
-    const { hashA, hashB } = addRecord(tracker, key, stored);
+    const { hashA, hashB } = addRecord(tracker, key, stored, after);
     newService = addInstance(catalog, { record: after, hashA, hashB });
   } else {
-    replaceRecord(tracker, key, entry, storedBytes(entry.record), stored);
+    replaceRecord(tracker, key, entry, storedBytes(entry.record), stored, after);
     newService = replaceInstance(catalog, entry, after);
   }
   if (oldService !== undefined) recordRemoval(state, oldService, after.revision);
@@ -167,7 +167,13 @@ export function removeRecord(
   const service = findService(catalog, namespace, serviceName);
   assert(entry !== undefined && service !== undefined, 'the instance to remove must exist');
   const beforeServiceRevision = service.revision;
-  deleteRecord(tracker, instanceKey(namespace, instanceId), entry, storedBytes(entry.record));
+  deleteRecord(
+    tracker,
+    instanceKey(namespace, instanceId),
+    entry,
+    storedBytes(entry.record),
+    before,
+  );
   removeInstance(catalog, entry);
   recordRemoval(state, service, at);
   updateIndexes(state, before);
