@@ -1,4 +1,4 @@
-// Checks that the local certificate chains to the configured CA through its intermediates.
+// The chain from the local certificate through its intermediates to the configured CA.
 import type { X509Certificate } from 'node:crypto';
 import { certificatesIn } from '../../text/pem.ts';
 
@@ -44,4 +44,16 @@ function chainsTo(
       intermediates.filter((candidate) => candidate !== next),
     )
   );
+}
+
+/**
+ * Appends the root CA to a lone certificate that it has issued. OpenSSL sends that chain anyway, but
+ * would build it, and verify its signature, in every handshake.
+ */
+export function withRoot(cert: string, ca: string): string {
+  const [certificate, intermediate] = certificatesIn(cert);
+  if (certificate === undefined || intermediate !== undefined) return cert;
+  if (certificate.checkIssued(certificate)) return cert;
+  const [root, another] = certificatesIn(ca).filter((one) => chainsTo([one], certificate, []));
+  return root?.checkIssued(root) && another === undefined ? [certificate, root].join('') : cert;
 }

@@ -1,5 +1,6 @@
 // An mTLS server that accepts certificates issued by the CA, and rotates its own without a restart.
 import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
+import { withRoot } from './chain.ts';
 import { anchorsOf } from './trust.ts';
 import type { TlsFiles } from './tls-files.ts';
 
@@ -24,7 +25,11 @@ export const clientAuthOptions = (needsCertificate: boolean): TlsOptions => ({
 /** Keeps the server's certificate and CA in sync with the files until the server closes. */
 export function syncCertificate(server: Server, files: TlsFiles): void {
   const unsubscribe = files.subscribe(({ ca, keyPair }) =>
-    server.setSecureContext({ ca: anchorsOf(ca), ...keyPair }),
+    server.setSecureContext({
+      ca: anchorsOf(ca),
+      key: keyPair?.key,
+      cert: keyPair && withRoot(keyPair.cert, ca),
+    }),
   );
   server.once('close', unsubscribe);
 }
