@@ -1,3 +1,4 @@
+// The dirty set, from which the state store is written.
 import { expect, test } from 'vitest';
 import { deregister, register, sessionOf } from '../fixtures.ts';
 
