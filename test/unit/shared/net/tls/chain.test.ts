@@ -1,3 +1,4 @@
+// The certificate chain that a listener sends.
 import { expect, test } from 'vitest';
 import { withRoot } from '../../../../../src/shared/net/tls/chain.ts';
 import { Certificates } from '../../../../support/certificates.ts';
