@@ -78,6 +78,7 @@ function rulesFor(random: Random, registry: Registry): DrawRules {
       memberLimit: () => pick(random, [1000, 2000]),
       ranges: () => ['10.0.0.0/8'],
       permissions: () => [pick(random, PERMISSIONS)],
+      hosts: () => undefined,
       view: () => undefined,
       CheckStatus: () => pick(random, ['healthy', 'warning', 'unhealthy']),
       Ipv4Range: () => DEFAULT_VIRTUAL_RANGE,
