@@ -76,7 +76,9 @@ export function diagnose(
   const common = [...countEach(described.map(({ text }) => text))]
     .toSorted(([, one], [, other]) => other - one)
     .slice(0, MAX_CAUSES);
-  const affected = relevant === failed ? failed.length : total - healthy;
+  // If not all instances were read, the number of the failed ones is too low.
+  const isExact = relevant === failed && failed.length < COUNTED.count;
+  const affected = isExact ? failed.length : total - healthy;
   const rest = common.reduce((left, [, count]) => left - count, affected);
   const listed = common.map(([text, count]) => `${count} ${text}`).join(', ');
   return {
