@@ -6,7 +6,7 @@ import { pollUntil } from '../../test/support/poll.ts';
 import { repositoryRoot } from '../../test/support/repository-root.ts';
 import { SpawnedProgram } from '../../test/support/spawned-program.ts';
 import { expand, type Fixture } from './fixture.ts';
-import type { Action, Outcome, Step } from './sample.ts';
+import type { Action, Outcome, Sample, Step } from './sample.ts';
 
 const MAIN = join(repositoryRoot(), 'dist/cli/main.js');
 const USAGE_PROGRAM = new URL('./programs/usage.js', import.meta.url).href;
@@ -21,16 +21,20 @@ interface CommandOptions {
   /** Default: 0. */
   readonly exitCode?: number;
   /** The command gets no address or credentials of the cluster. */
-  readonly isLocal?: true;
+  readonly isAnonymous?: true;
 }
 
 async function runCommand(
   fixture: Fixture,
   line: string,
-  { until, exitCode = 0, isLocal }: CommandOptions,
+  { until, exitCode = 0, isAnonymous }: CommandOptions,
 ): Promise<Outcome> {
   const usageFile = join(fixture.directory, 'usage.json');
-  const env = { ...(!isLocal && fixture.environment), ...NO_DNS_QUERIES, WIDTH_USAGE: usageFile };
+  const env = {
+    ...(!isAnonymous && fixture.environment),
+    ...NO_DNS_QUERIES,
+    WIDTH_USAGE: usageFile,
+  };
   const args = expand(fixture, line).split(' ');
   using program = new SpawnedProgram([process.execPath, '--import', USAGE_PROGRAM, MAIN, ...args], {
     env,
@@ -67,8 +71,11 @@ export const command = (line: string, options: CommandOptions = {}): Action => (
   run: (fixture) => runCommand(fixture, line, options),
 });
 
-export const localCommand = (line: string, options: CommandOptions = {}): Action =>
-  command(line, { ...options, isLocal: true });
+/** A command that does not call the cluster. */
+export const localCommand = (line: string, options: CommandOptions = {}): Sample => ({
+  ...command(line, { ...options, isAnonymous: true }),
+  isLocal: true,
+});
 
 /** Writes a JSON file to the working directory of commands. */
 export const jsonFile =

@@ -14,7 +14,7 @@ async function runOnce(fixture: Fixture, meter: Meter, sample: Sample): Promise<
   const { population } = fixture;
   // A registry in use keeps changing, so a cached response must not count.
   await runSteps(fixture, [changeOfHealth, ...(sample.before ?? [])]);
-  const [{ resultBytes, client }, node] = await meter
+  const [{ resultBytes, client }, measured] = await meter
     .measure(() => sample.run(fixture))
     .catch(async (error: unknown) => {
       // After a failure, some of these steps have nothing to undo.
@@ -22,6 +22,7 @@ async function runOnce(fixture: Fixture, meter: Meter, sample: Sample): Promise<
       throw error;
     });
   await runSteps(fixture, sample.after);
+  const node = sample.isLocal ? { ...measured, cpuMs: 0, blockMs: 0 } : measured;
   return {
     size: population.size,
     ...(sample.covers === undefined

@@ -25,6 +25,8 @@ export interface Action {
 export type Step = Action | ((fixture: Fixture) => unknown);
 
 export interface Sample extends Action {
+  /** The nodes take no part, so what they do meanwhile does not count. */
+  readonly isLocal?: true;
   readonly before?: readonly Step[];
   /** Restores the population, so that samples are independent and can be repeated. */
   readonly after?: readonly Step[];

@@ -2,7 +2,7 @@
 import { installConsul, startConsul } from '../../../test/support/consul-agent.ts';
 import { IMPORTED, serviceObject } from '../../../test/support/kubernetes-objects.ts';
 import { ApiStandIn } from '../../../test/support/kubernetes-stand-in.ts';
-import { command, localCommand } from '../command.ts';
+import { command } from '../command.ts';
 import { http } from '../request.ts';
 import type { Action, Sample } from '../sample.ts';
 
@@ -36,7 +36,9 @@ const SOURCE = '--from $ENDPOINT --from-tls-ca $CERTS/ca.crt --from-token-file t
 /** A mirror first reads the whole cluster, so that its records replace none of the cluster's own. */
 const starts: readonly Sample[] = [
   { ...mirrorWest, after: [purgeWest] },
-  localCommand(`mirror rollcall --name east ${SOURCE} --endpoints $OTHER --dry-run`),
+  command(`mirror rollcall --name east ${SOURCE} --endpoints $OTHER --dry-run`, {
+    isAnonymous: true,
+  }),
   besideConsul(command('mirror consul $CONSUL --dry-run')),
   besideKubernetes(command('mirror kubernetes --name pods --from $KUBERNETES --dry-run')),
 ].map((sample) => ({ ...sample, covers: 'registry' }));
