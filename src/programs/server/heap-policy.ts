@@ -1,6 +1,6 @@
 // Decides when V8 should favour memory over speed (docs/adr/0062).
 
-/** Compaction slows the node down, so an old generation up to this size is left alone. */
+/** A bound would collect a smaller old generation several times a second under load, and save little. */
 const SMALL_OLD_BYTES = 80 << 20;
 /** A starting node keeps most of what it loads, so frequent collections would only delay it. */
 const STARTING_BYTES = 256 << 20;
@@ -50,11 +50,13 @@ export const V8_POLICY: HeapPolicy = {
 export function nextHeapPolicy(previous: HeapPolicy, sample: HeapSample): HeapPolicy {
   const { elapsedMs, utilization, oldBytes, oldUsedBytes, youngBytes, expectedBytes } = sample;
   const saturatedMs = utilization < SATURATED ? 0 : previous.saturatedMs + elapsedMs;
-  const isBounded = saturatedMs < SUSTAINED_MS && oldBytes > (expectedBytes ?? STARTING_BYTES);
+  const isBounded =
+    saturatedMs < SUSTAINED_MS &&
+    oldBytes > Math.max(SMALL_OLD_BYTES, expectedBytes ?? STARTING_BYTES);
   const minUsed = previous.isCompacting ? COMPACT_USED : MIN_USED;
   return {
     isBounded,
-    isCompacting: isBounded && oldBytes > SMALL_OLD_BYTES && oldUsedBytes < oldBytes * minUsed,
+    isCompacting: isBounded && oldUsedBytes < oldBytes * minUsed,
     isShrinking: utilization < IDLE && youngBytes > SMALL_YOUNG_BYTES,
     saturatedMs,
   };

@@ -30,7 +30,7 @@ test.for([
   ],
   ['a heap far above the live data is bounded', { expectedBytes: 10 * MB }, { isBounded: true }],
   ['a fragmented heap is compacted', fragmented, { isBounded: true, isCompacting: true }],
-  ['a small heap is not compacted', { ...fragmented, oldBytes: 80 * MB }, { isBounded: true }],
+  ['a small heap is left alone', { ...fragmented, oldBytes: 80 * MB }, {}],
   [
     'a saturated node is left alone',
     { ...fragmented, utilization: 1, elapsedMs: 5000 },
