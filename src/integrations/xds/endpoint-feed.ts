@@ -110,6 +110,8 @@ export class EndpointFeed {
   #table: EndpointTable | undefined;
   /** Progress of the load; undefined once it is complete. */
   #load: { readonly after: ListPosition | undefined } | undefined;
+  /** The rest of a load that the table has no room for. It continues once an endpoint has left. */
+  #pausedLoad: { readonly after: ListPosition | undefined } | undefined;
   #unnotified: Iterator<FeedListener> | undefined;
   #unknownState: SharedHold | undefined;
   #isClosed = false;
@@ -166,6 +168,7 @@ export class EndpointFeed {
   reload(): void {
     this.#table = undefined;
     this.#load = { after: undefined };
+    this.#pausedLoad = undefined;
     this.#schedule();
   }
 
@@ -237,6 +240,7 @@ export class EndpointFeed {
       const { records, more } = registry.list(selector, this.#load.after, PAGE);
       for (const record of records) table.update(record.instanceId, record);
       this.#load = more ? { after: records.at(-1) } : undefined;
+      if (table.isFull) [this.#load, this.#pausedLoad] = [undefined, this.#load];
     }
     let count = 0;
     for (const id of this.#changedIds ?? []) {
@@ -246,6 +250,8 @@ export class EndpointFeed {
       table.update(id, record?.serviceName === service ? record : undefined);
     }
     this.#changedIds = undefined;
+    if (table.isFull || this.#pausedLoad === undefined) return;
+    [this.#load, this.#pausedLoad] = [this.#pausedLoad, undefined];
   }
 
   /** Runs only while the table equals the registry, so the hold has the table's revision. */

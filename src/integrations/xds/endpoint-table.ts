@@ -54,6 +54,10 @@ export class EndpointTable {
     return this.#byAddress.size;
   }
 
+  get isFull(): boolean {
+    return this.#listed.size === MAX_XDS_INSTANCES;
+  }
+
   /** The same object for as long as the endpoints are unchanged. */
   get encoded(): Buffer {
     if (this.#encoded !== undefined) return this.#encoded;
@@ -81,7 +85,7 @@ export class EndpointTable {
     this.#listed.delete(id);
     this.#overflow.delete(id);
     if (after !== undefined) this.#overflow.set(id, after);
-    if (this.#listed.size === MAX_XDS_INSTANCES) return;
+    if (this.isFull) return;
     const [next] = this.#overflow;
     if (next === undefined) return;
     this.#overflow.delete(next[0]);
