@@ -9,6 +9,7 @@ import { isElectionLease } from '../instance/body-scan.ts';
 import { agentOf } from '../instance/origin-codec.ts';
 import { readCondition } from '../instance/routing-fields.ts';
 import { candidateUntilMs, failureOf } from '../instance/instance-state.ts';
+import { ownStatus } from '../instance/status.ts';
 import { maintenanceKey } from '../model/holder.ts';
 import { type FieldIndex, indexFields } from './field-index.ts';
 import type { RecordHash } from './record-tracker.ts';
@@ -39,6 +40,8 @@ export interface ServiceEntry {
   lastResorts: number;
   /** How many of the healthy ones are neither a copy nor a last resort. */
   ownHealthy: number;
+  /** How many have a listed status and an own status of which exactly one is healthy. */
+  overridden: number;
   /** How many have a `Failure`. */
   failures: number;
   /** Revision of the last change that touched the service. */
@@ -52,6 +55,8 @@ export interface ServiceEntry {
   tags: TagCounts | undefined;
   /** Only a large defined service has any (routing/cohorts.ts). */
   groupings: readonly Grouping[] | undefined;
+  /** The instances written `after` a scan (routing/selection.ts). Valid at the revision `until`. */
+  written: { after: Revision; until: Revision; entries: readonly InstanceEntry[] } | undefined;
 }
 
 export interface NamespaceEntry {
@@ -182,13 +187,13 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
   return service;
 }
 
+const namespaceOf = ({ namespaces }: Catalog, { namespace }: InstanceRecord): NamespaceEntry =>
+  defined(namespaces.get(namespace), 'the namespace of a registered instance must exist');
+
 /** Removes an entry, and its service and namespace if they become empty. */
 export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
   const { record } = entry;
-  const namespace = defined(
-    catalog.namespaces.get(record.namespace),
-    'the namespace of a registered instance must exist',
-  );
+  const namespace = namespaceOf(catalog, record);
   namespace.instances.delete(record.instanceId);
   indexFields(namespace, entry, record, -1);
   if (isCopyId(record.instanceId)) indexCopy(catalog, namespace, entry, -1);
@@ -211,10 +216,7 @@ export function replaceInstance(
   entry: InstanceEntry,
   record: InstanceRecord,
 ): ServiceEntry {
-  const namespace = defined(
-    catalog.namespaces.get(record.namespace),
-    'the namespace of a registered instance must exist',
-  );
+  const namespace = namespaceOf(catalog, record);
   unindexMaintenance(catalog, entry);
   indexMaintenance(catalog, entry, record);
   if (entry.member !== undefined) entry.member = undefined;
@@ -368,11 +370,13 @@ function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceE
       copyCost: 0,
       lastResorts: 0,
       ownHealthy: 0,
+      overridden: 0,
       failures: 0,
       revision: revision(0),
       lastRemoval: undefined,
       tags: undefined,
       groupings: undefined,
+      written: undefined,
     };
     namespace.services.set(name, service);
     insert(namespace.sortedServices, service);
@@ -420,6 +424,8 @@ function countRecord(service: ServiceEntry, record: InstanceRecord, difference: 
   if (isLastResort(record)) service.lastResorts += difference;
   else if (record.status === 'healthy' && !isCopyId(record.instanceId))
     service.ownHealthy += difference;
+  if ((record.status === 'healthy') !== (ownStatus(record) === 'healthy'))
+    service.overridden += difference;
   if (failureOf(record) !== undefined) service.failures += difference;
   const { tags, groupings } = service;
   if (groupings) for (const grouping of groupings) groupRecord(grouping, record, difference);

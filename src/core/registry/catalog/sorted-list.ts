@@ -136,6 +136,12 @@ export function lastItem<T>(list: SortedList<T>): T | undefined {
   return list.chunks.at(-1)?.at(-1);
 }
 
+/** Copies the items in order, without reading them. `flat` would take many times as long. */
+export function itemsOf<T>(list: SortedList<T>): readonly T[] {
+  mergePending(list);
+  return ([] as T[]).concat(...list.chunks);
+}
+
 /** The key must be in the list. */
 export function remove<T>(list: SortedList<T>, key: string): void {
   mergePending(list);

@@ -1,5 +1,6 @@
 // Encodes service definitions as positional arrays: in commands, in results, and in the state store
 // under `f/<namespace>/<name>`, with their audit log under `h/definitions/<sequence>`.
+import { sameBytes } from '../instance/body-scan.ts';
 import {
   added,
   convert,
@@ -81,6 +82,11 @@ export const definitionCodec = convert(
 /** The encoding is canonical: equal definitions give equal bytes. */
 export const encodeDefinition = (definition: Definition): Uint8Array =>
   pack(definitionCodec.encode(definition));
+
+export function isSame(one: Definition, other: Definition): boolean {
+  const bytes = encodeDefinition(one);
+  return sameBytes(bytes, 0, bytes.length, encodeDefinition(other));
+}
 
 export const definitionStatusCodec = struct<DefinitionStatus>('definition status', {
   healthy: uint,

@@ -9,8 +9,7 @@ import { NO_POLICY } from '../../../shared/model/routing/call-policy.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { coversName } from '../../../shared/model/access/name-pattern.ts';
 import { effectiveGrant } from '../access/authorize.ts';
-import { sameBytes } from '../instance/body-scan.ts';
-import { encodeDefinition, type StoredDefinition } from '../codec/definition-codec.ts';
+import { isSame, type StoredDefinition } from '../codec/definition-codec.ts';
 import type {
   ApplyResult,
   CommandHeader,
@@ -162,11 +161,6 @@ function checkDelete(
     scale: DEFAULT_SCALE,
     isDeleted: true,
   };
-}
-
-function isSame(one: Definition, other: Definition): boolean {
-  const bytes = encodeDefinition(one);
-  return sameBytes(bytes, 0, bytes.length, encodeDefinition(other));
 }
 
 const rejected = (

@@ -15,7 +15,12 @@ import { findDefined, saveDefinition } from '../state/defined-services.ts';
 import { continueMarking } from './incomplete-marks.ts';
 import { DEFINITION_CHANGED, type RecordWriter } from '../routing/record-writer.ts';
 import { MAX_SERVICES, Resolver, type Task } from './resolver.ts';
-import { lacksCopy, MAX_SCAN_IDS, scanNamespace } from '../routing/selection.ts';
+import {
+  INSTANCES_PER_STEP,
+  lacksCopy,
+  MAX_SCAN_IDS,
+  scanNamespace,
+} from '../routing/selection.ts';
 
 /**
  * While a time limit runs, an entry records the registry time at least this often. A new leader
@@ -80,10 +85,11 @@ function* scanMissing(state: RegistryState, definition: Definition): Steps<Scan>
   if (index?.definition !== definition)
     return yield* scanNamespace(state, definition, { onlyMissing: true });
   const instanceIds: string[] = [];
-  while (instanceIds.length <= MAX_SCAN_IDS && index.backlog.length > 0) {
+  for (let read = 1; instanceIds.length <= MAX_SCAN_IDS && index.backlog.length > 0; read++) {
     const entry = findInstance(catalog, namespace, index.backlog.pop() ?? '');
     if (entry && selects(definition, entry.record) && lacksCopy(catalog, definition, entry))
       instanceIds.push(entry.record.instanceId);
+    if (read % INSTANCES_PER_STEP === 0) yield INSTANCES_PER_STEP;
   }
   index.backlog.push(...instanceIds.toReversed());
   if (instanceIds.length > MAX_SCAN_IDS) return { revision, instanceIds };

@@ -21,7 +21,7 @@ import type { Scan } from '../model/definition.ts';
 import { activeLastResort } from '../state/protection-state.ts';
 import { planCohorts } from '../routing/cohort-plan.ts';
 import { type Cohort, sufficientCohorts } from '../routing/cohorts.ts';
-import { type Excerpt, excerptOf, isWeighted } from '../routing/excerpt.ts';
+import { type Excerpt, excerptOf, hasExcerpt, isWeighted } from '../routing/excerpt.ts';
 import { FailoverSources } from '../routing/failover-sources.ts';
 import { isMarked } from './incomplete-marks.ts';
 import { Membership, type MembershipInput } from '../routing/membership.ts';
@@ -106,7 +106,7 @@ export class Resolver {
     const { definition } = stored;
     const isStored =
       findDefined(state.definitions, definition.namespace, definition.name) === service;
-    const excerpt = isStored ? excerptOf(state, service, ENTRY_BUDGET) : undefined;
+    const excerpt = isStored ? excerptOf(state, definition, ENTRY_BUDGET) : undefined;
     const cohorts =
       isStored && !activeLastResort(state, definition) && sufficientCohorts(state, definition);
     if (cohorts) return this.#resolveCohorts(task, cohorts, allowance);
@@ -138,6 +138,8 @@ export class Resolver {
     this.#budget -= 1 + membership.examined / MEMBERS_PER_WRITE;
     this.#urgent.spend(definition.namespace, 1);
     for (const write of writes) this.#write(write, reason);
+    if (isStored && !excerpt && hasExcerpt(state, definition))
+      state.definitions.unindexed.add(service);
     const incomplete = hasUnknown || membership.lacksCandidate || membership.isLimited;
     // Without a scan, the limit that kept the other instances out is not known again.
     const waitsFor =

@@ -16,6 +16,7 @@ import type { ApplyResult, EmptiedService } from '../model/command.ts';
 import { dependentsOf, findStored } from '../state/defined-services.ts';
 import type { Definition, Scan } from '../model/definition.ts';
 import { sufficientCohorts } from '../routing/cohorts.ts';
+import { excerptOf } from '../routing/excerpt.ts';
 import { FailoverSources } from '../routing/failover-sources.ts';
 import type { StatusView } from '../routing/members.ts';
 import { Membership } from '../routing/membership.ts';
@@ -118,7 +119,8 @@ export function guardDefinition(
   const own = sufficientCohorts(state, definition) ? undefined : guarded(name);
   const selected = own === undefined ? [] : selectedEntries(catalog, definition, scan);
   const added = selected.filter((one) => lacksCopy(catalog, definition, one));
-  if (own !== undefined && wouldBeEmpty(stored, added)) return rejection(own);
+  if (own !== undefined && (isExcerptEmpty(state, stored, added) ?? wouldBeEmpty(stored, added)))
+    return rejection(own);
   // A split also decides which instances other services fail over to.
   const previous = findStored(definitions, namespace, name)?.definition.split ?? [];
   if (definition.split.length + previous.length === 0) return undefined;
@@ -129,6 +131,20 @@ export function guardDefinition(
     if (wouldBeEmpty(dependent.stored)) return rejection(service);
   }
   return undefined;
+}
+
+/** Undefined if the service has no excerpt, or the result depends on the omitted instances. */
+function isExcerptEmpty(
+  state: RegistryState,
+  stored: StoredDefinition,
+  candidates: readonly InstanceEntry[],
+): boolean | undefined {
+  const excerpt = excerptOf(state, stored.definition, 0);
+  if (excerpt === undefined) return undefined;
+  const sources = new FailoverSources(state, undefined, stored.definition, excerpt.instancesOf);
+  const input = { stored, sources, allowance: 0, isBrief: true, excerpt };
+  const { isLimited, isEmpty } = new Membership(state, input, candidates);
+  return isLimited ? undefined : isEmpty;
 }
 
 const NOTHING: ReadonlySet<InstanceEntry> = new Set();
@@ -152,9 +168,10 @@ function emptinessTest(
     if (examined >= MAX_EXAMINED) return false;
     const withFailed = lastResortView(state, { sinceMs });
     const view: StatusView = (entry) => (leaving.has(entry) ? 'unhealthy' : withFailed(entry));
+    const hasView = leaving.size > 0 || sinceMs !== Infinity;
     const sources = bySince.getOrInsertComputed(
       sinceMs,
-      () => new FailoverSources(state, view, proposed),
+      () => new FailoverSources(state, hasView ? view : undefined, proposed),
     );
     const collected = sources.examined;
     const input = { stored, sources, allowance: 0, isBrief: true };

@@ -20,7 +20,6 @@ import type { InstanceRecord } from '../instance/types.ts';
 import { previewPut, previewTraffic } from '../definitions/apply-definition.ts';
 import { type Usage, usageOf } from '../routing/capacity.ts';
 import {
-  definedServices,
   dependentsOf,
   findDefined,
   findStored,
@@ -28,17 +27,12 @@ import {
 } from '../state/defined-services.ts';
 import { prepareCohorts } from '../routing/cohorts.ts';
 import { currentStatus, isLimited } from '../routing/definition-status.ts';
-import {
-  type Scan,
-  type Definition,
-  type DefinitionStatus,
-  selects,
-  withoutRules,
-} from '../model/definition.ts';
+import { type Scan, type Definition, type DefinitionStatus, selects } from '../model/definition.ts';
 import { needsFollowUp, prepareFollowUp } from '../definitions/follow-up.ts';
 import { ENTRY_BUDGET } from '../definitions/resolver.ts';
 import { scanNamespace } from '../routing/selection.ts';
 import { findResumed } from '../routing/stopped-subsets.ts';
+import { prepareCommand, prepareStored } from './preparation.ts';
 
 export interface VersionedDefinition {
   readonly definition: Definition;
@@ -79,7 +73,7 @@ export interface DefinitionTable {
   scan(definition: Definition, grant?: Revision, limit?: number): Steps<Scan>;
   /**
    * Builds the indexes that `apply` would otherwise build at once for this command. It cannot change
-   * a result. Undefined if the command needs only those of `prepareStored`.
+   * a result. No command may be applied between its steps. Undefined if there is nothing to build.
    */
   prepareCommand(command: Command): Steps<void> | undefined;
   /** The same for all stored definitions, after the state has been loaded. */
@@ -178,18 +172,6 @@ export function definitionTable(state: RegistryState): DefinitionTable {
     findResumed: (next, grant) =>
       mayDefine(state, next, grant) ? findResumed(state, next) : undefined,
   };
-}
-
-function prepareCommand(state: RegistryState, { header, body }: Command): Steps<void> | undefined {
-  if (body.kind !== 'putDefinition' && body.kind !== 'deleteDefinition') return undefined;
-  if (checkAccess(state, body, header.grant) !== undefined) return undefined;
-  // A deleted definition is resolved as one without rules.
-  return prepareCohorts(state, 'definition' in body ? body.definition : withoutRules(body));
-}
-
-function* prepareStored(state: RegistryState): Steps<void> {
-  for (const { stored } of definedServices(state.definitions))
-    yield* prepareCohorts(state, stored.definition);
 }
 
 function list(

@@ -8,6 +8,7 @@ import { hasCapacity } from './capacity.ts';
 import { findStored } from '../state/defined-services.ts';
 import { type DefinitionStatus, type Scan, sharesOf } from '../model/definition.ts';
 import { type Cohort, cohortsOf, sizeOf, sufficientCohorts } from './cohorts.ts';
+import { excerptOf } from './excerpt.ts';
 import { FailoverSources } from './failover-sources.ts';
 import { isServing, type Member, membersOf, type StatusView } from './members.ts';
 import { Membership } from './membership.ts';
@@ -41,12 +42,16 @@ export function currentStatus(
   const stored = findStored(state.definitions, namespace, name);
   if (stored === undefined) return { ...counts, ...NO_DEFINITION };
   const { definition } = stored;
-  const hasDetails = Boolean(entry?.copies) || definition.split.length > 0;
+  const copies = entry?.copies ?? 0;
+  const hasDetails = definition.split.length > 0 || (copies > 0 && definition.failover.length > 0);
   const cohorts = hasDetails ? cohortsOf(state, definition) : [];
+  // An excerpt has no split, and some members from each active failover service.
+  const members = (): readonly Member[] =>
+    excerptOf(state, definition, 0)?.members ?? membersOf(state, definition);
   const details = cohorts
     ? summarizeCohorts(stored, cohorts, hasShare)
-    : summarize(stored, membersOf(state, definition), hasShare);
-  return { ...counts, ...details, incomplete: isLimited(state, stored) };
+    : summarize(stored, members(), hasShare);
+  return { ...counts, ...details, copies, incomplete: isLimited(state, stored) };
 }
 
 /** `scan` must name every selected instance. */

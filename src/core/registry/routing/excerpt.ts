@@ -6,19 +6,20 @@
 import { COHORT_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { copyId, isCopyId } from '../../../shared/model/routing/copy-id.ts';
-import { entriesOf, findInstance, findService, type InstanceEntry } from '../catalog/catalog.ts';
+import { runSteps, type Steps } from '../../../shared/scheduling/time-slicing.ts';
+import { findInstance, findService, type InstanceEntry } from '../catalog/catalog.ts';
 import { cursorFrom, insert, remove, sortedList } from '../catalog/sorted-list.ts';
+import { isSame } from '../codec/definition-codec.ts';
 import { type Definition, selects } from '../model/definition.ts';
-import { STATUSES } from '../model/selector.ts';
 import { sum } from '../model/weights.ts';
-import { type DefinedService, findDefined, namespaceOf } from '../state/defined-services.ts';
-import type { MemberIndex } from '../state/member-index.ts';
+import { findDefined } from '../state/defined-services.ts';
+import type { Groups, MemberIndex } from '../state/member-index.ts';
 import { activeLastResort } from '../state/protection-state.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { MAX_SMALL_SERVICE } from './cohorts.ts';
 import type { InstancesOf } from './failover-sources.ts';
 import { eligibilityOf, isListedAs, type Member, memberOf, unweightedListing } from './members.ts';
-import { lacksCopy } from './selection.ts';
+import { lacksCopy, listsOf, pagesOf } from './selection.ts';
 
 /** An index holds at most this many ids of other services for each member. That bounds its memory. */
 export const IDS_PER_MEMBER = 16;
@@ -46,13 +47,17 @@ function sizeIfEligible(state: RegistryState, definition: Definition): number | 
   const { total = 0, copies = 0 } = findService(catalog, namespace, name) ?? {};
   if (level < COHORT_LEVEL || total <= MAX_SMALL_SERVICE) return undefined;
   if (copies === 0 && selector === undefined) return undefined;
-  const hasSplit = [name, ...failover].some(
-    (one) => findDefined(definitions, namespace, one)?.stored.definition.split.length,
-  );
+  const hasSplit = [
+    definition,
+    ...failover.map((one) => findDefined(definitions, namespace, one)?.stored.definition),
+  ].some((one) => one?.split.length);
   if (hasSplit || activeLastResort(state, definition) !== undefined) return undefined;
   const sources = sum(failover.map((one) => findService(catalog, namespace, one)?.total ?? 0));
   return sources > IDS_PER_MEMBER * total ? undefined : total;
 }
+
+export const hasExcerpt = (state: RegistryState, definition: Definition): boolean =>
+  sizeIfEligible(state, definition) !== undefined;
 
 const keyFrom = (first: number, ...flags: readonly boolean[]): number =>
   flags.reduce((key, flag) => 2 * key + Number(flag), first);
@@ -82,9 +87,13 @@ function keyOf(
   return status === 'healthy' ? Number(hasPort) : undefined;
 }
 
-function add(state: RegistryState, index: MemberIndex, entry: InstanceEntry): void {
-  const groups = index.services.get(entry.record.serviceName);
-  const key = groups && keyOf(state, index.definition, entry);
+function add(
+  state: RegistryState,
+  definition: Definition,
+  groups: Groups | undefined,
+  entry: InstanceEntry,
+): void {
+  const key = groups && keyOf(state, definition, entry);
   if (groups === undefined || key === undefined) return;
   const group = groups.getOrInsertComputed(key, () => sortedList<string>((id) => id));
   insert(group, entry.record.instanceId);
@@ -99,11 +108,27 @@ function regroup(state: RegistryState, index: MemberIndex): void {
   }
   for (const id of ids) {
     const entry = findInstance(state.catalog, definition.namespace, id);
-    if (entry !== undefined) add(state, index, entry);
+    if (entry !== undefined) add(state, definition, services.get(entry.record.serviceName), entry);
   }
 }
 
-/** Indexes the service `name` on first use. */
+/** Indexes the service `name` on first use. The catalogue must not change between steps. */
+function* groupsOf(
+  state: RegistryState,
+  { definition, services }: MemberIndex,
+  name: string,
+): Steps<Groups> {
+  const known = services.get(name);
+  if (known !== undefined) return known;
+  const groups: Groups = new Map();
+  for (const page of pagesOf(listsOf(findService(state.catalog, definition.namespace, name)))) {
+    for (const entry of page) add(state, definition, groups, entry);
+    yield page.length;
+  }
+  services.set(name, groups);
+  return groups;
+}
+
 function firstOfEachGroup(
   state: RegistryState,
   index: MemberIndex,
@@ -112,13 +137,10 @@ function firstOfEachGroup(
 ): readonly InstanceEntry[] {
   const { catalog } = state;
   const { namespace } = index.definition;
-  if (!index.services.has(name)) {
-    index.services.set(name, new Map());
-    for (const entry of entriesOf(findService(catalog, namespace, name), STATUSES))
-      add(state, index, entry);
-  }
   const entries: InstanceEntry[] = [];
-  const groups = [...(index.services.get(name) ?? [])].toSorted(([one], [other]) => one - other);
+  const groups = [...runSteps(groupsOf(state, index, name))].toSorted(
+    ([one], [other]) => one - other,
+  );
   for (const [, group] of groups) {
     const next = cursorFrom(group, undefined, false);
     for (let left = count, id = next(); left > 0 && id !== undefined; left--, id = next())
@@ -127,30 +149,70 @@ function firstOfEachGroup(
   return entries;
 }
 
+/** Omits what the groups do not depend on. */
+const rulesOf = (definition: Definition): Definition => ({
+  ...definition,
+  minHealthy: 1,
+  callPolicy: undefined,
+  protection: undefined,
+});
+
+/** A definition that is not stored may be rejected, so its index leaves the stored one alone. */
+function indexOf(state: RegistryState, definition: Definition): MemberIndex | undefined {
+  const { definitions, level } = state;
+  const { name } = definition;
+  const { services, indexes } = definitions.namespaces.get(definition.namespace) ?? {};
+  const isStored = services?.get(name)?.stored.definition === definition;
+  const size = sizeIfEligible(state, definition);
+  if (size === undefined) {
+    if (isStored) indexes?.delete(name);
+    return undefined;
+  }
+  const fits = (one: MemberIndex | undefined): boolean =>
+    one?.level === level &&
+    (one.definition === definition || isSame(rulesOf(one.definition), rulesOf(definition)));
+  const index: MemberIndex = [indexes?.get(name), definitions.proposedIndex].find(fits) ?? {
+    definition,
+    level,
+    services: new Map(),
+    changed: new Set(),
+    maxChanges: 0,
+    backlog: [],
+  };
+  index.maxChanges = Math.max(MAX_SMALL_SERVICE, size / REGROUP_COST);
+  if (isStored) {
+    index.definition = definition;
+    indexes?.set(name, index);
+  } else definitions.proposedIndex = index;
+  return index;
+}
+
+/**
+ * Builds the index in time slices, so that `excerptOf` need not do it in one. The state must not
+ * change between steps.
+ */
+export function* prepareExcerpt(state: RegistryState, definition: Definition): Steps<void> {
+  const index = indexOf(state, definition);
+  if (index === undefined) return;
+  yield* groupsOf(state, index, definition.name);
+  const callable = excerptOf(state, definition, 0)?.members.filter(
+    ({ role, status, hasPort }) => role !== 'failover' && status === 'healthy' && hasPort,
+  );
+  if ((callable?.length ?? 0) >= definition.minHealthy) return;
+  for (const name of definition.failover) yield* groupsOf(state, index, name);
+}
+
 /**
  * A group contributes more instances than one entry can write with `maxAllowance`, so the work on
- * an excerpt is complete only if that on the service is. `service` must have a stored definition.
+ * an excerpt is complete only if that on the service is.
  */
 export function excerptOf(
   state: RegistryState,
-  service: DefinedService,
+  definition: Definition,
   maxAllowance: number,
 ): Excerpt | undefined {
-  const { level } = state;
-  const { definition } = service.stored;
-  const { indexes } = namespaceOf(state.definitions, service);
-  const size = sizeIfEligible(state, definition);
-  if (size === undefined) {
-    indexes.delete(definition.name);
-    return undefined;
-  }
-  const known = indexes.get(definition.name);
-  const index: MemberIndex =
-    known?.definition === definition && known.level === level
-      ? known
-      : { definition, level, services: new Map(), changed: new Set(), maxChanges: 0, backlog: [] };
-  indexes.set(definition.name, index);
-  index.maxChanges = Math.max(MAX_SMALL_SERVICE, size / REGROUP_COST);
+  const index = indexOf(state, definition);
+  if (index === undefined) return undefined;
   regroup(state, index);
   // The first copy of a kind is exempt from the allowance.
   const count = Math.max(maxAllowance + 2, definition.minHealthy);
@@ -163,5 +225,6 @@ export function excerptOf(
       .map(({ original }) => original),
     ...firstOfEachGroup(state, index, name, count),
   ];
-  return { members, omitted: size - members.length, instancesOf, index };
+  const total = findService(state.catalog, definition.namespace, definition.name)?.total ?? 0;
+  return { members, omitted: total - members.length, instancesOf, index };
 }

@@ -1,7 +1,13 @@
 // The instances that services can fail over to, collected once per command.
 import { roundRobin } from '../state/round-robin.ts';
 import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
-import { entriesOf, findService, type InstanceEntry } from '../catalog/catalog.ts';
+import {
+  entriesOf,
+  findService,
+  type InstanceEntry,
+  type ServiceEntry,
+} from '../catalog/catalog.ts';
+import { itemsOf } from '../catalog/sorted-list.ts';
 import { instanceHash } from '../codec/journal-codec.ts';
 import { ownStatus } from '../instance/status.ts';
 import type { RegistryState } from '../state/registry-state.ts';
@@ -12,8 +18,9 @@ import { type Eligibility, memberOf, type StatusView } from './members.ts';
 
 /** The instances that are registered under a service's name and get traffic there. */
 export interface Source {
-  /** The subset of each. */
-  readonly members: ReadonlyMap<InstanceEntry, number>;
+  readonly size: number;
+  /** The subset of a registered instance, or undefined if it is not one of them. */
+  subsetOf(entry: InstanceEntry): number | undefined;
   /** The subsets that have such instances, largest share first. */
   readonly subsets: readonly (readonly InstanceEntry[])[];
   readonly shares: readonly number[];
@@ -22,6 +29,7 @@ export interface Source {
 export type InstancesOf = (service: string) => readonly InstanceEntry[];
 
 const UNDEFINED = withoutRules({ namespace: '', name: '' });
+const OWN_STATUS: StatusView = () => undefined;
 
 export class FailoverSources {
   /** Applies to every member that is computed from these sources. */
@@ -37,12 +45,7 @@ export class FailoverSources {
    * `proposed` replaces the stored definition of its service. `only` limits each source to some
    * of its instances.
    */
-  constructor(
-    state: RegistryState,
-    view: StatusView = () => undefined,
-    proposed?: Definition,
-    only?: InstancesOf,
-  ) {
+  constructor(state: RegistryState, view = OWN_STATUS, proposed?: Definition, only?: InstancesOf) {
     this.#only = only;
     this.#proposed = proposed;
     this.view = view;
@@ -62,6 +65,8 @@ export class FailoverSources {
     const part = this.#only?.(name);
     this.examined += part?.length ?? service?.total ?? 0;
     const stated = sharesOf(definition);
+    const isPlain = part === undefined && this.view === OWN_STATUS && stated.length === 1;
+    if (isPlain && service?.copies === 0 && service.overridden === 0) return listedSource(service);
     const healthy = stated.map((): InstanceEntry[] => []);
     for (const entry of part ?? entriesOf(service, STATUSES)) {
       const { record } = entry;
@@ -82,13 +87,25 @@ export class FailoverSources {
       subsets.push(entries);
       for (const entry of entries) members.set(entry, at);
     }
-    return { members, subsets, shares };
+    return { size: members.size, subsetOf: (entry) => members.get(entry), subsets, shares };
   }
 }
 
+/** For a service that lists exactly its own healthy instances as healthy. Reads no record. */
+function listedSource({ name, byStatus }: ServiceEntry): Source {
+  const list = byStatus.get('healthy');
+  return {
+    size: list?.size ?? 0,
+    subsetOf: ({ record }) =>
+      record.serviceName === name && ownStatus(record) === 'healthy' ? 0 : undefined,
+    subsets: list?.size ? [itemsOf(list)] : [],
+    shares: sharesOf(UNDEFINED),
+  };
+}
+
 /** The subset that a failover member has in its source. */
-export const subsetIn = ({ members }: Source, { original }: Eligibility): number =>
-  members.get(original) ?? 0;
+export const subsetIn = (source: Source, { original }: Eligibility): number =>
+  source.subsetOf(original) ?? 0;
 
 /**
  * The order in which a service copies the source. Every subset comes early, and services start at

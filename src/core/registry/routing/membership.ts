@@ -155,14 +155,14 @@ export class Membership {
     };
     const copied = new Set<InstanceEntry>();
     for (const [original, member] of this.obsolete) {
-      if (!source.members.has(original) || !qualifies(member)) continue;
+      if (source.subsetOf(original) === undefined || !qualifies(member)) continue;
       copied.add(original);
       if (!this.#mayGrow(member)) continue;
       count(member);
       this.obsolete.delete(original);
       this.members.push(member);
     }
-    if (copied.size === source.members.size) return;
+    if (copied.size === source.size) return;
     for (const original of copyOrder(source, name)) {
       this.isDeferred ||= this.#isBrief && this.isLimited && this.#callable >= minHealthy;
       if (this.isDeferred && this.#callable >= minHealthy) return;

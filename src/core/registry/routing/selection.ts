@@ -1,11 +1,10 @@
 // Finds the instances that a selector matches. A node searches the namespace in time slices before
 // it proposes a command, so that `apply` examines only the result and the records written since.
 import { roundRobin } from '../state/round-robin.ts';
-import type { Steps } from '../../../shared/scheduling/time-slicing.ts';
+import { runSteps, type Steps } from '../../../shared/scheduling/time-slicing.ts';
 import { copyId } from '../../../shared/model/routing/copy-id.ts';
 import {
   type Catalog,
-  entriesOf,
   findInstance,
   findService,
   type InstanceEntry,
@@ -14,14 +13,15 @@ import {
 import { buildIndex, candidatesOf, lookupsOf } from '../catalog/field-index.ts';
 import type { RegistryState } from '../state/registry-state.ts';
 import { STATUSES } from '../model/selector.ts';
-import { cursorFrom } from '../catalog/sorted-list.ts';
+import { cursorFrom, type SortedList } from '../catalog/sorted-list.ts';
 import { compareListed } from '../catalog/traversal.ts';
 import { ownStatus } from '../instance/status.ts';
 import { type Scan, type Definition, selects, subsetOf } from '../model/definition.ts';
+import { MAX_SMALL_SERVICE } from './cohorts.ts';
 
 /** Changing this requires a new command level. */
 export const MAX_SCAN_IDS = 1000;
-const INSTANCES_PER_STEP = 256;
+export const INSTANCES_PER_STEP = 256;
 
 export const lacksCopy = (
   catalog: Catalog,
@@ -70,13 +70,21 @@ function* candidatePages(
     if (entries !== undefined)
       return [entries.toSorted((one, other) => compareListed(one.record, other.record))];
   }
-  return pagesOf(servicesOf(catalog, name, selector.services));
+  return pagesOf(
+    servicesOf(catalog, name, selector.services).flatMap(({ byStatus }) => [...byStatus.values()]),
+  );
 }
 
-/** The services may change between pages. */
-function* pagesOf(services: readonly ServiceEntry[]): Generator<readonly InstanceEntry[]> {
+/** The lists of a service, in the same order on all nodes. */
+export const listsOf = (service: ServiceEntry | undefined): readonly SortedList<InstanceEntry>[] =>
+  STATUSES.flatMap((status) => service?.byStatus.get(status) ?? []);
+
+/** The lists may change between pages. */
+export function* pagesOf(
+  lists: readonly SortedList<InstanceEntry>[],
+): Generator<readonly InstanceEntry[]> {
   let page: InstanceEntry[] = [];
-  for (const list of services.flatMap(({ byStatus }) => [...byStatus.values()])) {
+  for (const list of lists) {
     let next = cursorFrom(list, undefined, false);
     for (let entry = next(); entry !== undefined; entry = next()) {
       if (page.push(entry) < INSTANCES_PER_STEP) continue;
@@ -127,8 +135,37 @@ export function selectedEntries(
   };
   for (const id of scan.instanceIds) examine(findInstance(catalog, namespace, id));
   for (const service of changedServices(catalog, namespace, selector.services, scan.revision)) {
-    for (const entry of entriesOf(service, STATUSES))
-      if (entry.record.revision > scan.revision) examine(entry);
+    const { written, revision } = service;
+    const isPrepared = written?.after === scan.revision && written.until === revision;
+    for (const entry of isPrepared ? written.entries : runSteps(writtenAfter(service, scan)))
+      examine(entry);
   }
   return [...found];
+}
+
+/** By status and id. The service must not change between steps. */
+function* writtenAfter(service: ServiceEntry, scan: Scan): Steps<readonly InstanceEntry[]> {
+  const entries: InstanceEntry[] = [];
+  for (const page of pagesOf(listsOf(service))) {
+    for (const entry of page) if (entry.record.revision > scan.revision) entries.push(entry);
+    yield page.length;
+  }
+  return entries;
+}
+
+/**
+ * Searches the large services that have changed since the scan in time slices, so that
+ * `selectedEntries` need not do it in one. The catalogue must not change between steps.
+ */
+export function* prepareSelection(
+  catalog: Catalog,
+  { namespace, selector }: Definition,
+  scan: Scan,
+): Steps<void> {
+  if (selector === undefined) return;
+  for (const service of changedServices(catalog, namespace, selector.services, scan.revision)) {
+    if (service.total <= MAX_SMALL_SERVICE) continue;
+    const entries = yield* writtenAfter(service, scan);
+    service.written = { after: scan.revision, until: service.revision, entries };
+  }
 }

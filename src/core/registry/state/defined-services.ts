@@ -74,6 +74,10 @@ export interface Definitions {
   readonly limits: Map<number, number>;
   readonly queue: WorkQueue<DefinedService>;
   readonly waiting: WaitingServices<DefinedService>;
+  /** The services that have come to need an index, which is built before the next command. */
+  readonly unindexed: Set<DefinedService>;
+  /** The index for a definition that is not stored yet. The next write of a record drops it. */
+  proposedIndex: MemberIndex | undefined;
 }
 
 /** The part of the registry state that this module uses. */
@@ -94,6 +98,8 @@ export const emptyDefinitions = (): Definitions => ({
   limits: new Map(),
   queue: new WorkQueue(),
   waiting: new WaitingServices(),
+  unindexed: new Set(),
+  proposedIndex: undefined,
 });
 
 /** About the memory that a selector's condition takes. Changing it requires a new command level. */

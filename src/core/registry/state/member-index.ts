@@ -8,11 +8,11 @@ import type { InstanceRecord } from '../instance/types.ts';
 import type { Definition } from '../model/definition.ts';
 
 /** Instance ids by key. A list may be empty. */
-type Groups = Map<number, SortedList<string>>;
+export type Groups = Map<number, SortedList<string>>;
 
 export interface MemberIndex {
-  /** The groups are valid only for this definition and command level. */
-  readonly definition: Definition;
+  /** The groups are valid only for the rules of this definition, and for this command level. */
+  definition: Definition;
   readonly level: number;
   /** The service itself, and the failover services that it has needed, by name. */
   readonly services: Map<string, Groups>;

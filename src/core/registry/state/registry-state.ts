@@ -181,6 +181,7 @@ export function removeRecord(
 }
 
 function updateIndexes({ catalog, definitions }: RegistryState, record: InstanceRecord): void {
+  definitions.proposedIndex = undefined;
   const indexes = definitions.namespaces.get(record.namespace)?.indexes;
   if (indexes?.size) noteChange(catalog, indexes, record);
 }

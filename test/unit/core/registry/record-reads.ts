@@ -5,13 +5,15 @@ import type { Registry } from '../../../../src/core/registry/index.ts';
 export function recordReads(registry: Registry): (work: () => unknown) => number {
   const read = new Set<string>();
   for (const record of registry.records()) {
-    const { instanceId, health } = record;
-    Object.defineProperty(record, 'health', {
-      get() {
-        read.add(instanceId);
-        return health;
-      },
-    });
+    for (const field of ['health', 'revision', 'serviceName'] as const) {
+      const value = record[field];
+      Object.defineProperty(record, field, {
+        get() {
+          read.add(record.instanceId);
+          return value;
+        },
+      });
+    }
   }
   return (work) => {
     read.clear();
