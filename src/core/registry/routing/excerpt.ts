@@ -158,7 +158,11 @@ const rulesOf = (definition: Definition): Definition => ({
 });
 
 /** A definition that is not stored may be rejected, so its index leaves the stored one alone. */
-function indexOf(state: RegistryState, definition: Definition): MemberIndex | undefined {
+function indexOf(
+  state: RegistryState,
+  definition: Definition,
+  isPreparing = false,
+): MemberIndex | undefined {
   const { definitions, level } = state;
   const { name } = definition;
   const { services, indexes } = definitions.namespaces.get(definition.namespace) ?? {};
@@ -183,7 +187,9 @@ function indexOf(state: RegistryState, definition: Definition): MemberIndex | un
   if (isStored) {
     index.definition = definition;
     indexes?.set(name, index);
-  } else definitions.proposedIndex = index;
+  } else if (isPreparing) definitions.proposedIndex = index;
+  // A dry run must not displace the index that the applier prepares.
+  else definitions.proposedIndex ??= index;
   return index;
 }
 
@@ -192,7 +198,7 @@ function indexOf(state: RegistryState, definition: Definition): MemberIndex | un
  * change between steps.
  */
 export function* prepareExcerpt(state: RegistryState, definition: Definition): Steps<void> {
-  const index = indexOf(state, definition);
+  const index = indexOf(state, definition, true);
   if (index === undefined) return;
   yield* groupsOf(state, index, definition.name);
   const callable = excerptOf(state, definition, 0)?.members.filter(

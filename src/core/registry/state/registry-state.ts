@@ -195,6 +195,7 @@ function recordRemoval(state: RegistryState, service: ServiceEntry, at: Revision
   const key = serviceKey(service.namespace, service.name);
   const { lastRemoval } = service;
   service.revision = at;
+  service.written = undefined;
   if (service.total === 0) {
     if (lastRemoval !== undefined)
       deleteRecord(state.tracker, key, lastRemoval, storeService(lastRemoval.revision));
