@@ -60,7 +60,7 @@ rollcall() { docker exec "$agent" rollcall "$@"; }
 # remove ID...: a container stops even if its drain is incomplete, or it was never registered.
 remove() {
   for id; do
-    rollcall set-status "$(registered_as "$id")-$id" draining --drain-ms "${timeout}s" >/dev/null &
+    rollcall set-status "$(registered_as "$id")-$id" draining --force --drain-ms "${timeout}s" >/dev/null &
   done
   wait
   # The second attempt follows an interrupt of the first.

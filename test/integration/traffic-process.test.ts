@@ -118,6 +118,8 @@ test('a split holds through the SDK and the proxy, and an empty canary fails no 
 test('the guide’s other commands work', async () => {
   expect(await guide('end the split')).toContain('payment: definition removed');
   expect(await guide('failover')).toContain('payment-west, below 1 healthy instance');
-  expect(await guide('definition file')).toContain('checkout: created');
+  // The file gives a share to v2, which an earlier test has removed.
+  await guide('register');
+  expect(await guide('definition file')).toContain('checkout: definition created');
   expect(await guide('inspect')).toMatch(/tag experimental: 0%[^]*checkout: definition removed/);
 });

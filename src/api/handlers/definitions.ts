@@ -35,6 +35,7 @@ import { checkLabel, checkText, parseNamespace } from '../../shared/model/values
 import type { CallContext, Caller } from '../auth/caller.ts';
 import { forceOf, toError } from './registrations.ts';
 import { rejectResumed } from './stopped-versions.ts';
+import { rejectUnusedShares } from './unused-shares.ts';
 import { readOptions } from './lists.ts';
 
 type Response = MessageOf<'DefinitionResponse'>;
@@ -91,7 +92,10 @@ export async function putDefinition(
     grant: principal.grant?.number,
     unixTimeMs: Math.floor(clock.unixNow()),
   };
-  if (!force) await rejectResumed(context, command, caller);
+  if (!force) {
+    await rejectResumed(context, command, caller);
+    await rejectUnusedShares(context, command, author, caller);
+  }
   const { revision, version, status } = dryRun
     ? throwIfRejected(node.registry.definitions.preview(command, author), principal, context)
     : await write(context, command, requestId, caller);

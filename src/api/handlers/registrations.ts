@@ -1,5 +1,6 @@
 // Handlers for instance writes. Each validates the request, submits a command to the node and maps
 // the result to a response.
+import { GUARDED_DRAIN_LEVEL } from '../../shared/model/levels/command-levels.ts';
 import { isOutputDue } from '../../shared/model/health/check-output.ts';
 import { LIVENESS_CHECK } from '../../shared/model/health/condition.ts';
 import { revision } from '../../shared/lib/ids.ts';
@@ -139,10 +140,14 @@ export function setStatus(
   if (drainMs !== undefined) checkDrainable(command);
   // The next holder of a lease would inherit maintenance mode, so the holder resigns instead.
   const record = context.node.registry.get(command.namespace, command.instanceId);
-  const resigns = command.maintenance === true && record !== undefined && isElectionLease(record);
-  const body = resigns
-    ? ({ ...command, maintenance: undefined, lifecycle: 'draining' } as const)
-    : command;
+  const isLease = record !== undefined && isElectionLease(record);
+  // A drain must stay possible during a rolling upgrade, so the guard waits for its level.
+  const isGuarded =
+    input.keepLast === true && !isLease && context.node.registry.level >= GUARDED_DRAIN_LEVEL;
+  const body =
+    isLease && command.maintenance === true
+      ? ({ ...command, maintenance: undefined, lifecycle: 'draining' } as const)
+      : { ...command, ...(isGuarded && { isGuarded }) };
   return withDrain(context, { command: body, drainMs }, caller, async () => {
     const identity = {
       command: body,

@@ -82,7 +82,7 @@ export const sinceMs = (
 export const FORCE = {
   force: [
     readBoolean,
-    'Applies the change even if it leaves a protected service without traffic, or gives traffic to a running version at 0% that it does not name.',
+    'Applies the change even if it leaves a protected service without traffic, gives traffic to a running version at 0% that it does not name, or gives a share to a subset without healthy instances.',
   ],
 } as const;
 

@@ -68,6 +68,10 @@ const REGISTER = {
   if_generation: [readRevision, 'Applies only if this generation is current.'],
 } as const;
 
+const KEEP_LAST = {
+  keep_last: [readBoolean, 'Fails rather than leave a protected service without traffic.'],
+} as const;
+
 const SET_STATUS = {
   status: [readStatus, 'starting, healthy or draining.'],
   maintenance: [
@@ -76,12 +80,9 @@ const SET_STATUS = {
   ],
   ...GENERATION,
   ...REASON,
+  ...KEEP_LAST,
   ...FORCE,
   drain_ms: [readDrain, DRAIN.drain_ms[1]],
-} as const;
-
-const KEEP_LAST = {
-  keep_last: [readBoolean, 'Fails rather than leave a protected service without traffic.'],
 } as const;
 
 const REPORT_CHECK = {

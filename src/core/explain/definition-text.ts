@@ -2,13 +2,13 @@
 import { parseCopyId } from '../../shared/model/routing/copy-id.ts';
 import { printable } from '../../shared/text/printable.ts';
 import {
-  splitSentence,
   type PortMapFields,
   policyText,
   portText,
   type SelectorFields,
   selectorText,
 } from '../../shared/model/routing/rule-text.ts';
+import { type Split, splitSentence } from '../../shared/model/routing/split-traffic.ts';
 import { protectionText } from '../../shared/model/health/protection.ts';
 import { durationText, timeAgo } from '../../shared/text/time-text.ts';
 import {
@@ -25,6 +25,12 @@ import {
 const selectorFields = (selector: Selector): SelectorFields => ({
   ...selector,
   metadata: Object.fromEntries(selector.metadata),
+});
+
+/** A split in the shape that the API returns. */
+export const splitFields = (split: Definition['split'], healthy: readonly number[]): Split => ({
+  split: split.map(({ selector, percent }) => ({ selector: selectorFields(selector), percent })),
+  status: { split_healthy: healthy },
 });
 
 const portFields = ({ name, port, targetPort, targetName }: PortMap): PortMapFields => ({
@@ -49,13 +55,12 @@ export function definitionText(
   const { selector, split, failover, minHealthy, callPolicy } = found.definition;
   const status = table.status(namespace, serviceName);
   const { activeFailover, splitHealthy, updatedBy } = status;
-  const subsets = split.map((subset) => ({ ...subset, selector: selectorFields(subset.selector) }));
   const threshold =
     minHealthy === 1 ? 'no instance is healthy' : `fewer than ${minHealthy} instances are healthy`;
   const sentences = [
     `Its definition was last changed ${updatedBy && `by ${updatedBy} `}${timeAgo(status.updatedAtMs, nowMs)}.`,
     selector && `It selects ${selectedText(selector)}.`,
-    split.length > 0 && splitSentence(subsets, splitHealthy),
+    split.length > 0 && splitSentence(splitFields(split, splitHealthy)),
     activeFailover.length > 0 && `Failover to ${activeFailover.join(' and ')} is active.`,
     activeFailover.length === 0 &&
       failover.length > 0 &&

@@ -26,6 +26,24 @@ test('a write that ends the 0% of a running version needs force, even while it r
   await remove(true);
 });
 
+test('a drain is guarded only with keep_last, which an instance does not set for itself', async () => {
+  await using env = await startFixture();
+  await newestLevel(env.node);
+  const client = env.registry();
+  const instance_id = 'only';
+  await rpc(client, 'Register', { instance: instance({ instance_id, host: '127.0.0.2' }) });
+  await expect.poll(() => env.node.registry.protection.isOn).toBe(true);
+  const drain = { instance_id, status: 'DRAINING' } as const;
+  expect(await failure(rpc(client, 'SetStatus', { ...drain, keep_last: true }))).toMatchObject({
+    code: status.FAILED_PRECONDITION,
+    message: expect.stringContaining('no instance would be left'),
+  });
+  for (const allowed of [drain, { ...drain, keep_last: true, force: true }]) {
+    await rpc(client, 'SetStatus', allowed);
+    await rpc(client, 'SetStatus', { instance_id, status: 'HEALTHY', keep_last: true });
+  }
+});
+
 test('a definition and its history are hidden from a client that may not read it', async () => {
   await using env = await startFixture();
   await newestLevel(env.node);

@@ -247,7 +247,8 @@ describe('a copy', () => {
 test('a reweighted instance that is read and registered again keeps its own weight', async () => {
   const namespace = 'weights';
   const { generation } = await register(namespace, { weight: 5 });
-  await put({ namespace, name: 'payment', split: [{ ...v2, percent: 10 }] });
+  const definition = { namespace, name: 'payment', split: [{ ...v2, percent: 10 }] };
+  await rpc(client, 'PutDefinition', { definition, force: true });
   const read = await rpc(registry, 'GetInstance', { namespace, instance_id: 'p1' });
   expect(read.instance?.weight).toBe(54_000);
   expect(await rpc(registry, 'Register', { instance: read.instance })).toMatchObject({

@@ -31,7 +31,7 @@ export interface UpdateResult {
 
 export interface UpdateOptions {
   readonly dryRun: boolean;
-  /** The update may leave a protected service without traffic. Default: false. */
+  /** See PutDefinitionRequest.force. Default: false. */
   readonly force?: boolean;
   readonly newRequestId: () => string;
 }

@@ -1,6 +1,7 @@
 // The commands that remove registered instances or set their status.
 import {
   FIRST_LEVEL,
+  GUARDED_DRAIN_LEVEL,
   SEPARATE_MAINTENANCE_LEVEL,
 } from '../../../shared/model/levels/command-levels.ts';
 import {
@@ -17,6 +18,7 @@ import {
 } from '../../../shared/model/lifecycle/maintenance-reason.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import {
+  independent,
   indexed,
   list,
   literal,
@@ -154,10 +156,13 @@ const update = {
   maintenance: indexed([undefined, true, false]),
 };
 
+const guard = { force: optional(literal(true)), isGuarded: independent(literal(true)) };
+
 export const setStatus: CommandSpec<SetStatus> = {
   ...byId,
-  codec: [4, { ...refLayout, ...update, reason: text, force: optional(literal(true)) }],
-  level: ({ force }) => (force ? PROTECTION_LEVEL : FIRST_LEVEL),
+  codec: [4, { ...refLayout, ...update, reason: text, ...guard }],
+  level: ({ force, isGuarded }) =>
+    isGuarded ? GUARDED_DRAIN_LEVEL : force ? PROTECTION_LEVEL : FIRST_LEVEL,
   needsDiskSpace: true,
   authorize: denyStatus,
   dryRun: checkSetStatus,
@@ -209,9 +214,9 @@ function checkSetStatus(state: RegistryState, body: SetStatus): ApplyResult | un
   const same = lifecycle === record.lifecycle && maintenance === record.maintenance;
   if (same && repeatsMaintenance(state, record, body)) return undefined;
   if (same) return { kind: 'statusSet', revision: state.revision };
-  // The lifecycle is the instance's own decision, and is never rejected.
-  const isGuarded = maintenance && lifecycle === 'serving' && !body.force;
-  return isGuarded ? guardRemoval(state, [record]) : undefined;
+  // An instance's own change of its lifecycle is never rejected.
+  const isGuarded = lifecycle === 'serving' ? maintenance : body.isGuarded;
+  return isGuarded && !body.force ? guardRemoval(state, [record]) : undefined;
 }
 
 /** Such a request enters the audit log, so that the end of host maintenance does not undo it. */

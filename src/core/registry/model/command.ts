@@ -108,6 +108,8 @@ export interface SetStatus {
   readonly reason: string;
   /** Also if that leaves a protected service without traffic. Since level 20. */
   readonly force?: true;
+  /** The guard applies to the lifecycle too, because an operator sets it. Since level 23. */
+  readonly isGuarded?: true;
 }
 /** Sets the status of a reported check. Changes nothing if the status is the same. Since level 12. */
 export interface ReportCheck {

@@ -67,7 +67,7 @@ export const addWriteOptions = (command: Command): Command =>
       .option('--dry-run', 'show the result without changing anything')
       .option(
         '--force',
-        `${FORCE_HELP}, or a running version at 0% gets traffic without being named`,
+        `${FORCE_HELP}, a running version at 0% gets traffic without being named, or no healthy instance can take a share`,
       ),
     { namespace: true },
   );
@@ -329,7 +329,10 @@ function resultText(
   const details =
     outcome === 'removed' || response.definition === null
       ? `${name}: definition ${state}`
-      : definitionDetails(response.definition, state);
+      : definitionDetails(
+          response.definition,
+          outcome === 'created' ? `definition ${state}` : state,
+        );
   return [details, ...trafficLines(traffic).map((line) => `  traffic    ${printable(line)}`)].join(
     '\n',
   );

@@ -30,7 +30,7 @@ import {
   rejectHostFlags,
 } from '../maintenance/host-command.ts';
 import { explainNotFound } from '../output/empty-list-hint.ts';
-import { checkRemoval, warnOfLastDrain } from '../options/force-option.ts';
+import { checkRemoval, FORCE_HELP, warnOfLastDrain } from '../options/force-option.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../../shared/text/printable.ts';
@@ -90,6 +90,7 @@ export function addSetStatus(program: Command, context: CliContext): void {
   command
     .addOption(generationOption())
     .option('--reason <text>', 'reason reported to watchers')
+    .option('--force', FORCE_HELP)
     .addOption(drainOption());
   addClientOptions(command, { namespace: true }).action(
     (first: string, second: string, flags: StatusFlags) => {
@@ -189,25 +190,28 @@ async function setStatus(
   context: CliContext,
 ): Promise<void> {
   const drains = change.maintenance === 'ON' || change.status === 'DRAINING';
-  if (flags.drainMs && !drains && change.status !== 'STARTING')
+  const leaves = drains || change.status === 'STARTING';
+  if (flags.drainMs && !leaves)
     throw new ConfigError('--drain-ms: requires a change that takes the instance out of rotation');
   const drainFlags = drains ? flags : { ...flags, drainMs: flags.drainMs ?? 0 };
   await withClient(flags, context, 'write', async (client) => {
     const target = { namespace: flags.namespace ?? '', instance_id: id };
     const force = flags.force === true;
-    const service = change.maintenance === 'ON' ? electedService(id) : undefined;
+    const service = leaves ? electedService(id) : undefined;
     const members = service
       ? await bestEffort(() =>
           listAllInstances(client, { namespace: target.namespace, services: [service] }),
         )
       : [];
-    const resigns = members?.some(isActiveLease) === true;
-    if (change.maintenance === 'ON' && !(resigns && successors(members).length > 0))
+    const isHeld = members?.some(isActiveLease) === true;
+    const resigns = isHeld && change.maintenance === 'ON';
+    if (force && change.status === 'DRAINING') await warnOfLastDrain(client, target, context);
+    else if (leaves && !(isHeld && successors(members).length > 0))
       await checkRemoval(client, [target], force, context);
-    if (change.status === 'DRAINING') await warnOfLastDrain(client, target, context);
     const request = {
       ...change,
       force,
+      keep_last: leaves && change.status !== undefined,
       ...target,
       generation: flags.generation ?? '0',
       reason: flags.reason ?? '',

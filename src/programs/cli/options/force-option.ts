@@ -30,7 +30,7 @@ export async function servedOnlyBy(client: RegistryClient, target: Target): Prom
   return printable(services.map(({ namespace, name }) => `${namespace}/${name}`).join(', '));
 }
 
-/** A single instance may always drain, so this only reports what callers will see. */
+/** For a drain that the guard lets pass: reports what callers will see. */
 export async function warnOfLastDrain(
   client: RegistryClient,
   target: Target,

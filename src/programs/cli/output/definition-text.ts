@@ -2,12 +2,8 @@
 import { DEFAULT_NAMESPACE } from '../../../shared/model/values/label.ts';
 import { plural } from '../../../shared/text/plural.ts';
 import { printable } from '../../../shared/text/printable.ts';
-import {
-  policyText,
-  portText,
-  selectorText,
-  splitShares,
-} from '../../../shared/model/routing/rule-text.ts';
+import { policyText, portText, selectorText } from '../../../shared/model/routing/rule-text.ts';
+import { splitTraffic } from '../../../shared/model/routing/split-traffic.ts';
 import type { Definition__Output as Definition } from '../../../shared/schema/gen/rollcall/v1/Definition.ts';
 import { protectionText } from '../../../shared/model/health/protection.ts';
 import { formatTable } from './table.ts';
@@ -18,8 +14,6 @@ export const qualifiedName = ({
   name,
 }: Pick<Definition, 'namespace' | 'name'>): string =>
   namespace === '' || namespace === DEFAULT_NAMESPACE ? name : `${namespace}/${name}`;
-
-const sharesOf = ({ split, status }: Definition) => splitShares(split, status?.split_healthy ?? []);
 
 const failoverText = ({ failover, status }: Definition): string =>
   failover
@@ -39,15 +33,13 @@ export function definitionDetails(definition: Definition, state: string): string
   const { selector, ports, split, failover, min_healthy: minHealthy, status } = definition;
   const below = `below ${plural(minHealthy || 1, 'healthy instance')}`;
   const { healthy = 0, total = 0 } = status ?? {};
-  const shares = sharesOf(definition);
+  const shares = splitTraffic(definition);
   // If the subsets take all traffic, the other members do not count as healthy.
   const mayHaveStandbys = split.length > 0 && shares.length === split.length && healthy < total;
   const lines: readonly (readonly [string, string])[] = [
     ['selector', selectorText(selector)],
     ['ports', ports.map(portText).join(', ')],
-    ...shares.map(
-      (share) => ['split', `${share.subset}: ${share.percent}%, ${share.state}`] as const,
-    ),
+    ...shares.map((share) => ['split', `${share.subset}: ${share.text}, ${share.state}`] as const),
     ['split', mayHaveStandbys ? 'others: 0%, on standby' : ''],
     ['failover', failover.length === 0 ? '' : `${failoverText(definition)}, ${below}`],
     ['policy', policyText(policyFrom(definition.call_policy))],
@@ -84,8 +76,8 @@ export function definitionTable(definitions: readonly Definition[], showScope: b
         `${status?.total ?? 0}${status?.incomplete === true ? ' (incomplete)' : ''}`,
         selectorText(selector),
         ports.map(portText).join(','),
-        sharesOf(definition)
-          .map(({ subset, percent }) => `${subset}: ${percent}%`)
+        splitTraffic(definition)
+          .map(({ subset, text }) => `${subset}: ${text}`)
           .join(', '),
         failoverText(definition),
         ...(showPolicy ? [policyText(policyFrom(definition.call_policy))] : []),

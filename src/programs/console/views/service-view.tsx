@@ -1,5 +1,5 @@
 // The service view: its instances, why some get no traffic, how to call it, and its history.
-import { splitSentence } from '../../../shared/model/routing/rule-text.ts';
+import { splitSentence } from '../../../shared/model/routing/split-traffic.ts';
 import { activeId, isActiveLease } from '../../../shared/model/election/election.ts';
 import { serviceState } from '../../../shared/model/health/service-state.ts';
 import type { VNode } from 'preact';
@@ -36,7 +36,7 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
   const explanation = useResponse<Explanation>(session, `services/${target}`, refreshKey);
   const definition = useDefinition(session, namespace, name);
   // The definition's facts show the split.
-  const split = definition ? splitSentence(definition.split, definition.status.split_healthy) : '';
+  const split = definition ? splitSentence(definition) : '';
   const reasons = useMemo(
     () =>
       new Map(

@@ -25,6 +25,8 @@ export const DEFAULT_PROTECTION_LEVEL = 23;
 export const STANDBY_SEARCH_LEVEL = 23;
 /** A large service is planned by cohort, or from an excerpt if it has copies. */
 export const COHORT_LEVEL = 23;
+/** A change of an instance's lifecycle can ask for the guard of protected services. */
+export const GUARDED_DRAIN_LEVEL = 23;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 23;

@@ -48,11 +48,14 @@ export type ErrorCondition =
   | 'protected_service'
   | 'stopped_version'
   | 'tls_required'
+  | 'unused_share'
   | 'version_mismatch';
 
 /** Whether the field `force` overrides the rejection. Its message then ends with that word. */
 export const isForceable = (condition: string | undefined): boolean =>
-  condition === 'protected_service' || condition === 'stopped_version';
+  condition === 'protected_service' ||
+  condition === 'stopped_version' ||
+  condition === 'unused_share';
 
 /** The machine-readable part of an error. All but the reason is sent in `ErrorInfo.metadata`. */
 export interface ErrorDetails {

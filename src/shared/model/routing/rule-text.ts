@@ -91,11 +91,3 @@ export const policyText = ({
   ]
     .filter(Boolean)
     .join(', ');
-
-/** A split as a sentence of Explain; '' without a split. */
-export function splitSentence(split: readonly SubsetFields[], healthy: readonly number[]): string {
-  const shares = splitShares(split, healthy).map(
-    ({ subset, percent, state }) => `${percent}% to ${subset} (${state})`,
-  );
-  return shares.length === 0 ? '' : `It sends ${shares.join(', ')}.`;
-}

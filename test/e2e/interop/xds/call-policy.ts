@@ -118,7 +118,7 @@ async function zones({ cluster, clients, backends }: Fixture): Promise<void> {
   await clients.reach('zoned', 'far');
   const near = await backends.serve('zoned', 'near', { zone: 'east' });
   await clients.reach('zoned', 'near');
-  await cluster.rollcall('split zoned v2=30');
+  await cluster.rollcall('split zoned v2=30 --force');
   await backends.serve('zoned', 'canary', { zone: 'west', version: 'v2' });
   await clients.reach('zoned', 'canary', 'far', 'near');
   await assertShares(clients, 'zoned', { canary: 0.3, far: 0.35, near: 0.35 });

@@ -108,7 +108,7 @@ async function weightsAndSplit({ cluster, clients, backends }: Fixture): Promise
   await backends.serve('weighted', 'c');
   await clients.reach('weighted', 'a', 'b', 'c');
   await assertShares(clients, 'weighted', { a: 0.6, b: 0.2, c: 0.2 });
-  await cluster.rollcall('split weighted v2=50');
+  await cluster.rollcall('split weighted v2=50 --force');
   await backends.serve('weighted', 'd', { version: 'v2' });
   await clients.reach('weighted', 'a', 'b', 'c', 'd');
   await assertShares(clients, 'weighted', { a: 0.3, b: 0.1, c: 0.1, d: 0.5 });

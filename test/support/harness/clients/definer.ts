@@ -136,12 +136,14 @@ class Definer {
     if (isPut) this.#definitions.set(name, draft);
     else this.#definitions.delete(name);
     const id = { request_id: this.#ctx.nextMark() };
+    // Most drawn splits have a subset without instances.
+    const force = draft.split.length > 0;
     const untilMs = monotonicMs() + RETRY_FOR_MS;
     while (monotonicMs() < untilMs) {
       const client = pick(random, this.#clients);
       try {
         await (isPut
-          ? rpc(client, 'putDefinition', { definition: messageOf(draft), ...id }, ATTEMPT_MS)
+          ? rpc(client, 'putDefinition', { definition: messageOf(draft), force, ...id }, ATTEMPT_MS)
           : rpc(client, 'deleteDefinition', { name, ...id }, ATTEMPT_MS));
         return true;
       } catch (error) {

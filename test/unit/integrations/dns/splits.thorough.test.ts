@@ -110,7 +110,7 @@ test('an instance without capacity for the subset key is still mirrored', async 
   await using east = await startSite();
   const metadata = Object.fromEntries(Array.from({ length: 62 }, (_, at) => [`k${at}`, '']));
   await west.put(record('a', { metadata }));
-  await west.client.definitions.put(splitOf('payment', 1));
+  await west.client.definitions.put({ ...splitOf('payment', 1), force: true });
   await using mirror = startMirror(west, east);
   await mirror.logs('synced');
   expect(await east.statuses()).toBe('west:a HEALTHY');

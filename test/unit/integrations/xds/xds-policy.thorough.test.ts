@@ -84,7 +84,7 @@ test('an address that returns is a new endpoint for gRPC', async () => {
 test('the zone preference spills over, and yields to a split', async () => {
   await add('zoned', 1, { zone: 'a' });
   await add('zoned', 2, { zone: 'b' });
-  await cli('split zoned v2=10');
+  await cli('split zoned v2=10 --force');
   using client = subscriber('zoned', { ...GRPC, locality: { zone: 'a' } });
   const percents = async () =>
     (await client.endpoints())?.map((one) => Math.round(Number(one.split('/')[1]) / 1e6));

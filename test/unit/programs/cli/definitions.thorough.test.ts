@@ -144,7 +144,7 @@ test('--dry-run shows the result and changes nothing', async () => {
   await env.cli('split pay v2=10');
   const before = await env.stored();
   expect((await env.cli('define web --select app=pay --dry-run')).out).toMatch(
-    /^web: created \(dry run\), 2 of 2 instances healthy/,
+    /^web: definition created \(dry run\), 2 of 2 instances healthy/,
   );
   expect((await env.cli('undefine pay --dry-run')).out).toMatch(
     /^pay: definition removed \(dry run\)\n/,
@@ -247,7 +247,7 @@ test('a part that matches nothing gets a warning', async () => {
     ['define web --select app=pay --port 80:http', 'no selected instance has a port named http'],
     ['define web --port 80:81', ''],
     ['define pay --port 80:81', 'v1 is registered under this name, so it keeps its port 8080'],
-    ['split web v3=10', 'no healthy instance matches version v3, so its 10% goes to the others'],
+    ['split web v3=10 --force', 'no healthy instance matches version v3, so its 10% goes to'],
     ['split web v3=0', 'no instance matches version v3'],
     ['split web v1=0 v2=0', 'version v1 has 0%, and no other instance is healthy'],
     ['split web v1=100', 'version v1 had 0% of the traffic, and will get 100%'],
@@ -286,7 +286,7 @@ test('lookups accept the longest id of a copy, and show its original and weight'
     `register --service solo --host 127.0.0.1 --port 1 --id ${id} --service-version v2`,
   );
   await env.cli(`define ${name} --from solo`);
-  await env.cli(`split ${name} v2=10`);
+  await env.cli(`split ${name} v2=10 --force`);
   const { out } = await env.cli(`get ${id}@${name}`);
   expect(out).toMatch(new RegExp(`^copy of +${id}$`, 'm'));
   expect(out).toMatch(/^weight +\d+ \(registered 100\)$/m);

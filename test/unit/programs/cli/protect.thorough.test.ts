@@ -58,7 +58,7 @@ test.for(['split pay v2=0', 'maintenance on --host 10.0.0.1', 'deregister a b'])
 );
 
 test.for([
-  'set-status ID draining',
+  'set-status ID draining --force',
   'deregister ID --drain-ms 5s',
   'deregister default/ID --drain-ms 5s',
 ])('%s warns for the last instance only if callers hold no requests', async (line) => {
@@ -80,6 +80,22 @@ test.for([
     expect(await succeed(env, line.replace('ID', id))).toContain(message);
   }
 });
+
+test.for(['draining', 'starting'])(
+  'set-status %s needs --force for the last instance',
+  async (status) => {
+    await using env = await startFixture();
+    await withPay(env);
+    await succeed(env, 'maintenance on a');
+    expect(await runAt(env.address, `set-status b ${status}`)).toMatchObject({
+      exitCode: 1,
+      err: expect.stringMatching(/no instance would be left for default\/pay.*--force/),
+    });
+    expect(healthy(env)).toBe(1);
+    await succeed(env, `set-status b ${status} --force`);
+    expect(healthy(env)).toBe(0);
+  },
+);
 
 test('an invalid restart timeout is rejected', async () => {
   await using env = await startFixture();

@@ -58,6 +58,39 @@ test('every command that ends a rollback names the version, also in a dry run', 
   }
 });
 
+test.for([
+  ['v1=9 v2=10', 'the remaining 81%, so callers would send 47% (set to 9%) to version v1, 53%'],
+  ['9=90 10=10', 'the 90% of version 9 or the 10% of version 10, so callers would send 100%'],
+  ['v2=10 v3=80', 'the 80% of version v3, so callers would send 50% (set to 10%) to version v2'],
+] as const)('the split %s needs --force, but not again', async ([shares, problem]) => {
+  await using env = await setup();
+  const line = `split cart ${shares}`;
+  for (const flag of [' --dry-run', '']) {
+    const { exitCode, err } = await env.cli(line + flag);
+    expect([exitCode, await env.share('v2')]).toEqual([1, 33]);
+    expect(err).toContain(`no healthy instance can take ${problem}`);
+    expect(err).toMatch(/or use --force$/m);
+  }
+  for (const next of [`${line} --force`, line, 'failover cart other', `split new ${shares}`])
+    expect([next, (await env.cli(next)).exitCode]).toEqual([next, 0]);
+});
+
+test('every view shows the share that callers use, and an unused one may fall', async () => {
+  await using env = await setup();
+  expect((await env.cli('split cart v1=9 v2=10 --force')).out).toContain(
+    'cart: definition created',
+  );
+  expect(await env.share('v2')).toBe(53);
+  for (const line of ['split cart v1=9 v2=10', 'definitions', 'definitions cart', 'explain cart'])
+    expect((await env.cli(line)).out, line).toContain('53% (set to 10%)');
+  for (const [shares, exitCode] of [
+    ['v1=8 v2=10', 1],
+    ['v1=80 v2=10', 0],
+    ['--rollback v2', 0],
+  ] as const)
+    expect([shares, (await env.cli(`split cart ${shares}`)).exitCode]).toEqual([shares, exitCode]);
+});
+
 const SHADOWED = '[{selector: {zone: a}, percent: 50}, {selector: {version: v2}, percent: 0}]';
 
 test.for([
@@ -96,7 +129,7 @@ test('a rolled-back version stays at 0% while it runs, until a command names it'
   await using env = await setup();
   await env.cli('split cart v2=10');
   await env.cli('split cart --rollback v2');
-  for (const line of ['split cart v3=0', 'split cart v3=5', 'split cart v1=80']) {
+  for (const line of ['split cart v3=0', 'split cart v3=5 --force', 'split cart v1=100']) {
     const { exitCode, out } = await env.cli(line);
     expect([line, exitCode, await env.share('v2')]).toEqual([line, 0, 0]);
     expect(out).toContain('version v2: 0%, out of rotation');

@@ -81,7 +81,7 @@ export async function runSeed(options: SeedOptions, log: (line: string) => void)
 async function deploy({ cluster, workload, random }: Fixture): Promise<void> {
   workload.log.follow(cluster.nodes);
   await Promise.all(cluster.nodes.slice(0, 2).map((node) => workload.addInstance(node)));
-  await cluster.command('split payment v2=40');
+  await cluster.command('split payment v2=40 --force');
   await workload.addCallers(pick(cluster.nodes, random));
 }
 

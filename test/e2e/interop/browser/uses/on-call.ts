@@ -88,7 +88,7 @@ async function rollback(env: ConsoleFixture): Promise<void> {
   expect(await stored()).toMatchObject({ healthy: 0 });
   await visit(page, '#/services/auth');
   for (const [percent, outcome] of [
-    ['50', 'changed'],
+    ['100', 'changed'],
     ['', 'removed'],
   ] as const) {
     await press(page, 'Change split');
