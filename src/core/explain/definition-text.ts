@@ -8,7 +8,11 @@ import {
   type SelectorFields,
   selectorText,
 } from '../../shared/model/routing/rule-text.ts';
-import { type Split, splitSentence } from '../../shared/model/routing/split-traffic.ts';
+import {
+  type Split,
+  splitSentence,
+  splitTraffic,
+} from '../../shared/model/routing/split-traffic.ts';
 import { protectionText } from '../../shared/model/health/protection.ts';
 import { durationText, timeAgo } from '../../shared/text/time-text.ts';
 import {
@@ -90,9 +94,11 @@ export function protectionNote({ protection }: Registry, namespace: string, name
 const MAX_CHANGE_LENGTH = 300;
 
 /** Describes a change to a definition by listing all of its rules after the change. */
-export function definitionChangeText({ definition, version, isDeleted }: DefinitionChange): string {
+export function definitionChangeText(change: DefinitionChange): string {
+  const { definition, version, isDeleted, isRetirement, splitHealthy } = change;
+  if (isRetirement) return 'service retired';
   if (isDeleted) return `definition ${version} removed`;
-  return truncated(`definition ${version}: ${rulesText(definition)}`);
+  return truncated(`definition ${version}: ${rulesText(definition, splitHealthy)}`);
 }
 
 function truncated(text: string): string {
@@ -101,13 +107,14 @@ function truncated(text: string): string {
     : text;
 }
 
-/** All rules of a definition, in one line. */
-export function rulesText(definition: Definition): string {
+/** All rules of a definition, in one line. With `splitHealthy`, the shares are those of callers. */
+export function rulesText(definition: Definition, splitHealthy: readonly number[] = []): string {
   const { selector, ports, split, failover, minHealthy, callPolicy, protection } = definition;
+  const shares = splitTraffic(splitFields(split, splitHealthy)).slice(0, split.length);
   const rules = [
     selector && `selects ${selectedText(selector)}`,
     split.length > 0 &&
-      `split ${split.map((one) => `${one.percent}% to ${selectedText(one.selector)}`).join(', ')}`,
+      `split ${shares.map(({ text, subset }) => `${text} to ${subset}`).join(', ')}`,
     failover.length > 0 && `failover to ${failover.join(', ')} (min_healthy ${minHealthy})`,
     ports.length > 0 && `ports ${ports.map(portFields).map(portText).join(', ')}`,
     callPolicy && `call policy ${policyText(callPolicy)}`,

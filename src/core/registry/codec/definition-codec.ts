@@ -166,7 +166,7 @@ export const { store: storeDeletedVersion, load: loadDeletedVersion } = versione
   { namespace: text, name: text, version: uint },
 );
 
-/** A put that changed a definition, or a delete that removed one. */
+/** A put that changed a definition, a delete that removed one, or the retirement of a service. */
 export interface DefinitionChange {
   readonly sequence: number;
   /**
@@ -184,6 +184,10 @@ export interface DefinitionChange {
   readonly definition: Definition;
   readonly version: number;
   readonly isDeleted: boolean;
+  /** The status after a put, if a share had no healthy instance. Since command level 23. */
+  readonly splitHealthy?: readonly number[] | undefined;
+  /** The definition then only names the service, and the version is 0. Since command level 23. */
+  readonly isRetirement?: boolean | undefined;
 }
 
 /** Zero-padded, so that keys sort by sequence. */
@@ -202,5 +206,7 @@ export const { store: storeChange, load: loadChange } = versioned<DefinitionChan
     definition: definitionCodec,
     version: uint,
     isDeleted: flag,
+    splitHealthy: optional(list(uint)),
+    isRetirement: independent(flag),
   },
 );

@@ -35,7 +35,11 @@ import type {
   ResolveDefinitions,
   RetireService,
 } from '../model/command.ts';
-import { applyDefinition, type DefinitionCommand } from '../definitions/apply-definition.ts';
+import {
+  applyDefinition,
+  type DefinitionCommand,
+  logRetirement,
+} from '../definitions/apply-definition.ts';
 import { findDefined, findStored } from '../state/defined-services.ts';
 import { applyFollowUp } from '../definitions/follow-up.ts';
 import { RecordWriter } from '../routing/record-writer.ts';
@@ -181,6 +185,7 @@ export const retireService: CommandSpec<RetireService> = {
       { kind: 'deleteDefinition', namespace, name, force: true },
       at,
     );
+    logRetirement(state, header, { namespace, name });
     return { result: updated(state, 1), group };
   },
   canSeeResult: ({ view }, { namespace, name }) => canSee(view, namespace, name),

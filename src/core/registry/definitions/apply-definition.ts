@@ -5,6 +5,7 @@ import {
   FOLLOW_UP_LEVEL,
   UNIQUE_VERSIONS_LEVEL,
 } from '../../../shared/model/levels/replay-levels.ts';
+import { SERVICE_AUDIT_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { NO_POLICY } from '../../../shared/model/routing/call-policy.ts';
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { coversName } from '../../../shared/model/access/name-pattern.ts';
@@ -36,6 +37,7 @@ import {
   type Scan,
   type Definition,
   type DefinitionStatus,
+  sharesOf,
   withEffectivePolicy,
   withoutRules,
 } from '../model/definition.ts';
@@ -219,12 +221,42 @@ export function applyDefinition(
   const { version, isDeleted } = stored;
   const definition = (isDeleted ? existing : stored)?.definition;
   if (definition !== undefined && (isDeleted || version !== existing?.version)) {
-    const { actor, from, unixTimeMs: atMs } = header;
-    const position = nextPosition(state.journal);
-    const change = { position, revision, atMs, actor, from, definition, version, isDeleted };
-    logChange(state, change);
+    const isDiverted = state.level >= SERVICE_AUDIT_LEVEL && hasUnusedShare(definition, status);
+    logChange(state, {
+      ...auditFields(state, header, revision),
+      definition,
+      version,
+      isDeleted,
+      ...(isDiverted && { splitHealthy: status.splitHealthy }),
+    });
   }
   return { result: { kind: 'definitionWritten', revision, version, status }, changes };
+}
+
+/** An incomplete status counts only some members of each subset. */
+const hasUnusedShare = (definition: Definition, status: DefinitionStatus): boolean =>
+  !status.incomplete &&
+  sharesOf(definition).some((percent, at) => percent > 0 && status.splitHealthy[at] === 0);
+
+const auditFields = (
+  { journal }: RegistryState,
+  { actor, from, unixTimeMs: atMs }: CommandHeader,
+  revision: Revision,
+) => ({ position: nextPosition(journal), revision, atMs, actor, from });
+
+export function logRetirement(
+  state: RegistryState,
+  header: CommandHeader,
+  service: Pick<Definition, 'namespace' | 'name'>,
+): void {
+  if (state.level < SERVICE_AUDIT_LEVEL) return;
+  logChange(state, {
+    ...auditFields(state, header, state.revision),
+    definition: withoutRules(service),
+    version: 0,
+    isDeleted: false,
+    isRetirement: true,
+  });
 }
 
 /** The status is incomplete while work remains, which makes the API wait for it. */

@@ -49,9 +49,9 @@ export interface DefinitionTable {
   /** The definitions of a namespace, or of all with '*', sorted by namespace and name. */
   list(namespace: string): readonly VersionedDefinition[];
   status(namespace: string, name: string): DefinitionStatus;
-  /** The audit log of puts and deletes, newest first. */
+  /** The audit log of puts, deletes and retirements, newest first. */
   changes(): readonly DefinitionChange[];
-  /** The number of puts and deletes that have ever changed a definition. */
+  /** The number of changes that have ever entered that log. */
   readonly changeCount: number;
   /** The ids of an instance's current copies. */
   copiesOf(namespace: string, instanceId: string): readonly string[];

@@ -9,7 +9,7 @@ import { wordsOf } from './search.ts';
 export interface ChangeItem {
   readonly key: string;
   readonly atMs: number;
-  /** The changed instance, or the service whose definition changed. */
+  /** The changed instance, or the service that was retired or whose definition changed. */
   readonly subject: Instance | DefinitionChange;
   /** Undefined for a change to a definition, which has no status. */
   readonly variant: DisplayStatus | 'gone' | 'warning' | undefined;
@@ -100,15 +100,15 @@ export function itemOfEntry(entry: HistoryEntry): ChangeItem {
 }
 
 /** Merges a page's changes to instances and to definitions, newest first. */
-export function itemsOfHistory({
-  entries,
-  definition_changes = [],
-}: History): readonly ChangeItem[] {
+export function itemsOfHistory(
+  { entries, definition_changes = [] }: History,
+  pageNumber = 0,
+): readonly ChangeItem[] {
   const items = entries.map(itemOfEntry);
   for (const [index, change] of definition_changes.toReversed().entries()) {
     const { at_ms, actor, from, what } = change;
     items.splice(change.newer_entries, 0, {
-      key: `definition ${index}`,
+      key: `definition ${pageNumber} ${index}`,
       atMs: Number(at_ms),
       subject: change,
       variant: undefined,

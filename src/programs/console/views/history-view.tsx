@@ -66,7 +66,7 @@ export function HistoryView({ session, route }: HistoryViewProps): VNode {
           onText={(next) => update({ text: next })}
         />
       </div>
-      <HistoryList key={JSON.stringify(scope)} session={session} scope={scope} text={text} />
+      <HistoryList session={session} scope={scope} text={text} />
     </section>
   );
 }

@@ -6,6 +6,7 @@ import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
 import { feedOf, findChanges, itemsOfHistory } from '../model/changes.ts';
 import { ChangeList } from './events.tsx';
+import { type HistoryPages, useHistoryPages } from './use-history-pages.ts';
 import { useResponse } from './use-response.ts';
 
 interface HistoryProps {
@@ -18,70 +19,96 @@ interface HistoryProps {
     /** A period such as `1h`. */
     readonly since?: string;
   };
-  /** Search terms. The API has no search, so they apply to the newest MAX_ENTRIES changes. */
+  /** Search terms. The API has no search, so they apply to the changes that have been read. */
   readonly text?: string;
 }
 
-const FIRST_PAGE_SIZE = 50;
-const MAX_ENTRIES = 1000;
+const FIRST_ROWS = 50;
+const OLDER_ROWS = 200;
+const SEARCH_STEP = 1000;
 
 export function HistoryList({ session, scope, text = '' }: HistoryProps): VNode {
-  const [count, setCount] = useState(FIRST_PAGE_SIZE);
-  const { catalogue } = session;
-  const isSearch = text.trim() !== '';
-  const pageSize = isSearch ? MAX_ENTRIES : count;
-  const query = new URLSearchParams({ ...scope, page_size: String(pageSize) });
-  const events = catalogue.events.filter(
+  const words = text.trim();
+  const key = JSON.stringify([scope, words === '']);
+  return <PagedHistory key={key} session={session} scope={scope} text={words} />;
+}
+
+function PagedHistory({ session, scope, text }: Required<HistoryProps>): VNode {
+  const [rows, setRows] = useState(FIRST_ROWS);
+  const isSearch = text !== '';
+  const event = session.catalogue.events.find(
     ({ instance }) =>
       ['*', instance.namespace].includes(scope.namespace) &&
       [undefined, instance.service_name].includes(scope.service_name) &&
       [undefined, instance.instance_id].includes(scope.instance_id),
   );
   const hideName = scope.instance_id !== undefined;
-  // A definition can change without a watch event, so a short list that may show one is polled.
-  const isPolled = scope.instance_id === undefined && pageSize === FIRST_PAGE_SIZE;
-  // A search fetches many entries, so it follows the poll instead of every change.
+  // A definition can change without a watch event, so a list that may show one is polled. A search
+  // fetches many entries, so it follows only the poll.
   const refreshKey = isSearch
     ? session.pollCount
-    : `${events[0]?.id} ${isPolled ? session.pollCount : ''}`;
-  const { value, problem } = useResponse<History>(session, `history?${query}`, refreshKey);
-  const found = useMemo(() => value && findChanges(itemsOfHistory(value), text), [value, text]);
+    : `${event?.id} ${hideName ? '' : session.pollCount}`;
+  const firstSize = isSearch ? SEARCH_STEP : FIRST_ROWS;
+  const history = useHistoryPages(session, { scope, firstSize, refreshKey });
+  const { pages, isLoading, problem } = history;
+  const items = useMemo(() => pages.flatMap((page, at) => itemsOfHistory(page, at)), [pages]);
+  const found = useMemo(() => findChanges(items, text), [items, text]);
   // Preact skips an unchanged element, so other changes do not redraw a long list.
   const list = useMemo(
-    () =>
-      found && (
-        <ChangeList
-          items={isSearch ? found.slice(0, count) : found}
-          emptyText={isSearch ? 'No matches.' : 'No history.'}
-          hideName={hideName}
-        />
-      ),
-    [found, count],
+    () => (
+      <ChangeList
+        items={isSearch ? found.slice(0, rows) : found}
+        emptyText={isLoading ? 'Loading' : isSearch ? 'No matches.' : 'No history.'}
+        hideName={hideName}
+      />
+    ),
+    [found, rows, isLoading],
   );
-  if (value === undefined || found === undefined) {
+  if (pages.length === 0) {
     return (
       <p class="muted" role="status">
         {problem?.message ?? 'Loading'}
       </p>
     );
   }
-  const hasOlder = isSearch ? found.length > count : value.next_page_token !== '';
+  const progress = progressText(history, isSearch);
+  const hasHiddenRows = isSearch && found.length > rows;
+  const showOlder = (): void => {
+    setRows(rows + OLDER_ROWS);
+    if (!hasHiddenRows && !isLoading) history.readOlder(isSearch ? SEARCH_STEP : OLDER_ROWS);
+  };
   return (
     <>
       {list}
-      {isSearch && value.next_page_token !== '' ? (
-        <p class="muted">
-          Only the newest 1,000 changes were searched. Select a namespace, service or instance to
-          search further back.
+      {progress === '' ? undefined : (
+        <p class="muted" role="status">
+          {progress}
         </p>
-      ) : undefined}
-      {!hasOlder || count === MAX_ENTRIES ? undefined : (
-        <button type="button" onClick={() => setCount(Math.min(MAX_ENTRIES, count * 4))}>
+      )}
+      {hasHiddenRows || history.hasOlder ? (
+        <button type="button" onClick={showOlder}>
           Older
         </button>
-      )}
+      ) : undefined}{' '}
+      {history.isPaused ? (
+        <button type="button" onClick={history.showNewest}>
+          Show newest
+        </button>
+      ) : undefined}
     </>
   );
+}
+
+function progressText(history: HistoryPages, isSearch: boolean): string {
+  const { count, hasOlder, isLoading, isPaused, problem } = history;
+  if (isLoading) return 'Reading older changes.';
+  return [
+    problem && `The history could not be read: ${problem.message}.`,
+    isSearch && hasOlder && `Only the newest ${count.toLocaleString('en')} changes were searched.`,
+    isPaused && 'New changes are not added to this list.',
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 const RECENT_COUNT = 40;

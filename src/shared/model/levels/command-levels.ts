@@ -27,6 +27,8 @@ export const STANDBY_SEARCH_LEVEL = 23;
 export const COHORT_LEVEL = 23;
 /** A change of an instance's lifecycle can ask for the guard of protected services. */
 export const GUARDED_DRAIN_LEVEL = 23;
+/** The audit log records a retirement, and the shares of a split that no instance could take. */
+export const SERVICE_AUDIT_LEVEL = 23;
 
 /** The highest level that this version supports. */
 export const NEWEST_LEVEL = 23;

@@ -6,6 +6,7 @@ import { ConsoleFixture } from './console-fixture.ts';
 import { sample } from './sample.ts';
 import { takeScreenshots } from './screenshots.ts';
 import { changing } from './uses/changing.ts';
+import { history } from './uses/history.ts';
 import { manyInstances } from './uses/many-instances.ts';
 import { serverOnlyTls } from './uses/server-only-tls.ts';
 import { signingIn } from './uses/signing-in.ts';
@@ -29,6 +30,7 @@ const scenarios = [
   ...failing,
   ...signingIn,
   serverOnlyTls,
+  ...history,
   ...manyInstances,
 ];
 

@@ -50,4 +50,10 @@ test('outages come before stopped services, and an operator retires only empty o
   await cli('token bootstrap');
   expect((await cli('retire tax', other)).err).toContain('permission_denied');
   expect((await cli('retire tax', owner)).out).toContain('tax: retired');
+  expect((await cli('history --service tax', owner)).out).toMatch(
+    /\n\d\S+.* b +127\.0\.0\.1 +tax .*service retired/,
+  );
+  expect((await cli('history --service files', other)).out).toMatch(
+    /service retired.*\n.*definition 1 removed/,
+  );
 });

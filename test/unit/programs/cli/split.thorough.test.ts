@@ -81,7 +81,13 @@ test('every view shows the share that callers use, and an unused one may fall', 
     'cart: definition created',
   );
   expect(await env.share('v2')).toBe(53);
-  for (const line of ['split cart v1=9 v2=10', 'definitions', 'definitions cart', 'explain cart'])
+  for (const line of [
+    'split cart v1=9 v2=10',
+    'definitions',
+    'definitions cart',
+    'explain cart',
+    'history',
+  ])
     expect((await env.cli(line)).out, line).toContain('53% (set to 10%)');
   for (const [shares, exitCode] of [
     ['v1=8 v2=10', 1],

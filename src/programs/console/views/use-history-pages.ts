@@ -1,0 +1,78 @@
+// A hook that follows the page tokens of the history. A page may be shorter than requested.
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { Session } from '../api-client/session.ts';
+import type { History } from '../model/messages.ts';
+import { useResponse } from './use-response.ts';
+
+interface HistoryQuery {
+  /** The filters, which must not change while the component is mounted. */
+  readonly scope: Readonly<Record<string, string>>;
+  readonly firstSize: number;
+  /** The first page is fetched again when this changes. */
+  readonly refreshKey: unknown;
+}
+
+export interface HistoryPages {
+  /** Newest first. Empty until the first one has arrived. */
+  readonly pages: readonly History[];
+  /** The number of changes in them. */
+  readonly count: number;
+  readonly hasOlder: boolean;
+  readonly isLoading: boolean;
+  /** A token continues only the page that it came with, so that page is no longer refreshed. */
+  readonly isPaused: boolean;
+  readonly problem: Error | undefined;
+  readonly readOlder: (count: number) => void;
+  readonly showNewest: () => void;
+}
+
+interface Paused {
+  readonly pages: readonly History[];
+  /** The number of changes to read. */
+  readonly wanted: number;
+  readonly problem?: Error;
+}
+
+const sizeOf = ({ entries, definition_changes = [] }: History): number =>
+  entries.length + definition_changes.length;
+
+export function useHistoryPages(
+  session: Session,
+  { scope, firstSize, refreshKey }: HistoryQuery,
+): HistoryPages {
+  const pathOf = (size: number, token = ''): string =>
+    `history?${new URLSearchParams({ ...scope, page_size: String(size), ...(token && { page_token: token }) })}`;
+  const [paused, setPaused] = useState<Paused>();
+  const first = useResponse<History>(session, pathOf(firstSize), paused ? 'paused' : refreshKey);
+  const pages = useMemo(
+    () => paused?.pages ?? (first.value ? [first.value] : []),
+    [paused?.pages ?? first.value],
+  );
+  const count = pages.reduce((sum, page) => sum + sizeOf(page), 0);
+  const token = pages.at(-1)?.next_page_token ?? '';
+  const wanted = paused?.wanted ?? firstSize;
+  const isLoading = token !== '' && count < wanted && paused?.problem === undefined;
+  useEffect(() => {
+    let isActive = true;
+    if (isLoading && paused === undefined) setPaused({ pages, wanted });
+    else if (isLoading) {
+      session.get<History>(pathOf(wanted - count, token)).then(
+        (page) => isActive && setPaused({ pages: [...pages, page], wanted }),
+        (problem: Error) => isActive && setPaused({ pages, wanted, problem }),
+      );
+    }
+    return () => {
+      isActive = false;
+    };
+  }, [session, paused, isLoading]);
+  return {
+    pages,
+    count,
+    hasOlder: token !== '',
+    isLoading,
+    isPaused: paused !== undefined,
+    problem: paused ? paused.problem : first.problem,
+    readOlder: (more) => setPaused({ pages, wanted: count + more }),
+    showNewest: () => setPaused(undefined),
+  };
+}
