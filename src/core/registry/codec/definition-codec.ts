@@ -206,7 +206,7 @@ export const { store: storeChange, load: loadChange } = versioned<DefinitionChan
     definition: definitionCodec,
     version: uint,
     isDeleted: flag,
-    splitHealthy: optional(list(uint)),
-    isRetirement: independent(flag),
+    isRetirement: optional(flag),
+    splitHealthy: independent(list(uint)),
   },
 );
