@@ -190,7 +190,7 @@ test('commands, results and records keep their bytes, and reject an unknown fiel
       'actor',
       22,
     ]),
-    ...[[], [true], [null, [2, 0]]].map((added) =>
+    ...[[], [true, [1]], [null, [2, 0]]].map((added) =>
       stored(definitions.storeChange, definitions.loadChange, [
         1,
         20,
