@@ -90,7 +90,7 @@ function unauthenticatedError(caller: Caller): AccessError {
   if (caller.credentials.token.kind === 'token') {
     return new AccessError(
       'unauthenticated',
-      'this token was revoked, or belongs to another cluster',
+      'this token is unknown: it was mistyped, was revoked, or belongs to another cluster',
     );
   }
   const { actor } = caller.origin();

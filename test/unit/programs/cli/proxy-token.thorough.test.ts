@@ -43,7 +43,7 @@ test.for([
   expect(await call()).toBe('first');
 
   await env.revoke('proxy');
-  await logged(/^watch of pay was rejected, retrying: unauthenticated: this token was revoked/);
+  await logged(/^watch of pay was rejected, retrying: unauthenticated: this token is unknown/);
   expect(await call()).toBe('first');
   await env.put('pay-2', second.port);
   await env.admin.deregister({ instance_id: 'pay-1', request_id: 'leave' });

@@ -89,7 +89,7 @@ async function tokens(): Promise<string> {
   await signIn(page, admin.slice(0, -1));
   await sees(page, 'Incomplete token: expected rct_ followed by 43 characters.');
   await signIn(page, `rct_${'a'.repeat(43)}`);
-  await sees(page, /this token was revoked, or belongs to another cluster/);
+  await sees(page, /this token is unknown: it was mistyped, was revoked, or belongs to another cluster/);
   for (const [token, wanted] of [
     [reader, []],
     [deployer, ['Drain', 'Deregister']],
