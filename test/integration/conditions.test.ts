@@ -178,6 +178,14 @@ test('explain gives the cause and the remedy first, and a shared reason once', a
   ]);
 });
 
+test('top has a column for the instances at 0% of a split', async () => {
+  await using api = await startWriteFixture();
+  await cli(api, register(1, '--tag old'));
+  await cli(api, register(2));
+  await cli(api, 'define --file split.json --force');
+  expect(await cli(api, 'top')).toMatch(/HEALTHY +0% OF SPLIT +STARTING[^]*web +1 +1 +0/);
+});
+
 test('the JSON of top counts a standby as starting', async () => {
   await using api = await startWriteFixture();
   await cli(api, register(1, '--status starting --meta rollcall.standby=w1'));

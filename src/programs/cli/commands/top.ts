@@ -139,12 +139,12 @@ const displayOptions = ({ namespace }: ReadFlags, { environment, runtime }: CliC
   hasColour: (environment['NO_COLOR'] ?? '') === '',
 });
 
-/** In JSON, `states.starting` includes the standbys. */
+/** In JSON, `states.starting` includes the standbys and the instances at 0% of a split. */
 function serviceJson(one: ServiceRow): object {
-  const { standby, ...states } = one.states;
+  const { standby, zero_share: zeroShare, ...states } = one.states;
   return {
     ...one,
-    states: { ...states, starting: states.starting + standby },
+    states: { ...states, starting: states.starting + standby + zeroShare },
     standby,
     state: serviceState(countsOf(one)),
   };

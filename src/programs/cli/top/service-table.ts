@@ -1,6 +1,6 @@
 // The table of services in `top`.
 import { printable } from '../../../shared/text/printable.ts';
-import { CATEGORIES, type Category } from '../../../shared/model/health/condition.ts';
+import { CATEGORIES, type Category, CONDITIONS } from '../../../shared/model/health/condition.ts';
 import {
   serviceRank,
   type ServiceState,
@@ -9,14 +9,16 @@ import {
 import { type Cells, fitTable } from './fit-table.ts';
 import { countsOf, type ServiceRow } from './instance-tracker.ts';
 
-/** Most clusters have no standby, and so no column for it. */
+/** These have a column only while an instance is in them. */
+const RARE = new Set<Category>(['standby', 'zero_share']);
+
 export const categoriesOf = (services: readonly ServiceRow[]): readonly Category[] =>
-  CATEGORIES.filter((one) => one !== 'standby' || services.some(({ states }) => states[one] > 0));
+  CATEGORIES.filter((one) => !RARE.has(one) || services.some(({ states }) => states[one] > 0));
 
 export const serviceHeadings = (categories: readonly Category[]): readonly string[] => [
   'namespace',
   'service',
-  ...categories,
+  ...categories.map((one) => (one === 'zero_share' ? CONDITIONS[one].label : one)),
   'versions',
   'zones',
 ];
@@ -25,6 +27,7 @@ export const serviceHeadings = (categories: readonly Category[]): readonly strin
 const SHORT_HEADINGS = new Map([
   ['healthy', 'ok'],
   ['standby', 'stby'],
+  [CONDITIONS.zero_share.label, '0%'],
   ['starting', 'start'],
   ['draining', 'drain'],
   ['maintenance', 'maint'],

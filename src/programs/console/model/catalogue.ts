@@ -42,6 +42,7 @@ export function sumCounts(groups: readonly Group[]): Counts {
   for (const { counts } of groups) {
     sums.healthy += counts.healthy;
     sums.standby += counts.standby;
+    sums.zero_share += counts.zero_share;
     sums.starting += counts.starting;
     sums.draining += counts.draining;
     sums.maintenance += counts.maintenance;

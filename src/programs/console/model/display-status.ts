@@ -1,12 +1,13 @@
 // The displayed status of an instance, which separates maintenance from failure.
-import { categoryOf, conditionOf } from '../../../shared/model/health/condition.ts';
+import { categoryOf, conditionOf, CONDITIONS } from '../../../shared/model/health/condition.ts';
 import type { Instance, Status } from './messages.ts';
 
-export type DisplayStatus = Status | 'standby' | 'maintenance';
+export type DisplayStatus = Status | 'standby' | 'zero_share' | 'maintenance';
 
 export const STATUSES: readonly DisplayStatus[] = [
   'healthy',
   'standby',
+  'zero_share',
   'starting',
   'draining',
   'maintenance',
@@ -16,6 +17,7 @@ export const STATUSES: readonly DisplayStatus[] = [
 export const LABELS: Readonly<Record<DisplayStatus, string>> = {
   healthy: 'healthy',
   standby: 'standby',
+  zero_share: `at ${CONDITIONS.zero_share.label}`,
   starting: 'starting',
   draining: 'draining',
   maintenance: 'maintenance',

@@ -40,6 +40,7 @@ export type Row<Item extends Group> =
 export const zeroCounts = (): Counts => ({
   healthy: 0,
   standby: 0,
+  zero_share: 0,
   starting: 0,
   draining: 0,
   maintenance: 0,

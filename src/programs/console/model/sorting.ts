@@ -53,8 +53,9 @@ const STATUS_RANKS: Readonly<Record<DisplayStatus, number>> = {
   maintenance: 1,
   draining: 2,
   starting: 3,
-  healthy: 4,
-  standby: 5,
+  zero_share: 4,
+  healthy: 5,
+  standby: 6,
 };
 
 export const INSTANCE_COLUMNS: SortColumns<Entry> = {

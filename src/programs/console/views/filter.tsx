@@ -9,7 +9,7 @@ interface FilterProps {
 }
 
 /** Shown only while an instance has the status. */
-const RARE = new Set<DisplayStatus>(['standby', 'maintenance']);
+const RARE = new Set<DisplayStatus>(['standby', 'zero_share', 'maintenance']);
 
 export const Filter = ({ counts, selected, onSelect }: FilterProps): VNode => (
   <div class="filter" role="group" aria-label="Filter instances by status">

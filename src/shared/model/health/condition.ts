@@ -7,6 +7,7 @@ import { NODE_CHECK } from '../consul/stored-node.ts';
 export const CATEGORIES = [
   'healthy',
   'standby',
+  'zero_share',
   'starting',
   'draining',
   'maintenance',
@@ -19,7 +20,7 @@ export const CONDITIONS = {
   healthy: { category: 'healthy', label: 'healthy', exclusion: undefined },
   warning: { category: 'healthy', label: 'warning', exclusion: undefined },
   no_port: { category: 'healthy', label: 'no port', exclusion: 'without a port' },
-  zero_share: { category: 'starting', label: '0% of split', exclusion: 'at 0% of the split' },
+  zero_share: { category: 'zero_share', label: '0% of split', exclusion: 'at 0% of the split' },
   standby: { category: 'standby', label: 'standby', exclusion: 'on standby' },
   starting: { category: 'starting', label: 'starting', exclusion: 'starting' },
   draining: { category: 'draining', label: 'draining', exclusion: 'draining' },
