@@ -21,13 +21,22 @@ export function App({ session }: { readonly session: Session }): VNode {
   useEffect(() => {
     const redraw = (): void => draw(undefined);
     const unsubscribe = session.onChange(redraw);
-    addEventListener('hashchange', redraw);
+    const onNavigate = (): void => {
+      setSigningIn(false);
+      redraw();
+    };
+    addEventListener('hashchange', onNavigate);
     return () => {
       unsubscribe();
-      removeEventListener('hashchange', redraw);
+      removeEventListener('hashchange', onNavigate);
     };
   }, [session]);
   const route = readRoute(location.hash);
+  // Links to the lists keep the namespace that was last selected in a picker.
+  const picked = useRef('');
+  if (route.view === 'services' || route.view === 'hosts' || route.view === 'history')
+    picked.current = route.namespace;
+  const namespace = picked.current;
   const { liveness, status } = session;
   const cluster = status?.cluster_id ?? 'Rollcall';
   useEffect(() => {
@@ -38,20 +47,17 @@ export function App({ session }: { readonly session: Session }): VNode {
     <>
       <header>
         <strong>{cluster}</strong>
-        <NavBar route={route} problems={status?.problems.length ?? 0} />
+        <NavBar route={route} namespace={namespace} problems={status?.problems.length ?? 0} />
         <Liveness session={session} />
+        <UserName session={session} />
         <AuthButton session={session} onSignIn={() => setSigningIn(true)} />
       </header>
       <UnavailableNotice session={session} />
       <main>
         {isSigningIn || authError !== undefined ? (
-          <SignIn
-            session={session}
-            problem={authError ?? ''}
-            onSubmitted={() => setSigningIn(false)}
-          />
+          <SignIn session={session} problem={authError} onEnd={() => setSigningIn(false)} />
         ) : (
-          <View key={session.authEpoch} session={session} route={route} />
+          <View key={session.authEpoch} session={session} route={route} namespace={namespace} />
         )}
       </main>
     </>
@@ -80,16 +86,12 @@ function pageTitle(route: Route): string {
 
 interface NavBarProps {
   readonly route: Route;
+  readonly namespace: string;
   readonly problems: number;
 }
 
-function NavBar({ route, problems }: NavBarProps): VNode {
+function NavBar({ route, namespace, problems }: NavBarProps): VNode {
   const { view } = route;
-  // The links keep the namespace that was last selected in a picker.
-  const picked = useRef('');
-  if (view === 'services' || view === 'hosts' || view === 'history')
-    picked.current = route.namespace;
-  const namespace = picked.current;
   return (
     <nav aria-label="Views">
       <Link
@@ -118,12 +120,24 @@ function NavBar({ route, problems }: NavBarProps): VNode {
   );
 }
 
+/** Links to the user's permissions. Renders nothing if access control is disabled. */
+function UserName({ session }: { readonly session: Session }): VNode | undefined {
+  const name = session.access.value?.name;
+  if (!name || session.liveness.kind === 'unauthorized') return undefined;
+  return (
+    <span class="user" title={session.accessRules?.join('\n')}>
+      <span class="sr-only">Signed in as </span>
+      <Link to={{ view: 'tokens', text: name, sort: '' }}>{name}</Link>
+    </span>
+  );
+}
+
 interface AuthButtonProps {
   readonly session: Session;
   readonly onSignIn: () => void;
 }
 
-/** The sign-in or sign-out button. Sign-in is hidden if access control is disabled. */
+/** The sign-in or sign-out button. Sign-in is hidden unless access control is enabled. */
 function AuthButton({ session, onSignIn }: AuthButtonProps): VNode | undefined {
   if (session.hasToken) {
     return (
@@ -132,7 +146,7 @@ function AuthButton({ session, onSignIn }: AuthButtonProps): VNode | undefined {
       </button>
     );
   }
-  if (session.accessRules === undefined || session.liveness.kind === 'unauthorized')
+  if (session.access.value?.rules === undefined || session.liveness.kind === 'unauthorized')
     return undefined;
   return (
     <button type="button" onClick={onSignIn}>
@@ -144,15 +158,16 @@ function AuthButton({ session, onSignIn }: AuthButtonProps): VNode | undefined {
 interface ViewProps {
   readonly session: Session;
   readonly route: Route;
+  readonly namespace: string;
 }
 
-function View({ session, route }: ViewProps): VNode {
+function View({ session, route, namespace }: ViewProps): VNode {
   switch (route.view) {
     case 'services':
     case 'hosts':
       return <ListView key={route.view} session={session} route={route} />;
     case 'host':
-      return <HostView session={session} route={route} />;
+      return <HostView session={session} route={route} namespace={namespace} />;
     case 'tokens':
       return <TokensView session={session} route={route} />;
     case 'service':

@@ -1,7 +1,7 @@
 // Pagination of the grant list over gRPC and HTTP. Every page includes the client's own grant.
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { allGrants, RegistryClient, TokenSource } from '../../../src/client/index.ts';
-import type { Grants } from '../../../src/programs/console/model/permissions.ts';
+import type { Grants, ListedGrant } from '../../../src/programs/console/model/permissions.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
@@ -45,6 +45,7 @@ test("HTTP returns the same pages, each with the client's own grant", async () =
   const headers = { authorization: `Bearer ${token}` };
   const list = async (query: string) =>
     (await http.fetch(`/v1/tokens?page_size=2${query}`, { headers })).json as Grants & {
+      readonly grants: readonly ListedGrant[];
       readonly next_page_token: string;
     };
   const first = await list('');

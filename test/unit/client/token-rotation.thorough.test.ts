@@ -12,7 +12,8 @@ import { FakeContext } from '../../support/cli-context.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { fastRuntime, startTokenFixture } from '../../support/token-fixture.ts';
 
-const REVOKED = 'unauthenticated: this token is unknown: it was mistyped, was revoked, or belongs to another cluster';
+const REVOKED =
+  'unauthenticated: this token is unknown: it was mistyped, was revoked, or belongs to another cluster';
 const until = (lines: readonly string[], wanted: string): Promise<void> =>
   pollUntil(() => lines.includes(wanted), {
     what: wanted,

@@ -53,7 +53,15 @@ const keyOf = ({ namespace, instance_id }: Instance__Output): string =>
   `${namespace}/${instance_id}`;
 
 export function countStates(instances: readonly Instance__Output[]): Record<Category, number> {
-  const counts = { healthy: 0, standby: 0, zero_share: 0, starting: 0, draining: 0, maintenance: 0, failing: 0 };
+  const counts = {
+    healthy: 0,
+    standby: 0,
+    zero_share: 0,
+    starting: 0,
+    draining: 0,
+    maintenance: 0,
+    failing: 0,
+  };
   for (const instance of instances) counts[categoryOf(instance)]++;
   return counts;
 }

@@ -144,7 +144,7 @@ export class LiveStream {
         const message = JSON.parse(data) as WatchMessage;
         onMessage(message);
         this.#resumeToken = message.resume_token;
-        const { age_ms: ageMs = 0 } = message;
+        const { age_ms: ageMs } = message;
         if (ageMs < UNKNOWN_AGE_MS) this.#currentAtMs = Date.now() - ageMs;
         this.#failures = 0;
         onState(

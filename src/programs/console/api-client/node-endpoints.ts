@@ -3,7 +3,7 @@
 import type { NodeStatus } from '../model/messages.ts';
 
 export interface NodeEndpoint {
-  /** '' until the node has reported its ID. */
+  /** '' until the node has reported its ID, and for a load balancer. */
   readonly nodeId: string;
   /** Ends with a slash. */
   readonly url: string;
@@ -11,6 +11,8 @@ export interface NodeEndpoint {
 
 export class NodeEndpoints {
   readonly #pageUrl: string;
+  /** The node at the page's URL, or '' once several nodes have responded there. */
+  #pageNodeId: string | undefined;
   /** The current endpoint is first. */
   #all: readonly [NodeEndpoint, ...NodeEndpoint[]];
 
@@ -27,10 +29,6 @@ export class NodeEndpoints {
     return this.#all;
   }
 
-  byId(nodeId: string): NodeEndpoint | undefined {
-    return this.#all.find((endpoint) => endpoint.nodeId === nodeId);
-  }
-
   /** Fails over to the next endpoint and moves the current one to the end. */
   failOver(): void {
     const [first, ...others] = this.#all;
@@ -45,18 +43,23 @@ export class NodeEndpoints {
   /** Updates the endpoints from the current node's member list. */
   update({ node_id: nodeId, members }: NodeStatus): void {
     const { url } = this.current;
-    const others = members
-      .filter((member) => member.node_id !== nodeId)
-      .flatMap(({ node_id, http_address: address }): readonly NodeEndpoint[] => {
-        const known = this.byId(node_id);
-        // Keep a member's known URL if no address is reported (the current node cannot reach that
-        // member). Also keep it if it is the page's own URL, whose host name may differ from the
-        // advertised one.
-        if (known !== undefined && (address === '' || known.url === this.#pageUrl)) return [known];
-        const { protocol } = new URL(this.#pageUrl);
-        return address === '' ? [] : [{ nodeId: node_id, url: `${protocol}//${address}/` }];
-      });
+    const pageUrl = this.#pageUrl;
+    if (url === pageUrl) this.#pageNodeId = (this.#pageNodeId ?? nodeId) === nodeId ? nodeId : '';
+    // The page's URL replaces the advertised address of its node, which may be unreachable.
+    const page = { nodeId: this.#pageNodeId ?? '', url: pageUrl };
+    const { protocol } = new URL(pageUrl);
+    const advertised = members
+      .filter((member) => member.node_id !== page.nodeId)
+      .flatMap(({ node_id, http_address: address }) =>
+        // The current node reports no address for a member that it cannot reach.
+        address === ''
+          ? this.#all.filter((known) => known.nodeId === node_id)
+          : [{ nodeId: node_id, url: `${protocol}//${address}/` }],
+      );
+    // A load balancer gets a second attempt, which it sends to another node.
+    const retry = this.#pageNodeId === '' ? [page] : [];
     // Reordering is safe: order matters only during failover, when no status arrives.
-    this.#all = [{ nodeId, url }, ...others];
+    this.#all = [page, ...retry, ...advertised.filter((one) => one.url !== pageUrl)];
+    if (url !== pageUrl) this.select({ nodeId, url });
   }
 }

@@ -26,6 +26,11 @@ export class ApiError extends Error {
   get isTransient(): boolean {
     return this.status === 0 || this.status >= 502;
   }
+
+  /** True if the same read may succeed later. */
+  get isRetryable(): boolean {
+    return this.status === 0 || this.status === 429 || (this.status >= 500 && this.status !== 501);
+  }
 }
 
 const RESPONSE_TIMEOUT_MS = 10_000;
@@ -49,8 +54,10 @@ export async function request<T>(url: string, options: Call): Promise<T> {
       isTimeout ? 'the node did not respond in time' : 'the node cannot be reached',
     );
   });
-  if (response.ok) return (await response.json()) as T;
-  throw await toApiError(response);
+  if (!response.ok) throw await toApiError(response);
+  return (await response.json().catch(() => {
+    throw new ApiError(0, 'the response was incomplete, or was not JSON');
+  })) as T;
 }
 
 /** Builds an error from the response's message, without the leading reason code. */

@@ -2,7 +2,7 @@
 // node, and API calls. Listeners are notified at most once per animation frame.
 import { Catalogue, KEEP_EXPIRED_MS, type ServiceName } from '../model/catalogue.ts';
 import type { History, NodeStatus } from '../model/messages.ts';
-import { type Grants, type AccessRules, rulesOf } from '../model/permissions.ts';
+import { type Access, accessOf, type AccessRules, type Grants } from '../model/permissions.ts';
 import { type Call, request, ApiError } from './request.ts';
 import { type Liveness, LiveStream } from './live-stream.ts';
 import { type NodeEndpoint, NodeEndpoints } from './node-endpoints.ts';
@@ -11,6 +11,19 @@ const STATUS_POLL_MS = 5000;
 /** The number of pages of 1,000 changes that are searched for expiries. */
 const HISTORY_PAGES = 5;
 const TOKEN_KEY = 'rollcall-token';
+/** The reads that have no `consistency` parameter. */
+const WITHOUT_CONSISTENCY = /^(?:tokens|callers)\b/;
+const NO_RULES: AccessRules = [];
+
+/** The state of data that is loaded by requests. Both fields are undefined while it loads. */
+export interface Loaded<T> {
+  /** The last successful result. */
+  readonly value: T | undefined;
+  /** The error of the last attempt, if it failed. */
+  readonly problem: ApiError | undefined;
+}
+
+export const LOADING: Loaded<never> = { value: undefined, problem: undefined };
 
 export class Session {
   catalogue = new Catalogue();
@@ -18,8 +31,8 @@ export class Session {
   liveness: Liveness = { kind: 'connecting' };
   /** Status of the current node. Undefined until the first response. */
   status: NodeStatus | undefined;
-  /** The user's permissions. Undefined if access control is disabled, and until they are loaded. */
-  accessRules: AccessRules;
+  /** The user's name and permissions, reloaded with each poll. */
+  access: Loaded<Access> = LOADING;
   /** Incremented on each sign-in and sign-out. */
   authEpoch = 0;
   /** Incremented on each status poll, to refresh data that is not streamed. */
@@ -43,7 +56,7 @@ export class Session {
       this.liveness = liveness;
       if (wasLive && liveness.kind === 'live') return;
       this.#notify();
-      if (liveness.kind === 'live' || liveness.kind === 'stale') this.#refresh();
+      if (liveness.kind === 'live' || liveness.kind === 'stale') this.poll();
       if (liveness.kind === 'stale')
         for (const node of this.nodes.all) void this.#moveIfCurrent(node);
     },
@@ -51,9 +64,9 @@ export class Session {
 
   start(): void {
     this.#stream.start();
-    this.#refresh();
+    this.poll();
     setInterval(() => {
-      if (document.visibilityState === 'visible') void this.#pollStatus();
+      if (document.visibilityState === 'visible') this.poll();
     }, STATUS_POLL_MS);
   }
 
@@ -61,17 +74,20 @@ export class Session {
     return this.#token !== '';
   }
 
+  /** Permits nothing until the permissions are loaded. `access` tells these two cases apart. */
+  get accessRules(): AccessRules {
+    return this.access.value === undefined ? NO_RULES : this.access.value.rules;
+  }
+
   /** Stores the token until the tab is closed, and discards data loaded with the previous one. */
   signIn(token: string): void {
     this.#token = token;
     this.authEpoch++;
-    this.catalogue = new Catalogue();
     this.status = undefined;
-    this.liveness = { kind: 'connecting' };
-    this.#stream.reset();
-    this.#notify();
+    this.access = LOADING;
+    this.#reloadCatalogue();
     sessionStorage.setItem(TOKEN_KEY, token);
-    this.#refresh();
+    this.poll();
   }
 
   onChange(listener: () => void): () => void {
@@ -84,6 +100,14 @@ export class Session {
     return request<T>(`${node.url}v1/${path}`, { token: this.#token });
   }
 
+  /** Reads data to display. It is stale only while the header says that the node is not current. */
+  read<T>(path: string): Promise<T> {
+    const url = new URL(`v1/${path}`, this.nodes.current.url);
+    if (this.liveness.kind === 'stale' && !WITHOUT_CONSISTENCY.test(path))
+      url.searchParams.set('consistency', 'stale');
+    return request<T>(url.href, { token: this.#token });
+  }
+
   /** Sends a request that has a body but changes nothing. */
   dryRun<T>(method: 'POST' | 'PUT', path: string, body: object): Promise<T> {
     return request<T>(`${this.nodes.current.url}v1/${path}`, { method, body, token: this.#token });
@@ -92,6 +116,7 @@ export class Session {
   /** Reloads the data that is not streamed. */
   poll(): void {
     void this.#pollStatus();
+    void this.#pollAccess();
   }
 
   /**
@@ -115,21 +140,19 @@ export class Session {
     );
   }
 
-  /** Reloads status and permissions after the node or the token has changed. */
-  #refresh(): void {
-    void this.#pollStatus();
-    const { authEpoch } = this;
-    void this.#readRules().then((accessRules) => {
-      if (authEpoch !== this.authEpoch) return;
-      this.accessRules = accessRules;
-      this.#notify();
-    });
+  #reloadCatalogue(): void {
+    this.catalogue = new Catalogue();
+    this.liveness = { kind: 'connecting' };
+    this.#stream.reset();
+    this.#notify();
   }
 
-  /** The first node to report that it is current replaces one that is not. */
+  /**
+   * The first node to report that it is current replaces one that is not. That includes the same
+   * URL, behind which a load balancer may have a current node.
+   */
   async #moveIfCurrent(node: NodeEndpoint): Promise<void> {
     const stale = this.nodes.current.url;
-    if (node.url === stale) return;
     const status = await this.get<NodeStatus>('cluster', node).catch(() => undefined);
     const isStillStale = this.liveness.kind === 'stale' && this.nodes.current.url === stale;
     if (!isStillStale || status?.current !== true) return;
@@ -181,12 +204,24 @@ export class Session {
     this.#notify();
   }
 
-  async #readRules(): Promise<AccessRules> {
-    try {
-      return rulesOf(await this.get<Grants>('tokens'));
-    } catch {
-      return [];
+  /** Keeps the last permissions if the request fails. */
+  async #pollAccess(): Promise<void> {
+    const { authEpoch } = this;
+    const result = await this.get<Grants>('tokens?page_size=1').then(
+      accessOf,
+      (problem: ApiError) => problem,
+    );
+    if (authEpoch !== this.authEpoch) return;
+    const last = this.access.value;
+    if (result instanceof ApiError) this.access = { value: last, problem: result };
+    else if (JSON.stringify(result) === JSON.stringify(last))
+      this.access = { value: last, problem: undefined };
+    else {
+      this.access = { value: result, problem: undefined };
+      // An instance that the token can no longer read must not be shown as removed.
+      if (last !== undefined || this.liveness.kind === 'unauthorized') this.#reloadCatalogue();
     }
+    this.#notify();
   }
 
   #notify(): void {

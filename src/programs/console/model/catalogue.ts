@@ -35,7 +35,7 @@ export const KEEP_EXPIRED_MS = 900_000;
 const MAX_EXPIRED = 10_000;
 const MAX_EVENTS = 200;
 
-const keyOf = (namespace: string, name: string): string => `${namespace}/${name}`;
+export const keyOf = (namespace: string, name: string): string => `${namespace}/${name}`;
 
 export function sumCounts(groups: readonly Group[]): Counts {
   const sums = zeroCounts();

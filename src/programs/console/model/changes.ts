@@ -101,7 +101,7 @@ export function itemOfEntry(entry: HistoryEntry): ChangeItem {
 
 /** Merges a page's changes to instances and to definitions, newest first. */
 export function itemsOfHistory(
-  { entries, definition_changes = [] }: History,
+  { entries, definition_changes }: History,
   pageNumber = 0,
 ): readonly ChangeItem[] {
   const items = entries.map(itemOfEntry);

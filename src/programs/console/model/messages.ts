@@ -24,25 +24,8 @@ type Fields<T> = {
 };
 type AlwaysSet = 'instance' | 'change' | 'status';
 
-/** Fields that nodes of older versions omit. */
-type Added =
-  | AddedToInstance
-  | 'warning'
-  | 'body'
-  | 'outage_cause'
-  | 'outage_example_id'
-  | 'example_id'
-  | 'remedy'
-  | 'definition_changes'
-  | 'age_ms'
-  | 'current'
-  | 'call_policies'
-  | 'unreadable_services'
-  | 'exempt_services'
-  | 'call_policy'
-  | 'membership_index';
-type AddedToInstance =
-  'condition' | 'subset' | 'copy_of' | 'registered_weight' | FieldName<{ level: number }>;
+/** During a rolling upgrade, an older node omits the instance fields of newer command levels. */
+type Added = FieldName<{ level: number }>;
 
 export type Instance = Json<Instance__Output>;
 export type Status = Instance['status'];
@@ -54,7 +37,7 @@ export type WatchMessage = Json<WatchResponse__Output>;
 export type Explanation = Json<ExplainResponse__Output>;
 export type History = Json<HistoryResponse__Output>;
 export type HistoryEntry = History['entries'][number];
-export type DefinitionChange = NonNullable<History['definition_changes']>[number];
+export type DefinitionChange = History['definition_changes'][number];
 
 /** Null for a client without read access to everything. */
 type Withheld = 'instances' | 'watches' | 'checked_instances';

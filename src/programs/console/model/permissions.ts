@@ -23,15 +23,8 @@ export interface ListedGrant extends Grant {
 export interface Grants {
   /** True if access control is enabled. */
   readonly closed: boolean;
-  /** All grants for a client with `operate` on everything, otherwise only its own. */
-  readonly grants: readonly Grant[];
-  /** Name of the grant that authorized this request. */
-  readonly caller: string;
-  /**
-   * The client's own grant, even if this page of `grants` does not include it. Older nodes do not
-   * paginate and omit this field.
-   */
-  readonly own?: Grant | null;
+  /** The grant that authorized this request. */
+  readonly own: Grant | null;
 }
 
 export type Permission = 'register' | 'deregister' | 'operate';
@@ -39,8 +32,14 @@ export type Permission = 'register' | 'deregister' | 'operate';
 /** The user's access rules. Undefined if access control is disabled. */
 export type AccessRules = readonly string[] | undefined;
 
-export const rulesOf = ({ closed, grants, caller, own }: Grants): AccessRules =>
-  closed ? ((own ?? grants.find(({ name }) => name === caller))?.allow ?? []) : undefined;
+export interface Access {
+  /** The name of the user's grant, or '' if access control is disabled. */
+  readonly name: string;
+  readonly rules: AccessRules;
+}
+
+export const accessOf = ({ closed, own }: Grants): Access =>
+  closed ? { name: own?.name ?? '', rules: own?.allow ?? [] } : { name: '', rules: undefined };
 
 export const can = (
   rules: AccessRules,
@@ -58,8 +57,19 @@ export const can = (
         coversName(rule.service, service),
     );
 
-export const seesEverything = (rules: AccessRules): boolean =>
-  rules === undefined || rules.some((rule) => seesAllIn(parseRule(rule), '*'));
+/** Whether the rules show the service, or any service of the namespace if `service` is ''. */
+export const canRead = (rules: AccessRules, namespace: string, service: string): boolean =>
+  rules === undefined ||
+  rules
+    .map(parseRule)
+    .some(
+      (rule) =>
+        seesAllIn({ ...rule, service: '*' }, namespace) &&
+        (service === '' || coversName(rule.service, service)),
+    );
+
+export const seesEverything = (rules: AccessRules, namespace = '*'): boolean =>
+  rules === undefined || rules.some((rule) => seesAllIn(parseRule(rule), namespace));
 
 export const canOperateAny = (rules: AccessRules): boolean =>
   rules === undefined ||

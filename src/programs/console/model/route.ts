@@ -2,6 +2,7 @@
 import { type DisplayStatus, LABELS, STATUSES } from './display-status.ts';
 
 interface TableState {
+  readonly text: string;
   readonly status: DisplayStatus | undefined;
   /** See sorting.ts. '' is the table's default order. */
   readonly sort: string;
@@ -11,7 +12,6 @@ interface TableState {
 export interface ListRoute extends TableState {
   readonly view: 'services' | 'hosts';
   readonly namespace: string;
-  readonly text: string;
 }
 
 export interface HistoryRoute {
@@ -46,6 +46,7 @@ export function readRoute(fragment: string): Route {
   const table = {
     status: STATUSES.find((one) => [one, LABELS[one]].includes(param('status'))),
     sort,
+    text,
   };
   if (first === 'services' && name) return { view: 'service', namespace, name, ...table };
   if (first === 'hosts' && name) return { view: 'host', name, ...table };
@@ -56,7 +57,7 @@ export function readRoute(fragment: string): Route {
     const [service, instance, since] = [param('service'), param('instance'), param('since')];
     return { view: first, namespace: scope, service, instance, since, text };
   }
-  return { view: first === 'hosts' ? first : 'services', namespace: scope, text, ...table };
+  return { view: first === 'hosts' ? first : 'services', namespace: scope, ...table };
 }
 
 export function writeRoute(route: Route): string {

@@ -11,6 +11,7 @@ import type { ListCallersResponse__Output as Page } from '../../../shared/schema
 import type { Session } from '../api-client/session.ts';
 import { can } from '../model/permissions.ts';
 import { Link, Namespace, toService } from './link.tsx';
+import { LoadState } from './states.tsx';
 import { useResponse } from './use-response.ts';
 
 const PAGE_SIZE = 50;
@@ -77,10 +78,11 @@ function Table({
 }: TableProps): VNode | undefined {
   const path = `callers?${new URLSearchParams({ ...query, page_size: String(PAGE_SIZE) })}`;
   const { value, problem } = useResponse<Page>(session, path, session.pollCount);
-  const warning = problem?.message ?? (value && partialText(value));
+  const warning = value && partialText(value);
   return (
     <section>
       <h2>{title}</h2>
+      <LoadState what="the callers" value={value} problem={problem} />
       {warning ? <p class="unhealthy">{warning}</p> : undefined}
       {value?.callers.length ? (
         <div class="wide" role="region" aria-label={title} tabIndex={0}>

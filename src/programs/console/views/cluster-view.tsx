@@ -1,6 +1,6 @@
 // The cluster view: node roles, replication lag, disk usage, problems and the last hour's metrics.
 import type { VNode } from 'preact';
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import {
   mergeMetrics,
@@ -14,6 +14,8 @@ import { pluralize, formatDuration, formatLatency } from '../model/format.ts';
 import { Timestamp } from './badges.tsx';
 import { Mirrors, useMirrorProblems } from './mirrors.tsx';
 import { type Line, Plot } from './plot.tsx';
+import { LoadError, LoadState } from './states.tsx';
+import { useLoad } from './use-response.ts';
 import { utcMinute } from '../../../shared/model/access/grant-expiry.ts';
 
 interface NodeState {
@@ -25,17 +27,14 @@ interface NodeState {
   readonly metrics: NodeMetrics | undefined;
 }
 
+const NO_NODES: readonly NodeState[] = [];
+
 export function ClusterView({ session }: { readonly session: Session }): VNode {
-  const [nodes, setNodes] = useState<readonly NodeState[]>([]);
-  useEffect(() => {
-    let isActive = true;
-    void pollAllNodes(session).then((states) => isActive && setNodes(states));
-    return () => {
-      isActive = false;
-    };
-  }, [session, session.pollCount]);
+  const { pollCount } = session;
+  const loaded = useLoad(session, 'nodes', () => pollAllNodes(session), pollCount);
+  const nodes = loaded.value ?? NO_NODES;
   const perNode = useMemo(() => nodes.flatMap(({ metrics }) => metrics ?? []), [nodes]);
-  const mirrorProblems = useMirrorProblems(session);
+  const { value: mirrorProblems, problem: mirrorError } = useMirrorProblems(session);
   const problems = [
     ...nodes.flatMap(({ nodeId, status }) =>
       (status?.problems ?? []).map((problem) => `${nodeId}: ${problem}`),
@@ -45,9 +44,10 @@ export function ClusterView({ session }: { readonly session: Session }): VNode {
   return (
     <section class="page">
       <h1>Cluster {session.status?.cluster_id}</h1>
-      {nodes.length === 0 ? <p class="muted">Loading</p> : undefined}
+      <LoadState what="the nodes" {...loaded} />
+      <LoadError what="the state of the mirrors" problem={mirrorError} />
       {problems.length === 0 ? (
-        <p>{mirrorProblems && healthSummary(nodes)}</p>
+        <p>{mirrorProblems && !mirrorError && !loaded.problem && healthSummary(nodes)}</p>
       ) : (
         <ul class="problems">
           {problems.map((problem) => (
@@ -58,6 +58,11 @@ export function ClusterView({ session }: { readonly session: Session }): VNode {
       <Nodes nodes={nodes} />
       <Mirrors session={session} problems={mirrorProblems ?? []} />
       <Leaders periods={leaderPeriodsOf(perNode, Date.now())} />
+      {perNode.length < nodes.length && (
+        <p class="muted">
+          The metrics of {pluralize(nodes.length - perNode.length, 'node')} could not be loaded.
+        </p>
+      )}
       <Plots perNode={perNode} />
     </section>
   );
@@ -75,17 +80,29 @@ function healthSummary(nodes: readonly NodeState[]): string {
     : `Only ${reached} of ${nodes.length} nodes respond to this browser. They report no problem.`;
 }
 
+/** Goes by the node ID in each response, because a load balancer picks any node. */
 async function pollAllNodes(session: Session): Promise<readonly NodeState[]> {
-  return Promise.all(
-    (session.status?.members ?? []).map(async ({ node_id: nodeId, client_address: address }) => {
-      const node = session.nodes.byId(nodeId);
-      if (node === undefined) return { nodeId, address, status: undefined, metrics: undefined };
+  if (session.status === undefined) session.nodes.update(await session.get('cluster'));
+  const results = await Promise.allSettled(
+    session.nodes.all.map(async (node) => {
       const [status, metrics] = await Promise.all([
-        session.get<NodeStatus>('cluster', node).catch(() => undefined),
+        session.get<NodeStatus>('cluster', node),
         session.get<NodeMetrics>('cluster/hour', node).catch(() => undefined),
       ]);
-      return { nodeId, address, status, metrics };
+      return { status, metrics: status.node_id === node.nodeId ? metrics : undefined };
     }),
+  );
+  const responses = results.flatMap((result) =>
+    result.status === 'fulfilled' ? [result.value] : [],
+  );
+  const [first] = results;
+  if (responses.length === 0 && first?.status === 'rejected') throw first.reason;
+  return (responses[0]?.status.members ?? []).map(
+    ({ node_id: nodeId, client_address: address }) => {
+      const own = responses.filter(({ status }) => status.node_id === nodeId);
+      const { status, metrics } = own.find((one) => one.metrics) ?? own[0] ?? {};
+      return { nodeId, address, status, metrics };
+    },
   );
 }
 

@@ -1,25 +1,22 @@
 // The definition of a service: its selector, ports, traffic split and failover.
 import type { VNode } from 'preact';
-import {
-  policyText,
-  portText,
-  selectorText,
-  splitShares,
-} from '../../../shared/model/routing/rule-text.ts';
-import type { Session } from '../api-client/session.ts';
+import { policyText, portText, selectorText } from '../../../shared/model/routing/rule-text.ts';
+import { splitTraffic } from '../../../shared/model/routing/split-traffic.ts';
+import type { Loaded, Session } from '../api-client/session.ts';
 import { pluralize } from '../model/format.ts';
 import type { Definition } from '../model/messages.ts';
 import { Badge } from './badges.tsx';
 import { Link, toService } from './link.tsx';
+import { unlessAbsent } from './states.tsx';
 import { useResponse } from './use-response.ts';
 import { policyFrom } from '../../../shared/model/routing/call-policy.ts';
 
-/** Returns undefined for a service without a definition. */
+/** The value is undefined for a service without a definition. */
 export function useDefinition(
   session: Session,
   namespace: string,
   name: string,
-): Definition | undefined {
+): Loaded<Definition> {
   const path = `definitions/${encodeURIComponent(name)}?${new URLSearchParams({ namespace })}`;
   // A definition can change without changing an instance, so it is also polled.
   const changedAtMs = session.catalogue.service(namespace, name)?.changedAtMs;
@@ -28,14 +25,14 @@ export function useDefinition(
     path,
     `${changedAtMs} ${session.pollCount}`,
   );
-  return problem?.status === 404 ? undefined : value?.definition;
+  return { value: value?.definition, problem: unlessAbsent(problem) };
 }
 
 export function DefinitionFacts({ definition }: { readonly definition: Definition }): VNode {
   const { selector, ports, split, failover, status } = definition;
   const policy = policyText(policyFrom(definition.call_policy));
-  const shares = splitShares(split, status.split_healthy).map(
-    ({ subset, percent, state }) => `${percent}% ${subset} (${state})`,
+  const shares = splitTraffic(definition).map(
+    ({ subset, text, state }) => `${text} ${subset} (${state})`,
   );
   return (
     <section class="definition" aria-label="Definition">

@@ -5,6 +5,7 @@ import type { Session } from '../api-client/session.ts';
 import type { HistoryRoute } from '../model/route.ts';
 import { HistoryList } from './history.tsx';
 import { replaceRoute } from './replace-route.ts';
+import { Readable } from './states.tsx';
 import { NamespacePicker, Search } from './toolbar.tsx';
 
 const PERIODS = new Map([
@@ -66,7 +67,9 @@ export function HistoryView({ session, route }: HistoryViewProps): VNode {
           onText={(next) => update({ text: next })}
         />
       </div>
-      <HistoryList session={session} scope={scope} text={text} />
+      <Readable session={session} namespace={namespace} service={service}>
+        <HistoryList session={session} scope={scope} text={text} />
+      </Readable>
     </section>
   );
 }

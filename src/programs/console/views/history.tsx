@@ -6,6 +6,7 @@ import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
 import { feedOf, findChanges, itemsOfHistory } from '../model/changes.ts';
 import { ChangeList } from './events.tsx';
+import { LoadError, LoadState } from './states.tsx';
 import { type HistoryPages, useHistoryPages } from './use-history-pages.ts';
 import { useResponse } from './use-response.ts';
 
@@ -64,13 +65,8 @@ function PagedHistory({ session, scope, text }: Required<HistoryProps>): VNode {
     ),
     [found, rows, isLoading],
   );
-  if (pages.length === 0) {
-    return (
-      <p class="muted" role="status">
-        {problem?.message ?? 'Loading'}
-      </p>
-    );
-  }
+  if (pages.length === 0)
+    return <LoadState what="the history" value={undefined} problem={problem} />;
   const progress = progressText(history, isSearch);
   const hasHiddenRows = isSearch && found.length > rows;
   const showOlder = (): void => {
@@ -79,6 +75,7 @@ function PagedHistory({ session, scope, text }: Required<HistoryProps>): VNode {
   };
   return (
     <>
+      <LoadError what="the history" problem={history.isPaused ? undefined : problem} />
       {list}
       {progress === '' ? undefined : (
         <p class="muted" role="status">
@@ -103,7 +100,7 @@ function progressText(history: HistoryPages, isSearch: boolean): string {
   const { count, hasOlder, isLoading, isPaused, problem } = history;
   if (isLoading) return 'Reading older changes.';
   return [
-    problem && `The history could not be read: ${problem.message}.`,
+    isPaused && problem && `Cannot load older changes: ${problem.message}.`,
     isSearch && hasOlder && `Only the newest ${count.toLocaleString('en')} changes were searched.`,
     isPaused && 'New changes are not added to this list.',
   ]
@@ -131,9 +128,12 @@ export function RecentChanges({ session, namespace }: RecentProps): VNode {
   const { value, problem } = useResponse<History>(session, query, firstRevision);
   const before = value?.entries.filter(({ revision }) => Number(revision) <= firstRevision) ?? [];
   return (
-    <ChangeList
-      items={feedOf(events, before).slice(0, RECENT_COUNT)}
-      emptyText={(value ?? problem) ? 'Changes appear here as they happen.' : 'Loading'}
-    />
+    <>
+      <LoadState what="the history" value={value} problem={problem} />
+      <ChangeList
+        items={feedOf(events, before).slice(0, RECENT_COUNT)}
+        emptyText={value ? 'Changes appear here as they happen.' : ''}
+      />
+    </>
   );
 }

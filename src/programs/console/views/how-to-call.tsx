@@ -4,7 +4,8 @@ import { useEffect, useState } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import { callTargets, hostNameWarning, type ServiceSummary } from '../model/call-targets.ts';
 import type { Service } from '../model/catalogue.ts';
-import { useResponse } from './use-response.ts';
+import { LoadError } from './states.tsx';
+import { useLoad, useResponse } from './use-response.ts';
 
 interface HowToCallProps {
   readonly session: Session;
@@ -16,18 +17,12 @@ const MAX_LOOKUPS = 3;
 
 export function HowToCall({ session, service }: HowToCallProps): VNode {
   // The API index at / has the node's DNS zone.
-  const index = useResponse<{ readonly dns_zone?: string }>(session, '../?index', '');
-  const [{ summary, lookups }, setFound] = useState<{
-    readonly summary?: ServiceSummary | undefined;
-    readonly lookups: number;
-  }>({ lookups: 0 });
+  const index = useResponse<{ readonly dns_zone: string }>(session, '../?index', '');
+  const [lookups, setLookups] = useState(0);
+  const lookUp = (): Promise<ServiceSummary | undefined> => findSummary(session, service);
+  const { value: summary, problem } = useLoad(session, service.key, lookUp, lookups);
   useEffect(() => {
-    if (summary?.virtual_address || lookups >= MAX_LOOKUPS) return;
-    findSummary(session, service).then(
-      (found) => setFound((last) => ({ summary: found, lookups: last.lookups + 1 })),
-      // The stream reports node failures, and the next poll retries.
-      () => undefined,
-    );
+    if (!summary?.virtual_address && lookups < MAX_LOOKUPS) setLookups(lookups + 1);
   }, [session.pollCount]);
   const targets = callTargets(service.namespace, service.name, index.value?.dns_zone, summary);
   const entries = [...service.entries.values()].filter(({ gone }) => gone === undefined);
@@ -44,6 +39,7 @@ export function HowToCall({ session, service }: HowToCallProps): VNode {
           </div>
         ))}
       </dl>
+      <LoadError what="the addresses" problem={index.problem ?? problem} />
       {warning && <p role="note">{warning}</p>}
     </section>
   );

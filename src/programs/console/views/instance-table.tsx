@@ -1,13 +1,15 @@
-// The sortable table of the instances of a service or a host, with a status filter. An instance
-// that is not healthy is followed by a row with the reason.
+// The sortable table of the instances of a service or a host, with a search and a filter. An
+// instance that is not healthy is followed by a row with the reason.
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
+import { keyOf } from '../model/catalogue.ts';
+import type { Explanation } from '../model/messages.ts';
 import type { Entry, Group } from '../model/group.ts';
 import { displayStatus } from '../model/display-status.ts';
 import { reasonLabel } from '../model/changes.ts';
 import { type Route, writeRoute } from '../model/route.ts';
-import { findEntries } from '../model/search.ts';
+import { findEntries, wordsOf } from '../model/search.ts';
 import { causeKey } from '../../../shared/model/health/explanation-text.ts';
 import { sharedPrefixes } from '../../../shared/text/shared-prefix.ts';
 import { INSTANCE_COLUMNS, parseOrder, sortRows } from '../model/sorting.ts';
@@ -15,14 +17,16 @@ import { StatusBadge, TextCell, Timestamp } from './badges.tsx';
 import { Filter } from './filter.tsx';
 import { CopyOf, InstanceLink, Link, Namespace, toService } from './link.tsx';
 import { replaceRoute } from './replace-route.ts';
+import type { Sorting } from './sort-headings.tsx';
+import { Search } from './toolbar.tsx';
 import { VirtualTable } from './virtual-table.tsx';
 
 interface InstanceTableProps {
   readonly session: Session;
   readonly route: Extract<Route, { readonly view: 'service' | 'host' }>;
   readonly group: Group;
-  /** Why an instance gets no traffic, by instance ID. */
-  readonly reasons?: ReadonlyMap<string, string>;
+  /** Why an instance gets no traffic, by the key of its entry. */
+  readonly reasons: ReadonlyMap<string, string> | undefined;
 }
 
 interface InstanceRow {
@@ -31,26 +35,34 @@ interface InstanceRow {
   readonly note?: string;
 }
 
+/** Entries for `reasons`. They omit a prefix such as `payment-3 gets no traffic: `. */
+export const reasonsIn = (
+  namespace: string,
+  explanation: Explanation | undefined,
+): readonly (readonly [key: string, reason: string])[] =>
+  (explanation?.reasons ?? []).map(({ instance_id: id, sentence }) => [
+    keyOf(namespace, id),
+    sentence.replace(/^\S+ gets (?:no traffic|traffic only as a last resort): /, ''),
+  ]);
+
 export function InstanceTable({ session, route, group, reasons }: InstanceTableProps): VNode {
   const byId = session.catalogue.entries(group);
-  const { status, sort } = route;
+  const { text, status, sort } = route;
   const isHost = route.view === 'host';
   const entries = useMemo(
-    () => sortRows(findEntries(byId, [], status), sort, INSTANCE_COLUMNS),
-    [byId, status, sort],
+    () => sortRows(findEntries(byId, wordsOf(text), status), sort, INSTANCE_COLUMNS),
+    [byId, text, status, sort],
   );
   const rows = useMemo(() => withNotes(entries, reasons), [entries, reasons]);
-  const headings = [
-    ['Instance', 'id'],
-    ['State', 'state'],
-    ['Address', 'address'],
-    ['Version', 'version'],
-    isHost ? (['Service', 'service'] as const) : (['Zone', 'zone'] as const),
-    ['Registered', 'registered'],
-  ] as const;
+  const headings = headingsOf(isHost);
   return (
     <>
       <div class="toolbar">
+        <Search
+          hint="instances"
+          text={text}
+          onText={(next) => replaceRoute({ ...route, text: next })}
+        />
         <Filter
           counts={group.counts}
           selected={status}
@@ -84,9 +96,19 @@ export function InstanceTable({ session, route, group, reasons }: InstanceTableP
             );
         }}
       </VirtualTable>
+      {rows.length === 0 && <p class="foot">No matches</p>}
     </>
   );
 }
+
+const headingsOf = (isHost: boolean): Sorting['headings'] => [
+  ['Instance', 'id'],
+  ['State', 'state'],
+  ['Address', 'address'],
+  ['Version', 'version'],
+  isHost ? ['Service', 'service'] : ['Zone', 'zone'],
+  ['Registered', 'registered'],
+];
 
 function withNotes(
   entries: readonly Entry[],
@@ -102,8 +124,7 @@ function withNotes(
   };
   for (const entry of entries) {
     const { instance, gone } = entry;
-    const reason =
-      displayStatus(instance) === 'healthy' ? undefined : reasons?.get(instance.instance_id);
+    const reason = displayStatus(instance) === 'healthy' ? undefined : reasons?.get(entry.key);
     const note =
       gone === undefined ? reason && once(instance.instance_id, reason) : reasonLabel(gone.reason);
     rows.push({ entry });

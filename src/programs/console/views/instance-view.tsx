@@ -11,16 +11,25 @@ import type { Route } from '../model/route.ts';
 import { formatExactDuration } from '../model/format.ts';
 import { Actions, instanceActions } from './actions.tsx';
 import { HistoryList } from './history.tsx';
-import { CopyOf, Link, Namespace, toHost, toList, toService } from './link.tsx';
+import { Breadcrumb, CopyOf, Link, Namespace, toHost } from './link.tsx';
 import { Ago, Badge, Timestamp, StatusBadge } from './badges.tsx';
+import { Empty, LoadError, MissingPermissions, Readable, unlessAbsent } from './states.tsx';
 import { useResponse } from './use-response.ts';
+
+const ACTION_PERMISSIONS = ['deregister', 'operate'] as const;
 
 interface InstanceViewProps {
   readonly session: Session;
   readonly route: Extract<Route, { readonly view: 'instance' }>;
 }
 
-export function InstanceView({ session, route: { namespace, id } }: InstanceViewProps): VNode {
+export const InstanceView = ({ session, route }: InstanceViewProps): VNode => (
+  <Readable session={session} namespace={route.namespace}>
+    <InstancePage session={session} route={route} />
+  </Readable>
+);
+
+function InstancePage({ session, route: { namespace, id } }: InstanceViewProps): VNode {
   const entry = session.catalogue.instance(namespace, id);
   const target = `${encodeURIComponent(id)}?namespace=${encodeURIComponent(namespace)}`;
   const refreshKey = `${entry?.changedAtMs} ${session.pollCount}`;
@@ -31,17 +40,7 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
     <div class="split detail">
       <section class="fill scrolled">
         <div class="title">
-          <p class="path">
-            <Link to={toList('services')}>Services</Link> /{' '}
-            {entry === undefined ? undefined : (
-              <>
-                <Link to={toService(namespace, entry.instance.service_name)}>
-                  {entry.instance.service_name}
-                </Link>
-                {' /'}
-              </>
-            )}
-          </p>
+          <Breadcrumb namespace={namespace} service={entry?.instance.service_name} />
           <h1>
             {id}
             <Namespace name={namespace} />
@@ -52,6 +51,10 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
           ) : undefined}
           {entry === undefined ? undefined : <CopyOf instance={entry.instance} />}
           <p>{explanation.value?.summary}</p>
+          <LoadError
+            what="the details"
+            problem={explanation.problem ?? unlessAbsent(fetched.problem)}
+          />
           {exists ? (
             <Actions
               key={entry.key}
@@ -60,11 +63,19 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
               actions={instanceActions(session, entry.instance)}
             />
           ) : undefined}
+          {exists && !entry.instance.copy_of && (
+            <MissingPermissions
+              session={session}
+              needs={ACTION_PERMISSIONS}
+              namespace={namespace}
+              service={entry.instance.service_name}
+            />
+          )}
         </div>
         {entry === undefined ? (
-          <p class="empty">
-            {session.catalogue.isLoaded ? 'No instance is registered with this id.' : 'Loading'}
-          </p>
+          <Empty session={session} namespace={namespace}>
+            <p class="empty">No instance is registered with this id.</p>
+          </Empty>
         ) : (
           <>
             {exists ? <Checks fetched={fetched.value} /> : undefined}
@@ -184,7 +195,7 @@ function Checks({
   return (
     <section class="checks" aria-label="Checks">
       {fetched.checks.map((result) => {
-        const check = fetched.instance.checks?.find(({ name }) => name === result.name);
+        const check = fetched.instance.checks.find(({ name }) => name === result.name);
         const [variant, label] = checkState(result);
         const [schedule, source] = [checkSchedule(check), checkSource(result, check)];
         return (

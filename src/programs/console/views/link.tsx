@@ -19,6 +19,7 @@ export const toService = (namespace: string, name: string): Route => ({
   view: 'service',
   namespace,
   name,
+  text: '',
   status: undefined,
   sort: '',
 });
@@ -26,6 +27,7 @@ export const toService = (namespace: string, name: string): Route => ({
 export const toHost = (name: string): Route => ({
   view: 'host',
   name,
+  text: '',
   status: undefined,
   sort: '',
 });
@@ -58,6 +60,23 @@ export const toList = (view: ListRoute['view'], namespace = ''): Route => ({
   status: undefined,
   sort: '',
 });
+
+interface BreadcrumbProps {
+  readonly namespace: string;
+  readonly service?: string | undefined;
+}
+
+export const Breadcrumb = ({ namespace, service }: BreadcrumbProps): VNode => (
+  <p class="path">
+    <Link to={toList('services', namespace)}>Services</Link> /{' '}
+    {service && [
+      <Link key={service} to={toService(namespace, service)}>
+        {service}
+      </Link>,
+      ' /',
+    ]}
+  </p>
+);
 
 interface InstanceLinkProps {
   readonly instance: Instance;

@@ -7,6 +7,7 @@ import { serviceColumnWidths } from '../model/column-widths.ts';
 import { type Entry, type Group, isEmptyService, type Row, totalOf } from '../model/group.ts';
 import { pluralize } from '../model/format.ts';
 import { sortByText } from '../model/natural-order.ts';
+import { seesEverything } from '../model/permissions.ts';
 import type { ListRoute } from '../model/route.ts';
 import { findRows } from '../model/search.ts';
 import { sharedPrefixes } from '../../../shared/text/shared-prefix.ts';
@@ -24,6 +25,7 @@ import { Filter } from './filter.tsx';
 import { RecentChanges } from './history.tsx';
 import { ElidedLink, InstanceLink, toHost, toService } from './link.tsx';
 import { replaceRoute } from './replace-route.ts';
+import { Empty, Readable } from './states.tsx';
 import { NamespacePicker, Search } from './toolbar.tsx';
 import { VirtualTable } from './virtual-table.tsx';
 
@@ -69,7 +71,8 @@ export function ListView({ session, route }: ListViewProps): VNode {
       view === 'hosts' ? catalogue.hosts.list(namespace) : catalogue.servicesIn(namespace);
     return { groups: all, counts: sumCounts(all), rows: findRows(catalogue, all, route) };
   }, [version, view, namespace, text, status, sort]);
-  if (catalogue.isLoaded && catalogue.services().length === 0) return <EmptyState />;
+  const isNewCluster = catalogue.isLoaded && catalogue.services().length === 0;
+  if (isNewCluster && seesEverything(session.accessRules)) return <EmptyState />;
   const update = (fields: Partial<ListRoute>): void => replaceRoute({ ...route, ...fields });
   const total = `${pluralize(groups.length, noun)}, ${pluralize(totalOf(counts), 'instance')}`;
   const footer = text === '' && status === undefined ? total : foundText(rows, noun);
@@ -107,14 +110,41 @@ export function ListView({ session, route }: ListViewProps): VNode {
         >
           {(rendered) => rowRenderer(rendered, view)}
         </VirtualTable>
-        <p class="foot" role="status">
-          {catalogue.isLoaded ? footer : 'Loading'}
-        </p>
+        <Footer
+          session={session}
+          namespace={namespace}
+          text={footer}
+          isEmpty={!catalogue.isLoaded || groups.length === 0}
+        />
       </section>
       <aside>
         <h2>Recent changes</h2>
         {catalogue.isLoaded ? <RecentChanges session={session} namespace={namespace} /> : undefined}
       </aside>
+    </div>
+  );
+}
+
+interface FooterProps {
+  readonly session: Session;
+  readonly namespace: string;
+  readonly text: string;
+  readonly isEmpty: boolean;
+}
+
+function Footer({ session, namespace, text, isEmpty }: FooterProps): VNode {
+  const counts = <p role="status">{text}</p>;
+  return (
+    <div class="foot">
+      {isEmpty ? (
+        <Readable session={session} namespace={namespace}>
+          <Empty session={session} namespace={namespace}>
+            {counts}
+          </Empty>
+        </Readable>
+      ) : (
+        counts
+      )}
     </div>
   );
 }

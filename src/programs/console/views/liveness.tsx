@@ -62,7 +62,7 @@ export function UnavailableNotice({ session }: { readonly session: Session }): V
   return (
     <p class="outage" role="alert">
       No node is responding ({liveness.problem}), so this page may be out of date. Retrying:{' '}
-      {nodes.all.map(({ nodeId, url }, position) => (
+      {[...new Set(nodes.all)].map(({ nodeId, url }, position) => (
         <span key={url}>
           {position > 0 ? ', ' : ''}
           <a href={`${url}${location.hash}`}>{nodeId || new URL(url).host}</a>

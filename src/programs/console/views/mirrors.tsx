@@ -2,7 +2,7 @@
 // problems.
 import { categoryOf } from '../../../shared/model/health/condition.ts';
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import {
   type DefinitionReferences,
   findMirrorProblems,
@@ -15,9 +15,10 @@ import {
   type MirrorStatus,
   parseStatus,
 } from '../../../shared/model/mirror/mirror-status.ts';
-import type { Session } from '../api-client/session.ts';
+import type { ApiError } from '../api-client/request.ts';
+import { type Loaded, LOADING, type Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
-import { useResponse } from './use-response.ts';
+import { useLoad, useResponse } from './use-response.ts';
 
 const HEADINGS = ['Mirror', 'State', 'Records', 'Skipped', 'Lag', 'Source', 'Problem'];
 const LEASE_HISTORY = `history?service_name=${MIRROR_SERVICE}&page_size=1000&consistency=stale`;
@@ -73,33 +74,36 @@ async function hasInstances(
   return page.instances.length > 0;
 }
 
-/** The problems that `rollcall status` reports, or undefined until they are known. */
-export function useMirrorProblems(session: Session): readonly MirrorProblem[] | undefined {
-  const [problems, setProblems] = useState<readonly MirrorProblem[]>();
+/** The problems that `rollcall status` reports. With a `problem`, there may be more of them. */
+export function useMirrorProblems(session: Session): Loaded<readonly MirrorProblem[]> {
   const { pollCount } = session;
   const active = [...mirrorsOf(session).values()].flatMap((status) => status ?? []);
   const historyKey = `${active.map(({ name }) => name).join()} ${Math.floor(pollCount / POLLS_PER_HISTORY)}`;
   const history = useResponse<History>(session, LEASE_HISTORY, historyKey);
   const states = active.map(({ name, state }) => `${name} ${state}`).join();
   const isLoaded = session.catalogue.isLoaded && (history.value ?? history.problem) !== undefined;
-  useEffect(() => {
-    if (!isLoaded) return undefined;
-    let isActive = true;
+  const load = async (): Promise<Loaded<readonly MirrorProblem[]>> => {
+    if (!isLoaded) return LOADING;
+    let problem = history.problem;
     // A failed lookup must not hide the problems that are known without it.
-    void findMirrorProblems({
+    const orElse = <T,>(lookup: Promise<T>, fallback: T): Promise<T> =>
+      lookup.catch((error: ApiError) => {
+        problem = error;
+        return fallback;
+      });
+    const value = await findMirrorProblems({
       active,
       leaseChanges: history.value?.entries ?? [],
       nowMs: Date.now(),
-      definitions: () => listDefinitions(session).catch(() => []),
-      hasRecords: (name) => hasRecords(session, name).catch(() => false),
+      definitions: () => orElse(listDefinitions(session), []),
+      hasRecords: (name) => orElse(hasRecords(session, name), false),
       hasInstances: (namespace, service) =>
-        hasInstances(session, namespace, service).catch(() => false),
-    }).then((found) => isActive && setProblems(found));
-    return () => {
-      isActive = false;
-    };
-  }, [session, pollCount, states, history, isLoaded]);
-  return problems;
+        orElse(hasInstances(session, namespace, service), false),
+    });
+    return { value, problem: problem?.isRetryable ? problem : undefined };
+  };
+  const refreshKey = useMemo(() => ({}), [pollCount, states, history]);
+  return useLoad(session, String(isLoaded), load, refreshKey).value ?? LOADING;
 }
 
 interface MirrorsProps {

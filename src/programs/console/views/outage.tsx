@@ -15,8 +15,7 @@ interface OutageProps {
 
 export function Outage({ session, service, explanation }: OutageProps): VNode {
   const state = serviceState(countsOf(service));
-  const cause = explanation.outage_cause || explanation.cause;
-  const id = explanation.outage_example_id || (explanation.example_id ?? '');
+  const { cause, example_id: id } = explanation;
   const path = `instances/${encodeURIComponent(id)}?namespace=${service.namespace}&consistency=stale`;
   const { value } = useResponse<InstanceResponse>(session, path, explanation);
   const body = value?.checks.find((check) => check.status === 'unhealthy' && check.body)?.body;

@@ -14,9 +14,10 @@ import { type Breakdown, countBy, EmptyBadge } from './badges.tsx';
 import { DefinitionFacts, useDefinition } from './definition.tsx';
 import { HistoryList } from './history.tsx';
 import { HowToCall } from './how-to-call.tsx';
-import { InstanceTable } from './instance-table.tsx';
-import { Link, Namespace, toList } from './link.tsx';
+import { InstanceTable, reasonsIn } from './instance-table.tsx';
+import { Breadcrumb, Namespace } from './link.tsx';
 import { Outage } from './outage.tsx';
+import { Empty, LoadError, MissingPermissions, Readable } from './states.tsx';
 import { useResponse } from './use-response.ts';
 import { Callers } from './callers.tsx';
 
@@ -25,7 +26,13 @@ interface ServiceViewProps {
   readonly route: Extract<Route, { readonly view: 'service' }>;
 }
 
-export function ServiceView({ session, route }: ServiceViewProps): VNode {
+export const ServiceView = ({ session, route }: ServiceViewProps): VNode => (
+  <Readable session={session} namespace={route.namespace} service={route.name}>
+    <ServicePage key={`${route.namespace}/${route.name}`} session={session} route={route} />
+  </Readable>
+);
+
+function ServicePage({ session, route }: ServiceViewProps): VNode {
   const { catalogue } = session;
   const { namespace, name } = route;
   const service = catalogue.service(namespace, name);
@@ -34,54 +41,53 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
   const hasReasons = service !== undefined && service.counts.healthy < totalOf(service.counts);
   const refreshKey = `${service?.changedAtMs} ${hasReasons ? session.pollCount : ''}`;
   const explanation = useResponse<Explanation>(session, `services/${target}`, refreshKey);
-  const definition = useDefinition(session, namespace, name);
+  const { value: definition, problem } = useDefinition(session, namespace, name);
   // The definition's facts show the split.
   const split = definition ? splitSentence(definition) : '';
   const reasons = useMemo(
-    () =>
-      new Map(
-        explanation.value?.reasons.map((one) => [one.instance_id, withoutName(one.sentence)]),
-      ),
+    () => new Map(reasonsIn(namespace, explanation.value)),
     [explanation.value],
   );
   return (
     <div class="split detail">
       <section class="fill">
         <div class="title">
-          <p class="path">
-            <Link to={toList('services')}>Services</Link> /
-          </p>
+          <Breadcrumb namespace={namespace} />
           <h1>
             {name}
             <Namespace name={namespace} />
           </h1>
-          {service && isEmptyService(service) && (
-            <p>
-              <EmptyBadge group={service} />
-            </p>
+          {service && (
+            <Headline session={session} service={service} explanation={explanation.value} />
           )}
-          {service &&
-            hasProblem(service) &&
-            (explanation.value?.outage_example_id || explanation.value?.example_id) && (
-              <Outage session={session} service={service} explanation={explanation.value} />
-            )}
           <ActiveInstance entry={catalogue.instance(namespace, activeId(name))} />
           <p class="muted">{explanation.value?.summary.replace(split, '')}</p>
+          <LoadError
+            what={explanation.problem ? 'the explanation' : 'the definition'}
+            problem={explanation.problem ?? problem}
+          />
           <Actions
-            key={target}
             session={session}
             subject={name}
             actions={serviceActions(session, service, split !== '')}
           />
+          <MissingPermissions
+            session={session}
+            needs={['operate']}
+            namespace={namespace}
+            service={name}
+          />
         </div>
         {definition && <DefinitionFacts definition={definition} />}
         {service === undefined || service.entries.size === 0 ? (
-          <NoInstances session={session} />
+          <Empty session={session} namespace={namespace} service={name}>
+            <p class="empty">No instances are registered for this service.</p>
+          </Empty>
         ) : (
           <>
             <Breakdowns service={service} />
             <InstanceTable session={session} route={route} group={service} reasons={reasons} />
-            <HowToCall key={service.key} session={session} service={service} />
+            <HowToCall session={session} service={service} />
           </>
         )}
         <Callers session={session} namespace={namespace} name={name} />
@@ -94,8 +100,24 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
   );
 }
 
-const hasProblem = (service: Service): boolean =>
-  !isEmptyService(service) && serviceState(countsOf(service)) !== 'healthy';
+interface HeadlineProps {
+  readonly session: Session;
+  readonly service: Service;
+  readonly explanation: Explanation | undefined;
+}
+
+/** Renders nothing for a healthy service. */
+function Headline({ session, service, explanation }: HeadlineProps): VNode | undefined {
+  if (isEmptyService(service)) {
+    return (
+      <p>
+        <EmptyBadge group={service} />
+      </p>
+    );
+  }
+  if (serviceState(countsOf(service)) === 'healthy' || !explanation?.example_id) return undefined;
+  return <Outage session={session} service={service} explanation={explanation} />;
+}
 
 function ActiveInstance({ entry }: { readonly entry: Entry | undefined }): VNode | undefined {
   if (entry === undefined || entry.gone || !isActiveLease(entry.instance)) return undefined;
@@ -106,16 +128,6 @@ function ActiveInstance({ entry }: { readonly entry: Entry | undefined }): VNode
     </p>
   );
 }
-
-const NoInstances = ({ session }: { readonly session: Session }): VNode => (
-  <p class="empty">
-    {session.catalogue.isLoaded ? 'No instances are registered for this service.' : 'Loading'}
-  </p>
-);
-
-/** Strips a prefix such as `payment-3 gets no traffic: `, since the row already shows the ID. */
-const withoutName = (reason: string): string =>
-  reason.replace(/^\S+ gets (?:no traffic|traffic only as a last resort): /, '');
 
 const Breakdowns = ({ service }: { readonly service: Service }): VNode => (
   <dl class="breakdowns">

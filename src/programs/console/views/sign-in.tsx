@@ -6,20 +6,20 @@ import type { Session } from '../api-client/session.ts';
 
 interface SignInProps {
   readonly session: Session;
-  /** The node's error message. */
-  readonly problem: string;
-  /** Called once a token has been submitted. */
-  readonly onSubmitted: () => void;
+  /** The node's error message. Undefined if the console also works without a token. */
+  readonly problem: string | undefined;
+  /** Called once a token has been submitted, or the form is cancelled. */
+  readonly onEnd: () => void;
 }
 
 /** Extracts the token from pasted text, which may include quotes or a whole header. */
 const extractToken = (text: string): string | undefined =>
   tokensIn(text)[0] ?? adoptedTokenIn(text);
 
-export function SignIn({ session, problem, onSubmitted }: SignInProps): VNode {
+export function SignIn({ session, problem, onEnd }: SignInProps): VNode {
   const input = useRef<HTMLInputElement>(null);
   const [isIncomplete, setIncomplete] = useState(false);
-  const message = session.hasToken ? problem : 'This cluster requires an access token.';
+  const message = session.hasToken ? problem : problem && 'This cluster requires an access token.';
   return (
     <form
       class="notice"
@@ -29,10 +29,10 @@ export function SignIn({ session, problem, onSubmitted }: SignInProps): VNode {
         setIncomplete(token === undefined);
         if (token === undefined) return;
         session.signIn(token);
-        onSubmitted();
+        onEnd();
       }}
     >
-      <h1>Authentication required</h1>
+      <h1>{problem === undefined ? 'Sign in' : 'Authentication required'}</h1>
       <p role="alert">
         {isIncomplete ? 'Incomplete token: expected rct_ followed by 43 characters.' : message}
       </p>
@@ -52,6 +52,11 @@ export function SignIn({ session, problem, onSubmitted }: SignInProps): VNode {
       <button type="submit" class="main">
         Sign in
       </button>
+      {problem === undefined && (
+        <button type="button" onClick={onEnd}>
+          Cancel
+        </button>
+      )}
     </form>
   );
 }

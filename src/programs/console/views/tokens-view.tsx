@@ -3,18 +3,18 @@ import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import { formatDuration, pluralize } from '../model/format.ts';
-import { can, type ListedGrant, rulesOf } from '../model/permissions.ts';
+import { accessOf, can, type Grants, type ListedGrant } from '../model/permissions.ts';
 import type { Route } from '../model/route.ts';
 import { wordsOf } from '../model/search.ts';
 import { parseOrder, type SortColumns, sortRows } from '../model/sorting.ts';
 import { Badge, Timestamp } from './badges.tsx';
 import { replaceRoute } from './replace-route.ts';
 import { SortHeadings } from './sort-headings.tsx';
+import { LoadState } from './states.tsx';
 import { Search } from './toolbar.tsx';
 import { useResponse } from './use-response.ts';
 
-interface GrantPage {
-  readonly closed: boolean;
+interface GrantPage extends Grants {
   readonly caller: string;
   readonly grants: readonly ListedGrant[];
   readonly next_page_token: string;
@@ -51,7 +51,8 @@ export function TokensView({ session, route }: TokensViewProps): VNode {
   return (
     <section class="page">
       <h1>Tokens</h1>
-      {list ?? <p class="muted">{problem?.message ?? 'Loading'}</p>}
+      <LoadState what="the tokens" value={value} problem={problem} />
+      {list}
     </section>
   );
 }
@@ -101,7 +102,7 @@ function GrantList({
       <p class="muted" role="status">
         {pluralize(rows.length, 'grant')} shown.{' '}
         {isPartial && 'There are more: search, or run rollcall token list.'}
-        {!can(rulesOf(page), 'operate', '*', '*') &&
+        {!can(accessOf(page).rules, 'operate', '*', '*') &&
           'Listing the grants of others requires operate:*.'}
       </p>
     </>

@@ -1,5 +1,6 @@
 // A hook that follows the page tokens of the history. A page may be shorter than requested.
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { ApiError } from '../api-client/request.ts';
 import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
 import { useResponse } from './use-response.ts';
@@ -21,7 +22,7 @@ export interface HistoryPages {
   readonly isLoading: boolean;
   /** A token continues only the page that it came with, so that page is no longer refreshed. */
   readonly isPaused: boolean;
-  readonly problem: Error | undefined;
+  readonly problem: ApiError | undefined;
   readonly readOlder: (count: number) => void;
   readonly showNewest: () => void;
 }
@@ -30,10 +31,10 @@ interface Paused {
   readonly pages: readonly History[];
   /** The number of changes to read. */
   readonly wanted: number;
-  readonly problem?: Error;
+  readonly problem?: ApiError;
 }
 
-const sizeOf = ({ entries, definition_changes = [] }: History): number =>
+const sizeOf = ({ entries, definition_changes }: History): number =>
   entries.length + definition_changes.length;
 
 export function useHistoryPages(
@@ -56,9 +57,9 @@ export function useHistoryPages(
     let isActive = true;
     if (isLoading && paused === undefined) setPaused({ pages, wanted });
     else if (isLoading) {
-      session.get<History>(pathOf(wanted - count, token)).then(
+      session.read<History>(pathOf(wanted - count, token)).then(
         (page) => isActive && setPaused({ pages: [...pages, page], wanted }),
-        (problem: Error) => isActive && setPaused({ pages, wanted, problem }),
+        (problem: ApiError) => isActive && setPaused({ pages, wanted, problem }),
       );
     }
     return () => {

@@ -32,6 +32,7 @@ const DEFAULT_VIEWPORT_HEIGHT = 1200;
 export function VirtualTable<Row>(props: TableProps<Row>): VNode {
   const { name, label, sorting, rows, keyOf, changedAtMsOf, classOf, children } = props;
   const { scroller, scrollTop, height, onScroll, setAnchor, clearAnchor } = useScrollAnchor(props);
+  useLayoutEffect(() => restoreFocus(scroller.current), []);
   const first = Math.max(0, Math.floor(scrollTop / ROW_HEIGHT) - OVERSCAN);
   const end = Math.min(rows.length, Math.ceil((scrollTop + height) / ROW_HEIGHT) + OVERSCAN);
   const rendered = rows.slice(first, end);
@@ -151,8 +152,16 @@ function anchorShift<Row>(
   return ((own !== undefined && own === above ? own : (below ?? above ?? own)) ?? 0) * ROW_HEIGHT;
 }
 
+/** After Back, focuses the row through which the user left the page. */
+function restoreFocus(table: HTMLElement | null): void {
+  const key: unknown = history.state;
+  if (typeof key !== 'string') return;
+  table?.querySelector<HTMLElement>(`tr[data-key="${CSS.escape(key)}"] a`)?.focus();
+}
+
 /** A click anywhere in a row follows its link, unless text is selected. */
 function onRowClick({ target, currentTarget }: TargetedMouseEvent<HTMLElement>): void {
+  history.replaceState(currentTarget.dataset['key'], '');
   if ((target as Element).closest('a, button') !== null) return;
   if (getSelection()?.isCollapsed === false) return;
   currentTarget.querySelector('a')?.click();

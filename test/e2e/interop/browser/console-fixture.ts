@@ -8,6 +8,7 @@ import { freePorts } from '../../../support/free-ports.ts';
 import { ProcessCluster, type ProcessNode } from '../../../support/process-cluster.ts';
 
 export interface SampleInstance {
+  readonly namespace?: string;
   readonly service_name: string;
   readonly instance_id: string;
   readonly [field: string]: unknown;
@@ -109,6 +110,18 @@ export class ConsoleFixture {
       }));
       await this.call('POST', '/register/batch', { instances: filled }, at);
     }
+  }
+
+  /** Registers an instance whose check `disk` fails with the output `disk full`. */
+  async registerFailing(instance: SampleInstance): Promise<void> {
+    const checks = [{ name: 'disk', reported: { ttl_ms: 900_000 } }];
+    // Reported checks need a command level that a new cluster reaches a moment after its start.
+    await pollUntil(() => this.register([{ ...instance, checks }]).then(() => true), {
+      what: 'the check to be accepted',
+      timeoutMs: 30_000,
+    });
+    const path = `/instances/${instance.instance_id}/checks/disk?namespace=${instance.namespace ?? ''}`;
+    await this.call('PUT', path, { status: 'critical', output: 'disk full' });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -16,6 +16,9 @@ import { operating } from './uses/operating.ts';
 import { onCall } from './uses/on-call.ts';
 import { outages } from './uses/outages.ts';
 import { mirroring } from './uses/mirroring.ts';
+import { loadErrors } from './uses/load-errors.ts';
+import { navigating } from './uses/navigating.ts';
+import { reverseProxy } from './uses/reverse-proxy.ts';
 import { callers } from './uses/callers.ts';
 
 /** The last scenario fills the cluster, so the order matters. */
@@ -27,7 +30,10 @@ const scenarios = [
   outages,
   callers,
   mirroring,
+  ...navigating,
   ...failing,
+  ...loadErrors,
+  reverseProxy,
   ...signingIn,
   serverOnlyTls,
   ...history,

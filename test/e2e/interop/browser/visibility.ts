@@ -22,3 +22,9 @@ export async function reads(elements: Locator, wanted: RegExp): Promise<void> {
 }
 
 export const names = (page: Page): Locator => page.locator('.rows td:first-child a');
+
+/** Fails if the page shows the text now. */
+export async function lacks(page: Page, text: RegExp): Promise<void> {
+  const shown = await page.locator('body').innerText();
+  if (text.test(shown)) throw new Error(`${text} is on the page:\n${shown.slice(0, 1500)}`);
+}

@@ -112,7 +112,8 @@ test('the leader resolves a token that the node does not know', async () => {
   expect(await sendBeats(env, ['nobody'], admin)).toMatchObject([unknown]);
   expect(await sendBeats(env, ['a'], callerWith(''))).toMatchObject({ status: 'unauthenticated' });
   const other = callerWith(OTHER_TOKEN);
-  const message = 'this token is unknown: it was mistyped, was revoked, or belongs to another cluster';
+  const message =
+    'this token is unknown: it was mistyped, was revoked, or belongs to another cluster';
   expect(await sendBeats(env, ['a'], other)).toMatchObject({ message });
 
   // A client with no permission here gets the same response as from the leader.

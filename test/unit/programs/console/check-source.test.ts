@@ -13,6 +13,8 @@ const result = {
   output: '',
   since_ms: '1',
   checked_at_ms: '1',
+  warning: false,
+  body: '',
   node_id: '',
 } as const;
 const checkOf = (fields: object): HealthCheck => ({ name: 'a', ...fields }) as HealthCheck;

@@ -24,6 +24,10 @@ export const instanceOf = (id: string, more: Partial<Instance> = {}): Instance =
   lifecycle: 'serving',
   checks: [],
   deregister_after_ms: 0,
+  condition: '',
+  subset: '',
+  copy_of: '',
+  registered_weight: 0,
   ...more,
 });
 
@@ -51,5 +55,10 @@ export const messageOf = (
   reset: false,
   more: false,
   changes,
+  age_ms: 0,
+  membership_index: '1',
+  call_policies: [],
+  unreadable_services: [],
+  exempt_services: [],
   ...more,
 });

@@ -7,7 +7,7 @@ import { assert } from '../../../../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../../../support/poll.ts';
 import { repositoryRoot } from '../../../../support/repository-root.ts';
 import { ConsoleFixture } from '../console-fixture.ts';
-import { sees } from '../visibility.ts';
+import { lacks, sees } from '../visibility.ts';
 import type { UseCase } from '../use-case.ts';
 
 const ACTIONS = ['Maintenance', 'Drain', 'Deregister'];
@@ -67,8 +67,38 @@ async function bootstrap(endpoints: readonly string[]): Promise<string> {
   return token;
 }
 
+/** A missing permission is not shown as an empty result, and a change needs no reload. */
+async function explainsPermissions(env: ConsoleFixture, page: Page, token: string): Promise<void> {
+  const visit = (fragment: string): Promise<unknown> =>
+    page.goto(new URL(fragment, page.url()).href);
+  await signIn(page, token);
+  await page.locator('header').getByRole('link', { name: 'stager' }).waitFor();
+  const denied = 'This token cannot read the namespace default.';
+  const partial = 'Nothing found. This token can read only some services.';
+  for (const [fragment, text] of [
+    ['#/services/payment', denied],
+    ['#/services', partial],
+    ['#/instances/payment-1', denied],
+    ['#/hosts/10.0.0.1', partial],
+    ['#/history?namespace=default', denied],
+    ['#/services?namespace=staging', '0 services'],
+    ['#/services?namespace=default', denied],
+  ] as const) {
+    await visit(fragment);
+    await sees(page, text);
+    await lacks(page, /registered|No history/);
+  }
+  await visit('#/instances/payment-1');
+  await env.call('PUT', '/tokens/stager', { allow: 'read:*' });
+  await sees(page, /^Some actions are unavailable: stager lacks .*operate:default\/payment\.$/);
+  await expectButtons(page, []);
+  await env.call('PUT', '/tokens/stager', { allow: 'all:default/*' });
+  await expectButtons(page, ACTIONS);
+  await lacks(page, /lacks/);
+}
+
 async function tokens(): Promise<string> {
-  await using env = await ConsoleFixture.start(1);
+  await using env = await ConsoleFixture.start();
   await env.register([
     { service_name: 'payment', instance_id: 'payment-1' },
     { service_name: 'ledger', instance_id: 'ledger-1' },
@@ -89,7 +119,10 @@ async function tokens(): Promise<string> {
   await signIn(page, admin.slice(0, -1));
   await sees(page, 'Incomplete token: expected rct_ followed by 43 characters.');
   await signIn(page, `rct_${'a'.repeat(43)}`);
-  await sees(page, /this token is unknown: it was mistyped, was revoked, or belongs to another cluster/);
+  await sees(
+    page,
+    /this token is unknown: it was mistyped, was revoked, or belongs to another cluster/,
+  );
   for (const [token, wanted] of [
     [reader, []],
     [deployer, ['Drain', 'Deregister']],
@@ -112,6 +145,7 @@ async function tokens(): Promise<string> {
     await page.getByRole('button', { name: 'Sign out' }).click();
     await sees(page, 'Authentication required');
   }
+  await explainsPermissions(env, page, await createToken('stager', 'read:staging/*'));
   return 'a reader has no buttons, a deployer those of their service, an operator all of them';
 }
 
