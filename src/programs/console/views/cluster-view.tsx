@@ -110,23 +110,13 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
   if (nodes.length === 0) return undefined;
   const lastIndex = Math.max(...nodes.map(({ status }) => Number(status?.last_index ?? 0)));
   const hasTls = nodes.some(({ status }) => Number(status?.certificate_expires_at_ms) > 0);
+  const columns = columnsOf(lastIndex, hasTls);
   return (
     <div class="wide" role="region" aria-label="Nodes" tabIndex={0}>
-      <table class="plain">
+      <table class="plain nodes">
         <thead>
           <tr>
-            {[
-              'Node',
-              'Address',
-              'Role',
-              'Lag',
-              'Log',
-              'State',
-              'Free disk',
-              'Watches',
-              'Version',
-              ...(hasTls ? ['Certificate expires'] : []),
-            ].map((heading) => (
+            {['Node', 'Address', ...Object.keys(columns)].map((heading) => (
               <th key={heading} scope="col">
                 {heading}
               </th>
@@ -139,11 +129,15 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
               <th scope="row">{nodeId}</th>
               <td>{address}</td>
               {status === undefined ? (
-                <td colSpan={hasTls ? 8 : 7} class="unhealthy">
+                <td colSpan={Object.keys(columns).length} class="unhealthy">
                   unreachable from this browser
                 </td>
               ) : (
-                <NodeCells status={status} lastIndex={lastIndex} hasTls={hasTls} />
+                Object.entries(columns).map(([heading, cellOf]) => (
+                  <td key={heading} data-heading={heading}>
+                    {cellOf(status)}
+                  </td>
+                ))
               )}
             </tr>
           ))}
@@ -153,31 +147,25 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
   );
 }
 
-function NodeCells({
-  status,
-  lastIndex,
-  hasTls,
-}: {
-  readonly hasTls: boolean;
-  readonly status: NodeStatus;
-  readonly lastIndex: number;
-}): VNode {
-  const lag = lastIndex - Number(status.applied_index);
-  const expiresAtMs = Number(status.certificate_expires_at_ms);
-  const free = Number(status.disk_free_bytes);
-  return (
-    <>
-      <td>{status.role === 'leader' ? <b class="accent">leader</b> : status.role}</td>
-      <td>{lag <= 0 ? 'none' : pluralize(lag, 'entry', 'entries')}</td>
-      <td>{formatBytes(Number(status.log_bytes))}</td>
-      <td>{formatBytes(Number(status.state_bytes))}</td>
-      <td>{free === 0 ? 'unknown' : formatBytes(free)}</td>
-      <td>{status.watches ?? 'unknown'}</td>
-      <td>{status.version}</td>
-      {hasTls && <td>{expiresAtMs > 0 ? `${utcMinute(expiresAtMs)} UTC` : 'unknown'}</td>}
-    </>
-  );
-}
+type Columns = Readonly<Record<string, (status: NodeStatus) => VNode | string>>;
+
+const columnsOf = (lastIndex: number, hasTls: boolean): Columns => ({
+  Role: ({ role }) => (role === 'leader' ? <b class="accent">leader</b> : role),
+  Lag({ applied_index: appliedIndex }) {
+    const lag = lastIndex - Number(appliedIndex);
+    return lag <= 0 ? 'none' : pluralize(lag, 'entry', 'entries');
+  },
+  Log: ({ log_bytes: bytes }) => formatBytes(Number(bytes)),
+  State: ({ state_bytes: bytes }) => formatBytes(Number(bytes)),
+  'Free disk': ({ disk_free_bytes: bytes }) =>
+    Number(bytes) === 0 ? 'unknown' : formatBytes(Number(bytes)),
+  Watches: ({ watches }) => watches ?? 'unknown',
+  Version: ({ version }) => version,
+  ...(hasTls && {
+    'Certificate expires': ({ certificate_expires_at_ms: atMs }: NodeStatus) =>
+      Number(atMs) > 0 ? `${utcMinute(Number(atMs))} UTC` : 'unknown',
+  }),
+});
 
 function Leaders({ periods }: { readonly periods: readonly LeaderPeriod[] }): VNode | undefined {
   if (periods.length === 0) return undefined;

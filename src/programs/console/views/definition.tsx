@@ -35,7 +35,7 @@ export function DefinitionFacts({ definition }: { readonly definition: Definitio
     ({ subset, text, state }) => `${text} ${subset} (${state})`,
   );
   return (
-    <section class="definition" aria-label="Definition">
+    <section class="definition" aria-label="Definition" tabIndex={0}>
       {status.incomplete ? (
         <p class="outage" role="alert">
           The definition is incomplete: a limit was reached, so some instances were not copied or

@@ -4,6 +4,7 @@ import type { Session } from '../api-client/session.ts';
 import { displayStatus } from '../model/display-status.ts';
 import type { Group } from '../model/group.ts';
 import type { Explanation } from '../model/messages.ts';
+import { canOperateAny, seesEverything } from '../model/permissions.ts';
 import type { Route } from '../model/route.ts';
 import { INSTANCE_COLUMNS, sortRows } from '../model/sorting.ts';
 import { Actions, hostActions } from './actions.tsx';
@@ -23,7 +24,7 @@ interface HostViewProps {
 }
 
 export function HostView({ session, route, namespace }: HostViewProps): VNode {
-  const { catalogue } = session;
+  const { catalogue, accessRules } = session;
   const host = catalogue.hosts.find(route.name);
   const reasons = useLoad(
     session,
@@ -45,7 +46,9 @@ export function HostView({ session, route, namespace }: HostViewProps): VNode {
             subject={route.name}
             actions={hostActions(session, route.name)}
           />
-          <MissingPermissions session={session} needs={['operate']} namespace="*" service="*" />
+          {!(canOperateAny(accessRules) && seesEverything(accessRules)) && (
+            <MissingPermissions session={session} needs={['operate']} namespace="*" service="*" />
+          )}
           <LoadError what="the reasons" problem={reasons.problem} />
         </div>
         {host === undefined ? (

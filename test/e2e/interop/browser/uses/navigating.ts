@@ -1,4 +1,5 @@
 // Console scenarios for moving between pages, and for the traffic that those pages report.
+import { assert } from '../../../../../src/shared/lib/assert.ts';
 import type { ConsoleFixture } from '../console-fixture.ts';
 import type { UseCase } from '../use-case.ts';
 import { names, reads, sees } from '../visibility.ts';
@@ -51,7 +52,20 @@ async function byKeyboard(env: ConsoleFixture): Promise<string> {
   return '/ searches a service, Back restores the row, and breadcrumbs keep the namespace';
 }
 
+async function narrowCluster(env: ConsoleFixture): Promise<string> {
+  await using page = await env.open('#/cluster', { viewport: { width: 400, height: 800 } });
+  await sees(page, /reported by 3 nodes|^n\d: /);
+  const overflow = await page
+    .getByRole('region', { name: 'Nodes' })
+    .evaluate(
+      (box: { scrollWidth: number; clientWidth: number }) => box.scrollWidth - box.clientWidth,
+    );
+  assert(overflow === 0, `the nodes overflow by ${overflow} px`);
+  return 'every column of the nodes fits in 400 px';
+}
+
 export const navigating: readonly UseCase[] = [
   { name: 'shares that callers use', run: realShares },
   { name: 'there and back by keyboard', run: byKeyboard },
+  { name: 'nodes in a narrow window', run: narrowCluster },
 ];
