@@ -66,7 +66,7 @@ export const changing: readonly UseCase[] = [
       await page.getByRole('button', { name: 'Drain' }).waitFor();
       await page.goBack();
       await definition.waitFor();
-      await env.call('DELETE', '/definitions/shop');
+      await env.call('DELETE', '/definitions/shop?force=true');
       await definition.waitFor({ state: 'detached' });
       await page.getByText('definition 1 removed').waitFor();
       // This change affects no instance, so the page receives no event for it.

@@ -49,7 +49,8 @@ export const RESTORES = {
       await cluster.command('split payment v2=0');
       await cluster.command(`snapshot save ${BACKUP}`);
       const v2 = await fleet.add(USUAL.flags.replace('v1', 'v2'), USUAL.count);
-      await cluster.command('split payment v2=100');
+      // The new instances may still be starting.
+      await cluster.command('split payment v2=100 --force');
       await fixture.untilUsed(v2);
       await fleet.stop(v1);
       await cluster.command('split payment --off');
