@@ -2,7 +2,13 @@
 import { render } from 'preact';
 import { App } from './app.tsx';
 import { Session } from './api-client/session.ts';
+import { DialogHost } from './views/dialog-host.tsx';
 
 const session = new Session();
-render(<App session={session} />, document.body);
+render(
+  <DialogHost>
+    <App session={session} />
+  </DialogHost>,
+  document.body,
+);
 session.start();

@@ -60,14 +60,20 @@ export async function request<T>(url: string, options: Call): Promise<T> {
   })) as T;
 }
 
-/** Builds an error from the response's message, without the leading reason code. */
+/** A 400 response begins with the invalid field, as in `definition.split[0].percent: `. */
+const FIELD_PATH = /^(?:[\w[\]]+\.)*([a-z_]+)(?:\[\d+\])?: /;
+const REASON_CODE = /^(?:[a-z]+(?:_[a-z]+)+|generation|protected|split): /;
+
+/** Builds an error from the response's message, without the API's reason codes and field paths. */
 export async function toApiError(response: Response): Promise<ApiError> {
   const body = (await response.json().catch(() => undefined)) as
     | { readonly error?: { readonly message?: string; readonly condition?: string } }
     | undefined;
-  // In a 400 response, the leading word names the invalid field.
   const text = body?.error?.message;
-  const message = response.status === 400 ? text : text?.replace(/^[a-z]+(?:_[a-z]+)+: /, '');
+  const message =
+    response.status === 400
+      ? text?.replace(FIELD_PATH, (_, field: string) => `${field.replaceAll('_', ' ')}: `)
+      : text?.replace(REASON_CODE, '');
   return new ApiError(
     response.status,
     message ?? `the node returned HTTP ${response.status}`,

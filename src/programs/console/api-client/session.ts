@@ -125,18 +125,21 @@ export class Session {
    */
   async write<T>(path: string, options: Omit<Call, 'token' | 'key'>): Promise<T> {
     const key = `console-${Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join('')}`;
-    let failure = new ApiError(0, 'no node can be reached');
+    let failure: ApiError | undefined;
     for (const node of this.nodes.all) {
       try {
         return await request<T>(`${node.url}v1/${path}`, { ...options, token: this.#token, key });
       } catch (error) {
-        if (!(error instanceof ApiError) || !error.isTransient) throw error;
-        failure = error;
+        if (!(error instanceof ApiError)) throw error;
+        // These rejections precede deduplication, so they do not settle an earlier attempt.
+        const isUnsettled = failure !== undefined && [401, 403, 429].includes(error.status);
+        if (!error.isTransient && !isUnsettled) throw error;
+        if (error.isTransient) failure = error;
       }
     }
     throw new ApiError(
-      failure.status,
-      `the change may or may not have been applied: ${failure.message}`,
+      failure?.status ?? 0,
+      `the change may or may not have been applied: ${failure?.message ?? 'no node can be reached'}`,
     );
   }
 

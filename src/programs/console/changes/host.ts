@@ -10,16 +10,13 @@ import {
   selectEnded,
 } from '../../../shared/model/lifecycle/host-maintenance.ts';
 import { isActiveLease, withoutHandovers } from '../../../shared/model/election/election.ts';
-import { emptiedText } from '../../../shared/model/health/protection.ts';
-import type { PreviewRemovalResponse__Output as Removal } from '../../../shared/schema/gen/rollcall/v1/PreviewRemovalResponse.ts';
-import { ApiError } from '../api-client/request.ts';
 import type { Session } from '../api-client/session.ts';
-import { DRAIN_MS, TIMEOUT_MS } from '../model/actions.ts';
 import { pluralize } from '../model/format.ts';
 import type { Instance } from '../model/messages.ts';
 import { can, seesEverything } from '../model/permissions.ts';
-import type { Preview } from './preview.ts';
-import { blockersText } from '../../../shared/model/callers/blockers-text.ts';
+import type { Action, Confirmation, Outcome, Preview } from './preview.ts';
+import { DRAIN_MS, pendingText, previewRemoval, setStatus } from './removal.ts';
+import { undefinedIfNotFound, UnknownOutcome } from './write.ts';
 
 /** A browser opens six connections to a node, and the watch and the polls need theirs. */
 const CONCURRENCY = 4;
@@ -47,65 +44,72 @@ function instancesOn(
     );
 }
 
-export async function previewDrain(session: Session, host: string): Promise<Preview> {
+export const drainHost = (session: Session, host: string): Action => ({
+  name: 'Drain host',
+  hasReason: true,
+  preview: () => previewDrain(session, host),
+});
+
+export const returnHost = (session: Session, host: string): Action => ({
+  name: 'Return host',
+  hasReason: true,
+  preview: () => previewReturn(session, host),
+});
+
+async function previewDrain(session: Session, host: string): Promise<Preview> {
   const instances = instancesOn(session, host);
   const denied = instances.find(
     (one) => !can(session.accessRules, 'operate', one.namespace, one.service_name),
   );
   if (denied !== undefined)
     throw new Error(`Your token lacks operate:${denied.namespace}/${denied.service_name}.`);
-  const { services } = await session.dryRun<Removal>('POST', 'protection/preview', {
-    instances: withoutHandovers(instances, instancesOn(session, host, 'elsewhere')).map(
-      ({ namespace, instance_id }) => ({ namespace, instance_id }),
-    ),
+  const leaving = withoutHandovers(instances, instancesOn(session, host, 'elsewhere'));
+  const apply: Preview['apply'] = async (confirmation) => ({
+    ...(await drain(session, host, instances, confirmation)),
+    undo: returnHost(session, host),
   });
   return {
     effect: [
       `Clients stop using ${pluralize(instances.length, 'instance')} until the host is returned. Other names and addresses of the machine are not included.`,
     ],
     rows: instances.map((one) => [keyOf(one), one.maintenance ? 'in maintenance' : '']),
-    warnings: services.map(
-      (one) =>
-        `no instance will be left for ${emptiedText({ ...one, instanceIds: one.instance_ids })}`,
-    ),
-    needsForce: services.some((one) => one.protected),
-    apply:
-      instances.length === 0
-        ? undefined
-        : (reason, force) =>
-            drain(session, host, instances, {
-              maintenance: 'on',
-              reason: hostReason(reason),
-              force,
-            }),
+    ...(await previewRemoval(session, leaving)),
+    apply: instances.length === 0 ? undefined : apply,
   };
 }
+
+const incomplete = (text: string): Outcome => ({ kind: 'incomplete', text });
 
 async function drain(
   session: Session,
   host: string,
   instances: readonly Instance[],
-  change: object,
-): Promise<string> {
-  // All leave rotation before any is awaited, so that the drains overlap.
-  await changeAll(session, instances, change);
+  { reason, force, onProgress }: Confirmation,
+): Promise<Outcome> {
+  const change = { maintenance: 'on', reason: hostReason(reason), force };
   // The id of a lease moves to another host, and its former holder returns as a standby.
   const leases = instances.filter(isActiveLease);
-  await changeAll(
-    session,
-    instances.filter((one) => !leases.includes(one)),
-    { ...change, drain_ms: DRAIN_MS },
-  );
+  const awaited = instances.filter((one) => !isActiveLease(one));
+  // All leave rotation before any is awaited, so that the drains overlap.
+  const failure =
+    (await changeAll(session, instances, change, 'Out of rotation', onProgress)) ??
+    (await changeAll(session, awaited, { ...change, drain_ms: DRAIN_MS }, 'Drained', onProgress));
+  if (failure !== undefined) return failure;
   if (leases[0] !== undefined)
-    throw new Error(`${keyOf(leases[0])} is handing over: drain again once it has left the host.`);
+    return incomplete(`${keyOf(leases[0])} is handing over: retry once it has left the host.`);
   const drained = new Set(instances.map(keyOf));
-  const added = instancesOn(session, host).find((one) => !drained.has(keyOf(one)));
-  if (added !== undefined)
-    throw new Error(`${keyOf(added)} has registered meanwhile: drain again.`);
-  return `Drained ${pluralize(instances.length, 'instance')}: no watcher uses them.`;
+  const text = `Drained ${pluralize(instances.length, 'instance')}`;
+  try {
+    const added = instancesOn(session, host).find((one) => !drained.has(keyOf(one)));
+    return added === undefined
+      ? { kind: 'done', text: `${text}: no watcher uses them.` }
+      : incomplete(`${text}, but ${keyOf(added)} has registered meanwhile.`);
+  } catch (error) {
+    return incomplete(`${text}. ${(error as Error).message}`);
+  }
 }
 
-export async function previewReturn(session: Session, host: string): Promise<Preview> {
+async function previewReturn(session: Session, host: string): Promise<Preview> {
   const registered = instancesOn(session, host);
   const inMaintenance = await readOwnership(
     (token) => readHistory(session, host, token),
@@ -117,9 +121,11 @@ export async function previewReturn(session: Session, host: string): Promise<Pre
     { includes: (one) => isOn(host, one) },
     false,
   );
-  const apply: Preview['apply'] = async (reason) => {
-    await changeAll(session, ended, { maintenance: 'off', reason });
-    return `Returned the host${kept.length > 0 ? `, except for ${pluralize(kept.length, 'instance')}` : ''}.`;
+  const apply: Preview['apply'] = async ({ reason, onProgress }) => {
+    const change = { maintenance: 'off', reason };
+    const failure = await changeAll(session, ended, change, 'Returned', onProgress);
+    const text = `Returned the host${kept.length > 0 ? `, except for ${pluralize(kept.length, 'instance')}` : ''}.`;
+    return { ...(failure ?? { kind: 'done', text }), undo: drainHost(session, host) };
   };
   return {
     effect: [
@@ -140,52 +146,40 @@ function readHistory(session: Session, host: string, page_token: string): Promis
   return session.get<HistoryPage>(`${path}&${narrowed}`).catch(() => session.get(path));
 }
 
-/** A rejection does not stop the other changes. An outage or a drain timeout does. */
+/**
+ * Resolves with undefined if every change is complete. A rejection does not stop the other changes.
+ * An outage or a drain timeout does.
+ */
 async function changeAll(
   session: Session,
   instances: readonly InstanceState[],
   body: object,
-): Promise<void> {
+  label: string,
+  onProgress: Confirmation['onProgress'],
+): Promise<Outcome | undefined> {
   const queue = instances.toReversed();
-  const problems: string[] = [];
+  const failures: Outcome[] = [];
   let done = 0;
+  const progress = (): string => `${label}: ${done} of ${pluralize(instances.length, 'instance')}.`;
   const work = async (): Promise<void> => {
     for (let one = queue.pop(); one !== undefined; one = queue.pop()) {
+      onProgress(progress());
       try {
-        await setStatus(session, one, body);
-        done++;
+        const response = await setStatus(session, one, body).catch(undefinedIfNotFound);
+        const pending = response && pendingText(response);
+        if (pending === undefined) done++;
+        else {
+          failures.push(incomplete(`${keyOf(one)} is in maintenance, but ${pending}`));
+          queue.length = 0;
+        }
       } catch (error) {
-        problems.push(`${keyOf(one)}: ${(error as Error).message}`);
-        if (!(error instanceof ApiError) || error.isTransient) queue.length = 0;
+        const kind = error instanceof UnknownOutcome ? 'unknown' : 'incomplete';
+        failures.push({ kind, text: `${keyOf(one)}: ${(error as Error).message}` });
+        if (kind === 'unknown') queue.length = 0;
       }
     }
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, work));
-  if (problems.length > 0)
-    throw new Error(
-      `Complete for ${done} of ${pluralize(instances.length, 'instance')}. ${problems[0]}`,
-    );
-}
-
-async function setStatus(
-  session: Session,
-  { namespace, instance_id: id }: InstanceState,
-  body: object,
-): Promise<void> {
-  const path = `instances/${encodeURIComponent(id)}/status?${new URLSearchParams({ namespace })}`;
-  const { watchers_pending: pending, blockers } = await session
-    .write<{ readonly watchers_pending: number; readonly blockers?: readonly string[] }>(path, {
-      method: 'PUT',
-      body,
-      timeoutMs: TIMEOUT_MS,
-    })
-    .catch((error: unknown) => {
-      if (error instanceof ApiError && error.status === 404)
-        return { watchers_pending: 0, blockers: [] };
-      throw error;
-    });
-  if (pending > 0)
-    throw new Error(
-      `in maintenance, but ${pluralize(pending, 'watcher')} may still use it: drain again to keep waiting${blockersText(blockers)}`,
-    );
+  const worst = failures.find(({ kind }) => kind === 'unknown') ?? failures[0];
+  return worst && { ...worst, text: `${progress()} ${worst.text}` };
 }

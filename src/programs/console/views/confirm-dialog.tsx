@@ -1,125 +1,153 @@
-// A dialog that previews a change, and makes it only if the preview still holds on confirmation.
+// The dialog of every action. It shows the preview, then the progress, then the outcome.
 import type { ComponentChildren, VNode } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
-import { isForceable } from '../../../shared/model/protocol/error-catalogue.ts';
-import { ApiError } from '../api-client/request.ts';
-import { isSamePreview, type Preview } from '../changes/preview.ts';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import type { Session } from '../api-client/session.ts';
+import type { Action, Outcome, Preview } from '../changes/preview.ts';
+import { type ActionRun, useAction } from './use-action.ts';
+
+export type Dialog = (props: DialogProps) => VNode;
 
 export interface DialogProps {
-  /** The label of the button. */
-  readonly name: string;
+  readonly session: Session;
   readonly subject: string;
-  /** Called with the message to show on success, or with '' if the dialog is cancelled. */
-  readonly onEnd: (result: string) => void;
+  readonly onClose: () => void;
+  /** Continues with another dialog, or restarts this one. */
+  readonly onNext: (dialog?: Dialog) => void;
 }
 
 interface ConfirmDialogProps extends DialogProps {
-  readonly preview: () => Promise<Preview>;
+  readonly action: Action;
   /** Identifies the values of the fields in `children`. A change loads another preview. */
-  readonly input?: string;
+  readonly input?: string | undefined;
   readonly children?: ComponentChildren;
-  readonly hasReason?: boolean;
-  readonly isDestructive?: boolean;
 }
 
-interface State {
-  readonly input: string | undefined;
-  readonly shown?: Preview | undefined;
-  readonly problem?: string;
-  readonly isBusy?: boolean;
-  /** The registry has rejected the change, because a service is protected. */
-  readonly wasGuarded?: boolean | undefined;
-}
-
-const OUTDATED = 'The effect has changed, so nothing was applied. Review it, and confirm again.';
-
-function usePreview({
-  preview,
-  input,
-  onEnd,
-}: ConfirmDialogProps): readonly [State, (form: FormData) => Promise<void>] {
-  const [last, update] = useState<State>({ input });
-  const state = last.input === input ? last : { input };
-  useEffect(() => {
-    let isActive = true;
-    preview().then(
-      (shown) => isActive && update({ input, shown }),
-      (error: Error) => isActive && update({ input, problem: error.message }),
-    );
-    return () => {
-      isActive = false;
-    };
-  }, [input]);
-  const submit = async (form: FormData): Promise<void> => {
-    const { shown, wasGuarded } = state;
-    if (shown === undefined) return;
-    update({ input, shown, wasGuarded, isBusy: true });
-    try {
-      const current = await preview();
-      if (current.apply === undefined || !isSamePreview(shown, current))
-        return update({ input, shown: current, problem: OUTDATED });
-      onEnd(await current.apply(((form.get('reason') ?? '') as string).trim(), form.has('force')));
-    } catch (error) {
-      const isGuarded = error instanceof ApiError && isForceable(error.condition);
-      // A change of several instances may have been applied in part.
-      const current = await preview().catch(() => shown);
-      update({ input, shown: current, wasGuarded: isGuarded, problem: (error as Error).message });
-    }
-  };
-  return [state, submit];
-}
+export const dialogOf =
+  (action: Action): Dialog =>
+  (props) => <ConfirmDialog {...props} action={action} />;
 
 export function ConfirmDialog(props: ConfirmDialogProps): VNode {
-  const { name, subject, children, hasReason, isDestructive, onEnd } = props;
+  const { session, action, subject, input, onClose, onNext } = props;
   const dialog = useRef<HTMLDialogElement>(null);
-  const [{ shown, problem, isBusy = false, wasGuarded }, submit] = usePreview(props);
-  useEffect(() => dialog.current?.showModal(), []);
-  const needsForce = shown?.needsForce || wasGuarded;
+  const run = useAction(session, action, input);
+  const isBusy = run.progress !== undefined;
+  useLayoutEffect(() => dialog.current?.showModal(), []);
   return (
     <dialog
       ref={dialog}
       aria-labelledby="dialog-title"
-      onClose={() => onEnd('')}
       onCancel={(event) => isBusy && event.preventDefault()}
+      // A second Escape closes a dialog in spite of preventDefault.
+      onClose={() => (isBusy ? dialog.current?.showModal() : onClose())}
     >
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void submit(new FormData(event.currentTarget));
-        }}
-      >
-        <h2 id="dialog-title">{`${name}: ${subject}`}</h2>
-        {children && <fieldset disabled={isBusy}>{children}</fieldset>}
-        {shown === undefined ? !problem && <p class="muted">Loading</p> : <Effect {...shown} />}
-        {hasReason && (
+      <h2 id="dialog-title">{`${action.name}: ${subject}`}</h2>
+      {run.outcome === undefined ? (
+        <Form {...props} run={run} />
+      ) : (
+        <Result outcome={run.outcome} onClose={onClose} onNext={onNext} />
+      )}
+    </dialog>
+  );
+}
+
+function Form(props: ConfirmDialogProps & { readonly run: ActionRun }): VNode {
+  const { action, input, children, onClose, run } = props;
+  const { shown, problem, progress, override } = run;
+  const isBusy = progress !== undefined;
+  const overrides = shown?.overrides?.length ? shown.overrides : override ? [override] : [];
+  // Typed values can be confirmed before their preview arrives.
+  const canConfirm = shown === undefined ? input !== undefined : shown.apply !== undefined;
+  const canRetry = !canConfirm && shown === undefined && problem !== undefined;
+  const submitter = useRef<HTMLButtonElement>(null);
+  const submit = (form: FormData): void => {
+    if (isBusy) return;
+    if (canRetry) return run.reload();
+    if (!canConfirm) return;
+    // The fields are disabled meanwhile, and would lose the focus.
+    submitter.current?.focus();
+    void run.confirm(((form.get('reason') ?? '') as string).trim(), form.has('force'));
+  };
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        submit(new FormData(event.currentTarget));
+      }}
+    >
+      <fieldset disabled={isBusy}>
+        {children}
+        {shown ? <Effect {...shown} /> : !problem && !isBusy && <p class="muted">Loading</p>}
+        {action.hasReason && (
           <label>
             Reason (recorded in the history)
             <input name="reason" maxLength={512} autocomplete="off" />
           </label>
         )}
-        {needsForce && (
-          <label class="force" key={shown?.warnings?.join()}>
+        {overrides.length > 0 && (
+          <label class="force" key={[...overrides, ...(shown?.warnings ?? [])].join()}>
             <input type="checkbox" name="force" required />
-            Force: leave a protected service without traffic, or give traffic to a version at 0%
+            {`Force: ${overrides.join(', and ')}`}
           </label>
         )}
-        <p class="unhealthy" role="alert">
-          {problem}
-        </p>
-        <div class="choice">
-          <button type="button" disabled={isBusy} onClick={() => dialog.current?.close()}>
-            Cancel
+      </fieldset>
+      <p role="status">{progress}</p>
+      <p class="unhealthy" role="alert">
+        {problem}
+      </p>
+      <div class="choice">
+        <button type="button" disabled={isBusy} onClick={onClose}>
+          Cancel
+        </button>
+        <button
+          ref={submitter}
+          type="submit"
+          class={action.isDestructive || overrides.length > 0 ? 'danger' : 'main'}
+          aria-disabled={isBusy || !(canConfirm || canRetry)}
+        >
+          {canRetry ? 'Retry' : action.name}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+const HEADLINES: Readonly<Record<Outcome['kind'], readonly [text: string, style: string]>> = {
+  done: ['Done', 'healthy'],
+  incomplete: ['Not complete', 'warning'],
+  unknown: ['Outcome unknown', 'warning'],
+};
+
+function Result({
+  outcome: { kind, text, warnings = [], undo },
+  onClose,
+  onNext,
+}: Pick<DialogProps, 'onClose' | 'onNext'> & { readonly outcome: Outcome }): VNode {
+  const result = useRef<HTMLDivElement>(null);
+  // No button gets the focus, so that a repeated Enter cannot dismiss an unread outcome.
+  useLayoutEffect(() => result.current?.focus(), []);
+  const [headline, style] = HEADLINES[kind];
+  return (
+    <div class="outcome" ref={result} tabIndex={-1}>
+      <p role="alert">
+        <b class={style}>{headline}.</b> {text}
+      </p>
+      <Warnings warnings={warnings} />
+      <div class="choice">
+        <button type="button" onClick={onClose}>
+          Close
+        </button>
+        {undo && (
+          <button type="button" onClick={() => onNext(dialogOf(undo))}>
+            {`Undo: ${undo.name}`}
           </button>
-          <button
-            type="submit"
-            class={isDestructive || needsForce ? 'danger' : 'main'}
-            disabled={isBusy || shown?.apply === undefined}
-          >
-            {isBusy ? 'Applying' : name}
+        )}
+        {kind !== 'done' && (
+          <button type="button" class="main" onClick={() => onNext()}>
+            Retry
           </button>
-        </div>
-      </form>
-    </dialog>
+        )}
+      </div>
+    </div>
   );
 }
 
@@ -137,6 +165,12 @@ const Effect = ({ effect, rows = [], warnings = [] }: Preview): VNode => (
         ))}
       </ul>
     )}
+    <Warnings warnings={warnings} />
+  </>
+);
+
+const Warnings = ({ warnings }: { readonly warnings: readonly string[] }): VNode => (
+  <>
     {warnings.map((warning) => (
       <p key={warning} class="warning">
         Warning: {warning}.

@@ -1,8 +1,7 @@
 // The dialog that changes a split: a percentage for each subset, and for each other running version.
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { selectorText } from '../../../shared/model/routing/rule-text.ts';
-import type { Session } from '../api-client/session.ts';
 import type { Preview } from '../changes/preview.ts';
 import { previewSplit, readDefinition, type Subset } from '../changes/service.ts';
 import type { Service } from '../model/catalogue.ts';
@@ -30,40 +29,49 @@ function rowsOf(service: Service, stored: Definition | undefined): readonly Row[
 
 function subsetOf({ selector, label, percent }: Row): readonly Subset[] {
   if (percent.trim() === '') return [];
-  if (!/^\s*\d+%?\s*$/.test(percent)) throw new Error(`${label}: use a whole percentage, 0 to 100`);
+  if (!/^\s*0*(?:100|\d\d?)%?\s*$/.test(percent))
+    throw new Error(`${label}: use a whole percentage, 0 to 100`);
   return [{ selector, percent: Number.parseInt(percent, 10) }];
 }
 
+function splitOf(rows: readonly Row[]): readonly Subset[] {
+  const split = rows.flatMap(subsetOf);
+  const total = split.reduce((sum, { percent }) => sum + percent, 0);
+  if (total > 100) throw new Error(`The shares add up to ${total}%: use at most 100%`);
+  return split;
+}
+
 interface SplitDialogProps extends DialogProps {
-  readonly session: Session;
   readonly service: Service;
 }
 
-export function SplitDialog({ session, service, ...dialog }: SplitDialogProps): VNode {
-  const [stored] = useState(() => readDefinition(session, service));
+export function SplitDialog({ service, ...dialog }: SplitDialogProps): VNode {
+  const { session } = dialog;
+  const stored = useRef<Definition | undefined>(undefined);
+  const firstField = useRef<HTMLInputElement>(null);
   const [rows, setRows] = useState<readonly Row[] | undefined>(undefined);
-  // The preview reports a failed read.
-  useEffect(
-    () =>
-      void stored.then(
-        (found) => setRows(rowsOf(service, found)),
-        () => undefined,
-      ),
-    [],
-  );
+  useEffect(() => firstField.current?.focus(), [rows === undefined]);
   const preview = async (): Promise<Preview> => {
-    const found = await stored;
-    return previewSplit(session, service, found, rows?.flatMap(subsetOf) ?? found?.split ?? []);
+    if (rows !== undefined) return previewSplit(session, service, stored.current, splitOf(rows));
+    // The first preview loads the fields, so that the dialog reports and retries a failed read.
+    stored.current = await readDefinition(session, service);
+    setRows(rowsOf(service, stored.current));
+    return { effect: [], apply: undefined };
   };
   const set = (at: number, percent: string): void =>
     setRows((all) => all?.map((row, index) => (index === at ? { ...row, percent } : row)));
   return (
-    <ConfirmDialog {...dialog} preview={preview} input={JSON.stringify(rows)}>
+    <ConfirmDialog
+      {...dialog}
+      action={{ name: 'Change split', preview }}
+      input={rows && JSON.stringify(rows)}
+    >
       {rows?.map(({ label, percent }, at) => (
         <div key={label} class="share">
           <label>
             <span>{label}</span>
             <input
+              ref={at === 0 ? firstField : null}
               inputMode="numeric"
               placeholder="rest"
               value={percent}

@@ -5,6 +5,7 @@ import { scenario } from '../../../support/scenario.ts';
 import { ConsoleFixture } from './console-fixture.ts';
 import { sample } from './sample.ts';
 import { takeScreenshots } from './screenshots.ts';
+import { acting } from './uses/acting.ts';
 import { changing } from './uses/changing.ts';
 import { history } from './uses/history.ts';
 import { manyInstances } from './uses/many-instances.ts';
@@ -27,6 +28,7 @@ const scenarios = [
   ...operating,
   ...onCall,
   ...changing,
+  ...acting,
   outages,
   callers,
   mirroring,

@@ -11,7 +11,8 @@ async function confirm(page: Page, action: string, effect: string | RegExp): Pro
   await dialog.getByText(effect).waitFor();
   await dialog.getByLabel(/^Reason/).fill(`${action} in a test`);
   await dialog.getByRole('button', { name: action, exact: true }).click();
-  await dialog.waitFor({ state: 'detached' });
+  await dialog.getByText('Done.').waitFor();
+  await dialog.getByRole('button', { name: 'Close' }).click();
 }
 
 export const changing: readonly UseCase[] = [
@@ -31,9 +32,9 @@ export const changing: readonly UseCase[] = [
     name: 'maintenance',
     async run(env) {
       await using page = await env.open('#/instances/payment-1');
-      await confirm(page, 'Maintenance', /^11 healthy instances of payment will remain/);
+      await confirm(page, 'Drain', /^11 healthy instances of payment will remain/);
       await page.locator('.title .mark', { hasText: 'maintenance' }).waitFor();
-      await confirm(page, 'End maintenance', /^Clients use 10\.0\.6\.10:8443 again/);
+      await confirm(page, 'Return', /^Clients use 10\.0\.6\.10:8443 again/);
       await page.locator('.title .mark', { hasText: 'healthy' }).waitFor();
       return 'starts and ends, each after a confirmation dialog';
     },
@@ -80,13 +81,14 @@ export const changing: readonly UseCase[] = [
     name: 'drain and deregister',
     async run(env) {
       await env.register([{ service_name: 'lonely', instance_id: 'lonely-1' }]);
+      await env.call('PUT', '/definitions/lonely', { protect: 'off' });
       await using page = await env.open('#/instances/lonely-1');
       await confirm(
         page,
         'Drain',
         'No healthy instance of lonely will remain: calls to it will fail unless a failover takes over.',
       );
-      await page.locator('.title .mark', { hasText: 'draining' }).waitFor();
+      await page.locator('.title .mark', { hasText: 'maintenance' }).waitFor();
       await confirm(page, 'Deregister', /^lonely-1 is removed/);
       await page.locator('.title .mark', { hasText: 'gone' }).waitFor();
       const buttons = await page.getByRole('button', { name: 'Deregister' }).count();

@@ -10,13 +10,11 @@ import {
   RUNBOOK,
   withFleet,
 } from '../fleet.ts';
+import { confirm, press } from '../dialogs.ts';
 import { WIDTHS } from '../screenshots.ts';
 import type { UseCase } from '../use-case.ts';
 import { names, reads, sees } from '../visibility.ts';
 
-const press = (page: Page, name: string): Promise<void> =>
-  page.getByRole('button', { name, exact: true }).click();
-const confirm = (page: Page): Promise<void> => page.locator('dialog [type=submit]').click();
 const visit = (page: Page, fragment: string): Promise<unknown> =>
   page.goto(new URL(fragment, page.url()).href);
 
@@ -36,6 +34,7 @@ async function outages(env: ConsoleFixture): Promise<void> {
   await sees(page, /its definition .* is deleted/);
   await confirm(page);
   await sees(page, 'The service is retired.');
+  await press(page, 'Close');
   await visit(page, '#/services');
   await reads(names(page), /^fraud \| invoice \| postgres \| payment \| catalogue/);
   const metrics = await (await fetch(`http://${env.addresses[0]}/metrics`)).text();
@@ -73,6 +72,7 @@ async function rollback(env: ConsoleFixture): Promise<void> {
   await rollBack();
   await confirm(page);
   await sees(page, 'The split is changed.');
+  await press(page, 'Close');
   expect(await stored()).toMatchObject({
     definition: { ...other, split: [{ percent: 0 }] },
     healthy: 8,
@@ -84,7 +84,7 @@ async function rollback(env: ConsoleFixture): Promise<void> {
   await page.getByLabel(/^Force/).check();
   expect(await stored()).toMatchObject({ healthy: 8 });
   await confirm(page);
-  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await press(page, 'Close');
   expect(await stored()).toMatchObject({ healthy: 0 });
   await visit(page, '#/services/auth');
   for (const [percent, outcome] of [
@@ -95,8 +95,10 @@ async function rollback(env: ConsoleFixture): Promise<void> {
     await page.getByRole('textbox').fill('1.5');
     await sees(page, 'use a whole percentage');
     await page.getByRole('textbox').fill(percent);
+    await sees(page, percent === '' ? 'Without a split' : 'Resulting traffic');
     await confirm(page);
     await sees(page, `The split is ${outcome}.`);
+    await press(page, 'Close');
   }
   await expect(env.call('GET', '/definitions/auth')).rejects.toThrow('has no definition');
 }
@@ -128,7 +130,7 @@ async function hostMaintenance(env: ConsoleFixture): Promise<void> {
   expect(await modes()).toEqual([true, true, true]);
   // As during a reboot.
   await env.call('DELETE', '/instances/auth');
-  await press(page, 'Return host');
+  await press(page, 'Undo: Return host');
   await sees(page, 'default/basket stays in maintenance: set separately');
   await confirm(page);
   await sees(page, 'Returned the host, except for 1 instance.');

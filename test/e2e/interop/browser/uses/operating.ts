@@ -119,7 +119,7 @@ async function history(env: ConsoleFixture): Promise<string> {
   await sees(page, 'No history.');
   await page.getByLabel('Service name').fill('not a name');
   await page.keyboard.press('Enter');
-  await sees(page, /service_name/);
+  await sees(page, /service name: /);
   return 'filters by text, service, instance and period; a failed check is stated once';
 }
 

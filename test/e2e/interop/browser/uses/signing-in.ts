@@ -10,7 +10,7 @@ import { ConsoleFixture } from '../console-fixture.ts';
 import { lacks, sees } from '../visibility.ts';
 import type { UseCase } from '../use-case.ts';
 
-const ACTIONS = ['Maintenance', 'Drain', 'Deregister'];
+const ACTIONS = ['Drain', 'Deregister'];
 
 async function signIn(page: Page, token: string): Promise<void> {
   await page.getByLabel('Token').fill(token);
