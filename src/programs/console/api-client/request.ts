@@ -62,7 +62,7 @@ export async function request<T>(url: string, options: Call): Promise<T> {
 
 /** A 400 response begins with the invalid field, as in `definition.split[0].percent: `. */
 const FIELD_PATH = /^(?:[\w[\]]+\.)*([a-z_]+)(?:\[\d+\])?: /;
-const REASON_CODE = /^(?:[a-z]+(?:_[a-z]+)+|generation|protected|split): /;
+const REASON_CODE = /^(?:[a-z]+(?:_[a-z]+)+: )?(?:(?:protected|split): )?/;
 
 /** Builds an error from the response's message, without the API's reason codes and field paths. */
 export async function toApiError(response: Response): Promise<ApiError> {

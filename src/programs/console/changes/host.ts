@@ -10,13 +10,14 @@ import {
   selectEnded,
 } from '../../../shared/model/lifecycle/host-maintenance.ts';
 import { isActiveLease, withoutHandovers } from '../../../shared/model/election/election.ts';
+import { ApiError } from '../api-client/request.ts';
 import type { Session } from '../api-client/session.ts';
 import { pluralize } from '../model/format.ts';
 import type { Instance } from '../model/messages.ts';
 import { can, seesEverything } from '../model/permissions.ts';
 import type { Action, Confirmation, Outcome, Preview } from './preview.ts';
 import { DRAIN_MS, pendingText, previewRemoval, setStatus } from './removal.ts';
-import { undefinedIfNotFound, UnknownOutcome } from './write.ts';
+import { undefinedIfNotFound } from './write.ts';
 
 /** A browser opens six connections to a node, and the watch and the polls need theirs. */
 const CONCURRENCY = 4;
@@ -173,7 +174,7 @@ async function changeAll(
           queue.length = 0;
         }
       } catch (error) {
-        const kind = error instanceof UnknownOutcome ? 'unknown' : 'incomplete';
+        const kind = error instanceof ApiError ? 'incomplete' : 'unknown';
         failures.push({ kind, text: `${keyOf(one)}: ${(error as Error).message}` });
         if (kind === 'unknown') queue.length = 0;
       }

@@ -62,7 +62,7 @@ const unchangeable = (sentence: string): Preview => ({ effect: [sentence], apply
 /** The number of healthy instances in the service, other than this one. */
 async function countOthers(session: Session, instance: Instance): Promise<number> {
   const { namespace, service_name: name, instance_id: id } = instance;
-  const query = new URLSearchParams({ namespace, healthy_only: 'true' });
+  const query = new URLSearchParams({ namespace, status: 'healthy' });
   const page = await session.get<{
     readonly instances: readonly Instance[];
     readonly next_page_token: string;

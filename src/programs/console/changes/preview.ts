@@ -24,8 +24,8 @@ export interface Preview {
   /** What Force would permit. If there is any, the registry rejects the change without it. */
   readonly overrides?: readonly string[];
   /**
-   * Undefined if there is nothing to change. Rejects with an `UnknownOutcome`, or with another
-   * error if nothing was applied.
+   * Undefined if there is nothing to change. Rejects with an `ApiError` if nothing was applied.
+   * After any other error, the outcome is unknown.
    */
   readonly apply: ((confirmation: Confirmation) => Promise<Outcome>) | undefined;
 }

@@ -68,7 +68,7 @@ export async function previewSplit(
         ? write(session, path(false, force), { method: 'PUT', body })
         : write(session, pathOf('definitions', service, { version: stored.version, force }), {
             method: 'DELETE',
-          });
+          }).then(() => ({}));
     const { definition: written } = await sent.catch(explainConflict);
     const { rows = [], warnings = [] } = written ? splitEffect(written) : {};
     const shares = rows.map(([subset, share]) => `${subset}: ${share}`).join('; ');
@@ -140,7 +140,7 @@ function explainConflict(error: unknown): never {
     error instanceof ApiError &&
     (error.condition === 'version_mismatch' || error.message.startsWith('name: '));
   throw isConflict
-    ? new Error('The definition was changed meanwhile: cancel, and start again.')
+    ? new ApiError(409, 'The definition was changed meanwhile: cancel, and start again.')
     : error;
 }
 

@@ -3,11 +3,6 @@ import { isForceable } from '../../../shared/model/protocol/error-catalogue.ts';
 import { ApiError, type Call } from '../api-client/request.ts';
 import type { Session } from '../api-client/session.ts';
 
-/** The write may have been applied. */
-export class UnknownOutcome extends Error {
-  override readonly name = 'UnknownOutcome';
-}
-
 /** Rejects with an `ApiError` only if the registry has not applied the write. */
 export async function write<T>(
   session: Session,
@@ -18,9 +13,9 @@ export async function write<T>(
     return await session.write<T>(path, call);
   } catch (error) {
     const { message } = error as Error;
-    if (error instanceof ApiError && error.isTransient) throw new UnknownOutcome(message);
+    if (error instanceof ApiError && error.isTransient) throw new Error(message, { cause: error });
     if (error instanceof ApiError && error.status !== 500) throw error;
-    throw new UnknownOutcome(`the change may or may not have been applied: ${message}`);
+    throw new Error(`the change may or may not have been applied: ${message}`, { cause: error });
   }
 }
 

@@ -1,9 +1,10 @@
 // The one way to run an action: preview it, apply it only if the preview still holds on
 // confirmation, show progress, and keep the outcome.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ApiError } from '../api-client/request.ts';
 import type { Session } from '../api-client/session.ts';
 import { type Action, isSamePreview, type Outcome, type Preview } from '../changes/preview.ts';
-import { overrideOf, UnknownOutcome } from '../changes/write.ts';
+import { overrideOf } from '../changes/write.ts';
 
 interface ActionState {
   readonly shown?: Preview | undefined;
@@ -23,7 +24,8 @@ export interface ActionRun extends ActionState {
 const OUTDATED = 'The effect has changed, so nothing was applied. Review it, and confirm again.';
 const UNREVIEWED = 'Nothing was applied yet. Review the effect, and confirm again.';
 
-const capitalize = (text: string): string => text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase());
+const capitalize = (text: string): string =>
+  text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase());
 
 /** A change of `input`, which identifies the values of the dialog's fields, loads a new preview. */
 export function useAction(session: Session, action: Action, input: string | undefined): ActionRun {
@@ -50,17 +52,24 @@ export function useAction(session: Session, action: Action, input: string | unde
     const { shown, override } = state;
     const onProgress = (progress: string): void => update({ shown, override, progress });
     onProgress('Checking that the preview still holds.');
+    let hasBegun = false;
     try {
       const current = await action.preview();
       const problem = objectionTo(shown, current);
       if (problem !== undefined || current.apply === undefined)
         return update({ shown: current, problem: problem ?? 'There is nothing to change.' });
+      hasBegun = true;
       onProgress('Applying the change.');
       update({ outcome: await current.apply({ reason, force, onProgress }) });
     } catch (error) {
       const { message } = error as Error;
-      if (error instanceof UnknownOutcome) {
-        update({ outcome: { kind: 'unknown', text: `${capitalize(message)}. Retry shows the current state.` } });
+      if (hasBegun && !(error instanceof ApiError)) {
+        update({
+          outcome: {
+            kind: 'unknown',
+            text: `${capitalize(message)}. Retry shows the current state.`,
+          },
+        });
       } else {
         const current = await action.preview().catch(() => shown);
         const problem = `Nothing was applied. ${capitalize(message)}`;

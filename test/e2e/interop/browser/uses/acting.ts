@@ -53,6 +53,7 @@ async function hold(page: Page, url: RegExp): Promise<() => void> {
 
 async function secondOperator(env: ConsoleFixture): Promise<string> {
   await addService(env, 'trolley', 2, 'off');
+  await addService(env, 'large', 80, 'off');
   await using page = await env.open('#/instances/trolley-1');
   for (const action of ['Drain', 'Deregister']) {
     await press(page, action);
@@ -74,14 +75,14 @@ async function secondOperator(env: ConsoleFixture): Promise<string> {
   release();
   await sees(page, 'Warning: trolley has no healthy instance.');
 
-  await addService(env, 'crowd', 80, 'off');
   await press(page, 'Close');
-  await page.goto(new URL('#/instances/crowd-1', page.url()).href);
+  await page.goto(new URL('#/instances/large-1', page.url()).href);
+  await reads(page.locator('h1'), /^large-1/);
   await press(page, 'Drain');
-  await sees(page, '79 healthy instances of crowd will remain.');
-  for (const id of ['crowd-2', 'crowd-3']) await setStatus(env, id, { maintenance: 'on' });
+  await sees(page, '79 healthy instances of large will remain.');
+  for (const id of ['large-2', 'large-3']) await setStatus(env, id, { maintenance: 'on' });
   await confirm(page);
-  await sees(page, 'crowd-1 is out of rotation, and no watcher uses it.');
+  await sees(page, 'large-1 is out of rotation, and no watcher uses it.');
   return 'a changed effect is shown again, but not a small change of a large count';
 }
 
