@@ -7,6 +7,7 @@ import { assert } from '../../../../../src/shared/lib/assert.ts';
 import { pollUntil } from '../../../../support/poll.ts';
 import { repositoryRoot } from '../../../../support/repository-root.ts';
 import { ConsoleFixture } from '../console-fixture.ts';
+import { confirm, press } from '../dialogs.ts';
 import { lacks, sees } from '../visibility.ts';
 import type { UseCase } from '../use-case.ts';
 
@@ -97,6 +98,18 @@ async function explainsPermissions(env: ConsoleFixture, page: Page, token: strin
   await lacks(page, /lacks/);
 }
 
+/** A token with `register` sets the lifecycle instead of maintenance mode. */
+async function drainsWithoutOperate(page: Page): Promise<void> {
+  await press(page, 'Drain');
+  await sees(page, 'It stays draining until it is returned');
+  await confirm(page);
+  await press(page, 'Undo: Return');
+  await sees(page, 'payment-1 is draining: if its process');
+  await confirm(page);
+  await sees(page, 'payment-1 is returned. It is in rotation.');
+  await press(page, 'Close');
+}
+
 async function tokens(): Promise<string> {
   await using env = await ConsoleFixture.start();
   await env.register([
@@ -132,6 +145,7 @@ async function tokens(): Promise<string> {
     await sees(page, '10.0.0.1:8080');
     await expectButtons(page, wanted);
     if (token === deployer) {
+      await drainsWithoutOperate(page);
       await page.getByRole('link', { name: 'Services' }).first().click();
       await sees(page, '1 service, 1 instance');
       const others = await page.getByText('ledger').count();
