@@ -31,6 +31,7 @@ const WAITING = `Waiting up to ${DRAIN_MS / 1000} s until no watcher uses the in
 const permits = (session: Session, permission: Permission, instance: Instance): boolean =>
   can(session.accessRules, permission, instance.namespace, instance.service_name);
 
+const isHealthy = (one: Instance): boolean => displayStatus(one) === 'healthy';
 const isDraining = ({ status }: Instance): boolean => status === 'draining';
 
 /** The actions that the token permits and that would change the instance. */
@@ -67,7 +68,6 @@ async function countOthers(session: Session, instance: Instance): Promise<number
     readonly instances: readonly Instance[];
     readonly next_page_token: string;
   }>(`services/${encodeURIComponent(name)}/instances?${query}&page_size=${EXACT_COUNT}`);
-  const isHealthy = (one: Instance): boolean => displayStatus(one) === 'healthy';
   const listed = page.instances.filter((one) => one.instance_id !== id && isHealthy(one)).length;
   if (!page.next_page_token) return listed;
   const own = session.catalogue.instance(namespace, id);

@@ -84,7 +84,7 @@ export async function previewSplit(
   };
   const isUnchanged = JSON.stringify(definition.split) === JSON.stringify(stored?.split ?? []);
   const effect = splitEffect(definition);
-  const returns = returnWarnings(definition.status.traffic ?? []);
+  const returns = returnWarnings(definition.status.traffic);
   return {
     ...effect,
     warnings: [...(effect.warnings ?? []), ...returns],
@@ -99,7 +99,7 @@ const unservedShares = (definition: Definition): ReturnType<typeof splitTraffic>
 /** A rejection names only the first guard, but Force overrides all of them. */
 function overridesOf(first: string, definition: Definition): readonly string[] {
   const overrides = new Set([first]);
-  const { healthy, traffic = [] } = definition.status;
+  const { healthy, traffic } = definition.status;
   if (unservedShares(definition).length > 0) overrides.add(OVERRIDES.unservedShare);
   if (returnWarnings(traffic).length > 0) overrides.add(OVERRIDES.stoppedVersion);
   if (healthy === 0 && first !== OVERRIDES.protection)

@@ -99,9 +99,11 @@ async function explainsPermissions(env: ConsoleFixture, page: Page, token: strin
 }
 
 /** A token with `register` sets the lifecycle instead of maintenance mode. */
-async function drainsWithoutOperate(page: Page): Promise<void> {
+async function drainsWithoutOperate(env: ConsoleFixture, page: Page): Promise<void> {
+  await env.call('PUT', '/definitions/payment', { protect: 'on' });
   await press(page, 'Drain');
   await sees(page, 'It stays draining until it is returned');
+  await page.getByLabel(/^Force/).check();
   await confirm(page);
   await press(page, 'Undo: Return');
   await sees(page, 'payment-1 is draining: if its process');
@@ -145,7 +147,7 @@ async function tokens(): Promise<string> {
     await sees(page, '10.0.0.1:8080');
     await expectButtons(page, wanted);
     if (token === deployer) {
-      await drainsWithoutOperate(page);
+      await drainsWithoutOperate(env, page);
       await page.getByRole('link', { name: 'Services' }).first().click();
       await sees(page, '1 service, 1 instance');
       const others = await page.getByText('ledger').count();
