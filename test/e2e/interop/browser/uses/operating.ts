@@ -86,6 +86,7 @@ async function crowdedHost(env: ConsoleFixture): Promise<string> {
   await env.call('PUT', '/instances/cart-1/status', {
     maintenance: 'on',
     reason: 'kernel upgrade',
+    force: true,
   });
   await using page = await env.open(`#/hosts?q=${host}`, { viewport: WIDTHS.wide });
   await sees(page, '1 maintenance');
