@@ -1,6 +1,7 @@
 // Describes journal entries: the actor, time, source address and reason of a status change or
 // removal.
 import { checkTitle } from '../../shared/model/health/condition.ts';
+import { hasCode, HOST_REASON, SEPARATE_REASON } from '../../shared/model/lifecycle/maintenance-reason.ts';
 import { isCopyId } from '../../shared/model/routing/copy-id.ts';
 import { printable } from '../../shared/text/printable.ts';
 import type { InstanceRecord, PastChange } from '../registry/index.ts';
@@ -18,6 +19,21 @@ const reasonText = ({ reason }: PastChange): string =>
   reason === '' ? '' : `: "${printable(reason)}"`;
 
 /**
+ * A repeated request for maintenance outlasts host maintenance, so it replaces `first`. One without
+ * a reason, such as a retry, does not hide the reason of an earlier request for the instance.
+ */
+function latestRequest(
+  later: readonly PastChange[],
+  first: PastChange | undefined,
+): PastChange | undefined {
+  const repeats = later
+    .filter(({ reason }) => hasCode(SEPARATE_REASON, reason))
+    .map((one) => ({ ...one, reason: one.reason.slice(`${SEPARATE_REASON}: `.length) }));
+  const own = first === undefined || hasCode(HOST_REASON, first.reason) ? [] : [first];
+  return [...repeats, ...own].find(({ reason }) => reason !== '') ?? repeats[0] ?? first;
+}
+
+/**
  * Returns a clause that attributes the current maintenance or lifecycle state to a change, or '' if
  * that change is unknown.
  */
@@ -28,7 +44,9 @@ export function attributionText(
 ): string {
   const setsField = ({ before, after }: PastChange): boolean =>
     after !== undefined && before?.[field] !== after[field];
-  const change = changes.find(setsField);
+  const start = changes.findIndex(setsField);
+  const later = field === 'maintenance' ? changes.slice(0, start === -1 ? undefined : start) : [];
+  const change = latestRequest(later, changes[start]);
   if (field === 'maintenance' && change?.reason === 'maintenance_inherited') {
     return ', inherited from an earlier instance at the same address';
   }

@@ -1,6 +1,6 @@
 // Summarizes the difference between two versions of an instance record in readable text.
 import { instanceAddress } from '../../shared/net/address/address.ts';
-import { AGENT_MAINTENANCE, checkTitle } from '../../shared/model/health/condition.ts';
+import { AGENT_MAINTENANCE, checkTitle, CONDITIONS } from '../../shared/model/health/condition.ts';
 import { isCopyId } from '../../shared/model/routing/copy-id.ts';
 import { INSTANCE_FIELDS } from '../../shared/model/instance/instance-fields.ts';
 import {
@@ -15,6 +15,7 @@ import {
   removalTimeOf,
 } from '../registry/index.ts';
 import { checkLabel, checkLabels, outputText, quotedLabel } from './check-labels.ts';
+import { conditionOf } from './instance-sentence.ts';
 import { evidenceChanges } from './state-note.ts';
 
 const MAX_VALUE_LENGTH = 60;
@@ -25,7 +26,7 @@ export function describeDiff(
   after: InstanceRecord | undefined,
 ): string {
   if (before === undefined) return after === undefined ? '' : additionText(after);
-  if (after === undefined) return `removed, was ${before.status} at ${addressOf(before)}`;
+  if (after === undefined) return `removed, was ${statusText(before)} at ${addressOf(before)}`;
   const [old, current] = [decodeInstance(before.encoded), decodeInstance(after.encoded)];
   const all = [
     ...stateChanges(before, after),
@@ -38,7 +39,7 @@ export function describeDiff(
   ];
   const isInUse = isLastResort(after);
   if (after.status !== before.status || isInUse !== isLastResort(before))
-    all.push(isInUse ? 'now a last resort' : `now ${after.status}`);
+    all.push(isInUse ? 'now a last resort' : `now ${statusText(after)}`);
   if (old.registeredWeight !== 0 || current.registeredWeight !== 0) {
     // A record has a registered weight only while a split overrides it.
     const membership = current.registeredWeight === 0 ? 'no longer in' : 'in';
@@ -48,6 +49,12 @@ export function describeDiff(
   // An identical re-registration changes only the generation.
   return all.length === 0 ? 'registered again' : truncate(all.join(', '), MAX_DIFF_LENGTH);
 }
+
+/** A split lists an instance at 0% as starting, which it is not. */
+const statusText = (record: InstanceRecord): string =>
+  record.status === 'starting' && conditionOf(record, record) === 'zero_share'
+    ? CONDITIONS.zero_share.exclusion
+    : record.status;
 
 const asRegistered = (instance: DecodedInstance): DecodedInstance => ({
   ...instance,

@@ -137,7 +137,7 @@ test('History has each change of a definition once, in order with the entries', 
     expect(rows).toEqual([
       'now healthy,',
       'definition 2 removed',
-      'now starting,',
+      'now at',
       'definition 2: split 0% to version v2; ports 80',
       'definition 1: failover to west (min_healthy 1)',
       'registered at',
