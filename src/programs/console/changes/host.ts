@@ -132,7 +132,7 @@ async function previewReturn(session: Session, host: string): Promise<Preview> {
     effect: [
       ended.length === 0
         ? 'No instance is in maintenance for this host.'
-        : `Clients use ${pluralize(ended.length, 'instance')} again, once registered and healthy.`,
+        : `Clients use ${pluralize(ended.length, 'instance')} again, once registered and healthy, except at 0% of a split.`,
     ],
     rows: ended.map((one) => [keyOf(one), '']),
     warnings: kept.map(({ instance, why }) => `${keyOf(instance)} stays in maintenance: ${why}`),

@@ -3,15 +3,15 @@
 import {
   isActiveLease,
   isStandby,
-  withoutHandovers,
 } from '../../../shared/model/election/election.ts';
 import { conditionLabel, conditionOf } from '../../../shared/model/health/condition.ts';
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import type { Session } from '../api-client/session.ts';
 import { displayStatus } from '../model/display-status.ts';
 import { pluralize } from '../model/format.ts';
-import type { Instance, InstanceResponse } from '../model/messages.ts';
+import type { Instance } from '../model/messages.ts';
 import { can, type Permission } from '../model/permissions.ts';
+import { awaitHandover, readStandbys } from './handover.ts';
 import type { Action, Outcome, Preview } from './preview.ts';
 import {
   DRAIN_MS,
@@ -19,10 +19,13 @@ import {
   instancePath,
   pendingText,
   previewRemoval,
+  readInstance,
   setStatus,
   TIMEOUT_MS,
 } from './removal.ts';
-import { undefinedIfNotFound, write } from './write.ts';
+import { readDefinition } from './service.ts';
+import { type Hold, holdsOf, isIn, readSetters } from './setters.ts';
+import { write } from './write.ts';
 
 /** Up to this size, a service's healthy instances are counted by a linearizable read. */
 const EXACT_COUNT = 50;
@@ -32,7 +35,7 @@ const permits = (session: Session, permission: Permission, instance: Instance): 
   can(session.accessRules, permission, instance.namespace, instance.service_name);
 
 const isHealthy = (one: Instance): boolean => displayStatus(one) === 'healthy';
-const isDraining = ({ status }: Instance): boolean => status === 'draining';
+const isDraining = (one: Instance): boolean => isIn('draining', one);
 
 /** The actions that the token permits and that would change the instance. */
 export function actionsFor(session: Session, instance: Instance): readonly Action[] {
@@ -52,11 +55,6 @@ export function actionsFor(session: Session, instance: Instance): readonly Actio
     ...(permits(session, 'deregister', instance) ? [deregister(session, instance)] : []),
   ];
 }
-
-const read = (session: Session, instance: Instance): Promise<Instance | undefined> =>
-  session
-    .get<InstanceResponse>(instancePath(instance))
-    .then((found) => found.instance, undefinedIfNotFound);
 
 const unchangeable = (sentence: string): Preview => ({ effect: [sentence], apply: undefined });
 
@@ -80,16 +78,12 @@ async function previewWithout(
   session: Session,
   selected: Instance,
   instance: Instance,
-  sentence: string,
+  sentences: readonly string[],
+  hasSuccessor = false,
 ): Promise<Omit<Preview, 'apply'>> {
-  const { namespace, service_name: name, instance_id: id } = instance;
-  const entries = [...(session.catalogue.service(namespace, name)?.entries.values() ?? [])];
-  const leaving = withoutHandovers(
-    [instance],
-    entries.flatMap((entry) => (entry.gone ? [] : entry.instance)),
-  );
+  const { service_name: name, instance_id: id } = instance;
   const [{ warnings, overrides }, others] = await Promise.all([
-    previewRemoval(session, leaving),
+    previewRemoval(session, hasSuccessor ? [] : [instance]),
     countOthers(session, instance),
   ]);
   const remaining =
@@ -98,7 +92,7 @@ async function previewWithout(
       : `No healthy instance of ${name} will remain: calls to it will fail unless a failover takes over.`;
   const isReplaced = instance.generation !== selected.generation;
   return {
-    effect: [sentence, leaving.length === 0 ? 'A standby will take over.' : remaining],
+    effect: [...sentences, hasSuccessor ? 'A standby will take over, if it still runs.' : remaining],
     warnings: [...(isReplaced ? [`${id} has registered again meanwhile`] : []), ...warnings],
     overrides,
   };
@@ -110,80 +104,107 @@ async function removalOutcome(
   instance: Instance,
   state: string,
   response: Drained,
+  warnings: readonly string[] = [],
 ): Promise<Outcome> {
   const pending = pendingText(response);
   const others = await countOthers(session, instance).catch(() => undefined);
-  const isEmpty = others === 0 && !isActiveLease(instance);
+  const isEmpty = others === 0;
   return {
     kind: pending === undefined ? 'done' : 'incomplete',
     text: `${instance.instance_id} ${state}, ${pending === undefined ? 'and no watcher uses it.' : `but ${pending}`}`,
-    warnings: isEmpty ? [`${instance.service_name} has no healthy instance`] : [],
+    warnings: [...(isEmpty ? [`${instance.service_name} has no healthy instance`] : []), ...warnings],
   };
 }
 
-/** Maintenance mode outlasts a restart. A token without `operate` can only set the lifecycle. */
-function drainChange(session: Session, instance: Instance): readonly [body: object, text: string] {
+function drainText(instance: Instance, hold: Hold): string {
   const address = instanceAddress(instance);
-  const canOperate = permits(session, 'operate', instance);
-  const body = canOperate ? { maintenance: 'on' } : { status: 'draining', keep_last: true };
   if (isActiveLease(instance))
-    return [body, `${address} resigns as the active instance. This cannot be undone.`];
-  const until = canOperate
-    ? 'It stays in maintenance until it is returned, even if it registers again within 24 hours.'
-    : 'It stays draining until it is returned, sets its own status or registers again.';
-  return [body, `Clients stop using ${address}. ${until}`];
+    return `${address} resigns as the active instance. This cannot be undone.`;
+  const first =
+    holdsOf(instance).length > 0
+      ? `${address} is already out of rotation. This waits until no watcher uses it.`
+      : `Clients stop using ${address}.`;
+  return hold === 'maintenance'
+    ? `${first} It stays in maintenance until it is returned, even if it registers again within 24 hours.`
+    : `${first} It stays draining until it is returned, sets its own status or registers again.`;
 }
 
 const drain = (session: Session, selected: Instance): Action => ({
   name: 'Drain',
   hasReason: true,
   async preview() {
-    const instance = await read(session, selected);
+    const instance = await readInstance(session, selected);
     if (instance === undefined) return unchangeable(`${selected.instance_id} is not registered.`);
-    const [change, sentence] = drainChange(session, instance);
+    // Maintenance mode outlasts a restart. A token without `operate` can only set the lifecycle.
+    const hold = permits(session, 'operate', instance) ? 'maintenance' : 'draining';
+    const change =
+      hold === 'maintenance' ? { maintenance: 'on' } : { status: 'draining', keep_last: true };
+    const isLease = isActiveLease(instance);
+    const standbys = isLease ? await readStandbys(session, instance) : [];
+    const setters = await readSetters(session, instance, holdsOf(instance));
+    const sentences = [drainText(instance, hold), ...setters.sentences];
     return {
-      ...(await previewWithout(session, selected, instance, sentence)),
+      ...(await previewWithout(session, selected, instance, sentences, standbys.length > 0)),
       async apply({ reason, force, onProgress }) {
         onProgress(WAITING);
         const { generation } = instance;
         const body = { ...change, generation, reason, drain_ms: DRAIN_MS, ...(force && { force }) };
         const response = await setStatus(session, instance, body);
-        const isLease = isActiveLease(instance);
-        const state = isLease ? 'is handing over' : 'is out of rotation';
+        if (isLease && pendingText(response) === undefined) {
+          onProgress(`Waiting up to ${DRAIN_MS / 1000} s for the next active instance.`);
+          return awaitHandover(session, instance, standbys);
+        }
+        const state = isLease ? 'was asked to resign' : 'is out of rotation';
         const outcome = await removalOutcome(session, instance, state, response);
-        return { ...outcome, undo: isLease ? undefined : restore(session, instance) };
+        if (isLease || isIn(hold, instance)) return outcome;
+        return { ...outcome, undo: restore(session, instance, { hold, revision: response.revision }) };
       },
     };
   },
 });
 
-/** Ends both maintenance mode and the lifecycle `draining`, whichever tool has set them. */
-const restore = (session: Session, selected: Instance): Action => ({
+/**
+ * Ends both maintenance mode and the lifecycle `draining`, whichever tool has set them. With
+ * `undone`, it ends only what that one drain has set.
+ */
+const restore = (
+  session: Session,
+  selected: Instance,
+  undone?: { readonly hold: Hold; readonly revision: string },
+): Action => ({
   name: 'Return',
   hasReason: true,
   async preview() {
     const id = selected.instance_id;
-    const instance = await read(session, selected);
+    const instance = await readInstance(session, selected);
     if (instance === undefined) return unchangeable(`${id} is not registered.`);
-    const { namespace, service_name: service, maintenance, generation } = instance;
-    if (!maintenance && !isDraining(instance)) return unchangeable(stateText(instance));
-    for (const permission of ['operate', 'register'] as const) {
-      const isNeeded = permission === 'operate' ? maintenance : isDraining(instance);
-      if (isNeeded && !permits(session, permission, instance))
+    const { namespace, service_name: service, generation } = instance;
+    const ended = holdsOf(instance).filter((hold) => hold === (undone?.hold ?? hold));
+    if (ended.length === 0) return unchangeable(stateText(instance));
+    for (const hold of ended) {
+      const permission = hold === 'maintenance' ? 'operate' : 'register';
+      if (!permits(session, permission, instance))
         return unchangeable(`Your token lacks ${permission}:${namespace}/${service}.`);
     }
+    const { revisions, sentences } = await readSetters(session, instance, ended);
+    if (undone !== undefined && revisions.some((one) => one !== undone.revision)) {
+      const refusal = `Another request also keeps ${id} out of rotation, so this cannot be undone.`;
+      return { effect: [refusal, ...sentences], apply: undefined };
+    }
+    const endsDraining = ended.includes('draining');
     const change = {
-      ...(maintenance && { maintenance: 'off' }),
-      ...(isDraining(instance) && { status: isStandby(instance) ? 'starting' : 'healthy' }),
+      ...(ended.includes('maintenance') && { maintenance: 'off' }),
+      ...(endsDraining && { status: isStandby(instance) ? 'starting' : 'healthy' }),
     };
+    const kept = holdsOf(instance).find((hold) => !ended.includes(hold));
     return {
-      effect: [`Clients use ${instanceAddress(instance)} again as soon as it is healthy.`],
-      warnings: isDraining(instance)
+      effect: [await returnText(session, instance, kept), ...sentences],
+      warnings: endsDraining
         ? [`${id} is draining: if its process is shutting down, calls to it will fail`]
         : [],
       async apply({ reason }) {
         await setStatus(session, instance, { ...change, generation, reason });
-        const after = await read(session, instance).catch(() => undefined);
+        const after = await readInstance(session, instance).catch(() => undefined);
         return {
           kind: 'done',
           text: `${id} is returned. ${after === undefined ? '' : stateText(after)}`.trim(),
@@ -193,6 +214,17 @@ const restore = (session: Session, selected: Instance): Action => ({
     };
   },
 });
+
+async function returnText(session: Session, instance: Instance, kept?: Hold): Promise<string> {
+  const { namespace, service_name: name } = instance;
+  const address = instanceAddress(instance);
+  if (kept !== undefined)
+    return `Only the drain is undone: ${address} stays ${kept === 'draining' ? kept : 'in maintenance'}, and gets no traffic.`;
+  if (isStandby(instance)) return `${address} becomes a standby again.`;
+  const definition = await readDefinition(session, { namespace, name });
+  const unless = definition?.split.length ? `, unless the split of ${name} gives it 0%` : '';
+  return `Clients use ${address} again as soon as it is healthy${unless}.`;
+}
 
 /** For an instance that Return would not change. */
 function stateText(instance: Instance): string {
@@ -209,7 +241,7 @@ const deregister = (session: Session, selected: Instance): Action => ({
   isDestructive: true,
   async preview() {
     const id = selected.instance_id;
-    const found = await read(session, selected);
+    const found = await readInstance(session, selected);
     const instance = found ?? selected;
     const apply: Preview['apply'] = async ({ reason, force, onProgress }) => {
       onProgress(WAITING);
@@ -221,11 +253,17 @@ const deregister = (session: Session, selected: Instance): Action => ({
       });
       const call = { method: 'DELETE', timeoutMs: TIMEOUT_MS } as const;
       const response = await write<Drained>(session, path, call);
-      return removalOutcome(session, instance, 'is deregistered', response);
+      return removalOutcome(session, instance, 'is deregistered', response, [
+        `if its process or its agent still runs, ${id} may register again and get traffic`,
+      ]);
     };
     if (found === undefined)
       return { effect: [`${id} is not registered. This waits until no watcher uses it.`], apply };
     const sentence = `${id} is removed, and clients stop using ${instanceAddress(instance)}. The console cannot undo this, but a process that still runs there may register again.`;
-    return { ...(await previewWithout(session, selected, instance, sentence)), apply };
+    const election = isActiveLease(instance)
+      ? ['This is no handover: a successor first waits for the TTL of the lease. Drain hands over.']
+      : [];
+    const sentences = [sentence, ...election];
+    return { ...(await previewWithout(session, selected, instance, sentences)), apply };
   },
 });

@@ -5,9 +5,9 @@ import { emptiedText } from '../../../shared/model/health/protection.ts';
 import type { PreviewRemovalResponse__Output as Removal } from '../../../shared/schema/gen/rollcall/v1/PreviewRemovalResponse.ts';
 import type { Session } from '../api-client/session.ts';
 import { pluralize } from '../model/format.ts';
-import type { Instance } from '../model/messages.ts';
+import type { Instance, InstanceResponse } from '../model/messages.ts';
 import type { Preview } from './preview.ts';
-import { OVERRIDES, write } from './write.ts';
+import { OVERRIDES, undefinedIfNotFound, write } from './write.ts';
 
 /** How long to wait for watchers to acknowledge a drain. */
 export const DRAIN_MS = 15_000;
@@ -16,6 +16,7 @@ export const TIMEOUT_MS = DRAIN_MS + 10_000;
 export type InstanceName = Pick<Instance, 'namespace' | 'instance_id'>;
 
 export interface Drained {
+  readonly revision: string;
   readonly watchers_pending?: number;
   readonly blockers?: readonly string[];
 }
@@ -26,6 +27,11 @@ export const instancePath = (
   query: Readonly<Record<string, string>> = {},
 ): string =>
   `instances/${encodeURIComponent(id)}${suffix}?${new URLSearchParams({ namespace, ...query })}`;
+
+export const readInstance = (session: Session, name: InstanceName): Promise<Instance | undefined> =>
+  session
+    .get<InstanceResponse>(instancePath(name))
+    .then((found) => found.instance, undefinedIfNotFound);
 
 export const setStatus = (session: Session, name: InstanceName, body: object): Promise<Drained> =>
   write(session, instancePath(name, '/status'), { method: 'PUT', body, timeoutMs: TIMEOUT_MS });

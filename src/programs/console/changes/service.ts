@@ -26,7 +26,7 @@ interface Found {
 /** Omits false flags. */
 function pathOf(
   root: string,
-  { namespace, name }: Service,
+  { namespace, name }: Pick<Service, 'namespace' | 'name'>,
   query: Readonly<Record<string, string | boolean>> = {},
 ): string {
   const pairs = Object.entries<string | boolean>({ namespace, ...query }).flatMap(([key, value]) =>
@@ -37,7 +37,7 @@ function pathOf(
 
 export const readDefinition = (
   session: Session,
-  service: Service,
+  service: Pick<Service, 'namespace' | 'name'>,
 ): Promise<Definition | undefined> =>
   session
     .get<Found>(pathOf('definitions', service))

@@ -27,7 +27,7 @@ export interface Grants {
   readonly own: Grant | null;
 }
 
-export type Permission = 'register' | 'deregister' | 'operate';
+export type Permission = 'read' | 'register' | 'deregister' | 'operate';
 
 /** The user's access rules. Undefined if access control is disabled. */
 export type AccessRules = readonly string[] | undefined;

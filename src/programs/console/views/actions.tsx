@@ -10,7 +10,7 @@ import { retire } from '../changes/service.ts';
 import type { Service } from '../model/catalogue.ts';
 import { isEmptyService } from '../model/group.ts';
 import type { Instance } from '../model/messages.ts';
-import { can, canOperateAny } from '../model/permissions.ts';
+import { can, canOperateAny, seesEverything } from '../model/permissions.ts';
 import { countBy } from './badges.tsx';
 import { type Dialog, dialogOf } from './confirm-dialog.tsx';
 import { OpenDialog } from './dialog-host.tsx';
@@ -59,6 +59,6 @@ export function serviceActions(
 
 /** A host can be returned while it has no instances, as after a reboot. */
 export const hostActions = (session: Session, host: string): readonly Button[] =>
-  session.catalogue.isLoaded && canOperateAny(session.accessRules)
+  session.catalogue.isLoaded && canOperateAny(session.accessRules) && seesEverything(session.accessRules)
     ? [drainHost(session, host), returnHost(session, host)].map(buttonOf)
     : [];

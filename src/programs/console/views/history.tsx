@@ -6,7 +6,7 @@ import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
 import { feedOf, findChanges, itemsOfHistory } from '../model/changes.ts';
 import { ChangeList } from './events.tsx';
-import { LoadError, LoadState } from './states.tsx';
+import { Empty, LoadError, LoadState } from './states.tsx';
 import { type HistoryPages, useHistoryPages } from './use-history-pages.ts';
 import { useResponse } from './use-response.ts';
 
@@ -76,7 +76,7 @@ function PagedHistory({ session, scope, text }: Required<HistoryProps>): VNode {
   return (
     <>
       <LoadError what="the history" problem={history.isPaused ? undefined : problem} />
-      {list}
+      {found.length > 0 || isLoading ? list : <NoChanges session={session} scope={scope} list={list} />}
       {progress === '' ? undefined : (
         <p class="muted" role="status">
           {progress}
@@ -93,6 +93,17 @@ function PagedHistory({ session, scope, text }: Required<HistoryProps>): VNode {
         </button>
       ) : undefined}
     </>
+  );
+}
+
+/** A node omits the changes that the token may not read. The page checks a service in one namespace. */
+function NoChanges({ session, scope, list }: HistoryProps & { readonly list: VNode }): VNode {
+  const { namespace, service_name: service } = scope;
+  if (namespace !== '*' && service !== undefined) return list;
+  return (
+    <Empty session={session} namespace={namespace}>
+      {list}
+    </Empty>
   );
 }
 

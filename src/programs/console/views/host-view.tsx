@@ -32,6 +32,10 @@ export function HostView({ session, route, namespace }: HostViewProps): VNode {
     () => loadReasons(session, host),
     `${host?.changedAtMs} ${session.pollCount}`,
   );
+  const missing = [
+    ...(seesEverything(accessRules) ? [] : (['read'] as const)),
+    ...(canOperateAny(accessRules) ? [] : (['operate'] as const)),
+  ];
   return (
     <div class="split">
       <section class="fill">
@@ -46,9 +50,7 @@ export function HostView({ session, route, namespace }: HostViewProps): VNode {
             subject={route.name}
             actions={hostActions(session, route.name)}
           />
-          {!(canOperateAny(accessRules) && seesEverything(accessRules)) && (
-            <MissingPermissions session={session} needs={['operate']} namespace="*" service="*" />
-          )}
+          <MissingPermissions session={session} needs={missing} namespace="*" service="*" />
           <LoadError what="the reasons" problem={reasons.problem} />
         </div>
         {host === undefined ? (

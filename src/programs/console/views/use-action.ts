@@ -24,8 +24,12 @@ export interface ActionRun extends ActionState {
 const OUTDATED = 'The effect has changed, so nothing was applied. Review it, and confirm again.';
 const UNREVIEWED = 'Nothing was applied yet. Review the effect, and confirm again.';
 
+/** Only for the console's own messages. That of a node may start with a name, as of a token. */
 const capitalize = (text: string): string =>
   text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase());
+
+const previewProblem = (error: Error): string =>
+  error instanceof ApiError ? `No preview: ${error.message}` : capitalize(error.message);
 
 /** A change of `input`, which identifies the values of the dialog's fields, loads a new preview. */
 export function useAction(session: Session, action: Action, input: string | undefined): ActionRun {
@@ -42,7 +46,7 @@ export function useAction(session: Session, action: Action, input: string | unde
     update({});
     action.preview().then(
       (shown) => update({ shown }),
-      (error: Error) => update({ problem: capitalize(error.message) }),
+      (error: Error) => update({ problem: previewProblem(error) }),
     );
   };
   // A deferred effect could run after a confirmation, and hide its outcome.
@@ -72,7 +76,7 @@ export function useAction(session: Session, action: Action, input: string | unde
         });
       } else {
         const current = await action.preview().catch(() => shown);
-        const problem = `Nothing was applied. ${capitalize(message)}`;
+        const problem = `Nothing was applied: ${message}`;
         update({ shown: current, override: overrideOf(error), problem });
       }
     }

@@ -8,7 +8,7 @@ import { ProxyProcess } from '../../../../support/proxy-process.ts';
 import type { ConsoleFixture } from '../console-fixture.ts';
 import { confirm, press } from '../dialogs.ts';
 import type { UseCase } from '../use-case.ts';
-import { reads, sees } from '../visibility.ts';
+import { lacks, reads, sees } from '../visibility.ts';
 
 const NARROW = { viewport: { width: 400, height: 700 } };
 
@@ -86,6 +86,79 @@ async function secondOperator(env: ConsoleFixture): Promise<string> {
   return 'a changed effect is shown again, but not a small change of a large count';
 }
 
+async function foreignMaintenance(env: ConsoleFixture): Promise<string> {
+  await addService(env, 'crate', 2, 'off');
+  const set = (body: object): Promise<unknown> => setStatus(env, 'crate-1', body);
+  await using page = await env.open('#/instances/crate-1');
+  await press(page, 'Drain');
+  await sees(page, 'Clients stop using');
+  await set({ maintenance: 'on', reason: 'firmware' });
+  await confirm(page);
+  await sees(page, 'The effect has changed');
+  await sees(page, 'is already out of rotation');
+  await confirm(page);
+  await sees(page, 'Done. crate-1 is out of rotation');
+  await lacks(page, /Undo/);
+  await press(page, 'Close');
+
+  await press(page, 'Return');
+  await sees(page, /^Maintenance was set .*"firmware"/);
+  await set({ maintenance: 'off' });
+  await set({ maintenance: 'on', reason: 'corrupt' });
+  await confirm(page);
+  await sees(page, 'The effect has changed');
+  await sees(page, /^Maintenance was set .*"corrupt"/);
+  await expectStatus(env, 'crate-1', 'unhealthy');
+  await press(page, 'Cancel');
+
+  await set({ maintenance: 'off', status: 'draining' });
+  await press(page, 'Drain');
+  await sees(page, 'The status draining was set');
+  await confirm(page);
+  await press(page, 'Undo: Return');
+  await sees(page, 'Only the drain is undone');
+  await confirm(page);
+  await sees(page, 'It gets no traffic: draining.');
+  await press(page, 'Undo: Drain');
+  await sees(page, 'is already out of rotation');
+  await confirm(page);
+  await sees(page, 'Done. crate-1 is out of rotation');
+  await set({ maintenance: 'on', reason: 'bad disk' });
+  await press(page, 'Undo: Return');
+  await sees(page, 'Another request also keeps crate-1 out of rotation');
+  return 'previews name the request, and an undo ends only its own drain';
+}
+
+async function activeInstance(env: ConsoleFixture): Promise<string> {
+  const base = { service_name: 'cron', host: '127.0.0.1' };
+  const id = 'cron:active';
+  const elect = (port: number, campaign: string): Promise<void> =>
+    env.register([{ ...base, instance_id: id, port, metadata: { 'rollcall.campaign': campaign } }]);
+  await elect(8001, 'first');
+  const metadata = { 'rollcall.standby': 'cron-2' };
+  await env.register([{ ...base, instance_id: 'cron-2', port: 8002, status: 'starting', metadata }]);
+  await env.call('PUT', '/definitions/cron', { protect: 'on' });
+  await using page = await env.open(`#/instances/${encodeURIComponent(id)}`);
+  await press(page, 'Deregister');
+  await page.getByLabel(/^Force/).waitFor();
+  await lacks(page, /will take over/);
+  await press(page, 'Cancel');
+  for (const [port, outcome] of [
+    [8001, 'Not complete. No standby took over: 127.0.0.1:8001 is active again.'],
+    [8002, 'Done. 127.0.0.1:8001 has handed over to 127.0.0.1:8002.'],
+  ] as const) {
+    await press(page, 'Drain');
+    await sees(page, 'A standby will take over, if it still runs.');
+    await confirm(page);
+    await sees(page, 'for the next active instance');
+    await env.call('DELETE', `/instances/${id}`);
+    await elect(port, `at-${port}`);
+    await sees(page, outcome);
+    await press(page, 'Close');
+  }
+  return 'Deregister promises no handover, and Drain reports the next holder';
+}
+
 async function pausedProxy(env: ConsoleFixture): Promise<string> {
   await addService(env, 'till', 2, 'off');
   const options = ['--service', 'till', '--listen', '127.0.0.1:0'];
@@ -106,6 +179,7 @@ async function pausedProxy(env: ConsoleFixture): Promise<string> {
   await sees(page, 'till-1 is not registered.');
   await confirm(page);
   await sees(page, 'Done. till-1 is deregistered, and no watcher uses it.');
+  await sees(page, 'Warning: if its process or its agent still runs, till-1 may register again');
   await page.keyboard.press('Escape');
   await reads(page.locator('h1:focus'), /^till-1/);
   return 'the dialog outlives the instance, names the proxy, and can wait again';
@@ -134,7 +208,7 @@ async function protectedService(env: ConsoleFixture): Promise<string> {
   await sees(page, 'Waiting up to 15 s');
   await setStatus(env, 'post-2', { maintenance: 'on' });
   release();
-  await sees(page, 'Nothing was applied. No instance would be left for default/post');
+  await sees(page, 'Nothing was applied: no instance would be left for default/post');
   await expectStatus(env, 'post-1', 'healthy');
   await force.check();
   await confirm(page);
@@ -239,6 +313,8 @@ async function lostQuorum(env: ConsoleFixture): Promise<string> {
 
 export const acting: readonly UseCase[] = Object.entries({
   'a second operator': secondOperator,
+  'the maintenance of another operator': foreignMaintenance,
+  'an active instance': activeInstance,
   'a paused proxy': pausedProxy,
   'a protected service': protectedService,
   'by keyboard': byKeyboard,

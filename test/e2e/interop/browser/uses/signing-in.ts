@@ -82,6 +82,7 @@ async function explainsPermissions(env: ConsoleFixture, page: Page, token: strin
     ['#/instances/payment-1', denied],
     ['#/hosts/10.0.0.1', partial],
     ['#/history?namespace=default', denied],
+    ['#/history?service=payment', partial],
     ['#/services?namespace=staging', '0 services'],
     ['#/services?namespace=default', denied],
   ] as const) {
@@ -96,6 +97,9 @@ async function explainsPermissions(env: ConsoleFixture, page: Page, token: strin
   await env.call('PUT', '/tokens/stager', { allow: 'all:default/*' });
   await expectButtons(page, ACTIONS);
   await lacks(page, /lacks/);
+  await visit('#/hosts/10.0.0.1');
+  await sees(page, 'Some actions are unavailable: stager lacks read:*.');
+  await lacks(page, /Drain host/);
 }
 
 /** A token with `register` sets the lifecycle instead of maintenance mode. */
