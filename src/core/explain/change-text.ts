@@ -1,7 +1,11 @@
 // Describes journal entries: the actor, time, source address and reason of a status change or
 // removal.
 import { checkTitle } from '../../shared/model/health/condition.ts';
-import { hasCode, HOST_REASON, SEPARATE_REASON } from '../../shared/model/lifecycle/maintenance-reason.ts';
+import {
+  hasCode,
+  HOST_REASON,
+  SEPARATE_REASON,
+} from '../../shared/model/lifecycle/maintenance-reason.ts';
 import { isCopyId } from '../../shared/model/routing/copy-id.ts';
 import { printable } from '../../shared/text/printable.ts';
 import type { InstanceRecord, PastChange } from '../registry/index.ts';

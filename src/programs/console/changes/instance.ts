@@ -1,9 +1,6 @@
 // The actions on an instance: Drain, Return and Deregister. They read from the registry, because
 // the watch stream may lag behind another operator's change.
-import {
-  isActiveLease,
-  isStandby,
-} from '../../../shared/model/election/election.ts';
+import { isActiveLease, isStandby } from '../../../shared/model/election/election.ts';
 import { conditionLabel, conditionOf } from '../../../shared/model/health/condition.ts';
 import { instanceAddress } from '../../../shared/net/address/address.ts';
 import type { Session } from '../api-client/session.ts';
@@ -92,7 +89,10 @@ async function previewWithout(
       : `No healthy instance of ${name} will remain: calls to it will fail unless a failover takes over.`;
   const isReplaced = instance.generation !== selected.generation;
   return {
-    effect: [...sentences, hasSuccessor ? 'A standby will take over, if it still runs.' : remaining],
+    effect: [
+      ...sentences,
+      hasSuccessor ? 'A standby will take over, if it still runs.' : remaining,
+    ],
     warnings: [...(isReplaced ? [`${id} has registered again meanwhile`] : []), ...warnings],
     overrides,
   };
@@ -112,7 +112,10 @@ async function removalOutcome(
   return {
     kind: pending === undefined ? 'done' : 'incomplete',
     text: `${instance.instance_id} ${state}, ${pending === undefined ? 'and no watcher uses it.' : `but ${pending}`}`,
-    warnings: [...(isEmpty ? [`${instance.service_name} has no healthy instance`] : []), ...warnings],
+    warnings: [
+      ...(isEmpty ? [`${instance.service_name} has no healthy instance`] : []),
+      ...warnings,
+    ],
   };
 }
 
@@ -157,7 +160,10 @@ const drain = (session: Session, selected: Instance): Action => ({
         const state = isLease ? 'was asked to resign' : 'is out of rotation';
         const outcome = await removalOutcome(session, instance, state, response);
         if (isLease || isIn(hold, instance)) return outcome;
-        return { ...outcome, undo: restore(session, instance, { hold, revision: response.revision }) };
+        return {
+          ...outcome,
+          undo: restore(session, instance, { hold, revision: response.revision }),
+        };
       },
     };
   },

@@ -59,6 +59,8 @@ export function serviceActions(
 
 /** A host can be returned while it has no instances, as after a reboot. */
 export const hostActions = (session: Session, host: string): readonly Button[] =>
-  session.catalogue.isLoaded && canOperateAny(session.accessRules) && seesEverything(session.accessRules)
+  session.catalogue.isLoaded &&
+  canOperateAny(session.accessRules) &&
+  seesEverything(session.accessRules)
     ? [drainHost(session, host), returnHost(session, host)].map(buttonOf)
     : [];

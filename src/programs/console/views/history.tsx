@@ -76,7 +76,11 @@ function PagedHistory({ session, scope, text }: Required<HistoryProps>): VNode {
   return (
     <>
       <LoadError what="the history" problem={history.isPaused ? undefined : problem} />
-      {found.length > 0 || isLoading ? list : <NoChanges session={session} scope={scope} list={list} />}
+      {found.length > 0 || isLoading ? (
+        list
+      ) : (
+        <NoChanges session={session} scope={scope} list={list} />
+      )}
       {progress === '' ? undefined : (
         <p class="muted" role="status">
           {progress}

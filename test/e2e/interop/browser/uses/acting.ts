@@ -136,7 +136,9 @@ async function activeInstance(env: ConsoleFixture): Promise<string> {
     env.register([{ ...base, instance_id: id, port, metadata: { 'rollcall.campaign': campaign } }]);
   await elect(8001, 'first');
   const metadata = { 'rollcall.standby': 'cron-2' };
-  await env.register([{ ...base, instance_id: 'cron-2', port: 8002, status: 'starting', metadata }]);
+  await env.register([
+    { ...base, instance_id: 'cron-2', port: 8002, status: 'starting', metadata },
+  ]);
   await env.call('PUT', '/definitions/cron', { protect: 'on' });
   await using page = await env.open(`#/instances/${encodeURIComponent(id)}`);
   await press(page, 'Deregister');
