@@ -51,10 +51,14 @@ export function describeDiff(
 }
 
 /** A split lists an instance at 0% as starting, which it is not. */
-const statusText = (record: InstanceRecord): string =>
-  record.status === 'starting' && conditionOf(record, record) === 'zero_share'
-    ? CONDITIONS.zero_share.exclusion
-    : record.status;
+function statusText(record: InstanceRecord): string {
+  if (record.status !== 'starting') return record.status;
+  // A copy lacks the check results of its original, so its condition cannot be derived.
+  const condition = isCopyId(record.instanceId)
+    ? decodeInstance(record.encoded).condition
+    : conditionOf(record, record);
+  return condition === 'zero_share' ? CONDITIONS.zero_share.exclusion : record.status;
+}
 
 const asRegistered = (instance: DecodedInstance): DecodedInstance => ({
   ...instance,
