@@ -9,7 +9,8 @@ LABEL rollcall.stage=build
 WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --no-audit --no-fund --ignore-scripts
-COPY tsconfig.json tsconfig.build.json rolldown.config.ts ./
+COPY tsconfig.json ./
+COPY packaging/tsconfig.build.json packaging/rolldown.config.ts packaging/
 COPY packaging/build.mjs packaging/build-stamp.mjs packaging/console-files.mjs packaging/
 COPY packaging/descriptors.mjs packaging/sdk-bundle.ts packaging/
 COPY proto proto

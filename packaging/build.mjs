@@ -53,10 +53,16 @@ async function generate() {
 
 async function build() {
   await generate();
-  const inputs = ['src', 'proto', 'tsconfig.json', 'tsconfig.build.json', 'rolldown.config.ts'];
+  const inputs = [
+    'src',
+    'proto',
+    'tsconfig.json',
+    'packaging/tsconfig.build.json',
+    'packaging/rolldown.config.ts',
+  ];
   await step('dist', { inputs, outputs: ['dist'] }, async () => {
-    run('tsc -p tsconfig.build.json');
-    run('rolldown -c rolldown.config.ts');
+    run('tsc -p packaging/tsconfig.build.json');
+    run('rolldown -c packaging/rolldown.config.ts');
     // Imported late, because it needs a development dependency.
     await (await import('./console-files.mjs')).assembleConsole('dist/console');
     for (const program of ['dist/cli/main.js', LAUNCHER]) chmodSync(program, 0o755);
@@ -66,13 +72,13 @@ async function build() {
 /** Compiles the suites, benchmarks and packaging scripts to build/. */
 async function buildTools() {
   await generate();
-  const folders = ['src', 'test', 'bench', 'cluster', 'packaging'];
+  const folders = ['src', 'test', 'cluster', 'packaging'];
   const files = {
-    inputs: [...folders, 'tsconfig.json', 'tsconfig.tools.json'],
+    inputs: [...folders, 'tsconfig.json', 'packaging/tsconfig.tools.json'],
     only: /\.(?:[cm]?ts|tsx|mjs|json)$/,
     outputs: folders.map((folder) => `build/${folder}`),
   };
-  await step('tools', files, () => run('tsc --project tsconfig.tools.json --noCheck'));
+  await step('tools', files, () => run('tsc --project packaging/tsconfig.tools.json --noCheck'));
 }
 
 const [script] = process.argv.slice(2);

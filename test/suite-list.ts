@@ -26,7 +26,7 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     about: 'verifies that each chaos fault affects the servers',
   },
   bench: {
-    file: '../bench/run.js',
+    file: './bench/run.js',
     about: 'benchmarks, optionally against etcd or another commit',
   },
   callers: {
@@ -240,7 +240,7 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     variables: 'UPGRADE_TO, the dist/cli/main.js to upgrade to instead of this build',
   },
   width: {
-    file: '../bench/width/run.js',
+    file: './bench/width/run.js',
     about: 'the cost of every command and route at 1,000 to 100,000 instances',
   },
   'xds-clients': {

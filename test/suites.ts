@@ -15,7 +15,7 @@ async function runScenarios(name: string, suite: Scenarios): Promise<number> {
   const { args, env, quick } = usageOrExit((given) => parseScenarioOptions(name, suite, given));
   const cwd = repositoryRoot();
   const vitest = [process.execPath, join(cwd, 'node_modules/vitest/vitest.mjs'), 'run'];
-  const config = ['--config', 'vitest.e2e.config.ts', `test/e2e/${suite.scenarios}`];
+  const config = ['--config', 'test/vitest.e2e.config.ts', `test/e2e/${suite.scenarios}`];
   const isolation = (await suite.isolation?.(quick)) ?? [];
   const [file = '', ...rest] = [...isolation, ...vitest, ...config, ...args];
   const child = spawn(file, rest, { cwd, env: { ...process.env, ...env }, stdio: 'inherit' });

@@ -1,4 +1,4 @@
-# Publishes a tag to the addresses in release.yaml. docs/operations/hosting.md lists the secrets.
+# Publishes a tag to the addresses in packaging/release.yaml. docs/operations/hosting.md lists the secrets.
 name: Release
 
 on:
@@ -75,7 +75,7 @@ jobs:
           ACTOR: ${{ github.actor }}
           TOKEN: ${{ github.token }}
         run: |
-          if grep -q "^[^#]*$REGISTRY/" release.yaml && ! grep -qF "$REGISTRY" ~/.docker/config.json; then
+          if grep -q "^[^#]*$REGISTRY/" packaging/release.yaml && ! grep -qF "$REGISTRY" ~/.docker/config.json; then
             printenv TOKEN | docker login "$REGISTRY" --username "$ACTOR" --password-stdin
           fi
       - name: Publish

@@ -21,7 +21,7 @@ const USAGE = `usage: npm run release [PART...], and then npm run release:publis
 The parts are ${PARTS.map(([name]) => name).join(', ')}. See docs/operations/hosting.md.`;
 const root = process.cwd();
 const output = join(root, 'build/release');
-const addressFile = join(root, 'release.yaml');
+const addressFile = join(root, 'packaging/release.yaml');
 
 type Parts = readonly (readonly [name: string, part: Part])[];
 
@@ -29,12 +29,19 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const outdated = (problem: string): Error => new Error(`${problem}: run \`npm run release\``);
 
 function warn(addresses: Addresses): void {
-  for (const warning of warningsOf(addresses)) print(`warning: release.yaml: ${warning}`);
+  for (const warning of warningsOf(addresses)) print(`warning: packaging/release.yaml: ${warning}`);
 }
 
 function build(parts: Parts, scratch: string): void {
   const { addresses, unfilled } = readAddresses(addressFile);
-  const changes = run(root, ['git', 'status', '--porcelain', '--', '.', ':!release.yaml']);
+  const changes = run(root, [
+    'git',
+    'status',
+    '--porcelain',
+    '--',
+    '.',
+    ':!packaging/release.yaml',
+  ]);
   if (changes !== '') print(`These uncommitted changes are not in the release:\n${changes}`);
   const source = join(scratch, 'rollcall');
   run(root, ['git', 'clone', '--quiet', '--config=core.autocrlf=false', root, source]);
@@ -66,7 +73,7 @@ function build(parts: Parts, scratch: string): void {
   const limit = parts.length < PARTS.length ? parts.map(([name]) => ` ${name}`).join('') : '';
   print(
     unfilled.length > 0
-      ? 'To publish it, fill in release.yaml and build again.'
+      ? 'To publish it, fill in packaging/release.yaml and build again.'
       : `To publish it, run \`npm run release:publish${limit}\`.`,
   );
 }
@@ -81,7 +88,7 @@ function verifiedBuild(parts: Parts, addresses: Addresses): ReleaseRecord {
     throw new Error(`${join(output, other)} is not part of the build: remove it`);
   const record = JSON.parse(read(output, 'release.json')) as ReleaseRecord;
   if (!isDeepStrictEqual(record.addresses, addresses))
-    throw outdated('release.yaml has changed since the build');
+    throw outdated('packaging/release.yaml has changed since the build');
   if (record.commit !== run(root, ['git', 'rev-parse', 'HEAD']))
     throw outdated('the build is from another commit');
   for (const [name, { field }] of parts) {
@@ -95,7 +102,7 @@ function publish(parts: Parts, scratch: string): void {
   const { addresses, unfilled } = readAddresses(addressFile);
   if (unfilled.length > 0)
     throw new Error(
-      `release.yaml is not filled in: set ${unfilled.join(', ')}, with none for a registry that you do not use`,
+      `packaging/release.yaml is not filled in: set ${unfilled.join(', ')}, with none for a registry that you do not use`,
     );
   const release = { ...verifiedBuild(parts, addresses), scratch, output };
   const { files, signing_key: key } = addresses;

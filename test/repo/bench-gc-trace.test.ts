@@ -1,6 +1,6 @@
 // What the stall benchmark subtracts from an iteration of the event loop.
 import { expect, test } from 'vitest';
-import { collectionCpuMs } from '../../bench/stalls/gc-trace.ts';
+import { collectionCpuMs } from '../bench/stalls/gc-trace.ts';
 
 const MAIN = 7;
 

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { judge } from '../../bench/verdict.ts';
-import { type Bound, figure, noRegression, type Round } from '../../bench/workloads/workload.ts';
+import { judge } from '../bench/verdict.ts';
+import { type Bound, figure, noRegression, type Round } from '../bench/workloads/workload.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
 const rounds = (values: readonly number[], better: 'lower' | 'higher' = 'lower'): Round[] =>

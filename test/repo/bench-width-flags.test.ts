@@ -1,6 +1,6 @@
 // Which measurements the benchmark of width flags.
 import { expect, test } from 'vitest';
-import { flagsOf, type Measurement } from '../../bench/width/flags.ts';
+import { flagsOf, type Measurement } from '../bench/width/flags.ts';
 
 const smaller: Measurement = {
   size: 1000,

@@ -1,7 +1,7 @@
 // The benchmark of width has a sample for every command and route of the product's own tables.
 import { Command } from 'commander';
 import { afterAll, expect, test } from 'vitest';
-import { samples } from '../../bench/width/samples/all.ts';
+import { samples } from '../bench/width/samples/all.ts';
 import { OpenStreams } from '../../src/api/handlers/open-streams.ts';
 import { httpRoutes } from '../../src/api/http/server.ts';
 import { BlockingQueries } from '../../src/integrations/consul/api/blocking-queries.ts';

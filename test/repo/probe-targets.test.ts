@@ -60,7 +60,7 @@ test('only these files change the targets of real nodes, or clear their environm
 });
 
 test('benchmarks, whose nodes have the default targets, contain only loopback addresses', () => {
-  const sources = ['bench/**/*.{ts,go}'];
+  const sources = ['test/bench/**/*.{ts,go}'];
   const ipv4 = /["'`](\d+(?:\.(?:\d+|%d|\$\{[^}]*\})){3})["'`:]/g;
   const found = [...matchesIn(sources, ipv4), ...matchesIn(sources, REGISTERED_HOST)];
   expect(found.length).toBeGreaterThan(10);

@@ -23,7 +23,7 @@ function parseAddresses(content: string | Uint8Array): AddressFile {
 }
 
 test('the committed file is valid and has every field', () => {
-  const text = read(repositoryRoot(), 'release.yaml');
+  const text = read(repositoryRoot(), 'packaging/release.yaml');
   expect(() => parseAddresses(text)).not.toThrow();
   expect(text.match(/^\w+/gm)).toEqual(FIELD_NAMES);
 });

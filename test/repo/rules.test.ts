@@ -185,7 +185,7 @@ describe('impure code in a core is detected', () => {
 const badStyles: readonly (readonly [path: string, finding: string, text: string])[] = [
   ['src/core/node/a.ts', '401: 401 lines, limit 400', lines(401)],
   ['test/unit/node/a.test.ts', '401: 401 lines, limit 400', lines(401)],
-  ['bench/a.ts', '401: 401 lines, limit 400', lines(401)],
+  ['test/bench/a.ts', '401: 401 lines, limit 400', lines(401)],
   ['cluster/a.ts', '401: 401 lines, limit 400', lines(401)],
   ['src/utils/a.ts', '1: the word utils is too generic', opening],
   ['test/support/test-helpers.ts', '1: the word helpers is too generic', opening],

@@ -42,7 +42,7 @@ export interface Finding {
 }
 
 /** The source folders, excluding generated and built code. */
-const CODE_FOLDERS = ['src', 'test', 'bench', 'cluster'];
+const CODE_FOLDERS = ['src', 'test', 'cluster'];
 const GENERATED = ['src/shared/schema/gen/', 'node_modules/'];
 
 /** Parses every .ts and .tsx file of the tree, sorted by path. Throws when one does not parse. */

@@ -1,4 +1,4 @@
-// Declares the tests of the end-to-end suites (vitest.e2e.config.ts).
+// Declares the tests of the end-to-end suites (test/vitest.e2e.config.ts).
 import {
   afterEach,
   beforeEach,

@@ -14,7 +14,7 @@ export interface Thread<Out, In> {
 /** The threads' objects are short-lived, and the default would take 60 MB for each thread. */
 const resourceLimits = { maxYoungGenerationSizeMb: 6 };
 
-/** `file` is the name of an entry point that rolldown.config.ts builds into dist/cli/server. */
+/** `file` is the name of an entry point that the bundler builds into dist/cli/server. */
 export function startThread<Out, In>(file: string, workerData: unknown): Thread<Out, In> {
   // This option would override `resourceLimits`. The main thread has read it already.
   setFlagsFromString('--max-semi-space-size=0');

@@ -6,8 +6,8 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:h
 import { setTimeout as delay } from 'node:timers/promises';
 import protobuf from 'protobufjs';
 import { expect, onTestFinished } from 'vitest';
-import { type GrpcConnection, openConnection } from '../../../../bench/load/grpc-connection.ts';
-import { instanceValue } from '../../../../bench/targets/payload.ts';
+import { type GrpcConnection, openConnection } from '../../../bench/load/grpc-connection.ts';
+import { instanceValue } from '../../../bench/targets/payload.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { clientConstructors } from '../../../../src/shared/schema/clients.ts';
 import { until } from '../../../support/poll.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { createGrant, enableAccessControl } from '../../../../bench/targets/grants.ts';
+import { createGrant, enableAccessControl } from '../../../bench/targets/grants.ts';
 import { type Rollcall, rollcall } from '../../../../src/client/sdk.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { NEWEST_LEVEL } from '../../../../src/shared/model/levels/command-levels.ts';

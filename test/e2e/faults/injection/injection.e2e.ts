@@ -68,7 +68,9 @@ if (isRoot) {
     const asNobody = 'setpriv --reuid 65534 --regid 65534 --clear-groups'.split(' ');
     const vitest = [process.execPath, 'node_modules/vitest/vitest.mjs', 'run', task.file.filepath];
     // That user cannot write to the checkout, as the caches and the default config loader do.
-    const options = '--config vitest.e2e.config.ts --configLoader runner --no-cache'.split(' ');
+    const options = '--config test/vitest.e2e.config.ts --configLoader runner --no-cache'.split(
+      ' ',
+    );
     options.push('--experimental.fsModuleCache=false');
     const command = [...asNobody, ...vitest, ...options, '--testNamePattern', task.name];
     const run = new SpawnedProgram(command, { env: { NO_COLOR: '1' }, sharesGroup: true });

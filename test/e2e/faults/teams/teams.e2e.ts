@@ -1,7 +1,7 @@
 // One team misbehaves by accident, while another deploys, loses instances and hands over an active
 // one. The second team's callers are the judge, against a control without the accident.
 import { expect } from 'vitest';
-import { createGrant, enableAccessControl } from '../../../../bench/targets/grants.ts';
+import { createGrant, enableAccessControl } from '../../../bench/targets/grants.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { listenerAddress } from '../../../support/listener-address.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';

@@ -4,7 +4,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { encode } from 'dns-packet';
 import { expect } from 'vitest';
-import { residentMegabytes } from '../../../../bench/load/process-memory.ts';
+import { residentMegabytes } from '../../../bench/load/process-memory.ts';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { queryOf, queryOverUdp } from '../../../support/dns-client.ts';
 import { listenerAddress } from '../../../support/listener-address.ts';

@@ -78,6 +78,7 @@ function compile(directory: string): void {
 }
 
 const needsOnlyBundler = (directory: string): boolean =>
+  existsSync(join(directory, 'tsconfig.build.json')) &&
   readFileSync(join(directory, 'tsconfig.build.json'), 'utf8').includes('emitDeclarationOnly');
 
 /** A failure throws with the program's standard error. */

@@ -119,7 +119,7 @@ async function setUp(runScenarios: () => Promise<void>): Promise<void> {
     .replaceAll(/\S*ghcr\.io.*/g, (name) => (images ? name.replace('ghcr.io', images) : 'none'));
   for (const line of file.split('\n').filter((text) => text.includes('/')))
     expect(line).toMatch(/[ /]127\.0\.0\.1:/);
-  owner.write('release.yaml', file);
+  owner.write('packaging/release.yaml', file);
   const use = (address: string): Promise<void> => {
     endpoint = address;
     return runScenarios();
@@ -222,7 +222,7 @@ describe('GitHub', () => {
   });
 
   scenario('release:publish on a terminal', async () => {
-    await owner.run(`sed -i 's/^files:.*/files: none/' release.yaml; git commit -am npm
+    await owner.run(`sed -i 's/^files:.*/files: none/' packaging/release.yaml; git commit -am npm
       npm version patch; npm run release npm`);
     await withSecondFactor('npm run release:publish npm');
     return 'lets npm ask for the second factor';

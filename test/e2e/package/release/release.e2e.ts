@@ -75,7 +75,7 @@ aroundAll(async (runScenarios) => {
     ...(await registries.startPypi()),
     ...(!isQuick() && (await startOtherRegistries(registries))),
   };
-  owner.write('release.yaml', stringify(fields));
+  owner.write('packaging/release.yaml', stringify(fields));
   await publisher.run(commandsOf('hosting', 'set the version'));
   print(await owner.run(commandsOf('hosting', 'build') + PARTS));
   ({ version } = JSON.parse(readFileSync(artifact('release.json'), 'utf8')));
@@ -307,9 +307,13 @@ scenario('one version', async () => {
 
 scenario('an unfilled file or an outdated build', async () => {
   const cases = [
-    [`sed -i 's/^npm:.*/npm: ""/' release.yaml`, 'git checkout .', 'is not filled in: set npm,'],
     [
-      'sed -i s/git.company/git.other/ release.yaml',
+      `sed -i 's/^npm:.*/npm: ""/' packaging/release.yaml`,
+      'git checkout .',
+      'is not filled in: set npm,',
+    ],
+    [
+      'sed -i s/git.company/git.other/ packaging/release.yaml',
       'git checkout .',
       'has changed since the build',
     ],

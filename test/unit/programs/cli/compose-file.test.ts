@@ -240,8 +240,8 @@ const copied = (stage = ''): readonly string[] =>
 describe('the image', () => {
   test('is built with every configuration that `npm run build` names', () => {
     const script = scripts['build']?.replace('node ', '') ?? '';
-    const named = [...read(script).matchAll(/ -[pc] ([\w.]+)'/g)].map(([, file]) => file);
-    expect(named).toEqual(['tsconfig.build.json', 'rolldown.config.ts']);
+    const named = [...read(script).matchAll(/ -[pc] ([\w./]+)'/g)].map(([, file]) => file);
+    expect(named).toEqual(['packaging/tsconfig.build.json', 'packaging/rolldown.config.ts']);
     expect(copied(stages[0])).toEqual(expect.arrayContaining([script, ...named]));
   });
 
